@@ -1,6 +1,6 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
-.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms bugs-table mutants mutants-slice ci
+.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shares bugs-table mutants mutants-slice ci
 .PHONY: test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
 
 help: ## list the targets
@@ -133,6 +133,11 @@ pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) 
 	cargo build --release -p squall-cli
 	target/release/squall sweep pairwise --seeds $(or $(SEEDS),2000000+1000000) --max-fail 0 --out target/pairs
 	target/release/squall list pairs --from target/pairs --save squall/pairs.json
+
+shares: ## measure how a sweep that is given only a time should divide it, and write both tables (about ten minutes)
+	cargo build -p squall-generators
+	target/debug/squall-generators shares --events 150000 --weight 2 >systems/raft-kv/scenarios/shares.in
+	target/debug/squall-generators shares --events 60000 --weight 4 --generic >scenarios/engine/src/interface/system/shares.in
 
 bugs-table: ## measure how soon the planted bugs are found and write docs/measurements/bugs.md (about an hour on two cores)
 	cargo build --release -p squall-cli

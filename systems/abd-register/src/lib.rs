@@ -69,6 +69,10 @@ impl System for AbdRegister {
         &[FAST_READS]
     }
 
+    fn steadiness(&self, _: &Cluster<'_>) -> Steadiness {
+        Steadiness::default().answer_within(4)
+    }
+
     fn sometimes(&self) -> &'static [Sometimes] {
         &[READ_REPAIRED]
     }

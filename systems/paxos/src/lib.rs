@@ -73,6 +73,10 @@ impl System for Paxos {
             .elect_after(Duration::from_millis(least)..=Duration::from_millis(most))
     }
 
+    fn steadiness(&self, _: &Cluster<'_>) -> Steadiness {
+        Steadiness::default().keep_leader().answer_within(4)
+    }
+
     fn sometimes(&self) -> &'static [Sometimes] {
         &SOMETIMES
     }

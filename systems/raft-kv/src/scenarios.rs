@@ -7,6 +7,7 @@ macro_rules! files {
 /// From the gentlest to the harshest.
 pub(super) const FILES: &[(&str, &str)] = files![
     "calm",
+    "steady",
     "lossy-network",
     "slow-links",
     "narrow-links",

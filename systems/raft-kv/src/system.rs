@@ -13,7 +13,7 @@ use squall::scenario::{Model, Setting, log};
 use squall::situations::{Situation, Sometimes};
 use squall::system::{
     Answer, Assumptions, Attempt, Cluster, Footprint, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug,
-    Reporter, Survivors, System,
+    Reporter, Steadiness, Survivors, System,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -246,6 +246,30 @@ impl System for RaftKv {
 
     fn footprint(&self, process: &KvNode, _: &Cluster<'_>) -> Footprint {
         process.footprint()
+    }
+
+    fn steadiness(&self, cluster: &Cluster<'_>) -> Steadiness {
+        let Cluster { scenario, .. } = cluster;
+        let is_usual = |setting: &Setting| scenario.setting(setting) == setting.default();
+        let modes = [
+            log::PRE_VOTE,
+            log::CHECK_QUORUM,
+            log::LEASE,
+            log::QUIESCE,
+            log::FOLLOWER_READS,
+        ];
+        let mut others = self.settings().iter().filter(|setting| !modes.contains(setting));
+        // Tighter limits and a slow state machine make requests queue, and a preferred node may take over.
+        if !others.all(is_usual) || scenario.cluster.apply.max_ns > 0 || !scenario.apart.is_empty() {
+            return Steadiness::default();
+        }
+        let prompt = Steadiness::default().answer_within(5);
+        // A follower that a client wakes finds its leader silent, and the other quiet followers may elect it.
+        if is_usual(&log::QUIESCE) {
+            prompt.keep_leader()
+        } else {
+            prompt
+        }
     }
 
     fn is_led(&self, survivors: &Survivors<'_, KvNode>) -> bool {

@@ -3,6 +3,9 @@
 //! Each planted bug is sought with generic checks only, and with equal work for every scenario. A bug that is not
 //! found at once has one vote, which the scenarios divide as they found it. Work is counted in events, so the table is
 //! the same on every machine.
+//!
+//! Of raft-kv's scenarios only the swarms compete. Most others were written with its planted bugs in view, so they
+//! would win those, which says nothing about the next bug.
 
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, parse};
@@ -14,12 +17,10 @@ use std::collections::BTreeMap;
 const OVERHEAD: u64 = 1_000;
 /// A bug is sought until this many runs have failed.
 const FINDS: u64 = 10;
-/// A bug whose finds take less work than this for each scenario needs no help from the table.
-const COMMON: u64 = 6_000;
+/// A bug whose finds take less work than this needs no help from the table.
+const COMMON: u64 = 126_000;
 /// The parts of a vote.
 const VOTE: u64 = 1_000;
-/// How many times as much work goes by votes as into one run of each scenario.
-const BY_VOTES: u64 = 4;
 
 #[derive(clap::Args)]
 pub struct Arguments {
@@ -27,8 +28,11 @@ pub struct Arguments {
     #[arg(long)]
     generic: bool,
     /// The most work for one bug in one scenario, in events
-    #[arg(long, default_value_t = 50_000)]
+    #[arg(long)]
     events: u64,
+    /// How many times as much work goes by votes as into one run of each scenario
+    #[arg(long)]
+    weight: u64,
 }
 
 /// What one scenario has done.
@@ -47,14 +51,18 @@ pub fn print_table(arguments: &Arguments) {
     };
     // With `finds` in parts of a vote.
     let mut totals = BTreeMap::<String, Account>::new();
-    for system in systems {
-        let scenarios = load(system);
+    let mut round = 0;
+    for system in &systems {
+        let mut scenarios = load(system);
+        let work = |scenario| guarded(scenario, 0, RunOptions::default()).events + OVERHEAD;
+        round += scenarios.iter().map(work).sum::<u64>() / systems.len() as u64;
+        scenarios.retain(|scenario| arguments.generic || scenario.swarm.is_some());
         for bug in system.bugs.iter().filter(|bug| bug.is_harmful()) {
             let accounts = seek(bug, &scenarios, arguments.events);
             let sum = |of: fn(&Account) -> u64| accounts.iter().map(of).sum::<u64>();
             let (work, finds) = (sum(|account| account.work), sum(|account| account.finds));
             eprintln!("{} {}: {finds} finds in {work} events", system.name, bug.id);
-            if work < COMMON * scenarios.len() as u64 {
+            if work < COMMON {
                 continue;
             }
             for (scenario, account) in scenarios.iter().zip(&accounts) {
@@ -67,10 +75,9 @@ pub fn print_table(arguments: &Arguments) {
     }
     totals.retain(|_, total| total.runs > 0);
     let votes: u64 = totals.values().map(|total| total.finds).sum();
-    let round: u64 = totals.values().map(|total| total.work / total.runs).sum();
     println!("// Written by `make shares`. The comments give each scenario's part of the rare bugs' votes.\n&[");
     for (name, total) in &totals {
-        let share = BY_VOTES * round * total.finds / votes.max(1) / (total.work / total.runs);
+        let share = arguments.weight * round * total.finds / votes.max(1) / (total.work / total.runs);
         if share > 1 {
             let (share, permille) = (share.min(SHARE_MAX.into()), 1_000 * total.finds / votes);
             println!("    ({name:?}, {share}), // {}.{} %", permille / 10, permille % 10);

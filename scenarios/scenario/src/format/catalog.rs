@@ -37,6 +37,7 @@ macro_rules! files {
 /// no optional capability, and only the two swarms destroy synced data, of a system that claims to survive that.
 pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
     "calm",
+    "steady",
     "bad-network",
     "unlike-links",
     "impaired-links",

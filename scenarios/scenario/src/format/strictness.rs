@@ -18,6 +18,8 @@ pub struct Strictness {
     pub is_wipe_said_once: bool,
     /// `expect.bounded`: after recovery, logs and disks must shrink to what the system's settings promise.
     pub is_growth_bounded: bool,
+    /// `expect.steady`: until the first fault, the system must be as steady as it promises.
+    pub is_steady: bool,
 }
 
 impl Scenario {
@@ -31,10 +33,12 @@ impl Scenario {
 pub(super) fn read(top: &Section<'_>, network: &Network) -> Result<Strictness> {
     let workload = top.child("workload", "workload.", "[workload]")?;
     let disk = top.child("disk", "disk.", "[disk]")?;
+    let expect = top.child("expect", "expect.", "[expect]")?;
     let strictness = Strictness {
         is_refusal_final: workload.word("refusals", false, &REFUSALS)?,
         is_wipe_said_once: disk.word("wipe_notice", false, &WIPE_NOTICES)?,
-        is_growth_bounded: top.child("expect", "expect.", "[expect]")?.flag("bounded", false)?,
+        is_growth_bounded: expect.flag("bounded", false)?,
+        is_steady: expect.flag("steady", false)?,
     };
     if strictness.is_refusal_final && !network.client_connections {
         return Err(ReadError::unfit(

@@ -187,6 +187,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("expect.verdict", 2, OfSchema),
     ("expect.online", 15, OfSchema),
     ("expect.bounded", 60, OfSchema),
+    ("expect.steady", 60, OfSchema),
 
     ("fault.*.kind", 100, Value::Kind),
     ("fault.*.at", 0, Value::Moment),

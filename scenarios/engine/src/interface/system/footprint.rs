@@ -10,6 +10,7 @@
 /// let promised = Footprint::default().limit_log(applied - first, snapshot_every).limit_disk(1 << 20);
 /// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Footprint {
     /// The entries that the log has, and the most that it may have.
     log: Option<(u64, u64)>,

@@ -18,6 +18,7 @@ mod cluster;
 mod footprint;
 mod info;
 mod property;
+mod steadiness;
 
 pub use crate::scenario::{Assumptions, DataLoss};
 pub use bug::{NotPlanted, PlantedBug, UnknownBug};
@@ -26,6 +27,7 @@ pub use footprint::Footprint;
 pub use info::{Info, SHARE_MAX, UnknownSystem, all, default, find, of, register};
 pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
+pub use steadiness::Steadiness;
 
 use crate::operation::{Operation, Reply, Value};
 use crate::recovery::Quorums;
@@ -276,6 +278,13 @@ pub trait System: Sized + Send + Sync + 'static {
     fn footprint(&self, process: &Self::Process, cluster: &Cluster<'_>) -> Footprint {
         let _ = (process, cluster);
         Footprint::default()
+    }
+
+    /// Returns what the system promises for as long as nothing goes wrong. `expect.steady`, which the generic scenario
+    /// `steady` sets, holds it to that. By default nothing is promised.
+    fn steadiness(&self, cluster: &Cluster<'_>) -> Steadiness {
+        let _ = cluster;
+        Steadiness::default()
     }
 
     /// Returns the extra time that the most lagging nodes need to catch up when the faults end. It is added to the

@@ -2,7 +2,7 @@
 
 use super::Run;
 use crate::system::System;
-use simulator::{Process, Step, StepKind};
+use simulator::{NodeId, Process, Step, StepKind};
 
 impl<S: System> Run<'_, S> {
     #[inline(always)]
@@ -12,8 +12,16 @@ impl<S: System> Run<'_, S> {
         }
     }
 
+    /// Returns whether a node considers itself the primary. A system tells so through its process or its status.
+    pub(super) fn leads(&self, node: NodeId) -> bool {
+        let status = self.statuses[node.index()];
+        self.world.process(node).is_some_and(Process::is_primary)
+            || status.is_some_and(|status| status.is_primary == Some(true))
+    }
+
     #[inline(never)]
     fn pass_on_cues(&mut self, step: &Step) {
+        let leads = step.node.is_some_and(|node| self.leads(node));
         let Some(cues) = &mut self.cues else { return };
         cues.find_catches(|id| self.world.is_effective(id));
         match (step.kind, step.node) {
@@ -23,11 +31,7 @@ impl<S: System> Run<'_, S> {
             _ => {}
         }
         if let Some(node) = step.node {
-            // A system tells its role and epoch through its process, its status or its log, whichever it has.
-            let status = self.statuses[node.index()];
-            let is_primary = self.world.process(node).is_some_and(Process::is_primary);
-            let leads = is_primary || status.is_some_and(|status| status.is_primary == Some(true));
-            let epoch = status.map_or(0, |status| status.epoch);
+            let epoch = self.statuses[node.index()].map_or(0, |status| status.epoch);
             cues.note_standing(node, leads, epoch.max(self.watcher.term_of(node.index())));
         }
         for departure in self.world.take_departures() {

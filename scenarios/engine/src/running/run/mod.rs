@@ -20,6 +20,8 @@ mod prepare;
 mod refusals;
 mod report;
 mod runner;
+mod spinning;
+mod steady;
 mod watch;
 
 pub use allowance::SizeLimit;
@@ -322,6 +324,10 @@ struct Run<'a, S: System> {
     triggers: Triggers<'a>,
     /// Present if a fault waits for a cue.
     cues: Option<CueWatcher>,
+    /// Present while the system is held to its steadiness.
+    steady: Option<Box<steady::SteadyWatch>>,
+    /// How fast each node's timer fires.
+    spins: Vec<spinning::Spin>,
     /// An explicit run plan that overrides the seed.
     run_plan: Option<&'a RunPlan>,
     phase: Phase,
@@ -400,6 +406,8 @@ impl<S: System> Run<'_, S> {
             watcher: self.watcher.clone(),
             triggers: self.triggers.clone(),
             cues: self.cues.clone(),
+            steady: self.steady.clone(),
+            spins: self.spins.clone(),
             run_plan: self.run_plan,
             phase: self.phase.clone(),
             origins: self.origins.clone(),

@@ -177,6 +177,7 @@ impl<S: System> Run<'_, S> {
             let next = self.stop.map_or(until, |stop| stop.min(until));
             if let Some(step) = self.world.step_until(next) {
                 self.stepped(&step)?;
+                self.check_steadiness(&step)?;
                 self.look_for_cues(&step);
                 self.strike(self.world.events_of_instant())?;
             } else if self.world.halted().is_some() || (next < until && self.is_paused()) {

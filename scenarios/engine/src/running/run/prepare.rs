@@ -1,6 +1,8 @@
 //! Sets up a run: the world, the fault plan, and the checks that the scenario asks for.
 
 use super::allowance::Allowance;
+use super::spinning::Spin;
+use super::steady::SteadyWatch;
 use super::{LINEARIZABLE, Phase, Run, RunInputs, RunOptions, Steering};
 use crate::nemesis::{self, CueWatcher, Triggers};
 use crate::parameters::Parameters;
@@ -79,6 +81,8 @@ pub(super) fn prepared<'a, S: System>(
         watcher,
         triggers,
         cues,
+        steady: SteadyWatch::new(system, &cluster),
+        spins: vec![Spin::default(); draw.all_nodes().into()],
         run_plan,
         phase: Phase::Faults,
         stop: None,

@@ -137,6 +137,7 @@ impl<S: System> Run<'_, S> {
             }
             StepKind::Restarted => self.restarted(node),
             StepKind::Synced { .. } if self.scenario.strictness().is_wipe_said_once => self.world.forget_wipe(node),
+            StepKind::Timer => self.spins[node.index()].count(step)?,
             StepKind::Paused => self.watcher.paused(node.index()),
             StepKind::Resumed => self.watcher.resumed(node.index()),
             _ => {}

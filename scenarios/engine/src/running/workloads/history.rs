@@ -1,6 +1,7 @@
 //! Builds a history from the clients' records and checks it against the scenario's model.
 
 use super::client::OperationRecord;
+use super::offsets;
 use crate::operation::objects::{
     ACCOUNTS, BankCall, Call, CallResult, CounterCall, Datum, ListCall, LockCall, LogCall, OPENING_BALANCE, OrderCall,
     OrderState, PriorityQueueCall, QueueCall, RegistersCall, RegistersStep, SetCall, StackCall,
@@ -94,7 +95,8 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
     let mut history = History::new();
     history.set_clock(Clock::Nanoseconds);
     let mut order = Vec::with_capacity(recorded.len());
-    for operation in &recorded {
+    let by_offsets = effects.indexes.is_empty().then(|| offsets::find_places(&recorded));
+    for (number, operation) in recorded.iter().enumerate() {
         let asked = CheckerOp::of(&operation.operation);
         let id = history.invoke(operation.process, operation.call.0, asked.op());
         if let Some((time, reply)) = &operation.returned {
@@ -105,6 +107,7 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
             true => operation.applied.map(|index| (index, true)).or(effect),
             false => effect,
         };
+        let place = by_offsets.as_ref().and_then(|places| places[number]).or(place);
         order.extend(place.map(|place| (place, id)));
     }
     order.sort();

@@ -5,6 +5,7 @@
 
 pub mod client;
 pub mod history;
+mod offsets;
 pub mod online;
 pub mod operator;
 pub mod script;

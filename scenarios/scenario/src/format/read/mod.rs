@@ -468,6 +468,7 @@ fn expect(section: Section<'_>, faults: &[Fault], known: &KnownNames) -> Result<
         "verdict",
         "online",
         "bounded",
+        "steady",
     ])?;
     let strikes = faults.iter().filter_map(|fault| match fault.when {
         When::At { ns } => Some(ns),

@@ -92,6 +92,9 @@ impl Scenario {
         if self.strictness().is_growth_bounded || out.has_list("bounded") {
             out.raw("bounded", self.strictness().is_growth_bounded);
         }
+        if self.strictness().is_steady || out.has_list("steady") {
+            out.raw("steady", self.strictness().is_steady);
+        }
         out.text
     }
 

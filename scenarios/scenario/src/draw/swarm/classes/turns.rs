@@ -64,10 +64,12 @@ pub(super) const LEASE_RESTART: Class = Class {
             When::Every(around(2 * scales.election)),
             leave_bare_quorum(scenario),
         );
-        // Both at once, or the leader's next message would remind the node of its promise.
-        let asked = When::Reached(at_cue(Cue::Incoming(Kinds::Rare), 100, draws.of(&[1, 2, 4])));
-        add(scenario, asked, isolate_leader(around(scales.timeout)));
+        // Not always: the answers to the rival are rare messages too, and a restart would end its campaign.
+        let asked = When::Reached(at_cue(Cue::Incoming(Kinds::Rare), 40, 10));
         add(scenario, asked, bounce(scales));
+        // Or the leader's next message would remind the node of its promise.
+        let is_back = When::Reached(at_cue(Cue::Restarted, 100, 20));
+        add(scenario, is_back, isolate_leader(around(scales.timeout)));
     },
 };
 

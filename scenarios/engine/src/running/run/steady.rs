@@ -1,0 +1,196 @@
+//! `expect.steady`: while nothing has gone wrong, a system must keep what its [`Steadiness`] promises.
+//!
+//! The check begins one election timeout after the first operation was served, since rivals of the first leader may
+//! still be under way until then. It ends with the first fault of any class, and a run with an operator has none.
+
+use super::{Checked, Run};
+use crate::system::{Cluster, Steadiness, System};
+use crate::verdict::{Failure, FailureKind};
+use simulator::{ClientId, Duration, NodeId, Step, StepKind, Time};
+use std::collections::BTreeMap;
+
+/// The property's name in a failure.
+const STEADY: &str = "steady";
+
+/// What is known of a run that is held to its system's promises.
+#[derive(Clone, Debug)]
+pub(super) struct SteadyWatch {
+    promised: Steadiness,
+    /// The longest time from a request's arrival to that of its response.
+    patience: Option<Duration>,
+    election: Duration,
+    /// When the check begins, once an operation has been served.
+    from: Option<Time>,
+    leader: Option<NodeId>,
+    /// The arrival of each client's unanswered request.
+    waiting: BTreeMap<ClientId, Step>,
+}
+
+impl SteadyWatch {
+    /// Returns the watch of a run, or `None` if there is nothing to check.
+    pub(super) fn new<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Self>> {
+        let scenario = cluster.scenario;
+        if !scenario.strictness().is_steady || scenario.operator.is_some() || !scenario.orders.is_empty() {
+            return None;
+        }
+        let mut promised = system.steadiness(cluster);
+        let (latency, sync) = (scenario.network.latency.max_ns, scenario.disk.sync.max_ns);
+        let round_trip = 2 * latency + sync;
+        let timeouts = system.assumptions(cluster).election();
+        let timeouts = timeouts.unwrap_or(scenario.cluster.election);
+        // With shorter timeouts, correct nodes depose their leaders, and requests wait for the next.
+        if timeouts.min_ns < 2 * scenario.cluster.heartbeat_ns + 4 * round_trip {
+            promised = Steadiness::default();
+        }
+        let allow = |trips: u32| {
+            round_trip
+                .saturating_mul(trips.into())
+                .saturating_add(sync * u64::from(cluster.clients()))
+        };
+        (promised != Steadiness::default()).then(|| {
+            Box::new(Self {
+                promised,
+                patience: promised.round_trips.map(allow).map(Duration),
+                election: Duration(timeouts.max_ns),
+                from: None,
+                leader: None,
+                waiting: BTreeMap::new(),
+            })
+        })
+    }
+
+    /// Returns the failure of a request that has waited too long when `step` comes.
+    fn find_late_answer(&mut self, step: &Step) -> Option<Failure> {
+        let patience = self.patience?;
+        let mut waiting = self.waiting.iter();
+        if let Some((client, request)) = waiting.find(|(_, request)| step.time.0 - request.time.0 > patience.0) {
+            let (node, trips) = (request.node?, self.promised.round_trips?);
+            let message = format!(
+                "{client} had no answer {patience} after its request reached {node} in event {}. No fault has been \
+                 injected, and the system promises an answer within {trips} round trips",
+                request.seq
+            );
+            return Some(blame(node, "late-answer", message));
+        }
+        match step.kind {
+            StepKind::Request { from } => _ = self.waiting.entry(from).or_insert(*step),
+            StepKind::Response { client, .. } => _ = self.waiting.remove(&client),
+            _ => {}
+        }
+        None
+    }
+
+    /// Returns the failure of a change of leader, given whether `node` leads after its step.
+    fn find_lost_leader(&mut self, node: NodeId, leads: bool) -> Option<Failure> {
+        let leader = match self.leader {
+            None if leads && self.promised.keeps_leader => *self.leader.insert(node),
+            leader => leader?,
+        };
+        let change = match (node == leader, leads) {
+            (true, false) => format!("{leader} no longer leads"),
+            (false, true) => format!("{node} has taken the lead from {leader}"),
+            _ => return None,
+        };
+        let message = format!("{change}. No fault has been injected, and the system promises to keep its leader");
+        Some(blame(node, "leader-lost", message))
+    }
+}
+
+fn blame(node: NodeId, place: &str, message: String) -> Failure {
+    Failure {
+        node: Some(node.0.into()),
+        nodes: vec![node.0.into()],
+        ..Failure::new(FailureKind::Liveness, STEADY, place, message)
+    }
+}
+
+impl<S: System> Run<'_, S> {
+    /// Checks a step of the fault phase.
+    #[inline(always)]
+    pub(super) fn check_steadiness(&mut self, step: &Step) -> Checked {
+        match self.steady {
+            None => Ok(()),
+            Some(_) => self.hold_to_promises(step),
+        }
+    }
+
+    #[inline(never)]
+    fn hold_to_promises(&mut self, step: &Step) -> Checked {
+        let standing = step.node.map(|node| (node, self.leads(node)));
+        let Some(watch) = &mut self.steady else { return Ok(()) };
+        if let (None, StepKind::Response { client, .. }) = (watch.from, step.kind) {
+            let recorded = self
+                .world
+                .client(client)
+                .client()
+                .and_then(|client| client.recorded().last());
+            let is_served = recorded.is_some_and(|last| last.returned.is_some() && !last.is_refused());
+            watch.from = is_served.then(|| step.time + watch.election);
+        }
+        if watch.from.is_none_or(|from| step.time < from) {
+            return Ok(());
+        }
+        let lost = standing.and_then(|(node, leads)| watch.find_lost_leader(node, leads));
+        let Some(failure) = lost.or_else(|| watch.find_late_answer(step)) else {
+            return Ok(());
+        };
+        if !self.world.exposure().is_zero() || !self.world.applied().is_empty() {
+            self.steady = None;
+            return Ok(());
+        }
+        Err(Box::new(Failure {
+            event: Some(step.seq),
+            time: Some(step.time.0),
+            ..failure
+        }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn watch(promised: Steadiness) -> SteadyWatch {
+        SteadyWatch {
+            promised,
+            patience: promised.round_trips.map(|_| Duration(10)),
+            election: Duration::ZERO,
+            from: Some(Time(0)),
+            leader: None,
+            waiting: BTreeMap::new(),
+        }
+    }
+
+    #[test]
+    fn a_request_waits_from_its_first_arrival_until_any_response() {
+        let (client, from) = (ClientId(1), NodeId(2));
+        let (request, response) = (StepKind::Request { from: client }, StepKind::Response { from, client });
+        let find_late = |steps: &[(u64, StepKind)]| {
+            let mut watch = watch(Steadiness::default().answer_within(1));
+            steps.iter().position(|&(seq, kind)| {
+                let (time, node) = (Time(seq), Some(from));
+                watch.find_late_answer(&Step { time, seq, node, kind }).is_some()
+            })
+        };
+        assert_eq!(find_late(&[(1, request), (11, response), (99, StepKind::Timer)]), None);
+        assert_eq!(find_late(&[(1, request), (12, response)]), Some(1));
+        assert_eq!(find_late(&[(1, request), (9, request), (12, StepKind::Timer)]), Some(2));
+    }
+
+    #[test]
+    fn only_a_system_that_promises_so_must_keep_its_leader() {
+        let find_change = |promised, standings: &[(u16, bool)]| {
+            let mut watch = watch(promised);
+            let mut all = standings.iter();
+            all.position(|&(node, leads)| watch.find_lost_leader(NodeId(node), leads).is_some())
+        };
+        let keeps = Steadiness::default().keep_leader();
+        assert_eq!(
+            find_change(keeps, &[(0, false), (1, true), (0, false), (1, true)]),
+            None
+        );
+        assert_eq!(find_change(keeps, &[(1, true), (1, false)]), Some(1));
+        assert_eq!(find_change(keeps, &[(1, true), (0, true)]), Some(1));
+        assert_eq!(find_change(Steadiness::default(), &[(1, true), (0, true)]), None);
+    }
+}

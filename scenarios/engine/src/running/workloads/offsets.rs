@@ -1,0 +1,149 @@
+//! Suggests an order for the operations on an event log, from the offsets in their answers.
+//!
+//! This is for a system that reports no order of its own. Without it, the search would try the appends of unknown
+//! outcome in every order. The checker replays the suggestion, so a wrong one costs only time.
+
+use super::client::OperationRecord;
+use crate::operation::objects::{Call, CallResult, Datum, LogCall};
+use crate::operation::{Key, Operation, Reply};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Where an operation stands: the length of its log afterwards, and whether it is a fetch, which follows the append.
+pub(super) type Place = (u64, bool);
+
+/// What the answers show of one log.
+#[derive(Default)]
+struct Shown {
+    /// The offset of each record that was acknowledged or fetched.
+    offsets: BTreeMap<i64, u64>,
+    /// The length that each answer proves, with the time of the answer.
+    lengths: Vec<(u64, u64)>,
+}
+
+/// Returns the place of each operation in `recorded`, which is in the order of the calls, or `None` to leave it out.
+pub(super) fn find_places(recorded: &[&OperationRecord]) -> Vec<Option<Place>> {
+    let mut logs = BTreeMap::<Key, Shown>::new();
+    for record in recorded {
+        if let (Some((key, call)), Some((time, answer))) = (as_call(record), as_answer(record)) {
+            logs.entry(key).or_default().add(call, answer, time);
+        }
+    }
+    let mut gaps: BTreeMap<Key, _> = logs
+        .iter()
+        .map(|(key, log)| (*key, log.list_gaps().into_iter()))
+        .collect();
+    let find = |record: &&OperationRecord| {
+        let (key, call) = as_call(record)?;
+        let log = logs.get(&key)?;
+        match (call, as_answer(record)) {
+            // An append without an answer has no deadline, so the earliest are best for offsets that nobody has seen.
+            (LogCall::Append(value), _) => {
+                let offset = log.offsets.get(value).copied().or_else(|| gaps.get_mut(&key)?.next())?;
+                Some((offset + 1, false))
+            }
+            (LogCall::Fetch(from), Some((_, Datum::List(records)))) if !records.is_empty() => {
+                Some((from.unsigned_abs() + records.len() as u64, true))
+            }
+            // An empty answer shows only that the log was short, so it stands as early as it may.
+            (LogCall::Fetch(_), Some(_)) => {
+                let before = log.lengths.iter().filter(|(_, time)| *time < record.call.0);
+                Some((before.map(|(length, _)| *length).max().unwrap_or(0), true))
+            }
+            (LogCall::Fetch(_), None) => None,
+        }
+    };
+    recorded.iter().map(find).collect()
+}
+
+impl Shown {
+    fn add(&mut self, call: &LogCall, answer: &Datum, time: u64) {
+        let (first, records) = match (call, answer) {
+            (LogCall::Append(value), Datum::Number(offset)) => (*offset, &[Datum::Number(*value)][..]),
+            (LogCall::Fetch(from), Datum::List(records)) => (*from, &records[..]),
+            _ => return,
+        };
+        // No run has that many operations, and a wrong answer must not make the gaps endless.
+        let Ok(first) = u32::try_from(first).map(u64::from) else {
+            return;
+        };
+        for (record, offset) in records.iter().zip(first..) {
+            if let Datum::Number(value) = record {
+                self.offsets.insert(*value, offset);
+            }
+        }
+        if !records.is_empty() {
+            self.lengths.push((first + records.len() as u64, time));
+        }
+    }
+
+    /// Returns the first offsets below the end whose records nobody has seen.
+    fn list_gaps(&self) -> Vec<u64> {
+        const GAPS_MAX: usize = 1 << 16;
+        let taken: BTreeSet<u64> = self.offsets.values().copied().collect();
+        let all = 0..taken.last().copied().unwrap_or(0);
+        all.filter(|offset| !taken.contains(offset)).take(GAPS_MAX).collect()
+    }
+}
+
+fn as_call(record: &OperationRecord) -> Option<(Key, &LogCall)> {
+    match &record.operation {
+        Operation::Call {
+            key,
+            call: Call::Log(call),
+        } => Some((*key, call)),
+        _ => None,
+    }
+}
+
+fn as_answer(record: &OperationRecord) -> Option<(u64, &Datum)> {
+    match &record.returned {
+        Some((
+            time,
+            Reply::Answer {
+                answer: CallResult::Value(datum),
+            },
+        )) => Some((time.0, datum)),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::history::{EffectIndexes, history, judge};
+    use super::*;
+    use crate::scenario::Model;
+    use checker::linearizability::Options;
+    use simulator::Time;
+
+    fn record(at: u64, call: LogCall, answer: Option<Datum>) -> OperationRecord {
+        let reply = |datum| Reply::Answer {
+            answer: CallResult::Value(datum),
+        };
+        OperationRecord {
+            process: at as u32,
+            call: Time(10 * at),
+            event: at,
+            operation: Operation::Call {
+                key: 0,
+                call: Call::Log(call),
+            },
+            returned: answer.map(|datum| (Time(10 * at + 1), reply(datum))),
+            end: None,
+            command: (0, at),
+            applied: None,
+        }
+    }
+
+    #[test]
+    fn many_appends_of_unknown_outcome_are_placed_by_what_was_seen_of_them() {
+        let mut all: Vec<_> = (0..30).map(|at| record(at, LogCall::Append(at as i64), None)).collect();
+        let list = |values: &[i64]| Some(Datum::List(values.iter().copied().map(Datum::Number).collect()));
+        all.push(record(30, LogCall::Fetch(12), list(&[29, 17, 3])));
+        all.push(record(31, LogCall::Fetch(15), list(&[])));
+        all.push(record(32, LogCall::Append(99), Some(Datum::Number(20))));
+        let seen = history(all.iter().collect(), &EffectIndexes::default());
+        assert_eq!(seen.order.len(), 23);
+        let report = judge(Model::EventLog, &seen, &Options::default()).unwrap();
+        assert!(report.is_linearizable(), "{report:?}");
+    }
+}
