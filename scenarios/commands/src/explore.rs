@@ -12,7 +12,7 @@ use indicatif::ProgressBar;
 use serde::Serialize;
 use squall_base::notices::attempt;
 use squall_base::seed::{format_seed, parse_seed};
-use squall_base::shell::quote;
+use squall_base::shell::{quote, quote_argument};
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::{counted, grouped, span};
 use squall_base::{TOOL, exit, program};
@@ -166,7 +166,7 @@ fn name_unfinished(left: &Unfinished<Candidate>, subjects: &[Subject]) -> Unfini
 fn repeat_command() -> String {
     let words = std::env::args_os().skip(1);
     words.fold(program::name().to_owned(), |line, word| {
-        format!("{line} {}", quote(&word.to_string_lossy()))
+        format!("{line} {}", quote_argument(&word.to_string_lossy()))
     })
 }
 

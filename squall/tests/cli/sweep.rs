@@ -388,3 +388,32 @@ fn a_failure_with_a_long_trace_has_the_story_and_the_page_of_the_smaller_run_or_
     assert!(table(&whole).len() > 1, "{whole}");
     assert_eq!(table(&story), table(&whole));
 }
+
+#[test]
+fn a_sweep_that_is_given_only_a_time_shares_it_by_yield() {
+    let sweep = |name: &str, more: &[&str]| {
+        let out = folder(name);
+        let args = [
+            "sweep", "--time", "1h", "--bug", "E9", "--shrink", "off", "--format", "json", "--out",
+        ];
+        let json = squall(&[&args[..], &[out.to_str().unwrap()], more].concat()).json();
+        let runs = |scenario: &Value| scenario["runs"].as_u64().unwrap();
+        let runs: Vec<u64> = json["scenarios"].as_array().unwrap().iter().map(runs).collect();
+        (runs, json["failures"][0]["replay"].as_str().unwrap().to_owned(), out)
+    };
+    let (runs, replay, out) = sweep("shared", &["-j", "1"]);
+    assert!(runs.contains(&0) && runs.iter().any(|runs| *runs > 2), "{runs:?}");
+    assert_eq!(shell(&replay).code, Some(100), "{replay}");
+
+    // Workers and later readers learn the shares from the sweep's header.
+    let isolated = sweep("shared-isolated", &["--isolate", "-j", "2"]);
+    assert_eq!((&isolated.0, &isolated.1), (&runs, &replay));
+    let resumed = squall(&["sweep", "--resume", out.to_str().unwrap(), "--format", "json"]).json();
+    assert_eq!(resumed["failures"][0]["replay"], *replay);
+
+    let (equal, ..) = sweep("not-shared", &["--tag", "membership"]);
+    assert!(
+        equal.iter().max().unwrap() - equal.iter().min().unwrap() <= 1,
+        "{equal:?}"
+    );
+}

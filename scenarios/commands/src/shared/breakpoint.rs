@@ -8,7 +8,7 @@ use crate::terminal::output::{self, print_error};
 use crate::terminal::watchdog::exit_now;
 use simulator::{EventLine, NodeId, TraceSink};
 use squall_base::plain;
-use squall_base::shell::quote;
+use squall_base::shell::quote_argument;
 use squall_engine::run::{Handler, list_handlers};
 use squall_engine::scenario::Scenario;
 use squall_engine::watchdog;
@@ -121,14 +121,6 @@ fn advise_debuggers() -> String {
     let words: Vec<String> = words.map(|word| quote_argument(&word.to_string_lossy())).collect();
     let call = words.join(" ");
     format!("  gdb -ex run --args {call}\n  lldb -o run -- {call}")
-}
-
-/// Quotes a word for the shell, and leaves a flag a flag.
-fn quote_argument(word: &str) -> String {
-    match word.trim_start_matches('-') {
-        "" if !word.is_empty() => word.to_owned(),
-        rest => word[..word.len() - rest.len()].to_owned() + &quote(rest),
-    }
 }
 
 /// Stops in the debugger, and returns whether there is one.

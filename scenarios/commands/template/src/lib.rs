@@ -16,6 +16,7 @@ squall::planted_bugs! {
     /// Deliberate bugs. A scenario that does not find them would not find yours.
     pub enum Mutant {
         SendBeforeSync = "send-before-sync", "the primary sends entries before its sync", breaks "decided-agrees";
+        WaitForTimer = "wait-for-timer", "the primary sends new entries only when its timer fires", breaks "steady";
     }
 }
 
@@ -69,6 +70,11 @@ impl System for Adapter {
         Assumptions::usual(cluster.scenario)
             .lose_at_most(0, [PRIMARY])
             .lose_at_most((nodes - 1) / 2, (0..nodes).map(NodeId))
+    }
+
+    fn steadiness(&self, _: &Cluster<'_>) -> Steadiness {
+        // While nothing goes wrong, no request waits for a timer.
+        Steadiness::default().answer_within(4)
     }
 
     fn properties(&self) -> Vec<OwnProperty<Node>> {

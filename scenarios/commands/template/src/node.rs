@@ -153,7 +153,9 @@ impl Process for Node {
         self.durable = self.syncing.take().expect("a sync is under way");
         if self.is_primary() {
             self.decide(ctx);
-            self.replicate_to_all(ctx);
+            if self.config.mutant != Some(Mutant::WaitForTimer) {
+                self.replicate_to_all(ctx);
+            }
         } else {
             ctx.send(PRIMARY, Message::Stored { entries: self.durable });
         }

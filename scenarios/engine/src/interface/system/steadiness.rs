@@ -27,8 +27,8 @@ impl Steadiness {
     }
 
     /// Promises that a node answers or refuses each request within this many round trips, so without waiting for a
-    /// timer. A round trip is twice the longest `network.latency` and the longest `disk.sync`. One more sync for each
-    /// client is allowed on top, since their writes may queue.
+    /// timer. A round trip is twice the longest `network.latency` and the longest `disk.sync`. The way back to the
+    /// client is allowed on top, and one sync for each client, since their writes may queue.
     #[must_use]
     pub fn answer_within(self, round_trips: u32) -> Self {
         let round_trips = Some(round_trips);

@@ -9,6 +9,7 @@ use crate::verdict::{Failure, FailureKind};
 use crate::workloads::history::{self, ClientHistory};
 use checker::history::OperationId;
 use checker::linearizability::{OperationLine, Options, Refusal, Report, Verdict};
+use checker::models::ModelMismatch;
 use simulator::trace::events::{HistoryChecked, HistoryVerdict};
 use simulator::{ClientOf, Process, World};
 
@@ -22,7 +23,8 @@ const STEPS_MAX: u64 = 2_000_000;
 pub(super) struct Judgement<'s> {
     model: Model,
     seen: &'s ClientHistory,
-    report: Report,
+    /// The workload's operations fit its model, so a mismatch is the fault of an answer.
+    report: Result<Report, ModelMismatch>,
 }
 
 impl<'s> Judgement<'s> {
@@ -32,13 +34,17 @@ impl<'s> Judgement<'s> {
             steps_max: STEPS_MAX,
             ..Options::default()
         };
-        let report = history::judge(model, seen, &options).expect("the workload's operations fit its model");
+        let report = history::judge(model, seen, &options);
         Self { model, seen, report }
     }
 
     /// Returns the failure, unless the history is linearizable.
     pub(crate) fn failure(&self) -> Option<Failure> {
-        match &self.report.verdict {
+        let report = match &self.report {
+            Ok(report) => report,
+            Err(mismatch) => return Some(self.blame_answer(mismatch)),
+        };
+        match &report.verdict {
             Verdict::Linearizable(_) => None,
             Verdict::NotLinearizable(refusal) => Some(self.refused(refusal)),
             Verdict::Unknown(unfinished) => Some(Failure::new(
@@ -47,6 +53,20 @@ impl<'s> Judgement<'s> {
                 "budget",
                 unfinished.to_string(),
             )),
+        }
+    }
+
+    fn blame_answer(&self, mismatch: &ModelMismatch) -> Failure {
+        let ModelMismatch { id, described, .. } = mismatch;
+        let message = format!(
+            "a client got an answer that its operation cannot have: `{described}`. A node has sent the answer to \
+             another request, or `System::answer` translates it wrongly"
+        );
+        Failure {
+            event: self.seen.end(*id),
+            time: self.seen.history.operation(*id).returned,
+            operations: vec![self.seen.call(*id)],
+            ..Failure::new(FailureKind::Safety, LINEARIZABLE, "unfit-answer", message)
         }
     }
 
@@ -65,16 +85,18 @@ impl<'s> Judgement<'s> {
 
     /// Records the result in the trace.
     pub(crate) fn tell<P: Process, C: ClientOf<P>>(&self, world: &mut World<P, C>) {
-        world.tell(None, None, || self.told());
+        if let Ok(report) = &self.report {
+            world.tell(None, None, || self.told(report));
+        }
     }
 
-    fn told(&self) -> HistoryChecked {
+    fn told(&self, report: &Report) -> HistoryChecked {
         let lines = |lines: &[OperationLine]| self.calls(lines.iter().map(|line| line.id));
         let told = HistoryChecked {
             model: self.model.name().to_owned(),
             verdict: HistoryVerdict::Linearizable,
-            operations: self.report.operations as u64,
-            objects: self.report.keys as u64,
+            operations: report.operations as u64,
+            objects: report.keys as u64,
             orders: Vec::new(),
             stuck: None,
             core: Vec::new(),
@@ -82,7 +104,7 @@ impl<'s> Judgement<'s> {
             sentence: String::new(),
             details: String::new(),
         };
-        match &self.report.verdict {
+        match &report.verdict {
             Verdict::Linearizable(witness) => HistoryChecked {
                 orders: witness
                     .orders()
@@ -110,5 +132,34 @@ impl<'s> Judgement<'s> {
 
     fn calls(&self, ids: impl Iterator<Item = OperationId>) -> Vec<u64> {
         ids.map(|id| self.seen.call(id)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::operation::{Operation, Reply};
+    use crate::workloads::client::OperationRecord;
+    use crate::workloads::history::EffectIndexes;
+    use simulator::Time;
+
+    #[test]
+    fn an_answer_of_the_wrong_kind_is_the_fault_of_the_system() {
+        let read = OperationRecord {
+            process: 0,
+            call: Time(1),
+            event: 5,
+            operation: Operation::Read { key: 0 },
+            returned: Some((Time(2), Reply::Swapped { swapped: true })),
+            end: Some(8),
+            command: (0, 1),
+            applied: None,
+        };
+        let seen = history::history(vec![&read], &EffectIndexes::default());
+        let failure = Judgement::of(Model::Kv, &seen).failure().unwrap();
+        assert_eq!(
+            (&*failure.signature, failure.event),
+            ("linearizable/unfit-answer", Some(8))
+        );
     }
 }

@@ -42,11 +42,8 @@ impl SteadyWatch {
         if timeouts.min_ns < 2 * scenario.cluster.heartbeat_ns + 4 * round_trip {
             promised = Steadiness::default();
         }
-        let allow = |trips: u32| {
-            round_trip
-                .saturating_mul(trips.into())
-                .saturating_add(sync * u64::from(cluster.clients()))
-        };
+        let extra = scenario.network.client_latency.max_ns + sync * u64::from(cluster.clients());
+        let allow = |trips: u32| round_trip.saturating_mul(trips.into()).saturating_add(extra);
         (promised != Steadiness::default()).then(|| {
             Box::new(Self {
                 promised,
