@@ -203,7 +203,7 @@ impl Node {
         // A crash could take an entry that is not durable from the primary, and leave it on a backup.
         let end = match self.config.mutant {
             Some(Mutant::SendBeforeSync) => self.log.len(),
-            None => self.durable,
+            _ => self.durable,
         };
         let start = self.stored[&backup];
         let message = Message::Replicate {
