@@ -67,3 +67,11 @@ pub fn assert_capsules_fail(binary: &str, system: &str, defects: impl IntoIterat
         assert!(report.contains("\"stale\": false"), "{system}-{defect}: {report}");
     }
 }
+
+/// Asserts that a capsule passes once the setting `new` stands in place of `old`.
+pub fn assert_mended(binary: &str, defect: &str, old: &str, new: &str) {
+    let text = std::fs::read_to_string(format!("../capsules/{defect}.capsule.json")).unwrap();
+    let mended = format!("{}/{defect}-mended.capsule.json", env!("CARGO_TARGET_TMPDIR"));
+    std::fs::write(&mended, text.replace(old, new)).unwrap();
+    replay(binary, &mended, "pass");
+}

@@ -6,26 +6,23 @@ mod message;
 mod node;
 mod observer;
 
-use squall::kit::{self, Options};
-use squall::prelude::*;
+use squall::{kit, kit::Options, prelude::*};
 
 /// The adapter that describes the system to Squall.
-#[derive(Clone, Copy, Debug)]
 pub struct NoraftKv;
 
 /// Registers the system. Doing this here compiles the code that runs it once, for the binary and all tests.
-pub fn info() -> &'static squall::system::Info {
-    squall::register(NoraftKv)
+pub fn register() -> squall::Registered {
+    NoraftKv.into()
 }
 
 impl System for NoraftKv {
     type Process = node::Server;
 
     kit::defaults! {
-        service(members, campaign),
-        inspect(service), logbook(book), members(book),
-        properties("legal-roles", "configuration-of-log", "quorum-overlap"),
-        assumptions,
+        service(members, campaign), inspect(service), logbook(book), members(book), assumptions,
+        properties("legal-roles", "configuration-of-log", "quorum-overlap", "election-restriction",
+            "elected-by-quorum", "acknowledged-durable", "committed-acknowledged"),
         bugs(SentBeforeSync, TermForgotten, OwnEntriesForgotten, SnapshotNotWritten, AnsweredBeforeCommit,
             ReadOnLeadersWord, SnapshotWithoutSessions; Mutant::PLANTED),
     }
@@ -59,13 +56,13 @@ impl System for NoraftKv {
 kit::settings! {
     pub struct Settings {
         snapshot_every: count = kit::SNAPSHOT_EVERY;
-        /// messages that arrive during a sync are all handled before any action is executed, as in the documentation's
-        /// loop
+        /// messages that arrive during a sync are all handled before any action is executed, as documented
         merges_messages: flag(false);
+        /// like `merges_messages`, but entries are stored before a message of a later term can replace them
+        merges_safely: flag(false), drawn [false, true];
         /// entries are sent to peers before they are durable on the leader
         broadcasts_early: flag(false), drawn [false, true];
-        /// a read waits until the leader has committed an entry of its own term; the documentation of `Node::heartbeat`
-        /// omits this
+        /// a read waits until the leader has committed an entry of its own term, which `Node::heartbeat` omits
         reads_after_own_entry: flag(true);
         /// vote requests flagged by `could_be_disruptive_request_vote` are ignored
         ignores_disruption: flag(true);

@@ -4,8 +4,7 @@
 use noraft::{ClusterConfig, LogEntries, LogEntry, LogIndex, LogPosition, NodeId, Term};
 use serde::{Deserialize, Serialize};
 use squall::kit::{self, LogMark};
-use squall::logbook::{Members, digest};
-use squall::prelude::{Command, EntryMark, Operation};
+use squall::{logbook::Members, logbook::digest, prelude::*};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The commands, by log position: "a `LogPosition` uniquely identifies a `LogEntry` stored within a cluster".

@@ -1,5 +1,5 @@
 //! The Squall command line for this system.
 
 fn main() -> std::process::ExitCode {
-    squall::main([noraft_kv::NoraftKv.into()])
+    squall::main([noraft_kv::register()])
 }

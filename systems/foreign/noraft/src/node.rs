@@ -2,8 +2,7 @@
 //! order, and continue once the writes are durable.
 
 use super::log::{self, Commands, Configuration, Entries, Saved, Snapshot, describe, mark, marks, position};
-use super::message::Message;
-use super::{Mutant, Settings};
+use super::{Mutant, Settings, message::Message};
 use noraft::Message::{AppendEntriesCall, AppendEntriesReply};
 use noraft::{Action, ClusterConfig, Log, LogEntries, LogIndex, LogPosition, Node, Term};
 use squall::kit::{Journal, Mistake, Options, Request, Response, Service, require};
@@ -33,7 +32,7 @@ pub struct Server {
     pub(super) raft: Node,
     pub(super) commands: Commands,
     pub(super) book: Logbook,
-    journal: Journal<Saved, Message, LogWrite>,
+    journal: Journal<Saved, Message, (LogWrite, Vec<(NodeId, noraft::Message)>)>,
     pub(super) service: Service<Awaited>,
     inbox: VecDeque<Input>,
     pub(super) snapshot: Snapshot,
@@ -51,8 +50,7 @@ impl Process for Server {
     type Request = Request;
     type Response = Response;
 
-    fn boot(config: &Self::Config, image: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
-        let (options, settings, mutant) = *config;
+    fn boot(&(options, settings, mutant): &Self::Config, image: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
         let (journal, records) = Journal::<Saved, _, _>::recover(image, &options);
         let (mut commands, mut snapshot, mut hard) = (Commands::new(), Snapshot::default(), (0, None));
         let mut log = Log::new(ClusterConfig::new(), LogEntries::new(LogPosition::ZERO));
@@ -134,28 +132,29 @@ impl Process for Server {
 }
 
 impl Server {
-    fn has(&self, mutant: Mutant) -> bool {
-        self.mutant == Some(mutant)
-    }
-
     /// Handles the queued inputs and this one, unless the writes of earlier inputs are still syncing.
     fn work(&mut self, input: Option<Input>, ctx: &mut Ctx<'_>) {
         self.inbox.extend(input);
         loop {
-            let written = self.journal.release(ctx).unwrap_or_default();
+            let (written, sent) = self.journal.release(ctx).unwrap_or_default();
             if !self.journal.is_idle() {
                 return;
             }
-            self.finish(written, ctx);
+            self.report(ctx);
+            self.book.durable(written);
+            sent.iter().for_each(|(to, call)| self.report_sent(*to, call));
+            self.finish(ctx);
             let Some(input) = self.inbox.pop_front() else { return };
             let covered = self.snapshot.last;
             self.handle(input, ctx);
             // Commands that are proposed one after the other share their actions: "pipelining".
             // A sole voter's commands count once they are durable, which must be before its members change.
             let is_alone = self.raft.config().voters.len() == 1;
+            let replaces = |raft: &Node, by| raft.actions().append_log_entries.is_some() && by > raft.current_term();
             while let Some(next) = self.inbox.pop_front_if(|next| match next {
                 Input::Request(_, request) => !(is_alone && request.operation.changes_members()),
-                _ => self.settings.merges_messages,
+                Input::Message(next) if replaces(&self.raft, next.call.term()) => self.settings.merges_messages,
+                _ => self.settings.merges_messages || self.settings.merges_safely,
             }) {
                 self.handle(next, ctx);
             }
@@ -259,63 +258,42 @@ impl Server {
                 Action::BroadcastMessage(call) => {
                     // "Integrations may pipeline outbound messages earlier", but must not expose non-durable state.
                     let is_safe = matches!(call, AppendEntriesCall { commit_index, .. } if commit_index <= applied);
-                    for (to, message) in self.raft.peers().map(|peer| self.pack(peer, call.clone())) {
-                        match self.settings.broadcasts_early && is_safe && saved.hard.is_none() {
-                            true => ctx.send(to, message),
-                            false => outbox.push((to, message)),
-                        }
+                    let messages = self.raft.peers().map(|peer| self.pack(peer, call.clone()));
+                    match self.settings.broadcasts_early && is_safe && saved.hard.is_none() {
+                        true => messages.for_each(|(to, message)| ctx.send(to, message)),
+                        false => outbox.extend(messages),
                     }
                 }
                 Action::SendMessage(to, call) => outbox.push(self.pack(to, call)),
                 Action::InstallSnapshot(to) => outbox.push(self.pack_snapshot(to)),
             }
         }
+        let others = outbox.iter().filter(|(_, message)| message.entries.is_none());
+        let receipt = (written, others.map(|(to, sent)| (*to, sent.call.clone())).collect());
         if saved == Saved::default() {
-            return self.journal.defer(outbox, written, ctx);
+            return self.journal.defer(outbox, receipt, ctx);
         }
         self.journal.append(&saved, ctx);
-        self.journal.flush(outbox, written, ctx);
+        self.journal.flush(outbox, receipt, ctx);
     }
 
-    /// Applies committed entries and answers clients, now that the writes are durable.
-    fn finish(&mut self, written: LogWrite, ctx: &mut Ctx<'_>) {
-        self.report(ctx);
-        self.book.durable(written);
-        self.book.committed(self.raft.commit_index().get(), ctx);
-        let end = match self.has(Mutant::AppliedWhenAppended) {
-            true => self.raft.log().last_position().index,
-            false => self.raft.commit_index(),
+    /// Applies committed entries, answers clients and takes a snapshot if one is due, now that the writes are durable.
+    fn finish(&mut self, ctx: &mut Ctx<'_>) {
+        let (commit, first) = (self.raft.commit_index().get(), self.service.applied() + 1);
+        self.book.committed(commit, ctx);
+        let due = match self.mutant {
+            Some(Mutant::AppliedWhenAppended) => first..=self.raft.log().last_position().index.get(),
+            Some(Mutant::AppliedAsShown) => first - 1..=commit,
+            _ => first..=commit,
         };
-        let first = self.service.applied() + u64::from(!self.has(Mutant::AppliedAsShown));
-        (first..=end.get()).for_each(|index| self.apply(index, ctx));
+        due.for_each(|index| self.apply(index, ctx));
         for (client, request) in self.service.take_if(|awaited| match awaited {
             Awaited::Entry(at) => self.raft.get_commit_status(*at).is_rejected(),
             Awaited::Round(_) => !self.raft.role().is_leader(),
         }) {
             self.service.refuse(client, &request, None, ctx);
         }
-        self.serve_reads(ctx);
-        if self.service.is_snapshot_due(self.snapshot.last.index) {
-            self.take_snapshot(ctx);
-        }
-    }
-
-    fn apply(&mut self, index: u64, ctx: &mut Ctx<'_>) {
-        let Some((entry, _)) = describe(self.raft.log().entries(), index, &self.commands) else {
-            return;
-        };
-        let at = LogPosition::new(Term::new(entry.term), LogIndex::new(index));
-        let is_meant = |key: &LogPosition| *key == at || key.index == at.index && self.has(Mutant::CommandsByIndex);
-        let command = self.commands.iter().find(|(key, _)| is_meant(key));
-        let reply = command.map_or(Some(Reply::Done), |(_, command)| self.service.execute(command));
-        self.service.advance(entry, &reply, &mut self.book, ctx);
-        if let Some(((client, request), reply)) = self.service.take(&Awaited::Entry(at)).zip(reply) {
-            self.service.respond(client, &request, reply, ctx);
-        }
-    }
-
-    /// Serves reads by the steps in `Node::heartbeat`: await a quorum of replies to a heartbeat, and run the query.
-    fn serve_reads(&mut self, ctx: &mut Ctx<'_>) {
+        // The steps in `Node::heartbeat`: await a quorum of replies to a heartbeat, and run the query.
         let (raft, members) = (&self.raft, self.book.members());
         let has_own_entry = raft.log().entries().get_term(raft.commit_index()) == Some(raft.current_term());
         let has_heard = |node, round| node == raft.id() || self.answered.get(&node) >= Some(&round);
@@ -325,18 +303,30 @@ impl Server {
         for (client, request) in self.service.take_if(|awaited| may_read && is_due(awaited)) {
             self.service.serve(client, &request, ctx);
         }
+        if self.service.is_snapshot_due(self.snapshot.last.index) {
+            let applied = LogIndex::new(self.service.applied());
+            let (at, config) = self.raft.log().get_position_and_config(applied).expect("it is held");
+            let (last, members, state) = (mark(at), Configuration::pack(config), self.service.snapshot());
+            assert!(self.raft.handle_snapshot_installed(at, members.unpack()));
+            self.snapshot = Snapshot { last, members, state };
+            self.commands.retain(|place, _| place.index > at.index);
+            self.book.snapshot(last, 0, ctx);
+            self.book.compacted(last.index);
+            let (snapshot, nothing) = (Some(self.snapshot.clone()), Saved::default());
+            self.journal.append(&Saved { snapshot, ..nothing }, ctx);
+        }
     }
 
-    fn take_snapshot(&mut self, ctx: &mut Ctx<'_>) {
-        let applied = LogIndex::new(self.service.applied());
-        let (at, config) = self.raft.log().get_position_and_config(applied).expect("it is held");
-        let (last, members, state) = (mark(at), Configuration::pack(config), self.service.snapshot());
-        assert!(self.raft.handle_snapshot_installed(at, members.unpack()));
-        self.snapshot = Snapshot { last, members, state };
-        self.commands.retain(|place, _| place.index > at.index);
-        self.book.snapshot(last, 0, ctx);
-        self.book.compacted(last.index);
-        let (snapshot, nothing) = (Some(self.snapshot.clone()), Saved::default());
-        self.journal.append(&Saved { snapshot, ..nothing }, ctx);
+    fn apply(&mut self, index: u64, ctx: &mut Ctx<'_>) {
+        let described = describe(self.raft.log().entries(), index, &self.commands);
+        let Some((entry, _)) = described else { return };
+        let at = LogPosition::new(Term::new(entry.term), LogIndex::new(index));
+        let is_meant = |key: &LogPosition| key.index == at.index && self.mutant == Some(Mutant::CommandsByIndex);
+        let command = self.commands.iter().find(|(key, _)| **key == at || is_meant(key));
+        let reply = command.map_or(Some(Reply::Done), |(_, command)| self.service.execute(command));
+        self.service.advance(entry, &reply, &mut self.book, ctx);
+        if let Some(((client, request), reply)) = self.service.take(&Awaited::Entry(at)).zip(reply) {
+            self.service.respond(client, &request, reply, ctx);
+        }
     }
 }

@@ -2,8 +2,8 @@
 
 use super::log::describe;
 use super::node::{Ctx, Server};
-use noraft::LogIndex;
-use squall::logbook::Role;
+use noraft::{LogIndex, Message};
+use squall::{logbook::Role, prelude::*};
 
 impl Server {
     /// Reports the changes caused by an input. A leader's commit is reported only once durable, because it is not
@@ -39,6 +39,21 @@ impl Server {
             if let Some(joint) = (before..commit).find(is_own) {
                 book.committed(joint, ctx);
             }
+        }
+    }
+
+    /// Reports a vote or an acknowledgement that has left. A reply names the end of the log even if it does not match,
+    /// or goes to a deposed leader. It can lead to a commit only if that entry is of the receiver's term.
+    pub(super) fn report_sent(&mut self, to: NodeId, call: &Message) {
+        let (term, book) = (call.term().get(), &mut self.book);
+        let is_to_leader = term < book.term() || self.raft.voted_for() == Some(u64::from(to.0).into());
+        let mut vote = |candidate| book.note(Observation::VoteCast { term, candidate });
+        match call {
+            Message::RequestVoteCall { from, .. } => vote(from.get() as u32),
+            Message::RequestVoteReply { vote_granted: true, .. } => vote(to.0.into()),
+            Message::AppendEntriesReply { last_position: at, .. } if !is_to_leader || at.term.get() < term => {}
+            Message::AppendEntriesReply { last_position: at, .. } => book.acknowledged(to, term, at.index.get()),
+            _ => {}
         }
     }
 }

@@ -29,8 +29,8 @@ use std::collections::BTreeSet;
 pub struct OmniPaxosKv;
 
 /// Registers the system. Doing this here compiles the code that runs it once, for the binary and all tests.
-pub fn info() -> &'static squall::system::Info {
-    squall::register(OmniPaxosKv)
+pub fn register() -> squall::Registered {
+    OmniPaxosKv.into()
 }
 
 impl System for OmniPaxosKv {
@@ -102,7 +102,18 @@ impl System for OmniPaxosKv {
         let leaders = survivors.up().filter(|(_, server)| server.is_primary());
         let (leader, leads) = leaders.max_by_key(|(_, server)| (server.configuration(), server.ballot()))?;
         let applied = |server: &Server| server.service.applied();
-        survivors.member_behind((leader, leads.progress().decided), leads.members(), applied)
+        let decided = (leader, leads.progress().decided);
+        // The limitation in the README gets a signature of its own, so that it hides no other member that is behind.
+        let outranks = |node: &NodeId| survivors.process(*node).is_some_and(|server| server.outranks(leads));
+        let (higher, others): (Vec<_>, Vec<_>) = leads.members().partition(outranks);
+        survivors
+            .member_behind(decided, others.into_iter(), applied)
+            .or_else(|| {
+                let mut obstacle = survivors.member_behind(decided, higher.into_iter(), applied)?;
+                obstacle.place = "higher-ballot";
+                obstacle.sentence += ", and has promised a higher ballot";
+                Some(obstacle)
+            })
     }
 
     fn progress(&self, server: &Server) -> NodeProgress {

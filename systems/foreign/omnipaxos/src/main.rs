@@ -1,5 +1,5 @@
 //! The Squall command line for this system.
 
 fn main() -> std::process::ExitCode {
-    squall::main([omnipaxos_kv::OmniPaxosKv.into()])
+    squall::main([omnipaxos_kv::register()])
 }

@@ -6,6 +6,9 @@ use omnipaxos::messages::Message;
 use serde::Serialize;
 use squall::prelude::*;
 
+/// The place of a message among those to one receiver: the sender's boot count, and the message's number.
+pub(crate) type Position = (u32, u64);
+
 /// A message with its position on a connection.
 #[derive(Clone, Debug, Serialize)]
 pub struct PaxosMessage {
@@ -16,6 +19,9 @@ pub struct PaxosMessage {
     /// The sender's configuration, and the number of entries that it knows to be decided in it.
     pub(crate) configuration: u32,
     pub(crate) decided: usize,
+    /// The position of the last message that the sender had received from the receiver. Only the workarounds read it.
+    #[serde(skip)]
+    pub(crate) heard: Position,
     pub(crate) body: Body,
 }
 

@@ -9,10 +9,10 @@
 use super::disk::{Change, Changes, Checkpoint, Log, SENDS_SNAPSHOTS};
 use super::durable::Durable;
 use super::members::{configuration, node_of, pid_of};
-use super::message::{Body, PaxosMessage};
+use super::message::{Body, PaxosMessage, Position};
 use super::settings::{Mutant, ServerConfig};
 use super::unicache::{self, CACHE_SIZE, Entry};
-use super::workarounds;
+use super::workarounds::{self, Exchanges, Verdict};
 use omnipaxos::OmniPaxos;
 use squall::decided::Decided;
 use squall::kit::{Journal, Request, Response, Service};
@@ -37,7 +37,8 @@ pub struct Server {
     queued: Vec<(NodeId, PaxosMessage)>,
     /// The number of messages sent to each server, and the last position received from each.
     sent: BTreeMap<NodeId, u64>,
-    received: BTreeMap<NodeId, (u32, u64)>,
+    received: BTreeMap<NodeId, Position>,
+    exchanges: Exchanges,
     /// The durable decided index that each peer last reported.
     pub(super) peers_decided: BTreeMap<NodeId, usize>,
     /// It counts the entries of all configurations, and `applied` those of this one.
@@ -79,6 +80,7 @@ impl Process for Server {
             queued: Vec::new(),
             sent: BTreeMap::new(),
             received: BTreeMap::new(),
+            exchanges: Exchanges::default(),
             peers_decided: BTreeMap::new(),
             service: Service::new(&config.kit, ctx),
             applied: 0,
@@ -109,6 +111,7 @@ impl Process for Server {
             number,
             configuration,
             decided,
+            heard,
             body,
         } = message;
         let last = self.received.get(&from).copied().unwrap_or_default();
@@ -126,14 +129,14 @@ impl Process for Server {
             self.collect_messages();
             self.reconcile(from, configuration, body);
         } else if let (Some(paxos), Body::Paxos(mut message)) = (&mut self.paxos, body)
-            && !workarounds::is_obsolete(&message, paxos)
-            && !workarounds::withdraws_promise(&message, paxos, &self.config)
+            && let verdict = self.exchanges.screen(&message, heard, paxos, &self.config)
+            && verdict != Verdict::Drop
         {
             self.peers_decided.insert(from, decided);
             unicache::unpack(&mut message);
-            match workarounds::is_stranded(&message, paxos, &self.config) {
-                true => paxos.reconnected(pid_of(from)),
-                false => paxos.handle_incoming(message),
+            match verdict {
+                Verdict::Reconnect => paxos.reconnected(pid_of(from)),
+                _ => paxos.handle_incoming(message),
             }
         }
         self.process_output(ctx);
@@ -167,6 +170,11 @@ impl Server {
     /// Returns the number of the promised ballot.
     pub fn ballot(&self) -> u64 {
         self.paxos.as_ref().map_or(0, |paxos| paxos.get_promise().n.into())
+    }
+
+    /// Returns whether this server has promised a higher ballot than `other`, in the same configuration.
+    pub(super) fn outranks(&self, other: &Self) -> bool {
+        self.configuration() == other.configuration() && self.written().promise > other.written().promise
     }
 
     /// Counts the accepted, decided and applied entries of all configurations.
@@ -244,11 +252,15 @@ impl Server {
     pub(super) fn queue(&mut self, to: NodeId, body: Body) {
         let (boot, configuration, decided) = (self.boot, self.configuration(), self.applied);
         let number = *self.sent.entry(to).and_modify(|number| *number += 1).or_insert(1);
+        if let Body::Paxos(message) = &body {
+            self.exchanges.note_sent(message, (boot, number));
+        }
         let message = PaxosMessage {
             boot,
             number,
             configuration,
             decided,
+            heard: self.received.get(&to).copied().unwrap_or_default(),
             body,
         };
         self.queued.push((to, message));

@@ -21,7 +21,7 @@ kit::settings! {
         stop_sign_once: flag(true);
         /// whether a follower that is sent its stop sign again asks to be synchronized; the library stays silent
         answers_stop_sign: flag(true);
-        /// whether a leader that may adopt a snapshot ignores `PrepareReq` until it has a quorum; otherwise logs
+        /// whether a preparing leader ignores the `PrepareReq` of a server whose snapshot it may adopt; otherwise logs
         /// diverge
         keeps_promises: flag(true);
         /// sessions in the LRU UniCache; 0: none. With batches, the library garbles entries

@@ -1,13 +1,18 @@
-//! Corrects the messages that synchronize logs, so that snapshots and reconfiguration can be tested beyond the defects
-//! that `docs/foreign` describes.
+//! Corrects and screens the messages that synchronize logs, so that the library can be tested beyond the defects that
+//! `docs/foreign` describes. Each workaround tests for the cause of its defect, so that it hides no other.
 
+use super::members::node_of;
+use super::message::Position;
 use super::node::Paxos;
 use super::settings::ServerConfig;
 use super::{Entry, Snapshot};
+use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::messages::Message;
 use omnipaxos::messages::sequence_paxos::PaxosMsg;
 use omnipaxos::storage::SnapshotType;
 use omnipaxos::util::LogEntry;
+use squall::prelude::NodeId;
+use std::collections::BTreeMap;
 
 /// Corrects a message that `paxos` has just produced.
 pub(crate) fn correct(message: &mut Message<Entry>, paxos: &Paxos, config: &ServerConfig) {
@@ -30,42 +35,90 @@ pub(crate) fn correct(message: &mut Message<Entry>, paxos: &Paxos, config: &Serv
     }
 }
 
-/// Returns whether `message` answers an old promise (omnipaxos-2) with entries that have been compacted since. The
-/// library would ask its storage to rewrite them.
-pub(crate) fn is_obsolete(message: &Message<Entry>, paxos: &Paxos) -> bool {
-    let Message::SequencePaxos(message) = message else {
-        return false;
-    };
-    matches!(&message.msg, PaxosMsg::AcceptSync(sync) if sync.log_sync.sync_idx < paxos.get_compacted_idx())
+/// What a server remembers of its peers, to tell the cause of a defect from other causes with the same symptom.
+#[derive(Default)]
+pub(crate) struct Exchanges {
+    /// The position of the latest `PrepareReq` to each peer. It makes a leader forget the promises before it.
+    requests: BTreeMap<NodeId, Position>,
+    /// Whether the `AcceptSync` that this follower took last was sent before the leader had heard that request.
+    has_taken_old_answer: bool,
+    /// The ballot in which each peer has last sent a promise with a snapshot.
+    snapshots: BTreeMap<NodeId, Ballot>,
 }
 
-/// Returns whether `message` would make a preparing leader forget a promise whose snapshot it may still adopt
-/// (omnipaxos-10). It can be dropped, because its sender repeats it.
-pub(crate) fn withdraws_promise(message: &Message<Entry>, paxos: &Paxos, config: &ServerConfig) -> bool {
-    config.settings.keeps_promises
-        && config.settings.sends_snapshots
-        && paxos.get_current_leader() == Some((config.paxos.pid, false))
-        && matches!(message, Message::SequencePaxos(message) if matches!(message.msg, PaxosMsg::PrepareReq { .. }))
-}
-
-/// Returns whether `message` shows that the leader waits for an answer that this follower will never give.
-pub(crate) fn is_stranded(message: &Message<Entry>, paxos: &Paxos, config: &ServerConfig) -> bool {
-    let Message::SequencePaxos(message) = message else {
-        return false;
-    };
-    let last = || paxos.read(paxos.get_accepted_idx().saturating_sub(1));
-    let ballot = match &message.msg {
-        // omnipaxos-2: the follower has taken the answer to an earlier promise, and its latest was lost.
-        PaxosMsg::Prepare(prepare) => prepare.n,
-        // omnipaxos-9: its acknowledgement of the stop sign was lost.
-        PaxosMsg::AcceptStopSign(sign)
-            if config.settings.answers_stop_sign && matches!(last(), Some(LogEntry::StopSign(..))) =>
+impl Exchanges {
+    /// Notes a message that is queued at `position`.
+    pub fn note_sent(&mut self, message: &Message<Entry>, position: Position) {
+        if let Message::SequencePaxos(message) = message
+            && matches!(message.msg, PaxosMsg::PrepareReq { .. })
         {
-            sign.n
+            self.requests.insert(node_of(message.to), position);
         }
-        _ => return false,
-    };
-    ballot == paxos.get_promise() && paxos.get_current_leader() == Some((message.from, true))
+    }
+
+    /// Decides what to do with a message whose sender had `heard` this server up to that position.
+    pub fn screen(
+        &mut self,
+        message: &Message<Entry>,
+        heard: Position,
+        paxos: &Paxos,
+        config: &ServerConfig,
+    ) -> Verdict {
+        let Message::SequencePaxos(message) = message else {
+            return Verdict::Handle;
+        };
+        let (from, promised, settings) = (node_of(message.from), paxos.get_promise(), &config.settings);
+        let is_accepting = paxos.get_current_leader() == Some((message.from, true));
+        match &message.msg {
+            PaxosMsg::AcceptSync(sync) => {
+                let is_old = self.requests.get(&from).is_some_and(|request| heard < *request);
+                // omnipaxos-2: the library would ask its storage to rewrite entries that have been compacted since.
+                if is_old && sync.log_sync.sync_idx < paxos.get_compacted_idx() {
+                    return Verdict::Drop;
+                }
+                if sync.n == promised && !is_accepting {
+                    self.has_taken_old_answer = is_old;
+                }
+            }
+            // omnipaxos-2: the leader waits for the follower's latest promise, which the follower no longer repeats.
+            PaxosMsg::Prepare(prepare) if prepare.n == promised && is_accepting && self.has_taken_old_answer => {
+                return Verdict::Reconnect;
+            }
+            // omnipaxos-9: the leader repeats the stop sign, and the follower would not acknowledge it again.
+            PaxosMsg::AcceptStopSign(sign) if settings.answers_stop_sign && sign.n == promised && is_accepting => {
+                let last = paxos.read(paxos.get_accepted_idx().saturating_sub(1));
+                if matches!(last, Some(LogEntry::StopSign(..))) {
+                    return Verdict::Reconnect;
+                }
+            }
+            PaxosMsg::Promise(promise) => {
+                let has_snapshot = matches!(&promise.log_sync, Some(sync) if sync.decided_snapshot.is_some());
+                if has_snapshot {
+                    self.snapshots.insert(from, promise.n);
+                }
+            }
+            // omnipaxos-10: a preparing leader would forget a promise whose snapshot it may still adopt. The sender
+            // repeats its request.
+            PaxosMsg::PrepareReq { .. }
+                if settings.keeps_promises
+                    && self.snapshots.get(&from) == Some(&promised)
+                    && paxos.get_current_leader() == Some((config.paxos.pid, false)) =>
+            {
+                return Verdict::Drop;
+            }
+            _ => {}
+        }
+        Verdict::Handle
+    }
+}
+
+/// What becomes of an incoming message.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Handle,
+    Drop,
+    /// The follower asks to be synchronized again instead.
+    Reconnect,
 }
 
 /// Returns the first `len` decided entries.

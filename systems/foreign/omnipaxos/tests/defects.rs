@@ -423,6 +423,29 @@ fn a_refusal_of_an_overtaken_message_withdraws_a_promise_too() {
     assert_eq!(decided, [vec![1, 2, 3], vec![2, 3]]);
 }
 
+/// docs/foreign/omnipaxos-11.md
+#[test]
+fn a_late_request_to_be_prepared_leaves_a_follower_behind_forever() {
+    let (mut nodes, leader, follower) = three::<false>();
+    let leaders = leader as u64 + 1;
+    // The follower's request is held up. It asks again, and is synchronized by the answer to its only promise.
+    nodes[follower].reconnected(leaders);
+    let late = says(&mut nodes[follower]).remove(0);
+    nodes[follower].reconnected(leaders);
+    deliver(&mut nodes, None);
+    nodes[leader].append(Number(1)).unwrap();
+    deliver(&mut nodes, None);
+
+    nodes[leader].handle_incoming(late);
+    nodes[leader].append(Number(2)).unwrap();
+    for _ in 0..3_000 {
+        deliver(&mut nodes, None);
+        nodes.iter_mut().for_each(OmniPaxos::tick);
+    }
+    assert_eq!(decided(&nodes[leader]), [1, 2]);
+    assert_eq!(decided(&nodes[follower]), [1]);
+}
+
 /// The limitation in this system's README.
 #[test]
 fn a_server_that_restarts_with_an_unannounced_ballot_stays_behind() {

@@ -26,8 +26,8 @@ use std::collections::BTreeSet;
 pub struct OpenraftKv;
 
 /// Registers the system. Doing this here compiles the code that runs it once, for the binary and all tests.
-pub fn info() -> &'static squall::system::Info {
-    squall::register(OpenraftKv)
+pub fn register() -> squall::Registered {
+    OpenraftKv.into()
 }
 
 impl System for OpenraftKv {
@@ -38,7 +38,7 @@ impl System for OpenraftKv {
         logbook(io.book),
         // `election-safety` holds by construction, because a reported term names its leader. `commit-own-term` is not
         // this library's rule: a new leader also takes the commit index from a late message of its predecessor.
-        properties("one-durable-vote"; except "election-safety", "commit-own-term"),
+        properties("one-durable-vote", "acknowledged-durable"; except "election-safety", "commit-own-term"),
         assumptions,
         bugs(SnapshotWithoutSessions, ReadOnLeadersWord, ReadBeforeApplied; Mutant::PLANTED),
     }

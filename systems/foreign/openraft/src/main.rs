@@ -1,5 +1,5 @@
 //! The Squall command line for this system.
 
 fn main() -> std::process::ExitCode {
-    squall::main([openraft_kv::OpenraftKv.into()])
+    squall::main([openraft_kv::register()])
 }

@@ -105,8 +105,13 @@ pub(crate) async fn receive(host: Host, raft: Raft, from: NodeId, Message { call
             if !host.calls.borrow_mut().is_in_order(from, call, after) {
                 return;
             }
+            let vote = request.vote;
             let mut responses = pin!(raft.stream_append(stream::iter([request])));
-            Body::Appended(require(responses.next().await.expect(RUNS), RUNS))
+            let response = require(responses.next().await.expect(RUNS), RUNS);
+            if let Ok(last) = &response {
+                observer::answered_append(&host, vote, *last);
+            }
+            Body::Appended(response)
         }
         Body::Vote(request) => {
             let response = require(raft.vote(request).await, RUNS);

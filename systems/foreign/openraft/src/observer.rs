@@ -179,6 +179,12 @@ pub(crate) fn vote_cast(host: &Host, vote: Vote) {
     host.effect(move |io, _| io.book.note(Observation::VoteCast { term, candidate }));
 }
 
+/// Reports the response to an append of the leader `vote`, which says that the log is stored up to `last`.
+pub(crate) fn answered_append(host: &Host, vote: Vote, last: Option<LogId>) {
+    let (leader, term) = (NodeId(vote.leader_id.node_id), term(&vote.leader_id));
+    host.effect(move |io, _| io.book.acknowledged(leader, term, last.next_index()));
+}
+
 pub(crate) fn applied(host: &Host, entry: &Entry) {
     let (entry, state) = (mark(entry), digest(&encode(&*host.state.borrow()), 0));
     host.effect(move |io, ctx| io.book.applied(entry, state, ctx));

@@ -3,14 +3,14 @@
 #[path = "../../checks.rs"]
 mod checks;
 
-use openraft_kv::{Runtime, info};
+use openraft_kv::{Runtime, register};
 use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};
 use squall::simulator::trace::events::{Commit, RoleChanged, TypedEvent};
 
 /// The `operator` scenario, shortened because this crate is built without optimisation.
 fn scenario() -> Scenario {
-    checks::scenario(info(), "operator", &[("time.chaos", "5s")])
+    checks::scenario(register().info(), "operator", &[("time.chaos", "5s")])
 }
 
 #[test]
@@ -27,14 +27,14 @@ fn one_seed_is_one_run() {
 #[test]
 fn the_mistakes_that_show_at_once_are_found() {
     let slow = ["truncation-not-written", "read-on-leaders-word", "read-before-applied"];
-    checks::assert_bugs_are_found(info(), &[scenario()], 0..5, &slow);
+    checks::assert_bugs_are_found(register().info(), &[scenario()], 0..5, &slow);
 }
 
 /// The library saves such a commit only as a follower, which once broke `committed-durable/ahead-of-leaders`.
 #[test]
 fn a_leader_may_commit_in_the_event_in_which_it_steps_down() {
     let text = include_str!("../../campaign/openraft-brief.toml");
-    let scenario = parse("openraft-brief", text, &[], &info().known).unwrap();
+    let scenario = parse("openraft-brief", text, &[], &register().info().known).unwrap();
     let options = RunOptions {
         trace: true,
         ..RunOptions::default()

@@ -11,8 +11,8 @@ use squall::prelude::*;
 pub struct QuepaxaKv;
 
 /// Registers the system. Doing this here compiles the code that runs it once, for the binary and all tests.
-pub fn info() -> &'static squall::system::Info {
-    squall::register(QuepaxaKv)
+pub fn register() -> squall::Registered {
+    QuepaxaKv.into()
 }
 
 impl System for QuepaxaKv {

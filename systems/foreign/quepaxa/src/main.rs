@@ -1,5 +1,5 @@
 //! The Squall command line for this system.
 
 fn main() -> std::process::ExitCode {
-    squall::main([quepaxa_kv::QuepaxaKv.into()])
+    squall::main([quepaxa_kv::register()])
 }

@@ -18,8 +18,8 @@ use squall::prelude::*;
 pub struct RaftRs;
 
 /// Registers the system. Doing this here compiles the code that runs it once, for the binary and all tests.
-pub fn info() -> &'static squall::system::Info {
-    squall::register(RaftRs)
+pub fn register() -> squall::Registered {
+    RaftRs.into()
 }
 
 impl System for RaftRs {
@@ -33,7 +33,7 @@ impl System for RaftRs {
         // The README says why the other properties do not apply.
         properties(
             "one-durable-vote", "elected-by-quorum", "legal-roles", "quorum-overlap", "read-freshness",
-            "leads-until-removed"
+            "leads-until-removed", "acknowledged-durable", "committed-acknowledged"
         ),
         assumptions,
         bugs(; Mutant::PLANTED),
@@ -67,6 +67,15 @@ impl System for RaftRs {
 
     fn message_kinds(&self) -> &'static [&'static str] {
         message::list_kinds()
+    }
+
+    fn footprint(&self, server: &Server, _: &Cluster<'_>) -> Footprint {
+        let (every, tail) = (
+            server.config.settings.snapshot_every,
+            server.config.settings.snapshot_tail,
+        );
+        let applied = server.service.applied() + 1 - server.raft.store().memory.first_index();
+        Footprint::default().limit_log(applied, if every > 0 { every + tail } else { u64::MAX })
     }
 
     fn founded_at(&self) -> (u64, u64) {

@@ -4,7 +4,7 @@ use super::message::RaftMessage;
 use super::node::Server;
 use raft::prelude::*;
 use raft::{GetEntriesContext, StorageError, util};
-use squall::kit::{self, LogMark, MemoryLog, Storable, Vote};
+use squall::kit::{self, Acknowledgement, LogMark, MemoryLog, Storable, Vote};
 use squall::logbook::digest;
 use squall::prelude::{EntryMark, NodeId};
 use std::cell::Cell;
@@ -33,6 +33,12 @@ impl Storable for Server {
             MessageType::MsgRequestVoteResponse if !message.reject => Some(Vote::Granted(message.term)),
             _ => None,
         }
+    }
+
+    fn find_acknowledgement(RaftMessage(message): &RaftMessage) -> Option<Acknowledgement> {
+        // A response without an index only tells a deposed leader of the term.
+        let is_one = message.get_msg_type() == MessageType::MsgAppendResponse && !message.reject && message.index > 0;
+        is_one.then(|| Acknowledgement::new(message.term, message.index))
     }
 }
 

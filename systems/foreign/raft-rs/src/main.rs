@@ -1,5 +1,5 @@
 //! The Squall command line for this system.
 
 fn main() -> std::process::ExitCode {
-    squall::main([raft_rs::RaftRs.into()])
+    squall::main([raft_rs::register()])
 }

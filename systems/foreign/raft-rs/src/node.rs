@@ -82,17 +82,15 @@ impl Process for Server {
     }
 
     fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
-        // A new term that `boot` has entered must be durable before a campaign.
-        if self.log.receipts().all(|pending| pending.number > 0) {
-            self.tick(ctx);
-        }
+        self.tick(ctx);
         self.expire_snapshots();
         self.ready(ctx);
         ctx.set_timer(Some(ctx.now() + self.config.tick));
     }
 
     fn on_message(&mut self, from: NodeId, RaftMessage(mut message): RaftMessage, ctx: &mut Ctx<'_>) {
-        let raft = &self.raft.raft;
+        let (raft, changes) = (&self.raft.raft, self.log.book.configurations());
+        let commits_change = |index| changes.range(raft.raft_log.committed + 1..).any(|(at, _)| *at <= index);
         match message.get_msg_type() {
             // The transport acknowledges a snapshot, so that its sender can tell the library.
             MessageType::MsgSnapshot => {
@@ -105,11 +103,9 @@ impl Process for Server {
             {
                 self.raft.report_snapshot(id_of(from), SnapshotStatus::Finish);
             }
-            // raft-rs-6: the library drops a refusal of a lower term, and the commit index that it carries.
+            // raft-rs-6: the library drops a refusal of a lower term, even if it tells of a committed change.
             MessageType::MsgRequestPreVoteResponse
-                if self.config.settings.heeds_old_refusals
-                    && message.reject
-                    && message.commit > raft.raft_log.committed =>
+                if self.config.settings.heeds_old_refusals && message.reject && commits_change(message.commit) =>
             {
                 message.term = message.term.max(raft.term);
             }
@@ -196,7 +192,7 @@ impl Server {
     }
 
     /// The library panics if it campaigns while entries that a snapshot replaced still count as unapplied, or if it
-    /// wins by its own vote while entries are not durable.
+    /// wins by its own vote while entries are not durable. A new term that `boot` has entered must be durable too.
     fn may_campaign(&self) -> bool {
         let (log, settings) = (&self.raft.raft.raft_log, &self.config.settings);
         let mut voters = self.members.voters.iter().chain(&self.members.voters_outgoing);
@@ -204,6 +200,7 @@ impl Server {
         let is_writing = self.log.receipts().any(|pending| pending.has_entries);
         (!settings.waits_for_snapshot || log.applied + 1 >= log.first_index())
             && !(settings.waits_for_entries && wins_at_once && is_writing)
+            && self.log.receipts().all(|pending| pending.number > 0)
     }
 
     /// Reports snapshots as failed if they are unacknowledged after two election timeouts.

@@ -24,7 +24,7 @@ kit::settings! {
         waits_for_snapshot: flag(true);
         /// whether the driver refuses a campaign at a server that is no voter; the library panics if a stranger wins
         only_voters_campaign: flag(true);
-        /// whether a refused pre-vote of a lower term may advance the commit index; the library drops it
+        /// whether a refused pre-vote of a lower term may commit a change of members; the library drops it
         heeds_old_refusals: flag(true);
         /// whether a leader steps down once another server is the sole voter; the library serves stale reads
         demoted_leader_quits: flag(true);

@@ -3,7 +3,7 @@
 #[path = "../../checks.rs"]
 mod checks;
 
-use raft_rs::info;
+use raft_rs::register;
 use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};
 use squall::simulator::trace::events::{Append, Commit, Install, Recovered, Truncate, TypedEvent};
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 const BINARY: &str = env!("CARGO_BIN_EXE_raft-rs");
 
 fn scenario(name: &str) -> Scenario {
-    checks::scenario(info(), name, &[])
+    checks::scenario(register().info(), name, &[])
 }
 
 /// The library's OS-seeded generator must not affect the run.
@@ -29,8 +29,8 @@ fn one_seed_is_one_run() {
 fn every_mistake_of_the_driver_is_found() {
     let names = ["members", "crashes", "bad-network", "snapshots", "storm", "power-loss"];
     let mut scenarios = Vec::from(names.map(scenario));
-    scenarios.push(checks::scenario(info(), "crashes", &[("disk.error", "1%")]));
-    checks::assert_bugs_are_found(info(), &scenarios, 0..40, &[]);
+    scenarios.push(checks::scenario(register().info(), "crashes", &[("disk.error", "1%")]));
+    checks::assert_bugs_are_found(register().info(), &scenarios, 0..40, &[]);
 }
 
 /// The logbook reports the same to the trace and to the checkers. In the trace, no log ends before its commit index,
@@ -69,7 +69,13 @@ fn what_the_trace_tells_of_logs_agrees_with_what_was_checked() {
 fn the_driver_holds_elections_back_while_a_snapshot_is_written() {
     let failed = |waits: &str| {
         let set = [("system.waits_for_snapshot".to_owned(), waits.to_owned())];
-        let scenario = parse("slow-snapshot", include_str!("slow-snapshot.toml"), &set, &info().known).unwrap();
+        let scenario = parse(
+            "slow-snapshot",
+            include_str!("slow-snapshot.toml"),
+            &set,
+            &register().info().known,
+        )
+        .unwrap();
         (0..30).any(|seed| {
             squall::run::guarded(&scenario, seed, RunOptions::default())
                 .failure
@@ -77,6 +83,16 @@ fn the_driver_holds_elections_back_while_a_snapshot_is_written() {
         })
     };
     assert_eq!((failed("false"), failed("true")), (true, false));
+}
+
+/// The workaround for raft-rs-1 must hold back an operator's campaign as well as a timeout.
+#[test]
+fn a_sole_voter_that_is_told_to_campaign_wins_no_term_twice() {
+    let text = include_str!("lone-campaigns.toml");
+    checks::assert_repeats(
+        &parse("lone-campaigns", text, &[], &register().info().known).unwrap(),
+        0..5,
+    );
 }
 
 #[test]
@@ -91,10 +107,7 @@ fn a_workaround_mends_its_capsule() {
         (7, "demoted_leader_quits"),
         (8, "waits_for_entries"),
     ] {
-        let text = std::fs::read_to_string(format!("../capsules/raft-rs-{defect}.capsule.json")).unwrap();
-        let text = text.replace(&format!("{setting} = false"), &format!("{setting} = true"));
-        let mended = format!("{}/{setting}.capsule.json", env!("CARGO_TARGET_TMPDIR"));
-        std::fs::write(&mended, text).unwrap();
-        checks::replay(BINARY, &mended, "pass");
+        let (off, on) = (format!("{setting} = false"), format!("{setting} = true"));
+        checks::assert_mended(BINARY, &format!("raft-rs-{defect}"), &off, &on);
     }
 }
