@@ -1,4 +1,4 @@
-//! `mutants`: mutation testing of the core, the service's storage and the example systems, with the harness as the test suite.
+//! `mutants`: mutation testing of the core, the service and the example systems, with the harness as the test suite.
 //!
 //! Unlike planted bugs, mutants are not hand-picked. All are compiled into one binary behind runtime switches, so
 //! thousands need only one build. Each is tested on the runs of a sweep that it can change. A survivor points to an
