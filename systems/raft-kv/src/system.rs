@@ -93,7 +93,7 @@ impl System for RaftKv {
     }
 
     fn shares(&self) -> &'static [(&'static str, u32)] {
-        include!("../scenarios/shares.in")
+        include!("shares.in")
     }
 
     fn message_kinds(&self) -> &'static [&'static str] {
