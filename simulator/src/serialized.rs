@@ -169,7 +169,9 @@ impl<'b> StampSerializer<'_, 'b> {
 
 macro_rules! numbers {
     ($($method:ident: $type:ty => $fold:ident as $as:ty),* $(,)?) => {
-        $(fn $method(self, value: $type) -> Result<(), SerializeError> {
+        // Inlined into the user's crate, because a `Vec<u8>` comes here once for each byte.
+        $(#[inline]
+        fn $method(self, value: $type) -> Result<(), SerializeError> {
             self.stamp.$fold(value as $as);
             Ok(())
         })*

@@ -35,7 +35,7 @@ pub struct Snapshot {
 #[derive(Debug, Serialize, Deserialize)]
 enum Saved {
     /// Library records, which replace all earlier ones if the flag is set and are appended otherwise.
-    Records(bool, Vec<Vec<u8>>),
+    Records(bool, Vec<Bytes>),
     Snapshot(Snapshot),
 }
 
@@ -82,7 +82,7 @@ impl Process for Server {
                     if replaces {
                         records.clear();
                     }
-                    records.extend(new.into_iter().map(Bytes::from));
+                    records.extend(new);
                 }
             }
         }
@@ -192,7 +192,6 @@ impl Server {
                     then,
                     replace,
                 } => {
-                    let records = records.iter().map(|record| record.to_vec()).collect();
                     self.journal.append(&Saved::Records(replace, records), ctx);
                     let messages = then.iter().map(address).collect();
                     self.journal.flush(messages, Written::Records(id), ctx);
