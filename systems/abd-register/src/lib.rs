@@ -70,7 +70,9 @@ impl System for AbdRegister {
     }
 
     fn steadiness(&self, _: &Cluster<'_>) -> Steadiness {
-        Steadiness::default().answer_within(4)
+        let idle = Duration::from_millis(200);
+        let promised = Steadiness::default().answer_within(4);
+        promised.stop_syncing_after(idle).stop_sending_after(idle)
     }
 
     fn sometimes(&self) -> &'static [Sometimes] {

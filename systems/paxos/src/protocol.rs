@@ -381,8 +381,11 @@ impl Node {
     /// Starts phase 1 of a new ballot, because no proposer seems active.
     fn start_ballot(&mut self, ctx: &mut Ctx<'_>) {
         let nodes = u64::from(self.config.nodes);
-        let was_own = self.ballot == 0 && self.promised > 0 && self.promised % nodes == u64::from(self.id.0);
-        self.ballot = match self.is(Mutant::BallotUsedAgain) && was_own {
+        self.ballot = match self.is(Mutant::BallotUsedAgain)
+            && self.ballot == 0
+            && self.promised > 0
+            && self.promised % nodes == u64::from(self.id.0)
+        {
             true => self.promised,
             false => (self.highest / nodes + 1) * nodes + u64::from(self.id.0),
         };

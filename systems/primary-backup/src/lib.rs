@@ -80,7 +80,8 @@ impl System for PrimaryBackup {
     }
 
     fn steadiness(&self, _: &Cluster<'_>) -> Steadiness {
-        Steadiness::default().keep_leader().answer_within(4)
+        let promised = Steadiness::default().keep_leader().answer_within(4);
+        promised.stop_syncing_after(Duration::from_millis(protocol::SILENCE_MS.0))
     }
 
     fn sometimes(&self) -> &'static [Sometimes] {

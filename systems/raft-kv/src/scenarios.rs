@@ -8,6 +8,7 @@ macro_rules! files {
 pub(super) const FILES: &[(&str, &str)] = files![
     "calm",
     "steady",
+    "steady-operator",
     "lossy-network",
     "slow-links",
     "narrow-links",

@@ -4,6 +4,7 @@ use super::bugs;
 use super::config::{Codec, Driving, NodeConfig};
 use super::node::KvNode;
 use super::protocol::{Request, Response};
+use super::storage::VOUCH_AFTER;
 use super::{assumptions, benefits, limits, properties, recovery, scenarios};
 use checker::properties::PROPERTIES;
 use raft_core::Config;
@@ -263,12 +264,17 @@ impl System for RaftKv {
         if !others.all(is_usual) || scenario.cluster.apply.max_ns > 0 || !scenario.apart.is_empty() {
             return Steadiness::default();
         }
-        let prompt = Steadiness::default().answer_within(5);
-        // A follower that a client wakes finds its leader silent, and the other quiet followers may elect it.
-        if is_usual(&log::QUIESCE) {
-            prompt.keep_leader()
-        } else {
-            prompt
+        let election = scenario.cluster.election.max_ns;
+        // The last write is vouched for by one more, and a follower learns of the last commit with a heartbeat.
+        let promised = Steadiness::default()
+            .answer_within(5)
+            .change_members_on_command()
+            .transfer_on_command()
+            .stop_syncing_after(VOUCH_AFTER + Duration(2 * election));
+        match cluster.number_or_off(log::QUIESCE.name) {
+            None => promised.keep_leader(),
+            // A follower that a client wakes finds its leader silent, and the other quiet followers may elect it.
+            Some(after) => promised.stop_sending_after(Duration(after + 2 * election)),
         }
     }
 

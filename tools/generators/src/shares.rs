@@ -11,7 +11,7 @@ use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, parse};
 use squall::system::{Info, PlantedBug, SHARE_MAX};
 use squall::verdict::FailureKind;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What it takes to set up a run and to judge its end, in events.
 const OVERHEAD: u64 = 1_000;
@@ -19,6 +19,8 @@ const OVERHEAD: u64 = 1_000;
 const FINDS: u64 = 10;
 /// A bug whose finds take less work than this needs no help from the table.
 const COMMON: u64 = 126_000;
+/// The share of a scenario with `expect.steady`. It checks what no other does, so no votes need to speak for it.
+const STEADY: u64 = 12;
 /// The parts of a vote.
 const VOTE: u64 = 1_000;
 
@@ -51,11 +53,13 @@ pub fn print_table(arguments: &Arguments) {
     };
     // With `finds` in parts of a vote.
     let mut totals = BTreeMap::<String, Account>::new();
-    let mut round = 0;
+    let (mut round, mut steady) = (0, BTreeSet::new());
     for system in &systems {
         let mut scenarios = load(system);
         let work = |scenario| guarded(scenario, 0, RunOptions::default()).events + OVERHEAD;
         round += scenarios.iter().map(work).sum::<u64>() / systems.len() as u64;
+        let is_steady = |scenario: &mut Scenario| scenario.strictness().is_steady;
+        steady.extend(scenarios.extract_if(.., is_steady).map(|scenario| scenario.name));
         scenarios.retain(|scenario| arguments.generic || scenario.swarm.is_some());
         for bug in system.bugs.iter().filter(|bug| bug.is_harmful()) {
             let accounts = seek(bug, &scenarios, arguments.events);
@@ -82,6 +86,9 @@ pub fn print_table(arguments: &Arguments) {
             let (share, permille) = (share.min(SHARE_MAX.into()), 1_000 * total.finds / votes);
             println!("    ({name:?}, {share}), // {}.{} %", permille / 10, permille % 10);
         }
+    }
+    for name in steady {
+        println!("    ({name:?}, {STEADY}),");
     }
     println!("]");
 }

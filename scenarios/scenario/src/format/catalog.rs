@@ -38,6 +38,7 @@ macro_rules! files {
 pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
     "calm",
     "steady",
+    "steady-operator",
     "bad-network",
     "unlike-links",
     "impaired-links",

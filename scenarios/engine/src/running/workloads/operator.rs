@@ -40,6 +40,8 @@ pub struct RandomOperator {
     sequence: u64,
     /// The command in flight and its deadline.
     current: Option<(Operation, Time)>,
+    /// Whether the last command was answered with `Done`.
+    was_obeyed: bool,
     /// The commands issued so far. `pauses` holds the pause before each.
     done: Vec<Operation>,
     pauses: Vec<Duration>,
@@ -60,6 +62,7 @@ impl RandomOperator {
             redirects: Redirects::default(),
             sequence: 0,
             current: None,
+            was_obeyed: false,
             done: Vec::new(),
             pauses: Vec::new(),
             voters: (0..founders).collect(),
@@ -76,6 +79,16 @@ impl RandomOperator {
     /// Returns the commands issued so far, with their pauses.
     pub fn tasks(&self) -> Tasks {
         Tasks::new(&self.pauses, self.done.iter().cloned())
+    }
+
+    /// Returns the command that awaits its answer, and its number.
+    pub(crate) fn in_flight(&self) -> Option<(usize, &Operation)> {
+        self.current.as_ref().map(|(command, _)| (self.done.len(), command))
+    }
+
+    /// Returns whether the last command has been answered with [`Reply::Done`].
+    pub(crate) fn was_obeyed(&self) -> bool {
+        self.was_obeyed
     }
 
     /// Returns whether the operator has stopped issuing commands.
@@ -104,6 +117,7 @@ impl RandomOperator {
                 self.asked.insert(voters.clone());
             }
             self.done.push(operation.clone());
+            self.was_obeyed = false;
             ctx.tell(|| Order {
                 operation: json(&operation),
             });
@@ -127,7 +141,7 @@ impl RandomOperator {
                     self.voters.clone_from(voters);
                 }
                 ctx.tell(|| Ordered { reply: json(reply) });
-                self.current = None;
+                (self.current, self.was_obeyed) = (None, *reply == Reply::Done);
                 self.pause(ctx);
             }
         }

@@ -1,11 +1,16 @@
 //! `expect.steady`: while nothing has gone wrong, a system must keep what its [`Steadiness`] promises.
 //!
 //! The check begins one election timeout after the first operation was served, since rivals of the first leader may
-//! still be under way until then. It ends with the first fault of any class, and a run with an operator has none.
+//! still be under way until then. It ends with the first fault of any class. With a random operator, only its `commands`
+//! are checked, since they disturb the service. A run with scripted commands has no check.
+
+mod commands;
 
 use super::{Checked, Run};
 use crate::system::{Cluster, Steadiness, System};
 use crate::verdict::{Failure, FailureKind};
+use crate::workloads::operator::RandomOperator;
+use commands::{CommandWatch, News};
 use simulator::{ClientId, Duration, NodeId, Step, StepKind, Time};
 use std::collections::BTreeMap;
 
@@ -24,13 +29,17 @@ pub(super) struct SteadyWatch {
     leader: Option<NodeId>,
     /// The arrival of each client's unanswered request.
     waiting: BTreeMap<ClientId, Step>,
+    /// When a request or a response last arrived.
+    busy: Time,
+    /// Present if there is an operator.
+    commands: Option<CommandWatch>,
 }
 
 impl SteadyWatch {
     /// Returns the watch of a run, or `None` if there is nothing to check.
     pub(super) fn new<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Self>> {
         let scenario = cluster.scenario;
-        if !scenario.strictness().is_steady || scenario.operator.is_some() || !scenario.orders.is_empty() {
+        if !scenario.strictness().is_steady || !scenario.orders.is_empty() {
             return None;
         }
         let mut promised = system.steadiness(cluster);
@@ -44,23 +53,33 @@ impl SteadyWatch {
         }
         let extra = scenario.network.client_latency.max_ns + sync * u64::from(cluster.clients());
         let allow = |trips: u32| round_trip.saturating_mul(trips.into()).saturating_add(extra);
+        let election = Duration(timeouts.max_ns);
+        // An operator that gives up sooner would not learn of a change that is confirmed in time.
+        promised.changes_members &= scenario
+            .operator
+            .is_some_and(|operator| operator.timeout_ns >= 2 * election.0);
         (promised != Steadiness::default()).then(|| {
             Box::new(Self {
                 promised,
                 patience: promised.round_trips.map(allow).map(Duration),
-                election: Duration(timeouts.max_ns),
+                election,
                 from: None,
                 leader: None,
                 waiting: BTreeMap::new(),
+                busy: Time(0),
+                commands: scenario
+                    .operator
+                    .map(|_| CommandWatch::new(promised, election, cluster.founders())),
             })
         })
     }
 
     /// Returns the failure of a request that has waited too long when `step` comes.
     fn find_late_answer(&mut self, step: &Step) -> Option<Failure> {
-        let patience = self.patience?;
         let mut waiting = self.waiting.iter();
-        if let Some((client, request)) = waiting.find(|(_, request)| step.time.0 - request.time.0 > patience.0) {
+        if let Some(patience) = self.patience
+            && let Some((client, request)) = waiting.find(|(_, request)| step.time.0 - request.time.0 > patience.0)
+        {
             let (node, trips) = (request.node?, self.promised.round_trips?);
             let message = format!(
                 "{client} had no answer {patience} after its request reached {node} in event {}. No fault has been \
@@ -75,6 +94,28 @@ impl SteadyWatch {
             _ => {}
         }
         None
+    }
+
+    /// Returns the failure of a sync or a message that comes when the cluster should have come to rest.
+    fn find_idle_work(&mut self, step: &Step) -> Option<Failure> {
+        let (limit, place, deed, promise) = match step.kind {
+            StepKind::Synced { .. } => (self.promised.syncs_for?, "idle-sync", "finished a sync", "syncing"),
+            StepKind::Delivered { .. } => (self.promised.sends_for?, "idle-message", "got a message", "sending"),
+            StepKind::Request { .. } | StepKind::Response { .. } => {
+                self.busy = step.time;
+                return None;
+            }
+            _ => return None,
+        };
+        let (node, idle) = (step.node?, Duration(step.time.0 - self.busy.max(self.from?).0));
+        // A node that still owes an answer is not idle.
+        (idle > limit && self.waiting.is_empty()).then(|| {
+            let message = format!(
+                "{node} {deed} although the clients have been idle for {idle}. No fault has been injected, and the \
+                 system promises to stop {promise} after {limit}"
+            );
+            blame(node, place, message)
+        })
     }
 
     /// Returns the failure of a change of leader, given whether `node` leads after its step.
@@ -124,13 +165,29 @@ impl<S: System> Run<'_, S> {
             let is_served = recorded.is_some_and(|last| last.returned.is_some() && !last.is_refused());
             watch.from = is_served.then(|| step.time + watch.election);
         }
-        if watch.from.is_none_or(|from| step.time < from) {
+        // The commands are followed from the start, since each may change the voters.
+        if watch.commands.is_none() && watch.from.is_none_or(|from| step.time < from) {
             return Ok(());
         }
-        let lost = standing.and_then(|(node, leads)| watch.find_lost_leader(node, leads));
-        let Some(failure) = lost.or_else(|| watch.find_late_answer(step)) else {
-            return Ok(());
+        let found = if let Some(commands) = &mut watch.commands {
+            let news = match step.kind {
+                StepKind::Request { from } => {
+                    let asked = self.world.client(from).operator().and_then(RandomOperator::in_flight);
+                    asked.map_or(News::Nothing, |(number, command)| News::Asked { number, command })
+                }
+                StepKind::Response { client, .. } => match self.world.client(client).operator() {
+                    Some(operator) if operator.was_obeyed() => News::Done,
+                    _ => News::Nothing,
+                },
+                _ => News::Nothing,
+            };
+            commands.find_ignored(step, standing.is_some_and(|(_, leads)| leads), news)
+        } else {
+            let lost = standing.and_then(|(node, leads)| watch.find_lost_leader(node, leads));
+            lost.or_else(|| watch.find_late_answer(step))
+                .or_else(|| watch.find_idle_work(step))
         };
+        let Some(failure) = found else { return Ok(()) };
         if !self.world.exposure().is_zero() || !self.world.applied().is_empty() {
             self.steady = None;
             return Ok(());
@@ -155,7 +212,30 @@ mod tests {
             from: Some(Time(0)),
             leader: None,
             waiting: BTreeMap::new(),
+            busy: Time(0),
+            commands: None,
         }
+    }
+
+    #[test]
+    fn a_cluster_must_rest_only_once_no_client_waits_or_has_asked() {
+        let (client, from) = (ClientId(1), NodeId(2));
+        let (request, response) = (StepKind::Request { from: client }, StepKind::Response { from, client });
+        let (message, token) = (StepKind::Delivered { from }, simulator::SyncToken(1));
+        let find_work = |steps: &[(u64, StepKind)]| {
+            let mut watch = watch(Steadiness::default().stop_sending_after(Duration(10)));
+            steps.iter().position(|&(seq, kind)| {
+                let (time, node) = (Time(seq), Some(from));
+                let step = Step { time, seq, node, kind };
+                watch
+                    .find_late_answer(&step)
+                    .or_else(|| watch.find_idle_work(&step))
+                    .is_some()
+            })
+        };
+        assert_eq!(find_work(&[(5, response), (15, message), (16, message)]), Some(2));
+        assert_eq!(find_work(&[(5, request), (99, message)]), None);
+        assert_eq!(find_work(&[(99, StepKind::Synced { token })]), None);
     }
 
     #[test]
