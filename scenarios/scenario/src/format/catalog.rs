@@ -48,6 +48,7 @@ pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
     "flapping-nodes",
     "clients-apart",
     "old-messages",
+    "rivals",
     "crashes",
     "power-loss",
     "crash-in-a-write",
