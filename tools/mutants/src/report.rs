@@ -20,7 +20,7 @@ const KINDS: [(Kind, &str); 8] = [
     (Kind::OwnProperty, "a property of the service's own"),
     (Kind::Conformance, "a conformance check (behaviour changed)"),
     (Kind::History, "the clients' history"),
-    (Kind::Liveness, "no recovery"),
+    (Kind::Liveness, "no recovery, or a broken promise of steadiness"),
     (Kind::Panic, "a panic"),
     (Kind::Hang, "a hang"),
     (Kind::UnmetGoal, "a demanded situation that never came"),

@@ -388,6 +388,14 @@ fn rust_files(path: &Path) -> Result<Vec<PathBuf>> {
 /// Copies a directory, skipping unchanged files and files for which `is_left` returns true.
 fn copy(from: &Path, to: &Path, is_left: &impl Fn(&Path) -> bool) -> Result<()> {
     fs::create_dir_all(to)?;
+    // A module that has become a folder since the last pass would be found twice.
+    for entry in fs::read_dir(to)? {
+        let entry = entry?;
+        let is_rust = entry.path().extension().is_some_and(|extension| extension == "rs");
+        if is_rust && !from.join(entry.file_name()).exists() {
+            fs::remove_file(entry.path())?;
+        }
+    }
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let (name, target) = (entry.file_name(), to.join(entry.file_name()));
