@@ -77,6 +77,11 @@ impl Loader<'_> {
     /// # Errors
     /// Fails if there is no such scenario or bug, or the scenario is invalid.
     pub fn load(self, name: &str) -> Result<Subject, LoadError> {
+        self.load_one(name, true)
+    }
+
+    /// `is_chosen` is false for a scenario that runs only because the user has named none, or a pattern.
+    fn load_one(self, name: &str, is_chosen: bool) -> Result<Subject, LoadError> {
         let path = Path::new(name);
         let is_path = name.contains('/')
             || path
@@ -100,7 +105,8 @@ impl Loader<'_> {
         let bug = self.bug.map(|bug| system::of(&scenario).bug(bug)).transpose()?;
         let idle = scenario::idle(&scenario);
         let warnings = idle.iter().map(|idle| idle.located(name, &text, &set).to_string());
-        let found = scenario::find_warnings(&scenario);
+        let mut found = scenario::find_warnings(&scenario);
+        found.extend(squall_engine::run::find_steady_warnings(&scenario, is_chosen));
         let warnings = warnings.chain(found.iter().map(|warning| warning.locate(name, &text, &set)));
         let warnings = warnings.chain(expects_nothing(&scenario, &set)).collect();
         Ok(Subject {
@@ -120,7 +126,7 @@ impl Loader<'_> {
     /// Fails like [`load`](Self::load), or if a pattern is invalid or matches nothing.
     pub fn load_all(self, names: &[String]) -> Result<Vec<Subject>, LoadError> {
         if names.is_empty() {
-            let load = |builtin: &Builtin| self.load(builtin.name);
+            let load = |builtin: &Builtin| self.load_one(builtin.name, false);
             return self.system.scenarios.iter().map(load).collect();
         }
         let mut subjects = Vec::new();
@@ -147,7 +153,7 @@ impl Loader<'_> {
             .iter()
             .filter(|builtin| matcher.matches(builtin.name));
         let subjects: Vec<Subject> = matched
-            .map(|builtin| self.load(builtin.name))
+            .map(|builtin| self.load_one(builtin.name, false))
             .collect::<Result<_, _>>()?;
         if subjects.is_empty() {
             let list = program::named("`squall list scenarios`");

@@ -150,14 +150,15 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
     let report = resume(&plan, begun, &interrupted, &mut display);
     display.finish();
     let unfinished = display.unfinished;
-    let runs = report.scenarios.iter().map(|tally| tally.runs).sum();
-    if !report.interrupted && runs == 0 && unfinished.is_empty() {
+    let runs = || report.scenarios.iter().map(|tally| tally.runs);
+    if !report.interrupted && runs().all(|runs| runs == 0) && unfinished.is_empty() {
         return Err(CliError::Nothing(
             "--time was up before the first run began: nothing was tested".to_owned(),
         ));
     }
     // A merge takes a sweep that has ended for whole, and so would miss a failure behind an unfinished run.
-    let is_open = UnfinishedRow::spoil_pass(&unfinished, runs) || !unfinished.is_empty() && !report.groups.is_empty();
+    let is_open = UnfinishedRow::spoil_pass(&unfinished, runs().min().unwrap_or(0))
+        || !unfinished.is_empty() && !report.groups.is_empty();
     if let Some(journal) = journal.as_mut().filter(|_| !report.interrupted && !is_open) {
         journal.add(&Record::End(report.took()), global);
     }

@@ -111,7 +111,8 @@ impl Check {
             )
         });
         let scenario = scenario::parse(file, &text, &[], &system.known).unwrap_or_else(|error| panic!("{error}"));
-        for warning in scenario::find_warnings(&scenario) {
+        let of_steadiness = crate::run::find_steady_warnings(&scenario, true);
+        for warning in scenario::find_warnings(&scenario).into_iter().chain(of_steadiness) {
             // The test harness would hide what `eprintln!` prints in a test that passes.
             let _ = writeln!(std::io::stderr(), "warning: {}", warning.locate(file, &text, &[]));
         }

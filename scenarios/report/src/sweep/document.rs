@@ -271,9 +271,10 @@ impl SweepResult {
         self
     }
 
-    /// Adds the runs that were cut off. If one may be stuck, or none has ended, the sweep is no pass.
+    /// Adds the runs that were cut off. If one may be stuck, or a scenario has had no run, the sweep is no pass.
     pub fn with_unfinished(mut self, unfinished: Vec<UnfinishedRow>) -> Self {
-        if self.verdict == "pass" && UnfinishedRow::spoil_pass(&unfinished, self.total.runs) {
+        let fewest = self.scenarios.iter().map(|row| row.runs).min().unwrap_or(0);
+        if self.verdict == "pass" && UnfinishedRow::spoil_pass(&unfinished, fewest) {
             self.verdict = "incomplete";
             self.exit_code = FailureKind::Inconclusive.exit_code();
         }

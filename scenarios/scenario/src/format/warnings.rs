@@ -25,7 +25,8 @@ pub struct Warning {
 }
 
 impl Warning {
-    pub(super) fn new(path: &str, what: &str, remedy: &str) -> Self {
+    #[doc(hidden)]
+    pub fn new(path: &str, what: &str, remedy: &str) -> Self {
         Self {
             path: path.to_owned(),
             what: what.to_owned(),

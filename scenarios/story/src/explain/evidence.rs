@@ -141,6 +141,19 @@ pub(crate) fn disk_damage(past: Past<'_>) -> impl Iterator<Item = Row> {
     })
 }
 
+/// Returns each node's last failed sync, if the node went on after it and crashed later. What it took for durable in
+/// between may be gone, however long ago the sync was.
+pub(crate) fn find_survived_sync_failures(past: Past<'_>) -> impl Iterator<Item = Row> {
+    past.nodes().filter_map(move |node| {
+        let failed = past.latest(node, &["sync-failed"]).next()?;
+        let stopped = past
+            .latest(node, &["crash", "exit"])
+            .take_while(|row| *row > failed)
+            .last()?;
+        (past.event(stopped).kind == "crash").then_some(failed)
+    })
+}
+
 /// Returns the events at which a node's members changed, latest first.
 fn reconfigurations(past: Past<'_>, node: usize) -> impl Iterator<Item = Row> {
     past.scene.lives[node].members.windows(2).rev().filter_map(move |pair| {

@@ -163,6 +163,7 @@ pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
     told.remarks.extend(found.remarks);
     let basis = clues::find_last_replies(past).unwrap_or_default();
     told.add(past, Weight::Key, basis.events);
+    told.add(past, Weight::Key, evidence::find_survived_sync_failures(past));
     told.leads.extend(basis.remarks);
     if !scene.tells.log {
         // A quorum's other replies matter as much as its last one, but must not push out the way of a value.

@@ -94,6 +94,9 @@ pub trait System: Sized + Send + Sync + 'static {
     /// Returns how many seeds the named [scenarios](Self::scenarios) get, from 1 to [`SHARE_MAX`], for each seed of the
     /// others. That holds in a sweep that is given only a time, and for the plain seeds of a search. The default was
     /// measured for the generic scenarios, by the rare bugs that each finds in other systems.
+    ///
+    /// A share outside that range counts as its nearer end, and of a repeated name the first. Other names are ignored,
+    /// so that one table can serve systems with different scenarios.
     fn shares(&self) -> &'static [(&'static str, u32)] {
         include!("shares.in")
     }

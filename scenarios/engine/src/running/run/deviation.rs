@@ -66,7 +66,9 @@ impl<S: System> Run<'_, S> {
                 format!("`max_down` allows {most} of the nodes to be down, and no more")
             }
             (SkipReason::NoTarget, _) => "no running node matched its `target`".to_owned(),
-            (SkipReason::NothingSettled, _) => "no data had been durable for `disk.rot_age`".to_owned(),
+            (SkipReason::NothingSettled, _) => {
+                "no data (of its `file` and `region`, if it has them) had been durable for `disk.rot_age`".to_owned()
+            }
             (SkipReason::AlreadySo, FaultKind::Pause { .. }) => "its node was already paused, or down".to_owned(),
             (SkipReason::AlreadySo, FaultKind::ClockFreeze { .. }) => "its clock was already frozen".to_owned(),
             (SkipReason::AlreadySo, FaultKind::ReplayOld { .. }) => "no message had been sent".to_owned(),

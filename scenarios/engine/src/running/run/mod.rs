@@ -32,6 +32,7 @@ pub use fork::Fork;
 pub use handlers::{Handler, list_handlers};
 pub use report::RunReport;
 pub use runner::register;
+pub use steady::gaps::find_steady_warnings;
 
 use crate::nemesis::{self, CueWatcher, Triggers};
 use crate::panics;

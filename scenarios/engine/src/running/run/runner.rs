@@ -7,6 +7,7 @@
 use super::branch::{Branch, on_copies};
 use super::fork::{Forked, PausedRun};
 use super::handlers::{self, Handler};
+use super::steady::gaps::{self, Gap};
 use super::{Checked, Run, RunInputs, RunOptions, RunReport, Steering, execute, prepared};
 use crate::scenario::Scenario;
 use crate::system::{self, Info, System};
@@ -38,6 +39,8 @@ pub(super) trait Runner: Send + Sync {
     fn begin<'a>(&self, given: RunInputs<'a>, options: RunOptions) -> Result<Box<dyn Forked<'a> + 'a>, ConfigError>;
 
     fn list_handlers(&self) -> Vec<Handler>;
+
+    fn list_gaps(&self, scenario: &Scenario, seed: u64) -> Vec<Gap>;
 }
 
 struct SystemRunner<S: System>(&'static S);
@@ -71,6 +74,10 @@ impl<S: System> Runner for SystemRunner<S> {
 
     fn list_handlers(&self) -> Vec<Handler> {
         handlers::locate::<S::Process>()
+    }
+
+    fn list_gaps(&self, scenario: &Scenario, seed: u64) -> Vec<Gap> {
+        gaps::list_gaps(self.0, scenario, seed)
     }
 }
 

@@ -2,15 +2,17 @@
 //!
 //! The check begins one election timeout after the first operation was served, since rivals of the first leader may
 //! still be under way until then. It ends with the first fault of any class. With a random operator, only its `commands`
-//! are checked, since they disturb the service. A run with scripted commands has no check.
+//! are checked, since they disturb the service. `gaps` says what a scenario leaves unchecked.
 
 mod commands;
+pub(super) mod gaps;
 
 use super::{Checked, Run};
 use crate::system::{Cluster, Steadiness, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::operator::RandomOperator;
 use commands::{CommandWatch, News};
+use gaps::Terms;
 use simulator::{ClientId, Duration, NodeId, Step, StepKind, Time};
 use std::collections::BTreeMap;
 
@@ -39,25 +41,14 @@ impl SteadyWatch {
     /// Returns the watch of a run, or `None` if there is nothing to check.
     pub(super) fn new<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Self>> {
         let scenario = cluster.scenario;
-        if !scenario.strictness().is_steady || !scenario.orders.is_empty() {
+        if !scenario.strictness().is_steady {
             return None;
         }
-        let mut promised = system.steadiness(cluster);
-        let (latency, sync) = (scenario.network.latency.max_ns, scenario.disk.sync.max_ns);
-        let round_trip = 2 * latency + sync;
-        let timeouts = system.assumptions(cluster).election();
-        let timeouts = timeouts.unwrap_or(scenario.cluster.election);
-        // With shorter timeouts, correct nodes depose their leaders, and requests wait for the next.
-        if timeouts.min_ns < 2 * scenario.cluster.heartbeat_ns + 4 * round_trip {
-            promised = Steadiness::default();
-        }
+        let Terms { promised, timeouts, .. } = gaps::settle_terms(system, cluster);
+        let (round_trip, sync) = (gaps::measure_round_trip(scenario), scenario.disk.sync.max_ns);
         let extra = scenario.network.client_latency.max_ns + sync * u64::from(cluster.clients());
         let allow = |trips: u32| round_trip.saturating_mul(trips.into()).saturating_add(extra);
         let election = Duration(timeouts.max_ns);
-        // An operator that gives up sooner would not learn of a change that is confirmed in time.
-        promised.changes_members &= scenario
-            .operator
-            .is_some_and(|operator| operator.timeout_ns >= 2 * election.0);
         (promised != Steadiness::default()).then(|| {
             Box::new(Self {
                 promised,
