@@ -63,9 +63,12 @@ pub fn sent(ghost: &Ghost, winners: &ElectionSafety, step: Step, sent: Acknowled
     {
         return refute("not-the-leader", format!("n{winner} has won that term"));
     }
+    let disk = &node.durable_log;
+    // A node may vouch for what it knows to be committed, whatever the leader has sent. But in a later term it may have
+    // learnt of another entry's commit while this acknowledgement waited for its sync.
+    let is_on_disk = || ghost.committed_mark(index).is_none_or(|mark| disk.holds(index, mark));
     let mark = match source {
-        // A node may vouch for what it knows to be committed, whatever the leader has sent.
-        _ if index <= node.commit => ghost.committed_mark(index),
+        _ if index <= node.commit && (node.term == term || is_on_disk()) => ghost.committed_mark(index),
         Some(log) if index > log.last() => {
             return refute("other-log", format!("the log of n{leader} {}", ends_at(log.last())));
         }
@@ -73,7 +76,6 @@ pub fn sent(ghost: &Ghost, winners: &ElectionSafety, step: Step, sent: Acknowled
         // The leader's log is gone. Within the term, the node's own log has not changed up to the index.
         None => node.log.mark(index).filter(|_| node.term == term),
     };
-    let disk = &node.durable_log;
     match mark {
         Some(mark) if !disk.holds(index, mark) => refute_entry(ghost, step, sent, mark),
         None if disk.last() < index => refute(EARLY, format!("the log on its disk {}", ends_at(disk.last()))),

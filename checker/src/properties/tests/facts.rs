@@ -126,6 +126,26 @@ fn an_acknowledgement_may_leave_after_a_later_leader_has_replaced_its_entries() 
 }
 
 #[test]
+fn an_acknowledgement_may_leave_after_its_sender_has_heard_that_another_entry_is_committed() {
+    let mut feed = proposed();
+    feed.store(2, entry(1, 1));
+    feed.store(2, entry(2, 1));
+    feed.follow(0, 2);
+    feed.elect(1, 2, &[1, 0]);
+    feed.store(1, entry(2, 2));
+    feed.ok(0, Observation::Truncated { from: 2 });
+    feed.ok(0, Observation::DurableTruncated { from: 2 });
+    feed.store(0, entry(2, 2));
+    feed.commit(1, 2);
+    // Node 2 has all of this in memory only when the sync of its first entry 2 completes.
+    feed.follow(2, 2);
+    feed.ok(2, Observation::Truncated { from: 2 });
+    feed.ok(2, Observation::Appended(entry(2, 2)));
+    feed.ok(2, Observation::Committed { index: 2 });
+    feed.says(2, ack(0, 1, 2));
+}
+
+#[test]
 fn a_commit_waits_for_acknowledgements_of_its_term() {
     let commit = |feed: &mut Feed| feed.observe(0, Observation::Committed { index: 2 });
     let mut feed = proposed();
