@@ -12,6 +12,9 @@ use crate::timeline::{Timeline, faults, first_schema, place};
 use simulator::TraceEvent;
 use std::collections::BTreeMap;
 
+/// The most names of roles that are compared. A trace is untrusted, and may have any number.
+const WORDS_MAX: usize = 64;
+
 /// Returns notable facts about the cluster at an event.
 pub(crate) fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Vec<String> {
     let timeline = scene.timeline;
@@ -104,11 +107,18 @@ fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> St
     told.collect()
 }
 
-/// Returns the system's own name for a leader, if it has one.
+/// Returns the system's own name for a leader, if it has one. A node's word may lag behind its leadership, so one that
+/// other nodes have too is no such name.
 fn own_word(scene: &Scene<'_, '_>) -> Option<RoleName> {
     let states = scene.lives.iter().flat_map(|life| &life.states);
-    let mut own = states.filter_map(|(_, state)| state.own);
-    own.find(|own| own.primary).map(|own| own.word)
+    let (mut leading, mut others) = (Vec::new(), Vec::new());
+    for own in states.filter_map(|(_, state)| state.own) {
+        let words = if own.primary { &mut leading } else { &mut others };
+        if words.len() < WORDS_MAX && !words.contains(&own.word) {
+            words.push(own.word);
+        }
+    }
+    leading.into_iter().find(|word| !others.contains(word))
 }
 
 fn led(scene: &Scene<'_, '_>, node: usize, focus: Row) -> String {

@@ -192,6 +192,14 @@ const TAKEN_OVER: [&str; 10] = [
 ];
 
 #[test]
+fn a_word_that_lags_behind_a_leadership_does_not_name_the_leader() {
+    let mut lines = TAKEN_OVER.map(str::to_owned);
+    lines[2] = lines[2].replace(r#""word":"primary""#, r#""word":"backup""#);
+    let told = explained(&written(&lines.each_ref().map(String::as_str), "one-primary/two"));
+    assert_eq!(told.remarks[0], "primary is n1 (epoch 2)");
+}
+
+#[test]
 fn a_system_that_is_no_log_is_told_in_its_own_words() {
     let told = explained(&written(&TAKEN_OVER, "one-primary/two"));
     assert_eq!(
