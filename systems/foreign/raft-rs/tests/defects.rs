@@ -374,3 +374,41 @@ fn a_sole_voter_panics_at_its_election_timeout_while_an_entry_is_not_durable() {
     handle_early(&mut voter);
     while !voter.tick() {}
 }
+
+/// docs/foreign/raft-rs-9.md
+#[test]
+fn a_second_copy_of_a_forwarded_read_lets_an_old_heartbeat_response_confirm_a_later_read() {
+    let mut nodes = [1, 2, 3].map(|id| node(&config(id), storage(&[1, 2, 3], &[])));
+    nodes[0].campaign().unwrap();
+    let messages = handle(&mut nodes[0]).messages;
+    deliver(&mut nodes, messages, |_| false);
+
+    // Node 2 forwards a read, and confirms it. The response of node 3 is delayed.
+    nodes[1].read_index(b"early".to_vec());
+    let forwarded = handle(&mut nodes[1]).messages.remove(0);
+    nodes[0].step(forwarded.clone()).unwrap();
+    let heartbeats = handle(&mut nodes[0]).messages;
+    let (to_third, to_second): (Vec<_>, Vec<_>) = heartbeats.into_iter().partition(|message| message.to == 3);
+    nodes[2].step(to_third[0].clone()).unwrap();
+    let delayed = handle(&mut nodes[2]).messages.remove(0);
+    deliver(&mut nodes, to_second, |_| false);
+
+    // The others elect a new leader, and commit.
+    let is_cut = |message: &Message| message.to == 1 || message.from == 1;
+    nodes[1].campaign().unwrap();
+    let messages = handle(&mut nodes[1]).messages;
+    deliver(&mut nodes, messages, is_cut);
+    nodes[1].propose(Vec::new(), b"new".to_vec()).unwrap();
+    let messages = handle(&mut nodes[1]).messages;
+    assert_eq!(data(&deliver(&mut nodes, messages, is_cut)[1]), [b"new"]);
+
+    nodes[0].read_index(b"late".to_vec());
+    nodes[0].step(forwarded).unwrap();
+    nodes[0].step(delayed).unwrap();
+    let answers = nodes[0].ready().take_read_states();
+    let answers: Vec<_> = answers.iter().map(|read| (&*read.request_ctx, read.index)).collect();
+    assert_eq!(
+        (answers, nodes[1].raft.raft_log.committed),
+        (vec![(&b"late"[..], 2)], 4)
+    );
+}

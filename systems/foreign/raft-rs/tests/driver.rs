@@ -97,7 +97,7 @@ fn a_sole_voter_that_is_told_to_campaign_wins_no_term_twice() {
 
 #[test]
 fn the_capsules_fail_as_recorded() {
-    checks::assert_capsules_fail(BINARY, "raft-rs", 1..=8);
+    checks::assert_capsules_fail(BINARY, "raft-rs", 1..=9);
 }
 
 #[test]
