@@ -101,7 +101,7 @@ fn the_help_of_another_program_names_nothing_that_only_our_system_has() {
     };
     let ours = &names(system::default()) - &names(system);
     assert!(
-        ["L2", "leader-isolation", "membership"]
+        ["L2", "leader-isolation", "snapshot-installed"]
             .iter()
             .all(|name| ours.contains(name))
     );

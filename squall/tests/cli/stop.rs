@@ -448,3 +448,20 @@ fn a_property_test_names_a_long_run_before_it_is_killed() {
         "{line}"
     );
 }
+
+#[test]
+fn a_long_run_that_keeps_another_scenario_from_running_is_no_pass() {
+    let long = file("stop-starved", "long-run.toml", LONG_RUN);
+    let limits = [
+        "--seeds",
+        "0..1",
+        "--time",
+        "1s",
+        "-j",
+        "1",
+        "--verify-determinism",
+        "off",
+    ];
+    let sweep = squall(&[&["sweep", "steady", &long, "calm"], &limits[..]].concat());
+    assert!(sweep.code == Some(98) && sweep.out.contains("INCOMPLETE"), "{sweep:?}");
+}

@@ -55,3 +55,40 @@ fn a_sweep_with_a_shorter_fault_phase_warns_and_goes_on() {
         "{called:?}"
     );
 }
+
+#[test]
+fn a_promise_that_steady_cannot_check_is_named() {
+    let warn = |scenario, set| {
+        squall(&[
+            "run",
+            scenario,
+            "--seed",
+            "1",
+            "--set",
+            "time.chaos=700ms",
+            "--set",
+            set,
+        ])
+        .err
+    };
+    for (scenario, set, why) in [
+        (
+            "steady",
+            "network.latency=20ms",
+            "below two heartbeats and four round trips",
+        ),
+        ("steady", "workload.think=10ms", "no client pauses for so long"),
+        ("steady", "cluster.apply=1ms", "promises nothing about its service"),
+        (
+            "steady-operator",
+            "operator.timeout=100ms",
+            "raise `operator.timeout` to 600ms",
+        ),
+    ] {
+        let err = warn(scenario, set);
+        assert!(err.starts_with("warning: ") && err.contains(why), "{set}: {err}");
+    }
+    for scenario in ["steady", "steady-operator"] {
+        assert!(!warn(scenario, "workload.clients=1").contains("warning"));
+    }
+}

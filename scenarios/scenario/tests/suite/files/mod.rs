@@ -324,8 +324,9 @@ fn every_builtin_scenario_is_valid_and_named_after_its_file() {
         // Long think times produce few events, so such a scenario may run for minutes.
         let unhurried = scenario.workload.think.min_ns >= 100_000_000;
         let longest = if unhurried { 180 } else { 25 };
-        // A swarm may draw many short runs instead.
-        let shortest = if scenario.swarm.is_some() { 3 } else { 5 };
+        // A swarm may draw many short runs instead, and a run without faults waits for nothing rare.
+        let is_brief = scenario.swarm.is_some() || scenario.strictness().is_steady;
+        let shortest = if is_brief { 3 } else { 5 };
         assert!(
             (shortest..=longest).contains(&chaos),
             "{} lasts {chaos} s",

@@ -1,8 +1,8 @@
 //! `expect.steady`: while nothing has gone wrong, a system must keep what its [`Steadiness`] promises.
 //!
 //! The check begins one election timeout after the first operation was served, since rivals of the first leader may
-//! still be under way until then. It ends with the first fault of any class. With a random operator, only its `commands`
-//! are checked, since they disturb the service. `gaps` says what a scenario leaves unchecked.
+//! still be under way until then. It ends with the first fault of any class. With a random operator, only its
+//! `commands` are checked, since they disturb the service. `gaps` says what a scenario leaves unchecked.
 
 mod commands;
 pub(super) mod gaps;
