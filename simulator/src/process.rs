@@ -13,7 +13,7 @@ use crate::random::Stream;
 use crate::serialized;
 use crate::time::{Duration, LocalTime};
 use crate::trace::events::TypedEvent;
-use crate::trace::own;
+use crate::trace::{LogLevel, own};
 use serde::Serialize;
 
 /// The content of a message between nodes, a request or a response.
@@ -316,6 +316,12 @@ impl<'a, P: Process> Context<'a, P> {
     pub fn trace<F: Serialize>(&mut self, kind: &'static str, fields: impl FnOnce() -> F) {
         let kind = if self.tracing() { own::choose_kind(kind) } else { kind };
         self.note(kind, fields);
+    }
+
+    /// Attaches a line of a log to the current event, as the features `log` and `tracing` do with their records. It
+    /// takes no event number, and is not in the digest.
+    pub fn log(&mut self, level: LogLevel, target: &str, text: &str) {
+        self.kernel.trace.log(level, target, text);
     }
 
     /// Like [`Context::trace`], for an event of the standard [vocabulary](crate::trace::events), which the tools

@@ -2,7 +2,7 @@
 //!
 //! Those tools cannot see the engine, so both sides take the names from here.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{OnceLock, PoisonError, RwLock};
 
 /// The property that a client's view of the store is linearizable.
@@ -13,6 +13,9 @@ pub const RECOVERS: &str = "recovers";
 
 /// The property that no situation of `[expect] never` is reached.
 pub const MUST_NOT_HAPPEN: &str = "must-not-happen";
+
+/// The property that a node in another process or sandbox writes only what its protocol allows.
+pub const LINE_PROTOCOL: &str = "line-protocol";
 
 /// What the breach of a conformance check is called.
 pub const BEHAVIOUR_CHANGED: &str = "behaviour changed";
@@ -47,4 +50,15 @@ pub fn set_bug_lookup(lookup: BugLookup) {
 /// Returns the description of a planted bug, if a system of this program has it. A trace records only the id.
 pub fn describe_bug(id: &str) -> Option<&'static str> {
     BUG_LOOKUP.get().and_then(|lookup| lookup(id))
+}
+
+/// Returns a copy of `name` that lives as long as the process. Each distinct name is stored once, and never freed.
+pub fn intern(name: &str) -> &'static str {
+    static NAMES: RwLock<BTreeSet<&'static str>> = RwLock::new(BTreeSet::new());
+    let mut names = NAMES.write().unwrap_or_else(PoisonError::into_inner);
+    names.get(name).copied().unwrap_or_else(|| {
+        let name = &*Box::leak(name.into());
+        names.insert(name);
+        name
+    })
 }

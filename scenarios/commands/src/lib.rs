@@ -29,6 +29,7 @@ mod schema;
 mod shared;
 mod shrink;
 mod sweep;
+mod system_options;
 mod terminal;
 mod view;
 mod worker;
@@ -163,6 +164,7 @@ fn command(system: &Info) -> clap::Command {
         None => command::add_custom(Cli::command(), std::convert::identity),
         Some(_) => command::add_custom(help::adapt(Cli::command(), system), help::adapt_custom),
     };
+    let command = system_options::add(command);
     let width = layout().width.min(HELP_WIDTH);
     groups::group_commands(help::fit_examples(command, width), width)
 }
@@ -188,6 +190,7 @@ pub fn main() -> ExitCode {
     program::started_as(std::env::args_os().next().as_deref());
     let matches = command(system::default()).get_matches();
     refuse_two_folders(&matches);
+    system_options::take(&matches);
     if let Some((own, arguments)) = command::called(&matches) {
         let global = Global::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
         return run_command(&global, false, || own.run(arguments, &global));

@@ -66,7 +66,7 @@ pub(crate) fn with_names(command: Command, shell: Shell, system: &'static Info) 
         .into_iter()
         .map(|system| system.name)
         .collect();
-    let subjects = Loader::new(system).load_all(&[]).unwrap_or_default();
+    let subjects = Loader::new(system).list_builtin().unwrap_or_default();
     let tags: BTreeSet<_> = subjects.iter().flat_map(|subject| tags(&subject.scenario)).collect();
     let names = |arg: &str| match arg {
         // Zsh would then offer only these names, but a scenario can also be a file.

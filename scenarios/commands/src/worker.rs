@@ -71,7 +71,7 @@ fn run(global: &Global) -> Done {
     let mut stdin = BufReader::new(io::stdin());
     let brief: WorkerConfig = read_request(&mut stdin)?;
     limit(brief.memory);
-    let subjects = brief.header.subjects(global.system())?;
+    let subjects = brief.header.subjects_to_run(global.system())?;
     let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let plan = Sweep {
         scenarios: &scenarios,
@@ -121,7 +121,7 @@ fn keep(global: &Global) -> Done {
     let order: SaveRequest = read_request(&mut BufReader::new(io::stdin()))?;
     signals::keep_silent();
     give_up_with_the_parent().map_err(CliError::Signal)?;
-    let mut subjects = order.header.subjects(global.system())?;
+    let mut subjects = order.header.subjects_to_run(global.system())?;
     let mut subject = subjects.remove(0);
     subject.isolated = order.limits;
     let written = artifacts::write_failure(&order.out, &subject, &order.group, order.seed, layout(), global)?;

@@ -10,9 +10,10 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::{counted, grouped, indented, span, wrapped};
 use squall_base::{TOOL, exit, plain};
-use squall_engine::run::{Deviation, RunReport};
+use squall_engine::run::{Deviation, RunReport, find_own_workload};
 use squall_engine::scenario::{Scenario, Setting, SettingValue, log};
 use squall_engine::setup::Parameters;
+use squall_engine::system::own_workload::Figures;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::{expectation, swarm, system};
 use squall_search::subject::Subject;
@@ -78,6 +79,9 @@ pub struct RunResult {
     pub unknown_outcomes: usize,
     /// Log entries committed.
     pub committed: u64,
+    /// What the system's own workload measures, such as messages and latencies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    figures: Option<Figures>,
     /// The time from the end of the faults to each `[recovery]` milestone, in election timeouts.
     pub recovery: Recovered,
     /// How often each fault class fired.
@@ -154,6 +158,7 @@ impl RunResult {
             operations: report.operations,
             unknown_outcomes: report.unknown_outcomes,
             committed: report.committed,
+            figures: find_own_workload(&subject.scenario).and_then(|own| own.measure(report)),
             recovery: Recovered::of(report.recovered.map(Option::unwrap_or_default)),
             faults: Counts::of_faults(&report.exposure),
             faults_skipped: report.exposure.skipped(),
@@ -266,11 +271,15 @@ impl RunResult {
             format!("{} simulated", span(self.end_ns.into())),
             operations,
         ];
-        if self.is_log {
+        // A system with a workload of its own may or may not keep a log.
+        if self.is_log && (self.committed > 0 || self.figures.is_none()) {
             let noun = if self.committed == 1 { "entry" } else { "entries" };
             ran.push(format!("{} {noun} committed", grouped(self.committed)));
         }
         text += &layout.label("ran", &ran);
+        if let Some(figures) = &self.figures {
+            text += &layout.label("figures", &figures.phrases);
+        }
         // The line of a pass has said it already.
         if let Some(clause) = self
             .unchecked

@@ -25,6 +25,9 @@ pub enum LoadError {
     /// No planted bug has this name.
     #[error("{0}; `{p} list bugs` shows them", p = program::name())]
     UnknownBug(#[from] UnknownBug),
+    /// A system lacks something that it needs from outside.
+    #[error("{0}")]
+    Unbound(String),
     /// A trace is invalid.
     #[error("{}: {error}", path.display())]
     Trace {
@@ -76,7 +79,9 @@ impl LoadError {
             Self::Scenario(error) if matches!(error.place(), Place::Override(_)) => exit::USAGE,
             Self::NoCapsule { error, .. } if matches!(**error, CaptureError::Scenario(_)) => exit::USAGE,
             Self::UnknownScenario(_) | Self::UnknownBug(_) | Self::Usage(_) => exit::USAGE,
-            Self::Scenario(_) | Self::Trace { .. } | Self::Capsule { .. } | Self::History { .. } => exit::BAD_FILE,
+            Self::Scenario(_) | Self::Unbound(_) | Self::Trace { .. } | Self::Capsule { .. } | Self::History { .. } => {
+                exit::BAD_FILE
+            }
             Self::NoCapsule { .. } | Self::NoProcess(_) => exit::TROUBLE,
             Self::Nothing(_) => exit::NOTHING,
         }

@@ -10,7 +10,9 @@ use squall_base::seed::format_seed;
 use squall_base::shell::quote;
 use squall_engine::capsule::Capsule;
 use squall_engine::expectation::tags;
+use squall_engine::run;
 use squall_engine::scenario::{self, Builtin, Scenario};
+use squall_engine::system::binding::{self, Origin};
 use squall_engine::system::{self, Info, PlantedBug};
 use squall_engine::verdict::Failure;
 use std::collections::BTreeSet;
@@ -77,7 +79,29 @@ impl Loader<'_> {
     /// # Errors
     /// Fails if there is no such scenario or bug, or the scenario is invalid.
     pub fn load(self, name: &str) -> Result<Subject, LoadError> {
-        self.load_one(name, true)
+        self.load_one(name, true)?.bound(Origin::Scenario)
+    }
+
+    /// Loads all built-in scenarios in order to describe them. They may lack what they need to run.
+    ///
+    /// # Errors
+    /// Fails if one is invalid.
+    pub fn list_builtin(self) -> Result<Vec<Subject>, LoadError> {
+        let load = |builtin: &Builtin| self.load_one(builtin.name, false);
+        self.system.scenarios.iter().map(load).collect()
+    }
+
+    /// Loads those of the named scenarios that have all the `tags`. With a tag and no name, it chooses among all
+    /// built-in ones, including those that do not run by default.
+    ///
+    /// # Errors
+    /// Fails like [`load_all`](Self::load_all), or if no scenario has the tags.
+    pub fn load_tagged(self, names: &[String], tags: &[String]) -> Result<Vec<Subject>, LoadError> {
+        let subjects = match names.is_empty() && !tags.is_empty() {
+            true => self.load_matching("*")?,
+            false => self.load_all(names)?,
+        };
+        Subject::keep_tagged(subjects, tags)
     }
 
     /// `is_chosen` is false for a scenario that runs only because the user has named none, or a pattern.
@@ -106,7 +130,7 @@ impl Loader<'_> {
         let idle = scenario::idle(&scenario);
         let warnings = idle.iter().map(|idle| idle.located(name, &text, &set).to_string());
         let mut found = scenario::find_warnings(&scenario);
-        found.extend(squall_engine::run::find_steady_warnings(&scenario, is_chosen));
+        found.extend(run::find_steady_warnings(&scenario, is_chosen));
         let warnings = warnings.chain(found.iter().map(|warning| warning.locate(name, &text, &set)));
         let warnings = warnings.chain(expects_nothing(&scenario, &set)).collect();
         Ok(Subject {
@@ -119,15 +143,20 @@ impl Loader<'_> {
         })
     }
 
-    /// Loads the named scenarios, or all built-in ones. A name with `*`, `?` or `[…]` is a glob over the built-in
-    /// names.
+    /// Loads the named scenarios, or the built-in ones that run by default. A name with `*`, `?` or `[…]` is
+    /// a glob over the built-in names.
     ///
     /// # Errors
     /// Fails like [`load`](Self::load), or if a pattern is invalid or matches nothing.
     pub fn load_all(self, names: &[String]) -> Result<Vec<Subject>, LoadError> {
         if names.is_empty() {
-            let load = |builtin: &Builtin| self.load_one(builtin.name, false);
-            return self.system.scenarios.iter().map(load).collect();
+            let bound = self
+                .list_builtin()?
+                .into_iter()
+                .map(|subject| subject.bound(Origin::Scenario));
+            let mut subjects: Vec<Subject> = bound.collect::<Result<_, _>>()?;
+            subjects.retain(|subject| run::runs_by_default(&subject.scenario));
+            return Ok(subjects);
         }
         let mut subjects = Vec::new();
         for name in names {
@@ -153,7 +182,7 @@ impl Loader<'_> {
             .iter()
             .filter(|builtin| matcher.matches(builtin.name));
         let subjects: Vec<Subject> = matched
-            .map(|builtin| self.load_one(builtin.name, false))
+            .map(|builtin| self.load_one(builtin.name, false)?.bound(Origin::Scenario))
             .collect::<Result<_, _>>()?;
         if subjects.is_empty() {
             let list = program::named("`squall list scenarios`");
@@ -193,6 +222,15 @@ impl Subject {
             isolated: None,
             warnings: Vec::new(),
         }
+    }
+
+    /// Finds what the scenario's runs need from outside.
+    ///
+    /// # Errors
+    /// Fails if something is missing or unfit.
+    pub fn bound(mut self, origin: Origin) -> Result<Self, LoadError> {
+        binding::bind(&mut self.scenario, origin).map_err(LoadError::Unbound)?;
+        Ok(self)
     }
 
     /// Keeps the subjects that have all the `wanted` tags.
@@ -273,8 +311,14 @@ pub fn format_override(key: &str, value: &str) -> String {
     }
 }
 
-/// Formats the `--system` option with a leading space, or nothing for the default system.
+/// Formats the options that select a scenario's system, each with a leading space: the system's own, or `--system`, or
+/// none for the default system.
 pub fn system_option(scenario: &Scenario) -> String {
+    let own = binding::list_options(scenario).map(|(name, value)| format!(" --{name} {}", quote(value)));
+    let own: String = own.collect();
+    if !own.is_empty() {
+        return own;
+    }
     system_named(scenario).map_or_else(String::new, |name| format!(" --system {}", quote(&name)))
 }
 

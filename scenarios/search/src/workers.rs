@@ -6,6 +6,7 @@ use crate::subject::Subject;
 use crate::sweep::isolate::{Isolation, Limits, PROCESS, one};
 use crate::sweep::{Seeds, Sweep};
 use serde::{Deserialize, Serialize};
+use squall_engine::system::binding;
 use squall_engine::verdict::Failure;
 use std::ffi::OsString;
 
@@ -36,7 +37,11 @@ impl Header {
         };
         Ok(Some(Isolation {
             program,
-            arguments: ["worker", "run"].map(OsString::from).to_vec(),
+            arguments: ["worker", "run"]
+                .map(OsString::from)
+                .into_iter()
+                .chain(binding::pass_on())
+                .collect(),
             brief: serde_json::to_string(&brief).expect("strings and numbers are JSON"),
             limits,
         }))

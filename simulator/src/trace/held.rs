@@ -81,7 +81,6 @@ impl HeldLines {
     }
 
     /// Attaches a record to the event being handled.
-    #[cfg(any(test, feature = "log", feature = "tracing"))]
     pub(crate) fn add_record(&self, level: LogLevel, target: &str, text: &str) {
         let mut held = self.lock();
         match held.lines.iter_mut().rfind(|line| line.is_handled) {

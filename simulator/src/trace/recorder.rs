@@ -5,7 +5,7 @@
 use super::held::HeldLines;
 use super::line::{Head, LineWriter};
 use super::states::ShownState;
-use super::{EventLine, Fields, TraceEvent, TraceSink, is_handled};
+use super::{EventLine, Fields, LogLevel, TraceEvent, TraceSink, is_handled};
 use crate::id::{Endpoint, NodeId};
 use crate::logs::Listener;
 use crate::time::Time;
@@ -189,6 +189,13 @@ impl Recorder {
     #[inline(always)]
     pub fn wants_remarks(&self) -> bool {
         self.remarks.is_some()
+    }
+
+    /// Attaches a log record to the event being handled.
+    pub fn log(&mut self, level: LogLevel, target: &str, text: &str) {
+        if let Some(remarks) = &self.remarks {
+            remarks.held.add_record(level, target, text);
+        }
     }
 
     /// Attaches the changes of a node's state to the event that it has just handled; `state` is called only if there is

@@ -115,7 +115,7 @@ fn parse_weight(text: &str) -> Result<(String, u64), String> {
 /// Runs `squall campaign run`.
 pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     let interrupted = interruption();
-    let mut subjects = Subject::keep_tagged(args.changes.loader(global).load_all(&args.scenarios)?, &args.tag)?;
+    let mut subjects = args.changes.loader(global).load_tagged(&args.scenarios, &args.tag)?;
     let is_here = |name: &str| subjects.iter().any(|subject| subject.name == name);
     if let Some((name, _)) = args.weight.iter().find(|(name, _)| !is_here(name)) {
         let what = format!("--weight {name}: that scenario is not part of this night");

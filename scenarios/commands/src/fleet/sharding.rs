@@ -80,7 +80,7 @@ impl ShardingArgs {
     /// # Errors
     /// Fails if a scenario is invalid, or the seeds are not a range.
     pub(super) fn whole(&self, global: &Global, limits: Option<Limits>) -> Result<FleetSweep, CliError> {
-        let subjects = Subject::keep_tagged(self.changes.loader(global).load_all(&self.scenarios)?, &self.tag)?;
+        let subjects = self.changes.loader(global).load_tagged(&self.scenarios, &self.tag)?;
         subjects
             .iter()
             .for_each(|subject| output::print_warnings(global, subject));

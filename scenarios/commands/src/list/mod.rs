@@ -155,7 +155,7 @@ pub(crate) fn list(args: &ListArgs, global: &Global) -> Done {
 /// Each tag with the built-in scenarios that have it.
 fn list_tags(global: &Global) -> Result<Vec<Item>, CliError> {
     let mut tagged: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for subject in Loader::new(global.system()).load_all(&[])? {
+    for subject in Loader::new(global.system()).list_builtin()? {
         for tag in tags(&subject.scenario) {
             tagged.entry(tag).or_default().push(subject.name.clone());
         }

@@ -114,6 +114,7 @@ fn ask(
     let mut command = Command::new(std::env::current_exe()?);
     command
         .args(["worker", "keep"])
+        .args(squall_engine::system::binding::pass_on())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped());
     if global.quiet {

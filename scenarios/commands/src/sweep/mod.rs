@@ -173,6 +173,10 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         report: &report,
         unfinished,
         shrinks: header.shrinks,
+        first_seed: match &header.seeds {
+            Seeds::Range { first, .. } => Some(*first),
+            Seeds::List(seeds) => seeds.first().copied(),
+        },
         out,
         drafts,
     };
@@ -194,6 +198,7 @@ fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
         report: &report,
         unfinished,
         shrinks: true,
+        first_seed: None,
         out,
         drafts,
     };
@@ -207,6 +212,7 @@ struct EndedSweep<'a> {
     unfinished: Vec<UnfinishedRow>,
     /// Whether failures are shrunk unless the command line says otherwise.
     shrinks: bool,
+    first_seed: Option<u64>,
     out: &'a Path,
     drafts: Drafts,
 }
@@ -218,6 +224,7 @@ fn finish_sweep(args: &SweepArgs, global: &Global, ended: EndedSweep<'_>) -> u8 
         report,
         unfinished,
         shrinks,
+        first_seed,
         out,
         drafts,
     } = ended;
@@ -231,6 +238,7 @@ fn finish_sweep(args: &SweepArgs, global: &Global, ended: EndedSweep<'_>) -> u8 
         saver.save(subject, group, seed)
     });
     let result = SweepResult::new(subjects, report, failures, args.jobs())
+        .with_figures(subjects, first_seed)
         .with_unfinished(unfinished)
         .with_signal(signals::exit_code())
         .with_late_signal(signals::ended_early().is_some());
@@ -267,7 +275,7 @@ fn resume_sweep(args: &SweepArgs, folder: &Path, global: &Global) -> Result<Prep
     let (_, wanted) = header_from_args(args, global, Some(&header))?;
     journal.refuse_another(&header, &wanted)?;
     header.shrinks = wanted.shrinks;
-    let subjects = header.subjects(global.system())?;
+    let subjects = header.subjects_to_run(global.system())?;
     output::notice(
         global,
         &format_args!(
@@ -295,7 +303,7 @@ fn header_from_args(
     let says_what = !args.scenarios.is_empty() || !args.changes.is_empty();
     let subjects = match journal.filter(|_| !says_what) {
         Some(header) => header.subjects(global.system())?,
-        None => Subject::keep_tagged(args.changes.loader(global).load_all(&args.scenarios)?, &args.tag)?,
+        None => args.changes.loader(global).load_tagged(&args.scenarios, &args.tag)?,
     };
     let seeds = args
         .seeds

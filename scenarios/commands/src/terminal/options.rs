@@ -4,7 +4,7 @@ use crate::shared::parse;
 use clap::{Args, ValueEnum};
 #[cfg(feature = "bugs")]
 use squall_base::atomic_file::fault::Injected;
-use squall_engine::system::{self, Info};
+use squall_engine::system::{self, Info, binding};
 use std::time::Duration;
 
 #[derive(Args, Debug)]
@@ -104,10 +104,14 @@ pub(crate) enum ProgressMode {
 }
 
 impl Global {
-    /// Returns the system to use when a file names none: `--system`, or else the program's first.
+    /// Returns the system to use when a file names none: that of `--system` or of an option of its own, or else the
+    /// program's first.
     pub(crate) fn system(&self) -> &'static Info {
         let find = |name| system::find(name).expect("--system is checked before a command starts");
-        self.system.as_deref().map_or_else(system::default, find)
+        let named = self.system.as_deref().map(find);
+        named
+            .or_else(binding::find_chosen_system)
+            .unwrap_or_else(system::default)
     }
 
     /// Forwards `--inject` to a child process.

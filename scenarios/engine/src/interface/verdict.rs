@@ -7,7 +7,7 @@ use simulator::{Halt, Time};
 use squall_base::names;
 use std::fmt;
 
-pub use squall_base::names::{LINEARIZABLE, RECOVERS};
+pub use squall_base::names::{LINE_PROTOCOL, LINEARIZABLE, RECOVERS};
 
 /// The exit code for a panic in Squall itself, as opposed to the code under test.
 pub const OUR_PANIC: u8 = 70;
@@ -115,6 +115,7 @@ impl Failure {
     pub fn label(&self) -> &'static str {
         match self.is_conformance() {
             true => names::BEHAVIOUR_CHANGED,
+            false if self.property == LINE_PROTOCOL => "protocol error",
             false => self.kind.name(),
         }
     }

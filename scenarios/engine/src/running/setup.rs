@@ -9,8 +9,8 @@ use crate::workloads::operator::OperatorConfig;
 use crate::workloads::script::{Script, ScriptConfig};
 use crate::workloads::{Actor, WorldOf};
 use simulator::{
-    ClockConfig, ConfigError, DecisionSource, DigestAlgorithm, DiskConfig, Duration, FaultAction, Latency, LinkConfig,
-    NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
+    ClientId, ClockConfig, ConfigError, DecisionSource, DigestAlgorithm, DiskConfig, Duration, FaultAction, Latency,
+    LinkConfig, NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
 };
 
 pub use crate::parameters::Parameters;
@@ -73,16 +73,15 @@ pub fn world<S: System>(
         bug,
         ..Cluster::new(scenario, draw)
     };
-    let nodes = (0..draw.all_nodes())
-        .map(|node| system.boot(&cluster.at(NodeId(node)), NodeId(node)))
-        .collect();
+    let (nodes, own_workload) = (system.boot_all(&cluster), system.own_workload(scenario));
     let client = |id: u16| {
         let given = run_plan.map(|run_plan| run_plan.tasks_of(id));
         let work = ClientConfig {
             given,
             ..work(scenario, draw)
         };
-        Actor::client_of(system, work).with_final_refusals(scenario.strictness().is_refusal_final)
+        let client = Actor::client_of(system, work).with_final_refusals(scenario.strictness().is_refusal_final);
+        client.with_own_script(own_workload.as_ref().map(|own| own.script(ClientId(id), draw)))
     };
     let clients = (0..draw.clients).map(client);
     let operator = scenario.operator.as_ref().map(|operator| {

@@ -80,6 +80,10 @@ pub struct SweepResult {
     pub(super) beyond: Vec<Beyond>,
     /// Expected faults and situations that did not occur, in too few runs to count as a failure.
     pub(super) thin_coverage: Vec<ScenarioGaps>,
+    /// What the system's own workload measures in the first seed of each scenario without faults.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(skip)]
+    pub(super) figures: Vec<super::figures::RunFigures>,
     /// The time spent.
     pub(super) time: Cost,
     /// Whether the sweep was merged from parts, in which case its total wall time is unknown.
@@ -208,6 +212,7 @@ impl SweepResult {
             schema: "squall-sweep/1",
             tool: TOOL,
             run_by: None,
+            figures: Vec::new(),
             interrupted_saving: false,
             unfinished: Vec::new(),
             missing: Vec::new(),

@@ -1,6 +1,7 @@
 //! The result of a sweep: as JSON, as text, as a page and as a CI suite.
 
 pub mod document;
+mod figures;
 mod page;
 pub mod stored;
 mod text;

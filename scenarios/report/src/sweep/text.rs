@@ -151,6 +151,7 @@ impl SweepResult {
         if let Some(slowest) = self.slowest() {
             text += &layout.label("slowest", &[slowest]);
         }
+        text.extend(self.figures.iter().map(|figures| figures.text(layout)));
         text
     }
 

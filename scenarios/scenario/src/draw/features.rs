@@ -99,7 +99,7 @@ impl Feature {
     /// Returns the feature that a setting's value stands for, or `None` for its default.
     pub(crate) fn of_setting(setting: &'static Setting, value: SettingValue) -> Option<Self> {
         let level = match (value, setting.default()) {
-            (value, default) if value == default => return None,
+            (value, default) if value == default || setting.is_fixed() => return None,
             (SettingValue::Flag(false) | SettingValue::Off, _) => "off",
             (SettingValue::Word(word), _) => word,
             (SettingValue::Number(value), SettingValue::Number(default)) if value < default => "lowered",

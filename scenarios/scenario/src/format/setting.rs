@@ -13,7 +13,7 @@ use super::quantity::{self, DURATION, Family, RATIO, SIZE};
 use super::read::section::Section;
 use super::{KnownNames, OFF, Result, Scenario, Strictness};
 use simulator::Stream;
-use squall_base::program;
+use squall_base::{names, program};
 
 /// A setting of a system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +28,9 @@ pub struct Setting {
     /// For a `[cluster]` key, the position in the `setup` stream of the draw that selects from its list of values.
     in_cluster: Option<u32>,
     cluster_wide: bool,
+    is_fixed: bool,
+    /// The name of the value in `--NAME VALUE`, if the setting has an option of its own.
+    option: Option<&'static str>,
 }
 
 /// The type and bounds of a setting.
@@ -35,6 +38,8 @@ pub struct Setting {
 enum SettingKind {
     Flag,
     Word(&'static [&'static str]),
+    /// Any text, held as a [`SettingValue::Word`].
+    Text,
     Number(SettingUnit, u64, u64),
     /// A number, or `"off"`.
     NumberOrOff(SettingUnit, u64, u64),
@@ -83,6 +88,8 @@ impl Setting {
             drawn: &[],
             in_cluster: None,
             cluster_wide: false,
+            is_fixed: false,
+            option: None,
         }
     }
 
@@ -97,6 +104,12 @@ impl Setting {
     /// Panics if `words` is empty.
     pub const fn word(name: &'static str, words: &'static [&'static str], about: &'static str) -> Self {
         Self::of(name, SettingKind::Word(words), SettingValue::Word(words[0]), about)
+    }
+
+    /// Declares a [fixed](Self::fixed) setting that takes any text, and is empty by default.
+    #[doc(hidden)]
+    pub const fn text(name: &'static str, about: &'static str) -> Self {
+        Self::of(name, SettingKind::Text, SettingValue::Word(""), about).fixed()
     }
 
     /// Declares an integer setting with inclusive bounds.
@@ -180,6 +193,39 @@ impl Setting {
         }
     }
 
+    /// Declares that the setting says what is tested, or by which rule: it is the same on all nodes, the shrinker
+    /// leaves it alone, and it is no feature of a run.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn fixed(self) -> Self {
+        Self {
+            is_fixed: true,
+            ..self.cluster_wide()
+        }
+    }
+
+    /// Whether the setting is [fixed](Self::fixed).
+    #[doc(hidden)]
+    pub fn is_fixed(&self) -> bool {
+        self.is_fixed
+    }
+
+    /// Gives a text setting the option `--NAME VALUE_NAME` on the command line, which also selects its system.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_option(self, value_name: &'static str) -> Self {
+        Self {
+            option: Some(value_name),
+            ..self
+        }
+    }
+
+    /// Returns the name of the value of the setting's own option, if it has one.
+    #[doc(hidden)]
+    pub fn option(&self) -> Option<&'static str> {
+        self.option
+    }
+
     /// Whether all nodes must have the same value.
     #[doc(hidden)]
     pub fn is_cluster_wide(&self) -> bool {
@@ -253,6 +299,10 @@ impl Setting {
                 let known: Vec<(&'static str, &'static str)> = words.iter().map(|word| (*word, *word)).collect();
                 SettingValue::Word(section.word(self.name, default, &known)?)
             }
+            (SettingKind::Text, default) => {
+                let text = section.text(self.name, "\"text\"")?;
+                text.map_or(default, |(text, _)| SettingValue::Word(names::intern(text)))
+            }
             (SettingKind::Number(unit, min, max), SettingValue::Number(default)) => {
                 let small = || (narrow(default), narrow(min)..=narrow(max));
                 SettingValue::Number(match unit {
@@ -286,7 +336,7 @@ impl Setting {
     pub(super) fn written(&self, value: SettingValue) -> String {
         match (self.form, value) {
             (_, SettingValue::Flag(flag)) => flag.to_string(),
-            (_, SettingValue::Word(word)) => format!("\"{word}\""),
+            (_, SettingValue::Word(word)) => super::write::quoted(word),
             (_, SettingValue::Off) => format!("\"{OFF}\""),
             (SettingKind::Number(unit, ..) | SettingKind::NumberOrOff(unit, ..), SettingValue::Number(number)) => {
                 match unit.family() {
@@ -406,6 +456,7 @@ impl Scenario {
     pub fn settings_json(&self) -> impl Iterator<Item = (String, serde_json::Value)> {
         let told = |setting: &Setting, value| match value {
             SettingValue::Flag(flag) => flag.into(),
+            SettingValue::Word(word) => word.into(),
             SettingValue::Number(number) if setting.counts() => number.into(),
             value => setting.written(value).trim_matches('"').into(),
         };

@@ -8,6 +8,7 @@ use squall_base::file_error::FileError;
 use squall_base::json_log::LogReader;
 use squall_engine::capsule::{BYTES_MAX, Capsule};
 use squall_engine::scenario::MAX_TEXT;
+use squall_engine::system::binding::{self, Origin};
 use std::fs::File;
 use std::io::BufRead;
 use std::path::{Path, PathBuf};
@@ -88,10 +89,18 @@ pub fn parse_capsule(input: Input) -> Result<Capsule, LoadError> {
     let path = input.path().to_owned();
     let text = input.require(&[Kind::Capsule])?.read_whole("a capsule", BYTES_MAX)?;
     let name = path.file_name().unwrap_or_default().display().to_string();
-    Capsule::parse(&name, &text).map_err(|error| LoadError::Capsule {
-        path,
+    parse_capsule_text(&path, &name, &text)
+}
+
+/// Reads a capsule from the `text` that is called `name` in the file `path`, and finds what its run needs.
+pub(super) fn parse_capsule_text(path: &Path, name: &str, text: &str) -> Result<Capsule, LoadError> {
+    let mut capsule = Capsule::parse(name, text).map_err(|error| LoadError::Capsule {
+        path: path.to_owned(),
         error: Box::new(error),
-    })
+    })?;
+    let unbound = |what| LoadError::Unbound(format!("{}: {what}", path.display()));
+    binding::bind(&mut capsule.scenario, Origin::StoredRun).map_err(unbound)?;
+    Ok(capsule)
 }
 
 /// Returns whether a file is to be read as a capsule. If its content does not tell, it is damaged, and its name

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use squall_base::shell::quote;
 use squall_base::{TOOL, plain, program};
 use squall_engine::scenario::{self, Scenario};
+use squall_engine::system::binding::Origin;
 use squall_engine::system::{self, Info};
 use std::fs::File;
 use std::io::{self, Read as _};
@@ -177,6 +178,15 @@ impl Header {
             })
         };
         self.scenarios.iter().map(subject).collect()
+    }
+
+    /// Like [`subjects`](Self::subjects), for a command that adds runs to the sweep.
+    ///
+    /// # Errors
+    /// Fails also if what the runs need from outside is missing or has changed.
+    pub fn subjects_to_run(&self, system: &Info) -> Result<Vec<Subject>, LoadError> {
+        let subjects = self.subjects(system)?.into_iter();
+        subjects.map(|subject| subject.bound(Origin::Sweep)).collect()
     }
 
     /// Describes the first difference between this sweep and `other`.

@@ -21,6 +21,7 @@ use squall_engine::scenario::{self, Scenario};
 use squall_engine::setup::Parameters;
 use squall_engine::situations::Situation;
 use squall_engine::swarm;
+use squall_engine::system::binding::Origin;
 use squall_engine::system::{self, Info};
 use std::borrow::Cow;
 use std::path::Path;
@@ -181,11 +182,8 @@ pub fn read_embedded_capsule(path: &Path, header: &TraceHeader) -> Result<Option
         .as_ref()
         .and_then(|run| run.get("capsule"))
         .and_then(|text| text.as_str());
-    let parse = |text| Capsule::parse("the header", text);
-    text.map(parse).transpose().map_err(|error| LoadError::Capsule {
-        path: path.to_owned(),
-        error: Box::new(error),
-    })
+    text.map(|text| files::parse_capsule_text(path, "the header", text))
+        .transpose()
 }
 
 /// Repeats a traced run and describes where it diverges from the trace.
@@ -241,17 +239,15 @@ pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<
         .as_deref()
         .map(|bug| system::of(&scenario).bug(bug))
         .transpose()?;
-    Ok((
-        Subject {
-            name: run.name,
-            scenario,
-            set: run.set,
-            bug,
-            isolated: None,
-            warnings: Vec::new(),
-        },
-        seed,
-    ))
+    let subject = Subject {
+        name: run.name,
+        scenario,
+        set: run.set,
+        bug,
+        isolated: None,
+        warnings: Vec::new(),
+    };
+    Ok((subject.bound(Origin::StoredRun)?, seed))
 }
 
 /// Reads a scenario that a swarm drew with faults that wait for situations which its system does not declare.

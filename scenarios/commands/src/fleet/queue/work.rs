@@ -235,7 +235,7 @@ impl WorkerSession<'_> {
     fn load(&self, job: &Job) -> Result<LoadedSweep, CliError> {
         let plan = self.with_retries(|queue| queue.plan(&job.sweep))?;
         let header = stored::header(&self.database, &job.sweep, &plan)?;
-        let subjects = header.subjects(self.global.system())?;
+        let subjects = header.subjects_to_run(self.global.system())?;
         Ok(LoadedSweep {
             id: job.sweep.clone(),
             scenarios: subjects.iter().map(|subject| subject.scenario.clone()).collect(),

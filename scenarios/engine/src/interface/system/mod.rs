@@ -13,10 +13,14 @@
 //!
 //! This module defines the trait and the registry of systems ([`Info`]). See [`mod@crate::run`] to run one.
 
+#[doc(hidden)]
+pub mod binding;
 mod bug;
 mod cluster;
 mod footprint;
 mod info;
+#[doc(hidden)]
+pub mod own_workload;
 mod property;
 mod steadiness;
 
@@ -37,6 +41,7 @@ use checker::properties::{Fact, Observation};
 use serde::Serialize;
 use simulator::{ClientOf, Duration, LocalTime, NodeId, Process, World};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The request type that clients send to a system's nodes.
 pub type RequestOf<S> = <<S as System>::Process as Process>::Request;
@@ -65,6 +70,38 @@ pub trait System: Sized + Send + Sync + 'static {
 
     /// Returns the configuration that `node` receives each time it boots.
     fn boot(&self, cluster: &Cluster<'_>, node: NodeId) -> ConfigOf<Self>;
+
+    /// Returns the configurations of all nodes of one run, so that they can share something that the run owns.
+    #[doc(hidden)]
+    fn boot_all(&self, cluster: &Cluster<'_>) -> Vec<ConfigOf<Self>> {
+        let nodes = (0..cluster.nodes()).map(NodeId);
+        nodes.map(|node| self.boot(&cluster.at(node), node)).collect()
+    }
+
+    /// Finds what the runs of a scenario need from outside, and records it in the scenario: see [`binding`]. Returns
+    /// a warning, if there is one.
+    ///
+    /// # Errors
+    /// Returns what is wrong, with a remedy.
+    #[doc(hidden)]
+    fn bind(&self, scenario: &mut Scenario, origin: binding::Origin) -> Result<Option<String>, String> {
+        let _ = (scenario, origin);
+        Ok(None)
+    }
+
+    /// Returns whether a built-in scenario is among those that run when the user names none.
+    #[doc(hidden)]
+    fn runs_by_default(&self, scenario: &Scenario) -> bool {
+        let _ = scenario;
+        true
+    }
+
+    /// Returns the workload that takes the place of `workload.model`, if the system brings its own.
+    #[doc(hidden)]
+    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn own_workload::OwnWorkload>> {
+        let _ = scenario;
+        None
+    }
 
     /// Translates an operation into a request. All attempts at one operation have the same session and sequence number,
     /// whichever node they go to.

@@ -5,6 +5,7 @@
 //! check. [`OwnProperty`] creates a fresh instance for each run.
 
 use super::{Cluster, Nodes};
+use crate::verdict::FailureKind;
 use simulator::{NodeId, Process, Step, Time};
 
 /// An invariant over a system's nodes.
@@ -63,6 +64,8 @@ pub struct Broken {
     pub nodes: Vec<NodeId>,
     /// The event and its time, if the violation is reported later than it occurred.
     pub(crate) occurred: Option<(u64, Time)>,
+    pub(crate) kind: FailureKind,
+    pub(crate) details: String,
 }
 
 impl Broken {
@@ -74,7 +77,16 @@ impl Broken {
             message: message.into(),
             nodes: Vec::new(),
             occurred: None,
+            kind: FailureKind::Safety,
+            details: String::new(),
         }
+    }
+
+    /// Makes this a failure of another kind than safety, with further lines of `details`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reported_as(self, kind: FailureKind, details: String) -> Self {
+        Self { kind, details, ..self }
     }
 
     /// Dates the violation to `moment`, for a property that reports it later.

@@ -97,7 +97,7 @@ pub fn plainer(capsule: &Capsule) -> Vec<Capsule> {
         .filter(|candidate| candidate.scenario != capsule.scenario)
         .collect();
     let of_system = capsule.scenario.settings.each(&capsule.scenario.known);
-    let of_system = of_system.filter(|(_, setting, value)| setting.default() != *value);
+    let of_system = of_system.filter(|(_, setting, value)| !setting.is_fixed() && setting.default() != *value);
     candidates.extend(
         of_system
             .map(|(at, setting, _)| changed(capsule, |capsule| capsule.scenario.settings.set(at, setting.default()))),

@@ -32,7 +32,7 @@ pub fn why_not<S: System>(
     scenario: &Scenario,
     (milestone, faults_end, deadline): (Milestone, Time, Time),
 ) -> Failure {
-    let waits = |client| Some((client, world.client(client).client()?.waits_for()?));
+    let waits = |client| Some((client, world.client(client).client()?.describe_request()?));
     let unserved = || {
         let (client, operation) = world.clients().find_map(waits)?;
         Some((

@@ -15,11 +15,12 @@ mod growth;
 mod handlers;
 mod judgement;
 mod node_report;
+mod own_history;
 mod phases;
 mod prepare;
 mod refusals;
 mod report;
-mod runner;
+pub(crate) mod runner;
 mod spinning;
 mod steady;
 mod watch;
@@ -31,7 +32,7 @@ pub use fork::Fork;
 #[doc(hidden)]
 pub use handlers::{Handler, list_handlers};
 pub use report::RunReport;
-pub use runner::register;
+pub use runner::{find_own_workload, register, runs_by_default};
 pub use steady::gaps::find_steady_warnings;
 
 use crate::nemesis::{self, CueWatcher, Triggers};
@@ -43,6 +44,7 @@ use crate::scenario::Scenario;
 use crate::setup;
 use crate::situations::Watcher;
 use crate::swarm;
+use crate::system::own_workload::OwnWorkload;
 use crate::system::{Judge, NodeStatus, PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
@@ -60,6 +62,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::num::NonZeroU64;
+use std::sync::Arc;
 
 pub use crate::verdict::LINEARIZABLE;
 
@@ -340,6 +343,7 @@ struct Run<'a, S: System> {
     mark_every: Option<NonZeroU64>,
     allowance: Option<Allowance>,
     effects: EffectIndexes,
+    own_workload: Option<Arc<dyn OwnWorkload>>,
     /// The online linearizability check, or `None` if the history is only checked at the end.
     online: Option<Online>,
     /// Inspects the world after each step.
@@ -417,6 +421,7 @@ impl<S: System> Run<'_, S> {
             mark_every: self.mark_every,
             allowance: self.allowance,
             effects: self.effects.clone(),
+            own_workload: self.own_workload.clone(),
             // A fork checks the client history only at the end, and has no probe.
             online: None,
             probe: None,

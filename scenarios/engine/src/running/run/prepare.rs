@@ -63,7 +63,9 @@ pub(super) fn prepared<'a, S: System>(
     let never = never.filter_map(|name| Situation::from_name(name));
     watcher.forbid(never, scenario.expect.never_from_ns);
     // The online check cannot take back an operation that turns out to be refused.
-    let online = scenario.expect.online && is_listed(scenario, LINEARIZABLE) && !scenario.strictness().is_refusal_final;
+    let own_workload = system.own_workload(scenario);
+    let is_refusal_final = scenario.strictness().is_refusal_final || own_workload.is_some();
+    let online = scenario.expect.online && is_listed(scenario, LINEARIZABLE) && !is_refusal_final;
     let cluster = Cluster {
         flips: setup::flips(scenario, run_plan),
         bug,
@@ -92,6 +94,7 @@ pub(super) fn prepared<'a, S: System>(
         mark_every: options.marks,
         allowance: options.limit.map(Allowance::new),
         effects: EffectIndexes::default(),
+        own_workload,
         online: online.then(|| Online::new(scenario.workload.model, draw.clients)),
         probe: None,
         gated,

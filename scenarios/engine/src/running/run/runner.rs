@@ -10,12 +10,14 @@ use super::handlers::{self, Handler};
 use super::steady::gaps::{self, Gap};
 use super::{Checked, Run, RunInputs, RunOptions, RunReport, Steering, execute, prepared};
 use crate::scenario::Scenario;
+use crate::system::binding::Origin;
+use crate::system::own_workload::OwnWorkload;
 use crate::system::{self, Info, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::watchdog::Shift;
 use simulator::ConfigError;
 use simulator::pulse::Stage;
-use std::sync::{PoisonError, RwLock};
+use std::sync::{Arc, PoisonError, RwLock};
 
 /// Runs a system.
 pub(super) trait Runner: Send + Sync {
@@ -41,6 +43,12 @@ pub(super) trait Runner: Send + Sync {
     fn list_handlers(&self) -> Vec<Handler>;
 
     fn list_gaps(&self, scenario: &Scenario, seed: u64) -> Vec<Gap>;
+
+    fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String>;
+
+    fn runs_by_default(&self, scenario: &Scenario) -> bool;
+
+    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>>;
 }
 
 struct SystemRunner<S: System>(&'static S);
@@ -79,6 +87,35 @@ impl<S: System> Runner for SystemRunner<S> {
     fn list_gaps(&self, scenario: &Scenario, seed: u64) -> Vec<Gap> {
         gaps::list_gaps(self.0, scenario, seed)
     }
+
+    fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+        self.0.bind(scenario, origin)
+    }
+
+    fn runs_by_default(&self, scenario: &Scenario) -> bool {
+        self.0.runs_by_default(scenario)
+    }
+
+    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        self.0.own_workload(scenario)
+    }
+}
+
+/// Calls [`System::bind`] of the scenario's system.
+pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+    runner(scenario).bind(scenario, origin)
+}
+
+/// Returns whether a built-in scenario runs when the user names none.
+#[doc(hidden)]
+pub fn runs_by_default(scenario: &Scenario) -> bool {
+    runner(scenario).runs_by_default(scenario)
+}
+
+/// Returns the workload that the scenario's system brings, if any.
+#[doc(hidden)]
+pub fn find_own_workload(scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+    runner(scenario).own_workload(scenario)
 }
 
 fn begin_shift(given: &RunInputs<'_>) -> Shift {

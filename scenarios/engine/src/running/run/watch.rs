@@ -108,6 +108,7 @@ impl<S: System> Run<'_, S> {
             self.watcher.links(links::<S>(&self.world));
         }
         if let StepKind::Response { client, .. } | StepKind::ClientTimer { client } = step.kind {
+            self.check_reply(client, step)?;
             self.look_at(client);
             self.judge_clients(step)?;
         }
@@ -409,6 +410,9 @@ impl<S: System> Run<'_, S> {
         if let Some(failure) = self.find_refusal_with_effect() {
             return Some(failure);
         }
+        if let Some(own) = self.own_workload.as_deref().filter(|own| !own.follows_model()) {
+            return self.judge_own(own, seen).or(ended);
+        }
         let judgement = Judgement::of(self.scenario.workload.model, seen);
         let judged = judgement.failure();
         if ended.is_some() && judged.as_ref().is_none_or(is_minor) {
@@ -430,6 +434,9 @@ impl<S: System> Run<'_, S> {
     /// Builds the combined history of all clients.
     pub(super) fn seen(&self) -> ClientHistory {
         self.begin_long_work();
+        if let Some(own) = self.own_workload.as_deref().filter(|own| !own.follows_model()) {
+            return self.record_own(own);
+        }
         let clients = self
             .world
             .clients()
@@ -452,7 +459,8 @@ fn own_failure(property: &str, broken: Broken, noticed: (u64, Time)) -> Box<Fail
         time: Some(time.0),
         node: nodes.first().copied(),
         nodes,
-        ..Failure::new(FailureKind::Safety, property, broken.rule, broken.message)
+        details: broken.details,
+        ..Failure::new(broken.kind, property, broken.rule, broken.message)
     })
 }
 

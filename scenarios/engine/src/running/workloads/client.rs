@@ -8,6 +8,8 @@
 //! After the faults end, each client enters the *serve* phase: it exercises its share of the objects and never gives
 //! up.
 
+mod own;
+
 use super::ActorContext;
 use super::script::{Ctx, Script, Unique};
 use super::tasks::Tasks;
@@ -97,6 +99,8 @@ pub struct Client {
     served_fresh: bool,
     /// The number of operations in the serve phase that got no response and could not be retried.
     abandoned: u32,
+    /// Present if the system brings its own workload.
+    own: Option<Box<own::OwnPart>>,
 }
 
 #[derive(Clone, Debug)]
@@ -140,6 +144,9 @@ impl Client {
     pub(super) fn answered<S: System>(&mut self, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
         if self.current.is_none() || answer.sequence != self.sequence {
             return; // late, or a second copy
+        }
+        if self.own.is_some() {
+            return self.take_own_reply(answer.reply, ctx);
         }
         let is_first = |current: &Current| current.attempts == 1 && current.give_up.is_some();
         let is_final = self.is_refusal_final && self.current.as_ref().is_some_and(is_first);
@@ -201,6 +208,7 @@ impl Client {
             to_serve: None,
             served_fresh: false,
             abandoned: 0,
+            own: None,
         }
     }
 
@@ -228,7 +236,7 @@ impl Client {
 
     /// Returns whether the client has finished the serve phase.
     pub fn has_served(&self) -> bool {
-        self.current.is_none() && self.follow_up.is_none() && self.to_serve.as_ref().is_some_and(Vec::is_empty)
+        self.left_to_serve() == 0
     }
 
     /// Returns whether the client has completed an operation in the serve phase, or has none left.
@@ -240,9 +248,10 @@ impl Client {
     /// that phase.
     pub fn left_to_serve(&self) -> usize {
         let in_flight = usize::from(self.current.is_some()) + usize::from(self.follow_up.is_some());
-        match &self.to_serve {
-            Some(left) => left.len() + in_flight,
-            None => usize::MAX,
+        match (&self.to_serve, &self.own) {
+            (None, _) => usize::MAX,
+            (Some(_), Some(own)) => own.script.count_left(),
+            (Some(left), None) => left.len() + in_flight,
         }
     }
 
@@ -253,7 +262,10 @@ impl Client {
 
     fn next_operation<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if ctx.now() >= self.work.faults_end {
-            return self.serve_next(ctx);
+            return match self.own {
+                Some(_) => self.serve_own(ctx),
+                None => self.serve_next(ctx),
+            };
         }
         let Some(operation) = self.draw(ctx) else {
             return self.wake(self.work.faults_end, ctx);
@@ -271,6 +283,9 @@ impl Client {
         }
         if self.started >= self.work.operations {
             return None;
+        }
+        if let Some(own) = &mut self.own {
+            return Some(own.script.draw(ctx.stream()));
         }
         let unique = Unique::new(ctx.id(), self.started + 1);
         let follow_up = self.follow_up.take();
@@ -303,7 +318,7 @@ impl Client {
         let process = self.process.into();
         let event = ctx.tell(|| Invoke {
             process,
-            operation: json(&operation),
+            operation: self.show_operation(&operation),
         });
         self.current = Some(Current {
             event,
@@ -382,7 +397,7 @@ impl Client {
         // Former leaders may name each other for a long time, so every few operations the client picks a node itself.
         let follows = !self.sequence.is_multiple_of(u64::from(HINTS) + 1);
         match reply {
-            _ if self.work.sticky => {}
+            _ if self.work.sticky && self.to_serve.is_none() => {}
             Reply::NotLeader { leader: Some(leader) } if follows => self.node = NodeId(leader),
             _ => self.next_node(ctx),
         }

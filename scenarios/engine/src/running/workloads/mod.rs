@@ -14,6 +14,7 @@ pub mod tasks;
 
 use crate::operation::Operation;
 use crate::scenario::ScriptedOrder;
+use crate::system::own_workload::OwnScript;
 use crate::system::{Attempt, RequestOf, ResponseOf, System};
 use client::{Client, ClientConfig};
 use operator::{OperatorConfig, RandomOperator};
@@ -158,6 +159,14 @@ impl<S: System> Actor<S> {
     pub(crate) fn with_final_refusals(mut self, is_final: bool) -> Self {
         if let ActorKind::Client(client) = &mut self.part {
             client.is_refusal_final = is_final;
+        }
+        self
+    }
+
+    /// Makes a client follow the script of a system's own workload.
+    pub(crate) fn with_own_script(mut self, script: Option<Box<dyn OwnScript>>) -> Self {
+        if let (ActorKind::Client(client), Some(script)) = (&mut self.part, script) {
+            client.follow(script);
         }
         self
     }

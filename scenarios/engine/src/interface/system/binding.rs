@@ -1,0 +1,81 @@
+//! Connects a scenario to what its system needs from outside, such as a file with the code under test.
+//!
+//! The system declares a text setting [with an option](crate::scenario::Setting::with_option). The command line records
+//! here what the user gave for it, and whoever loads a scenario or a stored run calls [`bind`]. The system then writes
+//! its findings into the scenario, from where they reach journals, traces and capsules. This is no stable interface.
+
+use super::Info;
+use crate::scenario::{Scenario, SettingValue};
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+/// Where a scenario comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Origin {
+    /// It is built in, or a file that the user has named.
+    Scenario,
+    /// A capsule or a trace, which may be replayed with changed code.
+    StoredRun,
+    /// A sweep that has begun, whose further runs must be of the same code.
+    Sweep,
+}
+
+/// What the command line says.
+#[derive(Debug)]
+struct Given {
+    options: Vec<(&'static str, String)>,
+    warn: fn(&str),
+}
+
+static GIVEN: OnceLock<Given> = OnceLock::new();
+
+/// Records the systems' own options that the user gave, and where warnings go. The first call wins.
+pub fn give(options: Vec<(&'static str, String)>, warn: fn(&str)) {
+    GIVEN.get_or_init(|| Given { options, warn });
+}
+
+/// Returns the value that the user gave on the command line for the setting `name`.
+pub fn find_given(name: &str) -> Option<&'static str> {
+    let (_, value) = GIVEN.get()?.options.iter().find(|(given, _)| *given == name)?;
+    Some(value)
+}
+
+/// Returns the arguments that give a child process the same options.
+pub fn pass_on() -> impl Iterator<Item = OsString> {
+    let options = GIVEN.get().into_iter().flat_map(|given| &given.options);
+    options.map(|(name, value)| format!("--{name}={value}").into())
+}
+
+/// Returns the system of which the user gave an option.
+pub fn find_chosen_system() -> Option<&'static Info> {
+    super::all().into_iter().find(|system| {
+        let mut settings = system.known.settings.iter();
+        settings.any(|setting| setting.option().is_some() && find_given(setting.name).is_some())
+    })
+}
+
+/// Returns the name and value of each option that would give the scenario its settings.
+pub fn list_options(scenario: &Scenario) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let settings = scenario.known.settings.iter();
+    settings.filter_map(|setting| match scenario.setting(setting) {
+        SettingValue::Word(value) if setting.option().is_some() && !value.is_empty() => Some((setting.name, value)),
+        _ => None,
+    })
+}
+
+/// Lets the scenario's system [bind](super::System::bind) it. Each distinct warning is shown once.
+///
+/// # Errors
+/// Returns what is wrong, with a remedy.
+pub fn bind(scenario: &mut Scenario, origin: Origin) -> Result<(), String> {
+    static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if let (Some(warning), Some(given)) = (crate::run::runner::bind(scenario, origin)?, GIVEN.get()) {
+        let mut shown = SHOWN.lock().unwrap_or_else(PoisonError::into_inner);
+        if shown.insert(warning.clone()) {
+            (given.warn)(&warning);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,78 @@
+//! A workload that a system brings along, for a service that none of the models describes. This is no stable interface.
+//!
+//! The system draws the operations and judges the history. The engine still paces the clients, records what they do in
+//! traces and capsules, and shrinks it. Such a client sends each operation once: a refusal is final, and
+//! [`Reply::Unknown`] or a timeout leaves the outcome unknown.
+
+use crate::operation::{Operation, Reply};
+use crate::parameters::Parameters;
+use crate::run::RunReport;
+use crate::verdict::Failure;
+pub use crate::workloads::client::OperationRecord;
+use checker::history::History;
+use serde::Serialize;
+use serde_json::Value;
+use simulator::{ClientId, Duration, NodeId, Stream};
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+/// The operations and the rules of a service.
+pub trait OwnWorkload: Send + Sync {
+    /// Returns the script of one client.
+    fn script(&self, client: ClientId, draw: &Parameters) -> Box<dyn OwnScript>;
+
+    /// Returns whether the operations and replies are those of `workload.model`. The engine then checks the history.
+    fn follows_model(&self) -> bool;
+
+    /// Returns a history with one operation for each of `records`, in their order. None of them was refused.
+    fn record(&self, records: &[&OperationRecord]) -> History;
+
+    /// Judges that history.
+    fn judge(&self, records: &[&OperationRecord], history: &History) -> Option<Failure>;
+
+    /// Returns what a run has cost, or `None` if no operation has completed.
+    fn measure(&self, report: &RunReport) -> Option<Figures>;
+}
+
+/// Generates the operations of one client.
+pub trait OwnScript: Debug + Send {
+    /// Draws an operation of the fault phase. A capsule has those written down, so this may never be called.
+    fn draw(&mut self, stream: &mut Stream) -> Operation;
+
+    /// Returns how long the client waits after the faults have ended, before its last operations.
+    fn wait(&self) -> Duration;
+
+    /// Returns the next of the last operations, and the node that must answer it, if it matters. The script moves on
+    /// when it reads a reply.
+    fn draw_last(&mut self) -> Option<(Operation, Option<NodeId>)>;
+
+    /// Returns a measure of the last operations that are left, which is 0 once there are none.
+    fn count_left(&self) -> usize;
+
+    /// Reads what [`System::answer`](super::System::answer) made of a response, and returns the reply to record.
+    ///
+    /// # Errors
+    /// Says how the response does not fit the operation, in words that follow "the answer".
+    fn read_reply(&mut self, operation: &Operation, reply: Reply) -> Result<Reply, String>;
+
+    /// Returns an operation for the trace: an object with its name in `op`.
+    fn show_operation(&self, operation: &Operation) -> Value;
+
+    /// Returns a reply for the trace.
+    fn show_reply(&self, reply: &Reply) -> Value;
+
+    /// Returns a script that continues like this one.
+    fn copy(&self) -> Box<dyn OwnScript>;
+}
+
+/// Measurements of one run.
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Figures {
+    /// The figures by name, for JSON.
+    #[serde(flatten)]
+    pub values: BTreeMap<&'static str, u64>,
+    /// The same in words.
+    #[serde(skip)]
+    pub phrases: Vec<String>,
+}

@@ -1,0 +1,52 @@
+//! Has a system's [own workload](crate::system::own_workload) record and judge what its clients saw.
+
+use super::{Checked, Run};
+use crate::system::System;
+use crate::system::own_workload::{OperationRecord, OwnWorkload};
+use crate::verdict::{Failure, FailureKind, LINE_PROTOCOL};
+use crate::workloads::client::Client;
+use crate::workloads::history::ClientHistory;
+use simulator::{ClientId, Step};
+
+impl<S: System> Run<'_, S> {
+    /// Fails if the response that a client has just got does not fit its request.
+    #[inline]
+    pub(super) fn check_reply(&self, id: ClientId, step: &Step) -> Checked {
+        let Some(client) = self.own_workload.as_ref().and(self.world.client(id).client()) else {
+            return Ok(());
+        };
+        let Some(misfit) = client.misfit() else { return Ok(()) };
+        let request = client.describe_request().unwrap_or_default();
+        let message = format!("{id} sent `{request}`, and the answer {misfit}");
+        Err(Box::new(Failure {
+            event: Some(step.seq),
+            time: Some(step.time.0),
+            operations: client.in_flight().map(|record| record.event).into_iter().collect(),
+            ..Failure::new(FailureKind::Safety, LINE_PROTOCOL, "unfit-answer", message)
+        }))
+    }
+
+    /// Returns the operations that were not refused, in the order of their calls.
+    fn list_operations(&self) -> Vec<OperationRecord> {
+        let clients = self.world.clients().filter_map(|id| self.world.client(id).client());
+        let records = clients.flat_map(Client::history).filter(|record| !record.is_refused());
+        let mut records: Vec<OperationRecord> = records.collect();
+        records.sort_by_key(|record| record.event);
+        records
+    }
+
+    pub(super) fn record_own(&self, own: &dyn OwnWorkload) -> ClientHistory {
+        let records = self.list_operations();
+        ClientHistory {
+            history: own.record(&records.iter().collect::<Vec<_>>()),
+            order: Vec::new(),
+            events: records.iter().map(|record| (record.event, record.end)).collect(),
+        }
+    }
+
+    pub(super) fn judge_own(&self, own: &dyn OwnWorkload, seen: &ClientHistory) -> Option<Box<Failure>> {
+        let records = self.list_operations();
+        own.judge(&records.iter().collect::<Vec<_>>(), &seen.history)
+            .map(Box::new)
+    }
+}
