@@ -11,7 +11,7 @@ demo: ## from a fresh clone: check five seeds of every built-in scenario, then f
 	cargo run --profile demo --quiet -- sweep leader-isolation --bug L2; test $$? -eq 100
 	cat target/squall/failures/read-freshness--stale-read/explained.txt
 
-TEST = cargo test --workspace --exclude squall-queue
+TEST = cargo test --workspace --exclude squall-queue --exclude squall-program
 
 test: ## the tests of all crates but the queue (ARGS are passed to cargo)
 	$(TEST) $(ARGS)

@@ -2,6 +2,25 @@
 
 mod exhaust;
 
-fn main() -> std::process::ExitCode {
+use std::process::ExitCode;
+
+#[cfg(feature = "programs")]
+fn main() -> ExitCode {
+    squall::main_with([raft_kv::RaftKv.into(), squall_program::register()], [exhaust::COMMAND])
+}
+
+#[cfg(not(feature = "programs"))]
+fn main() -> ExitCode {
+    let words: Vec<_> = std::env::args_os().skip(1).collect();
+    let is_option =
+        |word: &std::ffi::OsString| word == "--program" || word.as_encoded_bytes().starts_with(b"--program=");
+    // `fleet kubernetes` has an option of the same name.
+    if words.iter().any(is_option) && !words.iter().any(|word| word == "kubernetes") {
+        eprintln!(
+            "error: this build cannot run programs: install it with the feature `programs`, as in `cargo install --path \
+             squall --features programs`"
+        );
+        return ExitCode::from(2);
+    }
     squall::main_with([raft_kv::RaftKv.into()], [exhaust::COMMAND])
 }

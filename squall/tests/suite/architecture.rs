@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// Each library, and the packages of this workspace that it may use outside its tests.
-const LAYERS: [(&str, &[&str]); 17] = [
+const LAYERS: [(&str, &[&str]); 18] = [
     ("raft-core", &[]),
     ("simulator", &[]),
     ("checker", &[]),
@@ -65,6 +65,10 @@ const LAYERS: [(&str, &[&str]); 17] = [
     (
         "raft-kv",
         &["squall-engine", "raft-core", "simulator", "checker", "exhaust"],
+    ),
+    (
+        "squall-program",
+        &["squall-base", "squall-engine", "simulator", "checker"],
     ),
     ("abd-register", &["squall"]),
     ("paxos", &["squall"]),
@@ -172,10 +176,10 @@ fn adding_proptest_changes_no_feature_of_a_crate_under_squall() {
 }
 
 #[test]
-fn the_tests_build_no_database() {
-    let crates = compiled_for("--workspace --exclude squall-queue -e normal,dev");
+fn the_tests_build_no_database_and_no_compiler() {
+    let crates = compiled_for("--workspace --exclude squall-queue --exclude squall-program -e normal,dev");
     assert!(crates.contains("proptest"), "{crates:?}");
-    for heavy in ["sqlx", "ring", "rustls", "tokio"] {
+    for heavy in ["sqlx", "ring", "rustls", "tokio", "wasmtime"] {
         assert!(!crates.contains(heavy), "`make test` must do without {heavy}");
     }
 }

@@ -1,0 +1,81 @@
+//! One running copy of a program, as a state machine: lines and the time go in, and it runs until it waits.
+
+pub(crate) mod lockstep;
+pub(crate) mod wasm;
+
+use crate::node::files::Files;
+use simulator::Stream;
+
+/// The most bytes that a guest may write in one event.
+pub(crate) const OUTPUT_MAX: usize = 8 << 20;
+
+/// What a module may use.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limits {
+    /// Bytes of memory.
+    pub memory: u64,
+    /// Instructions in one event.
+    pub work: u64,
+}
+
+/// What a guest starts with.
+pub(crate) struct Boot {
+    pub name: String,
+    pub random: Stream,
+    pub files: Files,
+    pub limits: Limits,
+}
+
+/// A node's clocks, in nanoseconds.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Clocks {
+    /// Never runs backwards. Deadlines are on this clock.
+    pub monotonic: u64,
+    /// Since 1970.
+    pub wall: u64,
+}
+
+/// What a guest has written and nobody has taken yet.
+#[derive(Debug, Default)]
+pub(crate) struct Output {
+    pub stdout: Vec<u8>,
+    pub stderr: Vec<u8>,
+}
+
+/// Why a guest has stopped running.
+#[derive(Debug)]
+pub(crate) enum Stop {
+    /// It waits for input, for its files, or until this deadline.
+    Waits(Option<u64>),
+    Ended(Ending),
+}
+
+/// How a guest has ended. Each text completes a sentence that begins with the node's name.
+#[derive(Clone, Debug)]
+pub(crate) enum Ending {
+    Exit(String),
+    Trap(String),
+    Endless(String),
+    Memory(String),
+    /// It has written more than [`OUTPUT_MAX`], or reads none of its input.
+    Flood(String),
+    /// It could not be started, which says nothing about its protocol.
+    Unavailable(String),
+}
+
+impl Ending {
+    fn flood() -> Self {
+        Self::Flood(format!("wrote more than {} MiB in one event", OUTPUT_MAX >> 20))
+    }
+}
+
+pub(crate) trait Guest {
+    /// Gives the guest a line of input, without its line feed.
+    fn push(&mut self, line: &str);
+
+    /// Begins an event, with a fresh allowance of work and output.
+    fn begin_event(&mut self, clocks: Clocks);
+
+    /// Runs the guest until it stops. After an ending, this is not called again.
+    fn run(&mut self, output: &mut Output) -> Stop;
+}

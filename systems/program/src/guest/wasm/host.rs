@@ -1,0 +1,207 @@
+//! What a call of the guest works with: its state, its memory, its fuel, and the port to its node.
+
+use super::descriptors::Descriptors;
+use crate::guest::{Boot, Clocks, Ending, Limits, Output};
+use crate::node::files::FileError;
+use simulator::Stream;
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::Poll;
+use wasmtime::{Caller, Error, Memory, ResourceLimiter, Trap};
+
+/// The fuel that a call costs, beside one for each byte that it moves. A loop of calls must run out in time too.
+const CALL_FUEL: u64 = 2_000;
+const TABLE_ELEMENTS_MAX: usize = 1 << 20;
+
+/// What the guest shares with its node.
+#[derive(Debug, Default)]
+pub(super) struct Port {
+    pub clocks: Clocks,
+    /// Whether an event has begun for which the guest has not had its fuel yet.
+    pub is_fresh: bool,
+    pub stdin: VecDeque<u8>,
+    pub output: Output,
+    /// The bytes of output in this event.
+    pub written: usize,
+    /// The monotonic time at which the guest wants to go on.
+    pub deadline: Option<u64>,
+}
+
+pub(super) struct State {
+    pub port: Arc<Mutex<Port>>,
+    pub memory: Option<Memory>,
+    pub limits: Limits,
+    pub arguments: Vec<String>,
+    pub random: Stream,
+    pub descriptors: Descriptors,
+    /// The last monotonic time that the guest has read.
+    pub last_read: u64,
+    pub yields: u32,
+    /// Set before a call ends the guest.
+    pub ending: Option<Ending>,
+}
+
+impl State {
+    pub(super) fn new(boot: Boot, arguments: Vec<String>, port: Arc<Mutex<Port>>) -> Self {
+        Self {
+            port,
+            memory: None,
+            limits: boot.limits,
+            arguments,
+            random: boot.random,
+            descriptors: Descriptors::new(boot.files),
+            last_read: 0,
+            yields: 0,
+            ending: None,
+        }
+    }
+
+    fn end(&mut self, ending: Ending) -> Error {
+        self.ending = Some(ending);
+        Error::msg("the guest has ended")
+    }
+}
+
+impl ResourceLimiter for State {
+    fn memory_growing(&mut self, _: usize, desired: usize, _: Option<usize>) -> Result<bool, Error> {
+        if desired as u64 <= self.limits.memory {
+            return Ok(true);
+        }
+        let most = self.limits.memory >> 20;
+        Err(self.end(Ending::Memory(format!(
+            "asked for more than {most} MiB of memory (`system.memory`)"
+        ))))
+    }
+
+    fn table_growing(&mut self, _: usize, desired: usize, _: Option<usize>) -> Result<bool, Error> {
+        if desired <= TABLE_ELEMENTS_MAX {
+            return Ok(true);
+        }
+        Err(self.end(Ending::Memory(format!(
+            "asked for a table of more than {TABLE_ELEMENTS_MAX} elements"
+        ))))
+    }
+
+    fn tables(&self) -> usize {
+        8
+    }
+}
+
+/// Why a call did not succeed.
+pub(super) enum Failed {
+    Errno(u16),
+    /// The guest does not go on.
+    Ended(Error),
+}
+
+pub(super) const AGAIN: Failed = Failed::Errno(6);
+pub(super) const BAD_DESCRIPTOR: Failed = Failed::Errno(8);
+const BAD_ADDRESS: Failed = Failed::Errno(21);
+pub(super) const INVALID: Failed = Failed::Errno(28);
+pub(super) const TOO_MANY_FILES: Failed = Failed::Errno(33);
+pub(super) const NOT_SUPPORTED: Failed = Failed::Errno(58);
+pub(super) const NOT_SEEKABLE: Failed = Failed::Errno(70);
+
+impl From<Error> for Failed {
+    fn from(error: Error) -> Self {
+        Self::Ended(error)
+    }
+}
+
+impl From<FileError> for Failed {
+    fn from(error: FileError) -> Self {
+        Self::Errno(match error {
+            FileError::Exists => 20,
+            FileError::TooLarge => 22,
+            FileError::BadName => 28,
+            FileError::Io => 29,
+            FileError::IsDirectory => 31,
+            FileError::Missing => 44,
+            FileError::NoSpace => 51,
+            FileError::NoDirectory => 54,
+            FileError::NotEmpty => 55,
+        })
+    }
+}
+
+/// The guest during one of its calls.
+pub(super) struct Host<'a>(pub Caller<'a, State>);
+
+impl Host<'_> {
+    pub(super) fn state(&mut self) -> &mut State {
+        self.0.data_mut()
+    }
+
+    pub(super) fn port(&self) -> MutexGuard<'_, Port> {
+        self.0.data().port.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn end(&mut self, ending: Ending) -> Failed {
+        self.state().end(ending).into()
+    }
+
+    /// Gives the guest its fuel if a new event has begun, and takes that of a call.
+    pub(super) fn settle_fuel(&mut self) -> Result<(), Failed> {
+        if std::mem::take(&mut self.port().is_fresh) {
+            self.0.set_fuel(self.0.data().limits.work)?;
+            self.state().yields = 0;
+        }
+        self.charge(CALL_FUEL)
+    }
+
+    pub(super) fn charge(&mut self, fuel: u64) -> Result<(), Failed> {
+        let left = self.0.get_fuel()?.checked_sub(fuel);
+        Ok(self.0.set_fuel(left.ok_or_else(|| Error::from(Trap::OutOfFuel))?)?)
+    }
+
+    /// Borrows `len` bytes of the guest's memory at `at`.
+    pub(super) fn bytes(&mut self, at: u64, len: u64) -> Result<&mut [u8], Failed> {
+        let memory = self.0.data().memory.ok_or(BAD_ADDRESS)?;
+        if at.saturating_add(len) > memory.data_size(&self.0) as u64 {
+            return Err(BAD_ADDRESS);
+        }
+        self.charge(len)?;
+        Ok(&mut memory.data_mut(&mut self.0)[at as usize..][..len as usize])
+    }
+
+    pub(super) fn put(&mut self, at: u64, bytes: &[u8]) -> Result<(), Failed> {
+        self.bytes(at, bytes.len() as u64)?.copy_from_slice(bytes);
+        Ok(())
+    }
+
+    pub(super) fn put_u32(&mut self, at: u64, value: usize) -> Result<(), Failed> {
+        self.put(at, &(value as u32).to_le_bytes())
+    }
+
+    /// Reads an unsigned number of `len` bytes.
+    pub(super) fn get(&mut self, at: u64, len: u64) -> Result<u64, Failed> {
+        let bytes = self.bytes(at, len)?.iter().rev();
+        Ok(bytes.fold(0, |number, byte| number << 8 | u64::from(*byte)))
+    }
+
+    pub(super) fn get_path(&mut self, at: u64, len: u64) -> Result<String, Failed> {
+        String::from_utf8(self.bytes(at, len)?.to_vec()).map_err(|_| INVALID)
+    }
+
+    /// Reads the clocks. They stand still during an event, except that no two readings are equal, as on real machines.
+    pub(super) fn read_clocks(&mut self) -> Clocks {
+        let clocks = self.port().clocks;
+        let monotonic = clocks.monotonic.max(self.state().last_read + 1);
+        self.state().last_read = monotonic;
+        let wall = clocks.wall + (monotonic - clocks.monotonic);
+        Clocks { monotonic, wall }
+    }
+
+    /// Waits until the `deadline`, or for input if it `is_reading`.
+    pub(super) async fn wait(&mut self, deadline: Option<u64>, is_reading: bool) {
+        let port = Arc::clone(&self.0.data().port);
+        std::future::poll_fn(move |_| {
+            let mut port = port.lock().unwrap_or_else(PoisonError::into_inner);
+            let is_over =
+                deadline.is_some_and(|at| at <= port.clocks.monotonic) || is_reading && !port.stdin.is_empty();
+            port.deadline = deadline.filter(|_| !is_over);
+            if is_over { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
+    }
+}

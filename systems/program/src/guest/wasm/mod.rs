@@ -1,0 +1,184 @@
+//! A module for WASI preview 1, on wasmtime.
+//!
+//! The module's `_start` is a future. A call that has to wait leaves it pending, and the node polls it again at its next
+//! event, so no executor or thread is involved. The calls are our own (`calls`, `descriptors`), and reach nothing but
+//! the [`Port`] and the simulated disk. Work is counted in fuel, which is the same on every machine.
+
+mod calls;
+mod descriptors;
+mod host;
+
+use super::{Boot, Clocks, Ending, Guest, Output, Stop};
+use crate::source::BUILD;
+use host::{Port, State};
+use squall_base::plain;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker};
+use wasmtime::{
+    Cache, CacheConfig, Config, Engine, Error, ExternType, InstancePre, Linker, Store, Trap, WasmBacktrace,
+};
+
+/// The most bytes of input that may wait for a guest.
+const BACKLOG_MAX: usize = 64 << 20;
+
+static ENGINE: LazyLock<Result<Engine, String>> = LazyLock::new(|| {
+    let mut config = Config::new();
+    config.consume_fuel(true);
+    // These would otherwise depend on the processor.
+    config
+        .cranelift_nan_canonicalization(true)
+        .relaxed_simd_deterministic(true);
+    config.max_wasm_stack(4 << 20).async_stack_size(6 << 20);
+    config.wasm_multi_memory(false).wasm_memory64(false);
+    // A memory usually reserves 4 GiB of addresses, to need no checks of bounds. `--isolate` leaves no room for that.
+    if rustix::process::getrlimit(rustix::process::Resource::As)
+        .current
+        .is_some()
+    {
+        config.memory_reservation(0).memory_guard_size(1 << 16);
+        config.memory_reservation_for_growth(32 << 20);
+    }
+    config.cache(open_cache());
+    Engine::new(&config).map_err(|error| format!("WebAssembly cannot run on this machine: {error}"))
+});
+
+/// Opens the cache of compiled modules. Without one, each process compiles for itself.
+fn open_cache() -> Option<Cache> {
+    let folder = |name| {
+        std::env::var_os(name)
+            .map(PathBuf::from)
+            .filter(|path| path.is_absolute())
+    };
+    let base = folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")))?;
+    let mut config = CacheConfig::new();
+    config.with_directory(base.join("squall/modules"));
+    // A thread would otherwise compress a much-used module again, at the expense of some sweep.
+    config.with_optimized_compression_usage_counter_threshold(u64::MAX);
+    Cache::new(config).ok()
+}
+
+/// A compiled module, and its arguments.
+pub(crate) struct Module {
+    linked: InstancePre<State>,
+    arguments: Vec<String>,
+}
+
+impl Module {
+    pub(crate) fn compile(bytes: &[u8], arguments: &[String]) -> Result<Self, String> {
+        let engine = ENGINE.as_ref()?;
+        let unfit = |what: String| format!("{}; build it for WASI preview 1: {BUILD}", plain::line(&what));
+        let module = wasmtime::Module::new(engine, bytes);
+        let module =
+            module.map_err(|error| unfit(format!("the module cannot be compiled ({})", error.root_cause())))?;
+        if let Some(import) = module.imports().find(|it| !calls::has(it.module(), it.name())) {
+            let name: String = format!("{}.{}", import.module(), import.name())
+                .chars()
+                .take(100)
+                .collect();
+            return Err(unfit(match import.module() {
+                "gojs" | "go" => "the module was built for a browser, with GOOS=js".to_owned(),
+                _ => format!("the module imports `{name}`, which Squall does not provide"),
+            }));
+        }
+        let has_start = matches!(module.get_export("_start"), Some(ExternType::Func(_)));
+        if !has_start || !matches!(module.get_export("memory"), Some(ExternType::Memory(_))) {
+            return Err(unfit(
+                "the module is no command: it must export `_start` and `memory`".to_owned(),
+            ));
+        }
+        let mut linker = Linker::new(engine);
+        let linked = calls::define(&mut linker).and_then(|()| linker.instantiate_pre(&module));
+        Ok(Self {
+            linked: linked.map_err(|error| unfit(format!("{error:#}")))?,
+            arguments: std::iter::once("node".to_owned())
+                .chain(arguments.iter().cloned())
+                .collect(),
+        })
+    }
+
+    pub(crate) fn start(&self, boot: Boot) -> Instance {
+        let port = Arc::new(Mutex::new(Port::default()));
+        let state = State::new(boot, self.arguments.clone(), Arc::clone(&port));
+        let main = Box::pin(execute(self.linked.clone(), state));
+        Instance { port, main }
+    }
+}
+
+async fn execute(linked: InstancePre<State>, state: State) -> Ending {
+    let work = state.limits.work;
+    let mut store = Store::new(linked.module().engine(), state);
+    store.limiter(|state| state);
+    let result = async {
+        store.set_fuel(work)?;
+        let instance = linked.instantiate_async(&mut store).await?;
+        store.data_mut().memory = instance.get_memory(&mut store, "memory");
+        let start = instance.get_typed_func::<(), ()>(&mut store, "_start")?;
+        start.call_async(&mut store, ()).await
+    };
+    match result.await {
+        Ok(()) => Ending::Exit("exited with code 0".to_owned()),
+        Err(error) => store.data_mut().ending.take().unwrap_or_else(|| describe(&error, work)),
+    }
+}
+
+fn describe(error: &Error, work: u64) -> Ending {
+    let innermost = error
+        .downcast_ref::<WasmBacktrace>()
+        .and_then(|trace| trace.frames().first());
+    let place = innermost
+        .and_then(|frame| frame.func_name())
+        .map_or_else(String::new, |name| {
+            format!(" in `{}`", plain::line(name).chars().take(100).collect::<String>())
+        });
+    match error.downcast_ref::<Trap>() {
+        Some(Trap::OutOfFuel) => Ending::Endless(format!(
+            "executed {} million instructions without waiting for anything, and was stopped{place}. Nothing is \
+             preempted, so a loop must sleep or block; if it is only slow, raise `system.work`",
+            work / 1_000_000
+        )),
+        Some(trap) => Ending::Trap(format!("stopped{place} with a {trap}")),
+        None => Ending::Unavailable(format!("could not be started: {}", error.root_cause())),
+    }
+}
+
+/// One boot of a node. Dropping it unwinds the guest's stack.
+pub(crate) struct Instance {
+    port: Arc<Mutex<Port>>,
+    main: Pin<Box<dyn Future<Output = Ending>>>,
+}
+
+impl Instance {
+    fn port(&self) -> MutexGuard<'_, Port> {
+        self.port.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Guest for Instance {
+    fn push(&mut self, line: &str) {
+        let mut port = self.port();
+        port.stdin.extend(line.as_bytes());
+        port.stdin.push_back(b'\n');
+    }
+
+    fn begin_event(&mut self, clocks: Clocks) {
+        let mut port = self.port();
+        (port.clocks, port.is_fresh, port.written) = (clocks, true, 0);
+    }
+
+    fn run(&mut self, output: &mut Output) -> Stop {
+        let polled = self.main.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+        let mut port = self.port();
+        output.stdout.append(&mut port.output.stdout);
+        output.stderr.append(&mut port.output.stderr);
+        match polled {
+            Poll::Ready(ending) => Stop::Ended(ending),
+            Poll::Pending if port.stdin.len() > BACKLOG_MAX => Stop::Ended(Ending::Flood(format!(
+                "left {} MiB of its input unread",
+                BACKLOG_MAX >> 20
+            ))),
+            Poll::Pending => Stop::Waits(port.deadline),
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! The system `program`: nodes in any language that speak Maelstrom's protocol, on the simulator's network, clocks and
+//! disks. `docs/guide/programs.md` is its manual.
+//!
+//! | module | owns |
+//! |---|---|
+//! | `settings`, `source` | what the user asks for, and the module or command that it names |
+//! | `guest` | one running copy of the program: a WASI module in a sandbox, or a child process in lock-step |
+//! | `node` | the simulator's process around a guest: its messages, services, files and reports |
+//! | `workload` | what clients ask, and how their history is judged and measured |
+
+#![warn(unreachable_pub)]
+
+mod guest;
+mod node;
+mod settings;
+mod source;
+mod workload;
+
+use node::{Node, NodeConfig};
+use settings::Settings;
+use squall_engine::logbook;
+use squall_engine::prelude::*;
+use squall_engine::scenario::Scenario;
+use squall_engine::system::binding::Origin;
+use squall_engine::system::own_workload::OwnWorkload;
+use squall_engine::verdict::LINE_PROTOCOL;
+use std::sync::Arc;
+use workload::Workload;
+
+/// The property that a program keeps running, and reports no failure of its own.
+const PROGRAM: &str = "program";
+
+macro_rules! scenarios {
+    ($($name:literal),+) => { [$(($name, include_str!(concat!("../scenarios/", $name, ".toml")))),+] };
+}
+
+const SCENARIOS: [(&str, &str); 9] = scenarios![
+    "calm",
+    "slow-links",
+    "partitions",
+    "bad-network",
+    "pauses",
+    "clocks",
+    "crashes",
+    "failing-disks",
+    "storm"
+];
+
+/// Registers the system, for `squall::main`.
+pub fn register() -> squall_engine::Registered {
+    Program.into()
+}
+
+struct Program;
+
+impl System for Program {
+    type Process = Node;
+
+    fn name(&self) -> &'static str {
+        "program"
+    }
+
+    fn about(&self) -> &'static str {
+        "your program, as a WASI module or a command in lock-step, under a workload of Maelstrom (--program)"
+    }
+
+    fn models(&self) -> &'static [Model] {
+        &[Model::Kv]
+    }
+
+    fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
+        SCENARIOS.to_vec()
+    }
+
+    fn shares(&self) -> &'static [(&'static str, u32)] {
+        &[("partitions", 4)]
+    }
+
+    fn settings(&self) -> &'static [Setting] {
+        &settings::ALL
+    }
+
+    fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+        settings::bind(scenario, origin)
+    }
+
+    fn runs_by_default(&self, scenario: &Scenario) -> bool {
+        Settings::read(scenario).is_ok_and(|settings| settings.service.must_survive(&scenario.name))
+    }
+
+    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        let settings = Settings::read(scenario).ok()?;
+        Some(Arc::new(Workload::new(settings, scenario)))
+    }
+
+    fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> NodeConfig {
+        NodeConfig::new(cluster)
+    }
+
+    fn boot_all(&self, cluster: &Cluster<'_>) -> Vec<NodeConfig> {
+        vec![NodeConfig::new(cluster); cluster.nodes().into()]
+    }
+
+    fn request(&self, operation: Operation, attempt: Attempt) -> Option<node::Line> {
+        let body = workload::to_body(&operation)?;
+        Some(node::Line::of_request(body, attempt.sequence))
+    }
+
+    fn is_idempotent(&self, _: &Operation) -> bool {
+        false
+    }
+
+    fn answer(&self, response: node::Line) -> Answer {
+        workload::to_answer(response.body())
+    }
+
+    fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
+        let usual = Assumptions::usual(cluster.scenario).survive_directory_sync().require(
+            cluster.scenario.network.client_connections,
+            "network.clients",
+            "no request of a client arrives twice",
+            "set it to \"connections\"",
+        );
+        match Settings::read(cluster.scenario).is_ok_and(|settings| settings.service.asks_every_node()) {
+            true => usual.lose_at_most(0, (0..cluster.nodes()).map(NodeId)),
+            false => usual,
+        }
+    }
+
+    fn properties(&self) -> Vec<OwnProperty<Node>> {
+        vec![
+            OwnProperty::with(PROGRAM, "the program keeps running, and reports no failure", |_| {
+                node::Unbroken(PROGRAM)
+            }),
+            OwnProperty::with(
+                LINE_PROTOCOL,
+                "the program writes only what its protocol allows",
+                |_| node::Unbroken(LINE_PROTOCOL),
+            ),
+        ]
+    }
+
+    fn log_properties(&self) -> Vec<&'static str> {
+        logbook::PROPERTIES.to_vec()
+    }
+
+    fn sometimes(&self) -> &'static [Sometimes] {
+        &[node::PEER_MESSAGE, node::SERVICE_REQUEST]
+    }
+
+    fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
+        node.tell(tell)
+    }
+
+    fn status(&self, node: &Node) -> Option<NodeStatus> {
+        node.reports.status
+    }
+
+    fn inspect(&self, node: &Node) -> impl serde::Serialize {
+        &node.reports.state
+    }
+
+    fn progress(&self, node: &Node) -> NodeProgress {
+        node.reports.progress()
+    }
+
+    /// A program may report roles and yet have no leader, so only its clients tell whether it works.
+    fn is_led(&self, _: &Survivors<'_, Node>) -> bool {
+        true
+    }
+
+    fn obstacle(&self, survivors: &Survivors<'_, Node>) -> Option<Obstacle> {
+        node::find_obstacle(survivors)
+    }
+
+    fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
+        Settings::read(cluster.scenario).map_or(Duration::ZERO, |settings| settings.wait())
+    }
+}

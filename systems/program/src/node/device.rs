@@ -1,0 +1,113 @@
+//! Carries operations from asynchronous code to the simulated disk.
+//!
+//! Only the node has the simulator's context, and only during an event. So a task leaves its operation in a [`Device`]
+//! and waits; the node carries it out and polls the task again.
+
+use super::files::FileError;
+use serde_json::json;
+use simulator::{Context, FileId, Process, SyncToken};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::Poll;
+
+#[derive(Debug)]
+pub(super) enum Operation {
+    /// Asks which files exist.
+    List,
+    Measure(FileId),
+    Read(FileId, u64, u64),
+    Write(FileId, u64, Vec<u8>),
+    Rename(FileId, FileId),
+    Remove(FileId),
+    /// Syncs a file, or the names of all.
+    Sync(Option<FileId>),
+    /// Tells the trace which path a number stands for.
+    Name(FileId, String),
+}
+
+#[derive(Debug)]
+pub(super) enum Outcome {
+    Done,
+    Files(BTreeSet<FileId>),
+    Length(u64),
+    Bytes(Vec<u8>),
+}
+
+/// One task's connection to the disk. It has one operation under way at a time.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Device(Arc<Mutex<Slot>>);
+
+#[derive(Debug, Default)]
+struct Slot {
+    operation: Option<Operation>,
+    outcome: Option<Result<Outcome, FileError>>,
+    /// The sync that the task waits for.
+    sync: Option<SyncToken>,
+}
+
+/// A node's side of its devices.
+#[derive(Debug, Default)]
+pub(super) struct Controller {
+    tokens: u64,
+    /// Whether the disk has reported an error since the node booted.
+    pub has_failed: bool,
+}
+
+impl Device {
+    fn slot(&self) -> MutexGuard<'_, Slot> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) async fn ask(&self, operation: Operation) -> Result<Outcome, FileError> {
+        self.slot().operation = Some(operation);
+        std::future::poll_fn(|_| self.slot().outcome.take().map_or(Poll::Pending, Poll::Ready)).await
+    }
+
+    /// Hands the end of a sync to the task, if it waits for that one.
+    pub(super) fn complete(&self, token: SyncToken, result: Result<(), FileError>) {
+        let mut slot = self.slot();
+        if slot.sync.take_if(|awaited| *awaited == token).is_some() {
+            slot.outcome = Some(result.map(|()| Outcome::Done));
+        }
+    }
+}
+
+impl Controller {
+    /// Carries out the operation that waits in `device`, and returns whether the task can go on at once.
+    pub(super) fn serve<P: Process>(&mut self, device: &Device, ctx: &mut Context<'_, P>) -> bool {
+        let mut slot = device.slot();
+        let Some(operation) = slot.operation.take() else {
+            return false;
+        };
+        let mut outcome = Ok(Outcome::Done);
+        match operation {
+            Operation::List => outcome = Ok(Outcome::Files(ctx.files().collect())),
+            Operation::Measure(file) => outcome = Ok(Outcome::Length(ctx.file(file).len())),
+            Operation::Read(file, offset, len) => {
+                let file = ctx.file(file);
+                let end = (offset + len).min(file.len());
+                outcome = match file.unreadable().iter().any(|bad| bad.start < end && offset < bad.end) {
+                    true => Err(FileError::Io),
+                    false => Ok(Outcome::Bytes(file.read(offset, len as usize))),
+                };
+            }
+            Operation::Write(file, offset, bytes) => ctx.file(file).write(offset, &bytes),
+            Operation::Rename(from, to) => _ = ctx.file(from).rename(to),
+            Operation::Remove(file) => _ = ctx.file(file).remove(),
+            Operation::Name(file, path) => ctx.trace("path", || json!({ "file": file, "is": path })),
+            Operation::Sync(file) => {
+                self.tokens += 1;
+                let token = SyncToken(self.tokens);
+                match file {
+                    Some(file) => ctx.file(file).sync(token),
+                    None => ctx.sync_directory(token),
+                }
+                slot.sync = Some(token);
+                return false;
+            }
+        }
+        self.has_failed |= outcome.is_err();
+        slot.outcome = Some(outcome);
+        true
+    }
+}

@@ -1,0 +1,164 @@
+//! The service `disk`: a node's files by messages, so that a sync overlaps other work.
+//!
+//! Requests are carried out in order. Only `sync` lets later ones pass while it waits.
+
+use super::device::{Controller, Device};
+use super::files::{Directory, Entry, FileError, Files, Handle, Names, Opening};
+use super::services::{ABORT, CRASH, KEY_DOES_NOT_EXIST, MALFORMED, write_error};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use simulator::{Context, Process, SyncToken};
+use std::collections::VecDeque;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex};
+use std::task::{Poll, Waker};
+
+#[derive(Debug, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum Request {
+    Read {
+        file: String,
+        #[serde(default)]
+        offset: u64,
+        length: Option<u64>,
+    },
+    Write {
+        file: String,
+        offset: Option<u64>,
+        data: Option<String>,
+    },
+    Truncate {
+        file: String,
+        length: u64,
+    },
+    Sync {
+        #[serde(default)]
+        file: String,
+    },
+    Rename {
+        file: String,
+        to: String,
+    },
+    Remove {
+        file: String,
+    },
+    List,
+}
+
+struct Task {
+    id: Value,
+    device: Device,
+    is_sync: bool,
+    body: Pin<Box<dyn Future<Output = Value>>>,
+}
+
+/// The requests that are not answered yet, oldest first.
+#[derive(Default)]
+pub(super) struct DiskService(VecDeque<Task>);
+
+impl DiskService {
+    pub(super) fn submit(&mut self, body: Value, names: &Arc<Mutex<Names>>) {
+        let (files, id, is_sync) = (Files::new(names), body["msg_id"].clone(), body["type"] == "sync");
+        let device = files.device.clone();
+        let body = Box::pin(async move {
+            match serde_json::from_value(body) {
+                Ok(request) => carry_out(request, &files).await.unwrap_or_else(describe),
+                Err(error) => write_error(MALFORMED, &error.to_string()),
+            }
+        });
+        self.0.push_back(Task {
+            id,
+            device,
+            is_sync,
+            body,
+        });
+    }
+
+    pub(super) fn complete(&self, token: SyncToken, result: Result<(), FileError>) {
+        self.0.iter().for_each(|task| task.device.complete(token, result));
+    }
+
+    /// Works on the requests, and returns the `msg_id` and the reply of each that is finished.
+    pub(super) fn advance<P: Process>(
+        &mut self,
+        disk: &mut Controller,
+        ctx: &mut Context<'_, P>,
+    ) -> Vec<(Value, Value)> {
+        let (mut replies, mut next) = (Vec::new(), 0);
+        while let Some(task) = self.0.get_mut(next) {
+            match task
+                .body
+                .as_mut()
+                .poll(&mut std::task::Context::from_waker(Waker::noop()))
+            {
+                Poll::Ready(reply) => replies.extend(self.0.remove(next).map(|task| (task.id, reply))),
+                Poll::Pending if disk.serve(&task.device, ctx) => {}
+                Poll::Pending if task.is_sync => next += 1,
+                Poll::Pending => break,
+            }
+        }
+        replies
+    }
+}
+
+async fn carry_out(request: Request, files: &Files) -> Result<Value, FileError> {
+    let root = Directory::ROOT;
+    Ok(match request {
+        Request::Read { file, offset, length } => {
+            let file = open(files, &file, false).await?;
+            let data = files.read(&file, offset, length.unwrap_or(u64::MAX)).await?;
+            json!({ "type": "read_ok", "data": STANDARD.encode(data) })
+        }
+        Request::Write { file, offset, data } => {
+            let Ok(data) = STANDARD.decode(data.unwrap_or_default()) else {
+                return Ok(write_error(MALFORMED, "`data` must be in Base64"));
+            };
+            let end = files.write(&open(files, &file, true).await?, offset, data).await?;
+            json!({ "type": "write_ok", "end": end })
+        }
+        Request::Truncate { file, length } => {
+            files.resize(&open(files, &file, true).await?, length).await?;
+            json!({ "type": "truncate_ok" })
+        }
+        Request::Sync { file } => {
+            files.sync(&files.open(root, &file, Opening::default()).await?).await?;
+            json!({ "type": "sync_ok" })
+        }
+        Request::Rename { file, to } => {
+            files.rename((root, &file), (root, &to)).await?;
+            json!({ "type": "rename_ok" })
+        }
+        Request::Remove { file } => {
+            files.remove(root, &file, false).await?;
+            json!({ "type": "remove_ok" })
+        }
+        Request::List => {
+            let mut names: Vec<String> = files.list(root).await.into_iter().map(|(_, name, _)| name).collect();
+            names.sort();
+            json!({ "type": "list_ok", "files": names })
+        }
+    })
+}
+
+async fn open(files: &Files, path: &str, creates: bool) -> Result<Handle, FileError> {
+    let opening = Opening {
+        creates,
+        ..Opening::default()
+    };
+    match files.open(Directory::ROOT, path, opening).await? {
+        Entry::File(file) => Ok(file),
+        Entry::Directory(_) => Err(FileError::IsDirectory),
+    }
+}
+
+fn describe(error: FileError) -> Value {
+    match error {
+        FileError::Missing => write_error(KEY_DOES_NOT_EXIST, "there is no such file"),
+        FileError::Io => write_error(CRASH, "I/O error"),
+        FileError::NoSpace => write_error(CRASH, "the disk is full"),
+        FileError::TooLarge => write_error(ABORT, "the file would be too large"),
+        _ => write_error(ABORT, "this is not the name of a file"),
+    }
+}

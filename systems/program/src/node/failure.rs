@@ -1,0 +1,135 @@
+//! Turns a guest's end, or a line that it must not write, into the failure of the run.
+
+use super::Node;
+use super::reports::Objection;
+use crate::PROGRAM;
+use crate::guest::Ending;
+use squall_base::plain;
+use squall_engine::prelude::*;
+use squall_engine::verdict::{FailureKind, LINE_PROTOCOL};
+use std::collections::VecDeque;
+
+/// How much of a guest's last output a failure shows. Go's report of a panic begins with what matters.
+const LINES_KEPT: usize = 200;
+const LINES_SHOWN: usize = 16;
+const CHARS_SHOWN: usize = 200;
+
+/// Makes a guest's text fit for one line of a report.
+pub(super) fn quote(text: &str) -> String {
+    let (start, rest) = text.split_at(text.floor_char_boundary(CHARS_SHOWN));
+    format!(
+        "{}{}",
+        plain::line(&start.replace('\t', "    ")),
+        if rest.is_empty() { "" } else { "…" }
+    )
+}
+
+/// The last lines of a guest's standard error.
+#[derive(Debug, Default)]
+pub(super) struct LastWords(VecDeque<String>);
+
+impl LastWords {
+    pub(super) fn push(&mut self, line: &str) {
+        let mut kept = match self.0.len() {
+            LINES_KEPT => self.0.pop_front().unwrap_or_default(),
+            _ => String::new(),
+        };
+        line[..line.floor_char_boundary(CHARS_SHOWN + 4)].clone_into(&mut kept);
+        self.0.push_back(kept);
+    }
+
+    /// Returns the place of the line with which Go's runtime begins its report.
+    fn find_panic(&self) -> Option<usize> {
+        let is_start = |line: &String| line.starts_with("panic: ") || line.starts_with("fatal error: ");
+        self.0.iter().rposition(is_start)
+    }
+
+    fn show(&self, node: NodeId) -> String {
+        let first = self.find_panic().unwrap_or(self.0.len().saturating_sub(LINES_SHOWN));
+        let lines = self.0.range(first..).take(LINES_SHOWN);
+        let lines: String = lines.map(|line| format!("  {}\n", quote(line))).collect();
+        match lines.is_empty() {
+            true => lines,
+            false => format!("The last output of {node} on standard error:\n{lines}"),
+        }
+    }
+}
+
+/// What is wrong with a node.
+#[derive(Debug)]
+pub(super) struct Fault {
+    property: &'static str,
+    rule: &'static str,
+    kind: FailureKind,
+    /// Completes a sentence that begins with the node's name.
+    what: String,
+}
+
+impl Fault {
+    fn of_program(rule: &'static str, kind: FailureKind, what: String) -> Self {
+        let property = PROGRAM;
+        Self {
+            property,
+            rule,
+            kind,
+            what,
+        }
+    }
+
+    pub(super) fn of_protocol(rule: &'static str, what: String) -> Self {
+        Self {
+            property: LINE_PROTOCOL,
+            ..Self::of_program(rule, FailureKind::Safety, what)
+        }
+    }
+
+    pub(super) fn of_ending(ending: Ending, words: &LastWords) -> Self {
+        match (ending, words.find_panic()) {
+            (Ending::Exit(_), Some(line)) => {
+                let what = format!("stopped with \"{}\"", quote(&words.0[line]));
+                Self::of_program("panic", FailureKind::Panic, what)
+            }
+            (Ending::Exit(what), None) => Self::of_program("exit", FailureKind::Panic, what),
+            (Ending::Trap(what), _) => Self::of_program("trap", FailureKind::Panic, what),
+            (Ending::Memory(what), _) => Self::of_program("memory", FailureKind::Panic, what),
+            (Ending::Endless(what), _) => Self::of_program("endless", FailureKind::Liveness, what),
+            (Ending::Flood(what), _) => Self::of_protocol("flood", what),
+            (Ending::Unavailable(what), _) => Self::of_program("unavailable", FailureKind::Inconclusive, what),
+        }
+    }
+
+    /// `line` is the report that was objected to.
+    pub(super) fn of_objection(objection: Objection, line: &str) -> Self {
+        match objection {
+            Objection::Unfit(why) => {
+                let what = format!(
+                    "sent `squall` a report that does not fit ({}): {}",
+                    quote(&why),
+                    quote(line)
+                );
+                Self::of_protocol("unfit-report", what)
+            }
+            Objection::Failed(text) => {
+                Self::of_program("assertion", FailureKind::Safety, format!("reports: {}", quote(&text)))
+            }
+            Objection::Differs(what) => Self::of_program("decisions-differ", FailureKind::Safety, quote(&what)),
+        }
+    }
+}
+
+/// The property that no node has a fault under this name.
+#[derive(Clone)]
+pub(crate) struct Unbroken(pub &'static str);
+
+impl Property<Node> for Unbroken {
+    fn judge(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
+        let Some((id, node)) = moment.node() else { return Ok(()) };
+        match node.fault.as_ref().filter(|fault| fault.property == self.0) {
+            Some(Fault { rule, kind, what, .. }) => {
+                let broken = Broken::new(rule, format!("{id} {what}")).of(id);
+                Err(broken.reported_as(*kind, node.last_words.show(id)))
+            }
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,377 @@
+//! Paths, directories and truncation, on top of the simulated disk's numbered files.
+//!
+//! [`Names`] gives each name in each directory a number, for the whole run. That is only a way of spelling: a name
+//! exists exactly if the disk has a file of its number, so the disk alone decides what survives a crash.
+//!
+//! - A directory is a marker file. Its number also stands for the directory's identity, and its entries are named
+//!   relative to that, so one rename moves it whole.
+//! - The disk forgets an empty file in a power cut. So each file begins with a sector that the guest does not see.
+//! - The disk cannot shorten a file. A durable copy of the part that stays takes its place.
+//!
+//! Creating a directory and shortening a file therefore wait for a sync, and are durable sooner than POSIX promises.
+
+use super::device::{Device, Operation, Outcome};
+use simulator::FileId;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+pub(crate) const FILE_BYTES_MAX: u64 = 64 << 20;
+const HEADER_BYTES: u64 = 512;
+const PATH_BYTES_MAX: usize = 1_024;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FileError {
+    Missing,
+    Exists,
+    IsDirectory,
+    NoDirectory,
+    NotEmpty,
+    BadName,
+    TooLarge,
+    NoSpace,
+    Io,
+}
+
+type Result<T> = std::result::Result<T, FileError>;
+
+/// The identity of a directory, whatever its name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Directory(u16);
+
+impl Directory {
+    pub(crate) const ROOT: Self = Self(0);
+}
+
+/// An open file. All handles of a file share its number, which follows it through renames.
+#[derive(Clone, Debug)]
+pub(crate) struct Handle(Arc<AtomicU16>);
+
+impl Handle {
+    fn id(&self) -> FileId {
+        FileId(self.0.load(Ordering::Relaxed))
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Entry {
+    File(Handle),
+    Directory(Directory),
+}
+
+impl Entry {
+    pub(crate) fn inode(&self) -> u64 {
+        match self {
+            Self::File(file) => file.id().0.into(),
+            Self::Directory(Directory(identity)) => 1 << 16 | u64::from(*identity),
+        }
+    }
+}
+
+/// How a path is opened.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Opening {
+    pub creates: bool,
+    pub is_exclusive: bool,
+    pub truncates: bool,
+    pub needs_directory: bool,
+}
+
+/// A name in a directory.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Place(Directory, String);
+
+/// The numbers of one node's names.
+#[derive(Debug, Default)]
+pub(super) struct Names {
+    /// For each place, the number that it has as a file (`None`), and as each directory that has been there.
+    numbers: BTreeMap<Place, BTreeMap<Option<Directory>, FileId>>,
+    last: u16,
+    open: BTreeMap<FileId, Weak<AtomicU16>>,
+    /// The copies of files that were removed while they were open.
+    orphans: BTreeSet<FileId>,
+}
+
+/// The number of the copy that is made to shorten a file.
+const SCRATCH: FileId = FileId(u16::MAX);
+
+impl Names {
+    fn allocate(&mut self) -> Result<FileId> {
+        self.last = Some(self.last + 1)
+            .filter(|next| *next < SCRATCH.0)
+            .ok_or(FileError::NoSpace)?;
+        Ok(FileId(self.last))
+    }
+
+    fn open(&mut self, id: FileId, directory: Option<Directory>) -> Entry {
+        if let Some(directory) = directory {
+            return Entry::Directory(directory);
+        }
+        let shared = self.open.get(&id).and_then(Weak::upgrade);
+        let shared = shared.unwrap_or_else(|| Arc::new(AtomicU16::new(id.0)));
+        self.open.insert(id, Arc::downgrade(&shared));
+        Entry::File(Handle(shared))
+    }
+
+    /// Points the handles of the file `from` at `to`.
+    fn follow(&mut self, from: FileId, to: FileId) {
+        if let Some(shared) = self.open.remove(&from).as_ref().and_then(Weak::upgrade) {
+            shared.store(to.0, Ordering::Relaxed);
+            self.open.insert(to, Arc::downgrade(&shared));
+        }
+    }
+}
+
+/// What exists at a place: its number, and its identity if it is a directory.
+type Found = (FileId, Option<Directory>);
+
+/// One task's view of a node's files.
+#[derive(Clone, Debug)]
+pub(crate) struct Files {
+    pub(super) device: Device,
+    names: Arc<Mutex<Names>>,
+}
+
+impl Files {
+    pub(super) fn new(names: &Arc<Mutex<Names>>) -> Self {
+        Self {
+            device: Device::default(),
+            names: Arc::clone(names),
+        }
+    }
+
+    pub(crate) async fn open(&self, base: Directory, path: &str, how: Opening) -> Result<Entry> {
+        let (mut above, place) = self.resolve(base, path).await?;
+        let Some(place) = place else {
+            return Ok(Entry::Directory(above.pop().unwrap_or(base)));
+        };
+        let (id, directory) = match self.find(&place).await {
+            Some(_) if how.creates && how.is_exclusive => return Err(FileError::Exists),
+            Some((_, None)) if how.needs_directory => return Err(FileError::NoDirectory),
+            Some((_, Some(_))) if how.creates || how.truncates => return Err(FileError::IsDirectory),
+            Some(found) => found,
+            None if how.creates => {
+                let id = self.number(place, None, path).await?;
+                self.create(id, Vec::new()).await?;
+                (id, None)
+            }
+            None => return Err(FileError::Missing),
+        };
+        let entry = self.names().open(id, directory);
+        if let (Entry::File(file), true) = (&entry, how.truncates) {
+            self.resize(file, 0).await?;
+        }
+        Ok(entry)
+    }
+
+    pub(crate) async fn close(&self, entry: Entry) {
+        let Entry::File(file) = entry else { return };
+        if Arc::strong_count(&file.0) == 1 && self.names().orphans.remove(&file.id()) {
+            let _ = self.device.ask(Operation::Remove(file.id())).await;
+        }
+    }
+
+    /// Returns the length of a file, or 0 for a directory.
+    pub(crate) async fn measure(&self, entry: &Entry) -> u64 {
+        match entry {
+            Entry::File(file) => self.measure_stored(file.id()).await.saturating_sub(HEADER_BYTES),
+            Entry::Directory(_) => 0,
+        }
+    }
+
+    pub(crate) async fn read(&self, file: &Handle, offset: u64, len: u64) -> Result<Vec<u8>> {
+        let (offset, len) = (offset.min(FILE_BYTES_MAX), len.min(FILE_BYTES_MAX));
+        match self
+            .device
+            .ask(Operation::Read(file.id(), HEADER_BYTES + offset, len))
+            .await?
+        {
+            Outcome::Bytes(bytes) => Ok(bytes),
+            _ => Err(FileError::Io),
+        }
+    }
+
+    /// Writes at `offset`, or else at the end, and returns the offset after the write.
+    pub(crate) async fn write(&self, file: &Handle, offset: Option<u64>, bytes: Vec<u8>) -> Result<u64> {
+        let offset = match offset {
+            Some(offset) => offset,
+            None => self.measure(&Entry::File(file.clone())).await,
+        };
+        let end = Some(offset.saturating_add(bytes.len() as u64)).filter(|end| *end <= FILE_BYTES_MAX);
+        let end = end.ok_or(FileError::TooLarge)?;
+        if !bytes.is_empty() {
+            self.device
+                .ask(Operation::Write(file.id(), HEADER_BYTES + offset, bytes))
+                .await?;
+        }
+        Ok(end)
+    }
+
+    /// Syncs a file, or for a directory the names in all directories.
+    pub(crate) async fn sync(&self, entry: &Entry) -> Result<()> {
+        let file = match entry {
+            Entry::File(file) => Some(file.id()),
+            Entry::Directory(_) => None,
+        };
+        self.device.ask(Operation::Sync(file)).await.map(drop)
+    }
+
+    pub(crate) async fn resize(&self, file: &Handle, size: u64) -> Result<()> {
+        let now = self.measure(&Entry::File(file.clone())).await;
+        if size > now {
+            self.write(file, Some(size - 1), vec![0]).await?;
+        } else if size < now {
+            let kept = self.read(file, 0, size).await?;
+            self.device.ask(Operation::Remove(SCRATCH)).await?;
+            self.create(SCRATCH, kept).await?;
+            self.device.ask(Operation::Sync(Some(SCRATCH))).await?;
+            self.device.ask(Operation::Rename(SCRATCH, file.id())).await?;
+            self.device.ask(Operation::Sync(None)).await?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn create_directory(&self, base: Directory, path: &str) -> Result<()> {
+        let place = self.resolve(base, path).await?.1.ok_or(FileError::Exists)?;
+        if self.find(&place).await.is_some() {
+            return Err(FileError::Exists);
+        }
+        let identity = Directory(self.names().allocate()?.0);
+        let id = self.number(place, Some(identity), path).await?;
+        self.create(id, Vec::new()).await?;
+        let synced = self.device.ask(Operation::Sync(Some(id))).await;
+        if synced.is_err() {
+            self.device.ask(Operation::Remove(id)).await?;
+        }
+        synced.map(drop)
+    }
+
+    /// Returns the entries of a directory. Each has a number, by which they are sorted and which removals do not change.
+    pub(crate) async fn list(&self, directory: Directory) -> Vec<(u64, String, Entry)> {
+        let Ok(Outcome::Files(existing)) = self.device.ask(Operation::List).await else {
+            return Vec::new();
+        };
+        let mut names = self.names();
+        let places = names.numbers.range(Place(directory, String::new())..);
+        let mut found = Vec::new();
+        for (Place(_, name), numbers) in places.take_while(|(place, _)| place.0 == directory) {
+            let there = numbers.iter().filter(|(_, id)| existing.contains(id));
+            found.extend(there.map(|(identity, id)| (*id, name.clone(), *identity)));
+        }
+        found.sort();
+        let open = |(id, name, identity): (FileId, _, _)| (id.0.into(), name, names.open(id, identity));
+        found.into_iter().map(open).collect()
+    }
+
+    pub(crate) async fn remove(&self, base: Directory, path: &str, is_directory: bool) -> Result<()> {
+        let place = self.resolve(base, path).await?.1.ok_or(FileError::BadName)?;
+        let found = self.find(&place).await.ok_or(FileError::Missing)?;
+        self.vacate(found, is_directory).await?;
+        self.device.ask(Operation::Remove(found.0)).await.map(drop)
+    }
+
+    pub(crate) async fn rename(&self, from: (Directory, &str), to: (Directory, &str)) -> Result<()> {
+        let place = self.resolve(from.0, from.1).await?.1.ok_or(FileError::BadName)?;
+        let (id, identity) = self.find(&place).await.ok_or(FileError::Missing)?;
+        let (above, other) = self.resolve(to.0, to.1).await?;
+        let other = other.ok_or(FileError::BadName)?;
+        if other == place {
+            return Ok(());
+        } else if identity.is_some_and(|moved| above.contains(&moved)) {
+            return Err(FileError::BadName);
+        }
+        if let Some(replaced) = self.find(&other).await {
+            self.vacate(replaced, identity.is_some()).await?;
+            // A file is replaced by the rename itself, but an empty directory has another number.
+            if identity.is_some() {
+                self.device.ask(Operation::Remove(replaced.0)).await?;
+            }
+        }
+        let target = self.number(other, identity, to.1).await?;
+        self.names().follow(id, target);
+        self.device.ask(Operation::Rename(id, target)).await.map(drop)
+    }
+
+    /// Checks that an entry may go, and gives those who have it open a copy.
+    async fn vacate(&self, (id, identity): Found, is_directory: bool) -> Result<()> {
+        match identity {
+            None if is_directory => return Err(FileError::NoDirectory),
+            Some(_) if !is_directory => return Err(FileError::IsDirectory),
+            Some(directory) if !self.list(directory).await.is_empty() => return Err(FileError::NotEmpty),
+            _ => {}
+        }
+        let shared = self.names().open.get(&id).and_then(Weak::upgrade);
+        if let Some(file) = shared.map(Handle) {
+            let (bytes, orphan) = (self.read(&file, 0, FILE_BYTES_MAX).await?, self.names().allocate()?);
+            self.create(orphan, bytes).await?;
+            self.names().orphans.insert(orphan);
+            self.names().follow(id, orphan);
+        }
+        Ok(())
+    }
+
+    /// Follows a path. Returns the directories on the way from `base`, and the last name unless it is `.` or `..`.
+    async fn resolve(&self, base: Directory, path: &str) -> Result<(Vec<Directory>, Option<Place>)> {
+        if path.len() > PATH_BYTES_MAX || path.contains('\0') {
+            return Err(FileError::BadName);
+        }
+        let (mut above, mut last) = (vec![base], None);
+        for name in path.split('/').filter(|name| !name.is_empty()) {
+            if let Some(place) = last.take() {
+                let (_, identity) = self.find(&place).await.ok_or(FileError::Missing)?;
+                above.push(identity.ok_or(FileError::NoDirectory)?);
+            }
+            match name {
+                "." => {}
+                ".." => above.truncate((above.len() - 1).max(1)),
+                _ => last = Some(Place(above[above.len() - 1], name.to_owned())),
+            }
+        }
+        Ok((above, last))
+    }
+
+    async fn find(&self, place: &Place) -> Option<Found> {
+        let numbers = self.names().numbers.get(place)?.clone();
+        for (identity, id) in numbers.into_iter().rev() {
+            if self.measure_stored(id).await > 0 {
+                return Some((id, identity));
+            }
+        }
+        None
+    }
+
+    /// Returns the number of a file or directory at `place`, which the guest has called `path`.
+    async fn number(&self, place: Place, identity: Option<Directory>, path: &str) -> Result<FileId> {
+        let known = self
+            .names()
+            .numbers
+            .get(&place)
+            .and_then(|all| all.get(&identity).copied());
+        if let Some(id) = known {
+            return Ok(id);
+        }
+        let id = self.names().allocate()?;
+        self.names().numbers.entry(place).or_default().insert(identity, id);
+        self.device.ask(Operation::Name(id, path.to_owned())).await?;
+        Ok(id)
+    }
+
+    async fn create(&self, id: FileId, content: Vec<u8>) -> Result<()> {
+        let bytes = [vec![0], content].concat();
+        self.device
+            .ask(Operation::Write(id, HEADER_BYTES - 1, bytes))
+            .await
+            .map(drop)
+    }
+
+    async fn measure_stored(&self, id: FileId) -> u64 {
+        match self.device.ask(Operation::Measure(id)).await {
+            Ok(Outcome::Length(len)) => len,
+            _ => 0,
+        }
+    }
+
+    fn names(&self) -> MutexGuard<'_, Names> {
+        self.names.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

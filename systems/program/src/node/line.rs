@@ -1,0 +1,150 @@
+//! A message of the protocol: one JSON object on a line, with `src`, `dest` and `body`.
+
+use serde::{Deserialize, Serialize, Serializer};
+use serde_json::Value;
+use serde_json::value::RawValue;
+use simulator::{Payload, Stamp};
+use squall_base::names::intern;
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The most words of a guest that one run may use as names, and their greatest length. Names are never freed.
+const WORDS_MAX: usize = 64;
+const WORD_BYTES_MAX: usize = 40;
+
+/// The kinds of messages and events, and the roles, that the nodes of a run have named.
+#[derive(Debug, Default)]
+pub(super) struct Words(BTreeSet<&'static str>);
+
+impl Words {
+    /// Returns `word` as a name, or `otherwise` if it is unfit for one.
+    pub(super) fn admit(&mut self, word: &str, otherwise: &'static str) -> &'static str {
+        if let Some(known) = self.0.get(word) {
+            return known;
+        }
+        let is_plain = word
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+        if !is_plain || !(1..=WORD_BYTES_MAX).contains(&word.len()) || self.0.len() == WORDS_MAX {
+            return otherwise;
+        }
+        let word = intern(word);
+        self.0.insert(word);
+        word
+    }
+}
+
+/// A line as a guest wrote it.
+#[derive(Debug, Deserialize)]
+pub(super) struct Envelope<'a> {
+    #[serde(borrow)]
+    pub src: Cow<'a, str>,
+    #[serde(borrow)]
+    pub dest: Cow<'a, str>,
+    #[serde(borrow)]
+    body: &'a RawValue,
+}
+
+impl<'a> Envelope<'a> {
+    /// Parses a line, or says what is wrong with it.
+    pub(super) fn parse(line: &'a str) -> Result<Self, String> {
+        if !line.starts_with('{') {
+            return Err("it is no JSON object".to_owned());
+        }
+        let envelope: Self = serde_json::from_str(line).map_err(|error| error.to_string())?;
+        match envelope.body.get().starts_with('{') {
+            true => Ok(envelope),
+            false => Err("its `body` is no object".to_owned()),
+        }
+    }
+
+    pub(super) fn body(&self) -> Value {
+        parse_body(self.body.get())
+    }
+}
+
+/// Skipping over JSON allows any depth, but building it does not. Such a body is still delivered.
+fn parse_body(text: &str) -> Value {
+    serde_json::from_str(text).unwrap_or_else(|_| serde_json::json!({ "unreadable": text.len() }))
+}
+
+/// A message on the simulated network. Between nodes it is the whole line, and a client's request is only a body.
+#[derive(Clone, Debug)]
+pub(crate) struct Line {
+    text: Arc<str>,
+    body: Range<usize>,
+    kind: &'static str,
+}
+
+impl Line {
+    /// Wraps a line, of which `envelope` was parsed.
+    pub(super) fn new(text: &str, envelope: &Envelope<'_>, words: &mut Words) -> Self {
+        #[derive(Deserialize)]
+        struct Head<'a> {
+            #[serde(borrow, rename = "type")]
+            kind: Cow<'a, str>,
+        }
+        let body = envelope.body.get();
+        let start = body.as_ptr().addr() - text.as_ptr().addr();
+        let head = serde_json::from_str::<Head<'_>>(body);
+        Self {
+            text: text.into(),
+            body: start..start + body.len(),
+            kind: head.map_or("message", |head| words.admit(&head.kind, "message")),
+        }
+    }
+
+    pub(crate) fn of_request(mut body: Value, id: u64) -> Self {
+        body["msg_id"] = id.into();
+        let kind = intern(body["type"].as_str().unwrap_or("request"));
+        let text: Arc<str> = body.to_string().into();
+        let body = 0..text.len();
+        Self { text, body, kind }
+    }
+
+    pub(super) fn text(&self) -> &str {
+        &self.text
+    }
+
+    pub(crate) fn body(&self) -> Value {
+        parse_body(&self.text[self.body.clone()])
+    }
+}
+
+impl Serialize for Line {
+    /// The trace has the kind and both ends already.
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut body = self.body();
+        if let Some(fields) = body
+            .as_object_mut()
+            .filter(|fields| fields.get("type") == Some(&self.kind.into()))
+        {
+            fields.remove("type");
+        }
+        body.serialize(serializer)
+    }
+}
+
+impl Payload for Line {
+    fn kind(&self) -> &'static str {
+        self.kind
+    }
+
+    fn stamp(&self, stamp: &mut Stamp<'_>) {
+        stamp.str(&self.text);
+    }
+
+    fn size(&self) -> u64 {
+        self.text.len() as u64
+    }
+}
+
+/// Returns the number in a name such as `n2` or `c0`, if it has that `prefix` and is below `count`.
+pub(super) fn parse_name(name: &str, prefix: char, count: u16) -> Option<u16> {
+    let digits = name
+        .strip_prefix(prefix)
+        .filter(|digits| *digits == "0" || !digits.starts_with(['0', '+']))?;
+    digits.parse().ok().filter(|number| *number < count)
+}

@@ -1,0 +1,469 @@
+//! The simulator's process around a guest: it turns events into lines and time, and the guest's lines into effects.
+//!
+//! | module | owns |
+//! |---|---|
+//! | `line`, `setup` | a message, and the requests that begin each boot |
+//! | `services`, `disk_service`, `reports` | the addresses other than nodes and clients |
+//! | `files`, `device` | paths and directories on the simulated disk |
+//! | `failure` | what a run says when a guest ends or breaks the protocol |
+
+mod device;
+mod disk_service;
+mod failure;
+pub(crate) mod files;
+mod line;
+mod reports;
+pub(crate) mod services;
+mod setup;
+
+pub(crate) use failure::Unbroken;
+pub(crate) use line::Line;
+
+use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop};
+use crate::settings::Settings;
+use crate::source::Source;
+use device::{Controller, Device};
+use disk_service::DiskService;
+use failure::{Fault, LastWords, quote};
+use files::{FileError, Files, Names};
+use line::{Envelope, Words, parse_name};
+use reports::Reports;
+use serde_json::{Value, json};
+use services::Services;
+use simulator::trace::LogLevel;
+use squall_engine::prelude::*;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+pub(crate) const PEER_MESSAGE: Sometimes = Sometimes {
+    name: "peer-message",
+    about: "a program sends a message to a node",
+};
+pub(crate) const SERVICE_REQUEST: Sometimes = Sometimes {
+    name: "service-request",
+    about: "a program asks a key-value store or the source of timestamps",
+};
+
+const SECOND: u64 = 1_000_000_000;
+/// What the wall clock reads when a run begins: 1 January 2025.
+const EPOCH: u64 = 1_735_689_600 * SECOND;
+/// How long a supervisor waits before it restarts a program that has given up on its disk.
+const RESTART_AFTER: Duration = Duration::from_millis(500);
+/// The most bytes and lines of messages that a node may write in a second, since the network has to hold them.
+const BYTES_A_SECOND_MAX: usize = 64 << 20;
+const LINES_A_SECOND_MAX: usize = 200_000;
+
+/// What the nodes of one run have in common.
+#[derive(Clone)]
+pub(crate) struct NodeConfig {
+    program: Result<(Settings, Arc<Source>), String>,
+    clients: u16,
+    /// The shortest and longest way to a service, which is that between a client and a node.
+    latency: (Duration, Duration),
+    shared: Arc<Mutex<Shared>>,
+}
+
+/// What outlives a node's crash without being on its disk.
+#[derive(Debug, Default)]
+struct Shared {
+    services: Services,
+    words: Words,
+    names: BTreeMap<NodeId, Arc<Mutex<Names>>>,
+    /// The nodes that have reported a log.
+    with_logs: BTreeSet<NodeId>,
+    /// The first decision for each index.
+    decided: BTreeMap<u64, (NodeId, Value)>,
+}
+
+impl NodeConfig {
+    pub(crate) fn new(cluster: &Cluster<'_>) -> Self {
+        let latency = cluster.scenario.network.client_latency;
+        let settings = Settings::read(cluster.scenario);
+        Self {
+            program: settings.and_then(|settings| Ok((settings, Source::load(settings.program)?))),
+            clients: cluster.clients(),
+            latency: (Duration(latency.min_ns), Duration(latency.max_ns)),
+            shared: Arc::default(),
+        }
+    }
+
+    fn shared(&self) -> MutexGuard<'_, Shared> {
+        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+type Ctx<'a> = Context<'a, Node>;
+
+pub(crate) struct Node {
+    config: NodeConfig,
+    /// `None` once it has ended.
+    guest: Option<Box<dyn Guest>>,
+    /// What the guest has written after its last whole lines.
+    output: Output,
+    /// Whether the guest has got input since it last ran.
+    has_news: bool,
+    /// The guest's clocks, and the node's own reading at which they were set.
+    clocks: Clocks,
+    read_at: LocalTime,
+    /// The requests of the setup that are not answered yet. The first has been sent.
+    setup: VecDeque<Value>,
+    /// The clients' requests that wait for the setup.
+    held: Vec<String>,
+    /// The replies of services that are on their way, by their arrival on the monotonic clock and their number.
+    replies: BTreeMap<(u64, u64), String>,
+    requests: u64,
+    random: Stream,
+    names: Arc<Mutex<Names>>,
+    /// The device of the guest's own file calls.
+    device: Device,
+    disk: Controller,
+    disk_service: DiskService,
+    /// The second of the monotonic clock, and the bytes and lines that were written in it.
+    traffic: (u64, usize, usize),
+    /// The situations that were reached in this event.
+    reached: Vec<&'static str>,
+    pub reports: Reports,
+    last_words: LastWords,
+    fault: Option<Fault>,
+}
+
+impl Process for Node {
+    type Config = NodeConfig;
+    type Message = Line;
+    type Request = Line;
+    type Response = Line;
+
+    fn boot(config: &NodeConfig, _: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
+        // A shrunk run may give every node the same seed, so the streams are also named after the node and the boot.
+        let (id, seed) = (ctx.id(), ctx.random());
+        let stream = |name| Stream::new(seed, name, u64::from(id.0) << 32 | u64::from(ctx.boots()));
+        let mut random = stream("program-node");
+        let names = Arc::clone(config.shared().names.entry(id).or_default());
+        let files = Files::new(&names);
+        let mut node = Self {
+            config: config.clone(),
+            guest: None,
+            output: Output::default(),
+            has_news: false,
+            clocks: Clocks {
+                monotonic: SECOND,
+                // Programs seed their generators with the time, and real ones never start in the same nanosecond.
+                wall: EPOCH + ctx.now().0 + random.below(1_000_000),
+            },
+            read_at: ctx.now(),
+            setup: VecDeque::new(),
+            held: Vec::new(),
+            replies: BTreeMap::new(),
+            requests: 0,
+            random,
+            names,
+            device: files.device.clone(),
+            disk: Controller::default(),
+            disk_service: DiskService::default(),
+            traffic: (0, 0, 0),
+            reached: Vec::new(),
+            reports: Reports::new(config.shared().with_logs.contains(&id)),
+            last_words: LastWords::default(),
+            fault: None,
+        };
+        match &config.program {
+            Ok((settings, source)) => {
+                node.guest = Some(source.start(Boot {
+                    name: id.to_string(),
+                    random: stream("program-guest"),
+                    files,
+                    limits: settings.limits,
+                }));
+                node.setup = setup::list_requests(settings, id, ctx.nodes().len() as u16);
+                node.go_on_with_setup(id);
+            }
+            Err(why) => node.end(Ending::Unavailable(format!("could not be started: {why}")), ctx),
+        }
+        // The guest starts in an event of its own, in which it can fail like in any other.
+        ctx.set_timer(Some(ctx.now()));
+        node
+    }
+
+    fn on_message(&mut self, _: NodeId, message: Line, ctx: &mut Ctx<'_>) {
+        self.push(message.text());
+        self.advance(ctx);
+    }
+
+    fn on_request(&mut self, from: ClientId, request: Line, ctx: &mut Ctx<'_>) {
+        let line = format!(r#"{{"src":"{from}","dest":"{}","body":{}}}"#, ctx.id(), request.text());
+        match self.setup.is_empty() {
+            true => self.push(&line),
+            false => self.held.push(line),
+        }
+        self.advance(ctx);
+    }
+
+    fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
+        self.advance(ctx);
+    }
+
+    fn on_sync(&mut self, token: SyncToken, ctx: &mut Ctx<'_>) {
+        self.end_sync(token, Ok(()), ctx);
+    }
+
+    fn on_sync_failed(&mut self, token: SyncToken, error: DiskError, ctx: &mut Ctx<'_>) {
+        self.disk.has_failed = true;
+        let is_full = error == DiskError::NoSpace;
+        self.end_sync(
+            token,
+            Err(if is_full { FileError::NoSpace } else { FileError::Io }),
+            ctx,
+        );
+    }
+
+    fn is_primary(&self) -> bool {
+        self.reports
+            .status
+            .is_some_and(|status| status.is_primary == Some(true))
+    }
+}
+
+impl Node {
+    pub(crate) fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
+        self.reached.drain(..).for_each(|name| tell.sometimes(name));
+        self.reports.tell(tell)
+    }
+
+    fn push(&mut self, line: &str) {
+        if let Some(guest) = &mut self.guest {
+            guest.push(line);
+            self.has_news = true;
+        }
+    }
+
+    fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>, ctx: &mut Ctx<'_>) {
+        self.device.complete(token, result);
+        self.disk_service.complete(token, result);
+        self.advance(ctx);
+    }
+
+    /// Moves the guest's clocks as the node's has moved, except that the monotonic one ignores a step back.
+    fn read_clock(&mut self, now: LocalTime) {
+        let before = std::mem::replace(&mut self.read_at, now);
+        self.clocks.wall = self.clocks.wall + now.0 - before.0;
+        self.clocks.monotonic += now.0.saturating_sub(before.0);
+    }
+
+    /// Runs the guest and its requests to the disk until all of them wait.
+    fn advance(&mut self, ctx: &mut Ctx<'_>) {
+        self.read_clock(ctx.now());
+        let now = self.clocks.monotonic;
+        while let Some(reply) = self.replies.first_entry().filter(|reply| reply.key().0 <= now) {
+            let line = reply.remove();
+            self.push(&line);
+        }
+        if let Some(guest) = &mut self.guest {
+            guest.begin_event(self.clocks);
+        }
+        while let Some(guest) = &mut self.guest {
+            self.has_news = false;
+            let stop = guest.run(&mut self.output);
+            self.take_stderr(matches!(stop, Stop::Ended(_)), ctx);
+            let deadline = match (self.take_stdout(ctx), stop) {
+                (Ok(()), Stop::Waits(deadline)) => deadline,
+                (Ok(()), Stop::Ended(ending)) => return self.end(ending, ctx),
+                (Err(fault), _) => {
+                    (self.guest, self.fault) = (None, Some(fault));
+                    return;
+                }
+            };
+            for (id, reply) in self.disk_service.advance(&mut self.disk, ctx) {
+                self.push(&write_reply("disk", &ctx.id().to_string(), id, reply));
+            }
+            if !self.disk.serve(&self.device, ctx) && !self.has_news {
+                let next = deadline
+                    .into_iter()
+                    .chain(self.replies.keys().next().map(|(at, _)| *at))
+                    .min();
+                // Nothing that is due after a year can matter, and the sum must not overflow.
+                let wait = next
+                    .map(|at| at.saturating_sub(now))
+                    .filter(|wait| *wait < 365 * 86_400 * SECOND);
+                return ctx.set_timer(wait.map(|wait| ctx.now() + Duration(wait)));
+            }
+        }
+    }
+
+    fn end(&mut self, ending: Ending, ctx: &mut Ctx<'_>) {
+        self.guest = None;
+        match ending {
+            // Stopping is the right answer to an error of the disk.
+            Ending::Exit(_) | Ending::Trap(_) if self.disk.has_failed => ctx.restart(RESTART_AFTER),
+            ending => self.fault = Some(Fault::of_ending(ending, &self.last_words)),
+        }
+    }
+
+    fn take_stderr(&mut self, is_last: bool, ctx: &mut Ctx<'_>) {
+        let stderr = &mut self.output.stderr;
+        let whole = if is_last || stderr.len() > 1 << 16 {
+            stderr.len()
+        } else {
+            measure_lines(stderr)
+        };
+        for line in String::from_utf8_lossy(&stderr[..whole]).lines() {
+            ctx.log(LogLevel::Info, "stderr", line);
+            self.last_words.push(line);
+        }
+        stderr.drain(..whole);
+    }
+
+    fn take_stdout(&mut self, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
+        let mut stdout = std::mem::take(&mut self.output.stdout);
+        let whole = measure_lines(&stdout);
+        for line in stdout[..whole].split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii) {
+            if !line.is_empty() {
+                self.count_traffic(line.len())?;
+                self.route(line, ctx)?;
+            }
+        }
+        if stdout.len() - whole > OUTPUT_MAX {
+            let what = format!("wrote more than {} MiB without a line feed", OUTPUT_MAX >> 20);
+            return Err(Fault::of_protocol("flood", what));
+        }
+        stdout.drain(..whole);
+        self.output.stdout = stdout;
+        Ok(())
+    }
+
+    fn count_traffic(&mut self, len: usize) -> Result<(), Fault> {
+        let second = self.clocks.monotonic / SECOND;
+        let (_, bytes, lines) = Some(self.traffic).filter(|it| it.0 == second).unwrap_or_default();
+        self.traffic = (second, bytes + len, lines + 1);
+        if bytes < BYTES_A_SECOND_MAX && lines < LINES_A_SECOND_MAX {
+            return Ok(());
+        }
+        let mib = BYTES_A_SECOND_MAX >> 20;
+        let what = format!("wrote more than {LINES_A_SECOND_MAX} messages or {mib} MiB of them in one second");
+        Err(Fault::of_protocol("flood", what))
+    }
+
+    /// Carries a line of the guest to its destination.
+    fn route(&mut self, line: &[u8], ctx: &mut Ctx<'_>) -> Result<(), Fault> {
+        let malformed = |why: String| {
+            let (why, line) = (quote(&why), quote(&String::from_utf8_lossy(line)));
+            let what = format!("wrote a line that is no message ({why}); logs belong on standard error: {line}");
+            Fault::of_protocol("malformed-line", what)
+        };
+        let text = str::from_utf8(line).map_err(|_| malformed("it is not UTF-8".to_owned()))?;
+        let envelope = Envelope::parse(text).map_err(malformed)?;
+        let wrap = || Line::new(text, &envelope, &mut self.config.shared().words);
+        if let Some(node) = parse_name(&envelope.dest, 'n', ctx.nodes().len() as u16) {
+            ctx.send(NodeId(node), wrap());
+            self.reached.push(PEER_MESSAGE.name);
+            return Ok(());
+        } else if let Some(client) = parse_name(&envelope.dest, 'c', self.config.clients) {
+            ctx.respond(ClientId(client), wrap());
+            return Ok(());
+        }
+        match &*envelope.dest {
+            "squall" => {
+                let taken = self.reports.take(envelope.body(), &mut self.config.shared(), ctx);
+                taken.map_err(|objection| Fault::of_objection(objection, text))?;
+            }
+            "disk" => self.disk_service.submit(envelope.body(), &self.names),
+            setup::CLIENT => self.take_setup_reply(&envelope.body(), ctx.id())?,
+            service if services::NAMES.contains(&service) => self.ask_service(&envelope, ctx),
+            other => {
+                let what = format!(
+                    "sent a message to \"{}\", which does not exist: {}",
+                    quote(other),
+                    quote(text)
+                );
+                return Err(Fault::of_protocol("unknown-destination", what));
+            }
+        }
+        Ok(())
+    }
+
+    fn ask_service(&mut self, envelope: &Envelope<'_>, ctx: &mut Ctx<'_>) {
+        let (service, request) = (&*envelope.dest, envelope.body());
+        let reply = self
+            .config
+            .shared()
+            .services
+            .handle(service, ctx.id(), &request, &mut self.random);
+        ctx.trace("service", || json!({ "asks": service, "for": request, "gets": reply }));
+        self.reached.push(SERVICE_REQUEST.name);
+        let line = write_reply(service, &envelope.src, request["msg_id"].clone(), reply);
+        // A node may pass a client's request on as it is.
+        if parse_name(&envelope.src, 'c', self.config.clients).is_some() {
+            self.route(line.as_bytes(), ctx)
+                .expect("a reply to a client is a message");
+            return;
+        }
+        let (min, max) = self.config.latency;
+        let round_trip = self.random.duration(min, max).0 + self.random.duration(min, max).0;
+        self.requests += 1;
+        self.replies
+            .insert((self.clocks.monotonic + round_trip, self.requests), line);
+    }
+
+    fn take_setup_reply(&mut self, reply: &Value, id: NodeId) -> Result<(), Fault> {
+        let Some(request) = self
+            .setup
+            .pop_front_if(|request| request["msg_id"] == reply["in_reply_to"])
+        else {
+            return Ok(());
+        };
+        let asked = request["type"].as_str().unwrap_or_default();
+        if reply["type"] != format!("{asked}_ok") {
+            let what = format!("answered `{asked}` with {}", quote(&reply.to_string()));
+            return Err(Fault::of_protocol("unfit-answer", what));
+        }
+        self.go_on_with_setup(id);
+        Ok(())
+    }
+
+    fn go_on_with_setup(&mut self, id: NodeId) {
+        match self.setup.front() {
+            Some(body) => self.push(&format!(r#"{{"src":"{}","dest":"{id}","body":{body}}}"#, setup::CLIENT)),
+            None => std::mem::take(&mut self.held).iter().for_each(|line| self.push(line)),
+        }
+    }
+}
+
+/// Returns the length of the whole lines at the start of `bytes`.
+fn measure_lines(bytes: &[u8]) -> usize {
+    bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1)
+}
+
+fn write_reply(from: &str, to: &str, id: Value, mut body: Value) -> String {
+    if !id.is_null() {
+        body["in_reply_to"] = id;
+    }
+    json!({ "src": from, "dest": to, "body": body }).to_string()
+}
+
+/// Returns a node that has not answered its setup, or a member that has not got as far as its leader.
+pub(crate) fn find_obstacle(all: &Survivors<'_, Node>) -> Option<Obstacle> {
+    if let Some((id, request)) = all.up().find_map(|(id, node)| Some((id, node.setup.front()?))) {
+        let (asked, number) = (request["type"].as_str().unwrap_or_default(), &request["msg_id"]);
+        return Some(Obstacle {
+            place: "no-setup",
+            sentence: format!(
+                "{id} has not answered `{asked}`: it must write a whole line with `{asked}_ok` and `in_reply_to` \
+                 {number}, and flush it"
+            ),
+            is_late: false,
+        });
+    }
+    let leaders = all.up().filter(|(_, node)| node.is_primary());
+    let (leader, leads) = leaders.max_by_key(|(_, node)| node.reports.status.map(|status| status.epoch))?;
+    let is_member = |node: &NodeId| {
+        let members = leads.reports.members();
+        members.is_none_or(|it| {
+            it.voters
+                .iter()
+                .chain(&it.learners)
+                .any(|member| *member == u32::from(node.0))
+        })
+    };
+    let members = all.each().map(|(node, _)| node).filter(is_member);
+    let applied = |node: &Node| node.reports.progress().applied;
+    all.member_behind((leader, applied(leads)), members, applied)
+}

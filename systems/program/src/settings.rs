@@ -1,0 +1,172 @@
+//! The keys of `[system]`, and how `--program` and `--workload` get into a scenario.
+
+use crate::guest::Limits;
+use crate::source::Source;
+use crate::workload::Service;
+use checker::transactions::Isolation;
+use squall_base::{names, plain};
+use squall_engine::prelude::*;
+use squall_engine::scenario::{Scenario, nearest};
+use squall_engine::system::binding::{self, Origin};
+
+const SECOND: u64 = 1_000_000_000;
+const MIB: u64 = 1 << 20;
+
+const PROGRAM: Setting = Setting::text(
+    "program",
+    "the node to test: a WASI module, or a command that runs in lock-step, each with any arguments",
+)
+.with_option("PROGRAM");
+const WORKLOAD: Setting = Setting::text(
+    "workload",
+    "what clients ask of it: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, txn-rw-register, \
+     txn-list-append or kafka",
+)
+.with_option("NAME");
+const SHA256: Setting = Setting::text("sha256", "the hash of the program's files, which Squall fills in");
+const ISOLATION: Setting = Setting::text(
+    "isolation",
+    "the level that transactions must have; if empty, read-committed for registers and strict-serializable for lists",
+);
+const TOPOLOGY: Setting = Setting::word(
+    "topology",
+    &["grid", "line", "total", "tree2", "tree3", "tree4"],
+    "the neighbours that are suggested to the nodes of `broadcast`",
+)
+.fixed();
+const CONVERGE: Setting = Setting::duration(
+    "converge",
+    10 * SECOND,
+    (0, 600 * SECOND),
+    "how long sets, counters and logs have after the faults, before the final reads",
+)
+.fixed();
+const MEMORY: Setting = Setting::size("memory", 256 * MIB, (MIB, 4096 * MIB), "the most memory of a module").fixed();
+const WORK: Setting = Setting::count(
+    "work",
+    2_000,
+    (1, 1_000_000),
+    "the most millions of instructions that a module may execute in one event",
+)
+.fixed();
+
+pub(crate) const ALL: [Setting; 8] = [PROGRAM, WORKLOAD, SHA256, ISOLATION, TOPOLOGY, CONVERGE, MEMORY, WORK];
+
+/// The settings of one scenario.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Settings {
+    pub program: &'static str,
+    pub service: Service,
+    pub isolation: Isolation,
+    pub topology: &'static str,
+    pub limits: Limits,
+    converge: Duration,
+}
+
+fn read_word(scenario: &Scenario, setting: &Setting) -> &'static str {
+    match scenario.setting(setting) {
+        SettingValue::Word(word) => word,
+        _ => "",
+    }
+}
+
+fn read_number(scenario: &Scenario, setting: &Setting) -> u64 {
+    match scenario.setting(setting) {
+        SettingValue::Number(number) => number,
+        _ => 0,
+    }
+}
+
+/// Says that `name` is none of the `known` names of `what`.
+fn describe_unknown(what: &str, name: &str, known: &[&'static str]) -> String {
+    let meant = nearest(name, known).map_or_else(String::new, |near| format!(" (did you mean {near}?)"));
+    let name: String = plain::line(name).chars().take(64).collect();
+    format!("there is no {what} \"{name}\"{meant}: choose from {}", known.join(", "))
+}
+
+impl Settings {
+    pub(crate) fn read(scenario: &Scenario) -> Result<Self, String> {
+        let (program, workload) = (read_word(scenario, &PROGRAM), read_word(scenario, &WORKLOAD));
+        if program.is_empty() {
+            return Err("no program is named: add --program node.wasm".to_owned());
+        }
+        let workloads = Service::ALL.map(Service::name);
+        let service = Service::ALL.into_iter().find(|service| service.name() == workload);
+        let service = service.ok_or_else(|| match workload {
+            "" => format!(
+                "no workload is named: add --workload with one of {}",
+                workloads.join(", ")
+            ),
+            _ => describe_unknown("workload", workload, &workloads),
+        })?;
+        let isolation = match read_word(scenario, &ISOLATION) {
+            "" if service == Service::TxnRegister => Isolation::ReadCommitted,
+            "" => Isolation::StrictSerializable,
+            name => name.parse().map_err(|_| {
+                let levels: Vec<&str> = Isolation::ALL.iter().map(|level| level.name()).collect();
+                describe_unknown("`system.isolation`", name, &levels)
+            })?,
+        };
+        Ok(Self {
+            program,
+            service,
+            isolation,
+            topology: read_word(scenario, &TOPOLOGY),
+            limits: Limits {
+                memory: read_number(scenario, &MEMORY),
+                work: read_number(scenario, &WORK) * 1_000_000,
+            },
+            converge: Duration(read_number(scenario, &CONVERGE)),
+        })
+    }
+
+    /// Returns how long the clients wait after the faults.
+    pub(crate) fn wait(&self) -> Duration {
+        match self.service.is_eventual() {
+            true => self.converge,
+            false => Duration::ZERO,
+        }
+    }
+}
+
+/// Applies the command line's options to a scenario, loads its program, and records the hash of that.
+pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+    let set = |scenario: &mut Scenario, setting, text: &str| {
+        scenario.set(setting, SettingValue::Word(names::intern(text)));
+    };
+    if let Some(program) = binding::find_given(PROGRAM.name) {
+        set(scenario, &PROGRAM, program);
+    }
+    let recorded = read_word(scenario, &WORKLOAD);
+    match binding::find_given(WORKLOAD.name) {
+        Some(workload) if origin == Origin::Scenario => set(scenario, &WORKLOAD, workload),
+        Some(workload) if workload != recorded => {
+            let recorded = plain::line(recorded);
+            return Err(format!(
+                "this was recorded with the workload {recorded}: omit --workload"
+            ));
+        }
+        _ => {}
+    }
+    let program = Settings::read(scenario)?.program;
+    let (recorded, found) = (read_word(scenario, &SHA256), Source::load(program)?);
+    set(scenario, &SHA256, &found.sha256);
+    if recorded.is_empty() || recorded == found.sha256 {
+        return Ok(None);
+    }
+    let short = |hash: &str| plain::line(hash).chars().take(12).collect::<String>();
+    let hashes = format!(
+        "its SHA-256 begins with {}, not {}",
+        short(&found.sha256),
+        short(recorded)
+    );
+    let program = plain::line(program);
+    match origin {
+        Origin::Sweep => Err(format!(
+            "{program} is not the program that this sweep began with ({hashes}): restore it, or begin a new sweep"
+        )),
+        _ => Ok(Some(format!(
+            "{program} is not the program that this was recorded with ({hashes}), so the run may differ"
+        ))),
+    }
+}

@@ -1,0 +1,129 @@
+//! Finds out what `--program` names, and makes it ready to be started many times.
+//!
+//! A module runs in a sandbox, so any file may name one. A command has all the rights of the user, so it runs only if
+//! the user has named it on the command line.
+
+use crate::guest::{Boot, Guest, lockstep, wasm};
+use sha2::{Digest as _, Sha256};
+use squall_base::plain;
+use squall_base::shell::quote;
+use squall_engine::system::binding;
+use std::collections::BTreeMap;
+use std::io::Read as _;
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The command that makes a module of a Go program.
+pub(crate) const BUILD: &str = "GOOS=wasip1 GOARCH=wasm go build -o node.wasm .";
+
+const MODULE_BYTES_MAX: u64 = 256 << 20;
+
+/// A program that is ready to start.
+pub(crate) struct Source {
+    pub sha256: String,
+    form: Form,
+}
+
+enum Form {
+    Module(wasm::Module),
+    Command(Arc<lockstep::Pool>),
+}
+
+impl Source {
+    /// Loads a program, once for the whole process.
+    pub(crate) fn load(text: &str) -> Result<Arc<Self>, String> {
+        static LOADED: Mutex<BTreeMap<String, Result<Arc<Source>, String>>> = Mutex::new(BTreeMap::new());
+        let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
+        let load = || {
+            Self::read(text)
+                .map(Arc::new)
+                .map_err(|what| format!("{}: {what}", plain::line(text)))
+        };
+        loaded.entry(text.to_owned()).or_insert_with(load).clone()
+    }
+
+    fn read(text: &str) -> Result<Self, String> {
+        let words = match Path::new(text).is_file() {
+            true => vec![text.to_owned()],
+            false => shlex::split(text).ok_or("a quotation mark is not closed")?,
+        };
+        let (first, arguments) = words.split_first().ok_or("no program is named")?;
+        let path = Path::new(first);
+        if path.extension().is_some_and(|it| it == "wasm") || read_start(path).starts_with(b"\0asm") {
+            let bytes = read_module(path)?;
+            return Ok(Self {
+                sha256: format_hash(Sha256::new_with_prefix(&bytes)),
+                form: Form::Module(wasm::Module::compile(&bytes, arguments)?),
+            });
+        }
+        if binding::find_given("program") != Some(text) {
+            return Err(format!(
+                "this is a command and no WASI module, so it would run outside any sandbox; to allow that, add \
+                 --program {}",
+                plain::line(&quote(text))
+            ));
+        }
+        // A bare name is looked up in `PATH`, which is not what somebody means who names a file.
+        let mut command = words.clone();
+        if path.is_file() && !first.contains('/') {
+            command[0] = format!("./{first}");
+        }
+        Ok(Self {
+            sha256: hash_files(&words),
+            form: Form::Command(lockstep::Pool::open(command)?),
+        })
+    }
+
+    /// Starts a copy of the program.
+    pub(crate) fn start(&self, boot: Boot) -> Box<dyn Guest> {
+        match &self.form {
+            Form::Module(module) => Box::new(module.start(boot)),
+            Form::Command(pool) => Box::new(pool.start(&boot)),
+        }
+    }
+}
+
+/// Returns the first bytes of a regular file, or none. A pipe or a device might never end.
+fn read_start(path: &Path) -> Vec<u8> {
+    let mut start = Vec::new();
+    if let Some(Ok(file)) = path.is_file().then(|| std::fs::File::open(path)) {
+        let _ = file.take(4).read_to_end(&mut start);
+    }
+    start
+}
+
+fn read_module(path: &Path) -> Result<Vec<u8>, String> {
+    let unread = |error| format!("cannot be read ({error}); name the module with --program, or build it: {BUILD}");
+    let file = std::fs::metadata(path).map_err(unread)?;
+    if !file.is_file() || file.len() > MODULE_BYTES_MAX {
+        return Err(format!(
+            "a module is a regular file of at most 256 MiB; build one: {BUILD}"
+        ));
+    }
+    let bytes = std::fs::read(path).map_err(unread)?;
+    let what = match bytes.as_slice() {
+        [0, b'a', b's', b'm', 1, 0, 0, 0, ..] => return Ok(bytes),
+        [0, b'a', b's', b'm', _, _, 1, 0, ..] => "a component, not a module for WASI preview 1",
+        [0x7f, b'E', b'L', b'F', ..] | [0xcf, 0xfa, 0xed, 0xfe, ..] | [b'M', b'Z', ..] => {
+            "a native executable, not a WebAssembly module"
+        }
+        [b'!', b'<', b'a', b'r', b'c', b'h', b'>', ..] => "an archive, which Go makes of a package other than `main`",
+        _ => "not a WebAssembly module",
+    };
+    Err(format!("this is {what}; build one: {BUILD}"))
+}
+
+/// Hashes those words of a command that name files, such as its script. What those import is not covered.
+fn hash_files(words: &[String]) -> String {
+    let mut hash = Sha256::new();
+    for word in words.iter().filter(|word| Path::new(word).is_file()) {
+        if let Ok(mut file) = std::fs::File::open(word) {
+            let _ = std::io::copy(&mut file, &mut hash);
+        }
+    }
+    format_hash(hash)
+}
+
+fn format_hash(hash: Sha256) -> String {
+    format!("{:x}", hash.finalize())
+}

@@ -1,0 +1,131 @@
+//! Writes the clients' requests and responses as a history in the checker's terms.
+
+use super::{Service, list_items, to_body, to_response};
+use checker::history::{Clock, History, Op, Output, OwnedValue, Value as Atom};
+use serde_json::{Value, json};
+use squall_engine::system::own_workload::OperationRecord;
+use std::collections::BTreeSet;
+
+/// A request with its response, which is null if the outcome is unknown.
+pub(super) struct Exchange {
+    pub request: Value,
+    pub response: Value,
+}
+
+impl Exchange {
+    pub(super) fn read(record: &OperationRecord) -> Self {
+        Self {
+            request: to_body(&record.operation).unwrap_or_default(),
+            response: record
+                .returned
+                .as_ref()
+                .map(|(_, reply)| to_response(reply))
+                .unwrap_or_default(),
+        }
+    }
+}
+
+pub(super) fn record(service: Service, records: &[&OperationRecord]) -> History {
+    let mut history = History::new();
+    history.set_clock(Clock::Nanoseconds);
+    for record in records {
+        let exchange = Exchange::read(record);
+        let (name, argument, result) = translate(service, &exchange);
+        let (argument, result) = (to_owned(&argument), result.as_ref().map(to_owned));
+        let op = match name {
+            Name::Read => Op::read(Atom::Null),
+            Name::Add => Op::add(Atom::Null, argument.as_value()),
+            Name::Txn => Op::txn(Atom::Null, argument.as_value()),
+        };
+        let id = history.invoke(record.process, record.call.0, op);
+        if let Some((time, _)) = record.returned {
+            history.complete(
+                id,
+                time.0,
+                result.as_ref().map_or(Output::Ok, |it| Output::Value(it.as_value())),
+            );
+        }
+    }
+    history
+}
+
+enum Name {
+    Read,
+    Add,
+    Txn,
+}
+
+/// Returns the operation, its argument and its result.
+fn translate(service: Service, Exchange { request, response }: &Exchange) -> (Name, Value, Option<Value>) {
+    let add = |field: &str| (Name::Add, request[field].clone(), None);
+    let read = |result: Value| (Name::Read, Value::Null, Some(result));
+    match (request["type"].as_str().unwrap_or_default(), service) {
+        ("echo", _) => read(response["echo"].clone()),
+        ("generate", _) => read(response["id"].clone()),
+        ("broadcast", _) => add("message"),
+        ("add", Service::GSet) => add("element"),
+        ("add", _) => add("delta"),
+        ("read", Service::Broadcast) => read(list_distinct(&response["messages"])),
+        ("read", Service::GSet) => read(list_distinct(&response["value"])),
+        ("read", _) => read(response["value"].clone()),
+        ("txn", _) => {
+            let strip = |step: &Value| {
+                if step[0] == "r" {
+                    json!(["r", step[1]])
+                } else {
+                    step.clone()
+                }
+            };
+            let reads = list_items(&response["txn"]).iter().filter(|step| step[0] == "r");
+            let result = |step: &Value| match service {
+                Service::TxnList => list_items(&step[2]).into(),
+                _ => step[2].clone(),
+            };
+            (
+                Name::Txn,
+                list_items(&request["txn"]).iter().map(strip).collect(),
+                Some(reads.map(result).collect()),
+            )
+        }
+        ("send", _) => (
+            Name::Txn,
+            json!([["send", request["key"], request["msg"]]]),
+            Some(json!([response["offset"]])),
+        ),
+        // A poll names its offsets, so it owes nothing to the one before it.
+        ("poll", _) => {
+            let keys: Vec<&String> = request["offsets"]
+                .as_object()
+                .into_iter()
+                .flat_map(|it| it.keys())
+                .collect();
+            let logs = response["msgs"].as_object().into_iter().flatten();
+            let logs: Value = logs.map(|(key, log)| json!([key, list_items(log)])).collect();
+            (
+                Name::Txn,
+                json!([["assign", keys], ["poll"]]),
+                Some(json!(["seek-to-beginning", logs])),
+            )
+        }
+        // The checker has no rule for committed offsets.
+        _ => (Name::Txn, json!([["assign", []]]), Some(json!([null]))),
+    }
+}
+
+/// The protocol does not forbid a node to list an element twice.
+fn list_distinct(list: &Value) -> Value {
+    let mut seen = BTreeSet::new();
+    let items = list_items(list).iter();
+    items.filter(|item| seen.insert(item.to_string())).cloned().collect()
+}
+
+fn to_owned(value: &Value) -> OwnedValue {
+    match value {
+        Value::Null => OwnedValue::Null,
+        Value::String(text) => OwnedValue::Text(text.clone()),
+        Value::Array(items) => OwnedValue::List(items.iter().map(to_owned).collect()),
+        other => other
+            .as_i64()
+            .map_or_else(|| OwnedValue::Other(other.to_string()), OwnedValue::Integer),
+    }
+}

@@ -1,0 +1,189 @@
+//! The rule of each workload. A failure's signature is the workload's name and the kind of anomaly.
+
+use super::history::Exchange;
+use super::{Service, Workload, list_items};
+use checker::findings::{Report, Verdict};
+use checker::history::{History, OperationId};
+use checker::transactions::{IsolationVerdict, check_isolation};
+use checker::{eventual, kafka};
+use serde_json::Value;
+use simulator::trace::format_value;
+use squall_base::plain;
+use squall_engine::system::own_workload::OperationRecord;
+use squall_engine::verdict::{Failure, FailureKind};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most steps of a search for an order of transactions.
+const STEPS_MAX: u64 = 2_000_000;
+
+/// What is wrong with a history, or why it was not decided.
+struct Finding {
+    kind: FailureKind,
+    rule: &'static str,
+    message: String,
+    details: String,
+    /// The places of the operations that show it.
+    shown_by: Vec<usize>,
+}
+
+impl Finding {
+    fn new(rule: &'static str, message: String, shown_by: Vec<usize>) -> Self {
+        Self {
+            kind: FailureKind::Safety,
+            rule,
+            message,
+            details: String::new(),
+            shown_by,
+        }
+    }
+
+    fn undecided(why: String) -> Self {
+        Self {
+            kind: FailureKind::Inconclusive,
+            ..Self::new("undecided", why, Vec::new())
+        }
+    }
+}
+
+pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: &History) -> Option<Failure> {
+    let service = workload.settings.service;
+    let exchanges = || records.iter().map(|record| Exchange::read(record)).collect::<Vec<_>>();
+    let finding = match service {
+        Service::Echo => find_wrong_echo(&exchanges()),
+        Service::UniqueIds => find_repeated_id(&exchanges()),
+        Service::TxnRegister | Service::TxnList => find_anomaly(workload, history),
+        Service::Kafka => {
+            let checked = kafka::check(history).map_err(|error| error.to_string());
+            let of_checker = read_report(checked, history);
+            match &of_checker {
+                Some(finding) if finding.kind == FailureKind::Safety => of_checker,
+                _ => find_misplaced_poll(&exchanges()).or(of_checker),
+            }
+        }
+        _ => {
+            let is_final = |id: &OperationId| records[id.index()].call >= workload.faults_end;
+            let finals: Vec<OperationId> = history.ids().filter(is_final).collect();
+            let model = if service.is_set() { "set" } else { "counter" };
+            let checked = eventual::check(history, Some(model), None, Some(&finals));
+            read_report(checked.map_err(|error| error.to_string()), history)
+        }
+    }?;
+    let mut shown_by: Vec<&OperationRecord> = finding.shown_by.iter().map(|place| records[*place]).collect();
+    // The run shows the anomaly once the last of them has returned.
+    shown_by.sort_by_key(|record| std::cmp::Reverse(record.returned.as_ref().and(record.end)));
+    let last = shown_by
+        .first()
+        .and_then(|record| Some((record.end?, record.returned.as_ref()?.0)));
+    let message = plain::line(&finding.message).into_owned();
+    Some(Failure {
+        event: last.map(|(event, _)| event),
+        time: last.map(|(_, time)| time.0),
+        operations: shown_by.iter().map(|record| record.event).collect(),
+        details: plain::block(&finding.details).into_owned(),
+        ..Failure::new(finding.kind, service.name(), finding.rule, message)
+    })
+}
+
+fn show(value: &Value) -> String {
+    format_value(value, 80)
+}
+
+fn find_wrong_echo(exchanges: &[Exchange]) -> Option<Finding> {
+    let is_wrong = |it: &Exchange| !it.response.is_null() && it.response["echo"] != it.request["echo"];
+    let place = exchanges.iter().position(is_wrong)?;
+    let Exchange { request, response } = &exchanges[place];
+    let message = format!("{} was echoed as {}", show(&request["echo"]), show(&response["echo"]));
+    Some(Finding::new("differs", message, vec![place]))
+}
+
+fn find_repeated_id(exchanges: &[Exchange]) -> Option<Finding> {
+    let mut seen = BTreeMap::new();
+    let mut answered = exchanges.iter().enumerate().filter(|(_, it)| !it.response.is_null());
+    answered.find_map(|(place, Exchange { response, .. })| {
+        let first = seen.insert(response["id"].to_string(), place)?;
+        let message = format!("the ID {} was handed out twice", show(&response["id"]));
+        Some(Finding::new("duplicate", message, vec![first, place]))
+    })
+}
+
+fn find_anomaly(workload: &Workload, history: &History) -> Option<Finding> {
+    let level = workload.settings.isolation;
+    let anomalies = match check_isolation(history, &[], level, STEPS_MAX, u64::MAX, None).map(|found| found.verdict) {
+        Ok(IsolationVerdict::Consistent) => return None,
+        Ok(IsolationVerdict::Inconsistent(anomalies)) => anomalies,
+        Ok(IsolationVerdict::Unknown(why)) => return Some(Finding::undecided(why)),
+        Err(mismatch) => return Some(Finding::undecided(mismatch.to_string())),
+    };
+    let worst = anomalies.into_iter().next()?;
+    let message = format!(
+        "the transactions are not {level} (`system.isolation`): {}. {}",
+        worst.about, worst.sentence
+    );
+    let links = worst
+        .cycle
+        .iter()
+        .map(|link| format!("{}\n  comes before the next: {}\n", link.transaction, link.because));
+    Some(Finding {
+        details: links.collect(),
+        ..Finding::new(
+            worst.name,
+            message,
+            worst.transactions.iter().map(|id| id.index()).collect(),
+        )
+    })
+}
+
+/// Takes the worst finding from a check that counts anomalies.
+fn read_report(checked: Result<Report, String>, history: &History) -> Option<Finding> {
+    let report = match checked {
+        Ok(report) => report,
+        Err(why) => return Some(Finding::undecided(why)),
+    };
+    if let Verdict::Unknown { reason, .. } = report.verdict {
+        return Some(Finding::undecided(reason));
+    }
+    let worst = report.findings.into_iter().find(|finding| finding.is_forbidden)?;
+    let example = worst.examples.into_iter().next().unwrap_or_default();
+    // The checker cites an operation by its client and its times.
+    let is_cited = |id: &OperationId| {
+        let operation = history.operation(*id);
+        let interval = history.clock().interval(operation.call, operation.returned);
+        example.contains(&format!("by client {} {interval}", operation.client))
+    };
+    let cited = history.ids().filter(is_cited).map(OperationId::index).collect();
+    Some(Finding {
+        details: format!("{example}\n"),
+        ..Finding::new(worst.name, format!("{}: {}", worst.meaning, worst.count), cited)
+    })
+}
+
+/// Finds a poll that does not begin at the first message from the offset that it asked for.
+fn find_misplaced_poll(exchanges: &[Exchange]) -> Option<Finding> {
+    let sends = exchanges
+        .iter()
+        .enumerate()
+        .filter_map(|(place, it)| Some((it.request["key"].as_str()?, it.response["offset"].as_u64()?, place)));
+    let sends: BTreeSet<(&str, u64, usize)> = sends.collect();
+    let polls = exchanges
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| it.request["type"] == "poll");
+    for (place, Exchange { request, response }) in polls {
+        for (key, from) in request["offsets"].as_object().into_iter().flatten() {
+            let first = list_items(&response["msgs"][key])
+                .first()
+                .and_then(|pair| pair[0].as_u64());
+            let Some((from, first)) = from.as_u64().zip(first) else {
+                continue;
+            };
+            let poll = format!("a poll of key {key} from offset {from} began at offset {first}");
+            if first < from {
+                return Some(Finding::new("poll-too-early", poll, vec![place]));
+            } else if let Some((_, offset, send)) = sends.range((&**key, from, 0)..(&**key, first, 0)).next() {
+                let message = format!("{poll}, and passed over the message at offset {offset}");
+                return Some(Finding::new("poll-skip", message, vec![place, *send]));
+            }
+        }
+    }
+    None
+}

@@ -1,0 +1,174 @@
+//! Maelstrom's workloads: `script` draws the requests and reads the replies, `history` and `judge` check what the
+//! clients saw, and `figures` measures it.
+//!
+//! The operations of `lin-kv` are the engine's own, and so is its check. The engine has no words for the others. Such a
+//! request travels as an [`Operation::Append`] of its JSON text, and its reply as a [`Reply::Value`] of the same kind.
+
+mod figures;
+mod history;
+mod judge;
+mod script;
+
+use crate::settings::Settings;
+use checker::history::History;
+use serde_json::{Value, json};
+use simulator::{ClientId, Time};
+use squall_engine::operation::{Operation, Reply};
+use squall_engine::parameters::Parameters;
+use squall_engine::run::RunReport;
+use squall_engine::scenario::Scenario;
+use squall_engine::system::Answer;
+use squall_engine::system::own_workload::{Figures, OperationRecord, OwnScript, OwnWorkload};
+use squall_engine::verdict::Failure;
+
+/// What a program offers to its clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Service {
+    Echo,
+    UniqueIds,
+    Broadcast,
+    GSet,
+    GCounter,
+    PnCounter,
+    LinKv,
+    TxnRegister,
+    TxnList,
+    Kafka,
+}
+
+impl Service {
+    pub(crate) const ALL: [Self; 10] = [
+        Self::Echo,
+        Self::UniqueIds,
+        Self::Broadcast,
+        Self::GSet,
+        Self::GCounter,
+        Self::PnCounter,
+        Self::LinKv,
+        Self::TxnRegister,
+        Self::TxnList,
+        Self::Kafka,
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Echo => "echo",
+            Self::UniqueIds => "unique-ids",
+            Self::Broadcast => "broadcast",
+            Self::GSet => "g-set",
+            Self::GCounter => "g-counter",
+            Self::PnCounter => "pn-counter",
+            Self::LinKv => "lin-kv",
+            Self::TxnRegister => "txn-rw-register",
+            Self::TxnList => "txn-list-append",
+            Self::Kafka => "kafka",
+        }
+    }
+
+    /// Returns whether any correct solution passes the built-in scenario of this name.
+    pub(crate) fn must_survive(self, scenario: &str) -> bool {
+        match scenario {
+            "calm" => true,
+            "slow-links" => !matches!(self, Self::Echo | Self::UniqueIds),
+            "partitions" => !matches!(self, Self::Echo | Self::Kafka),
+            _ => false,
+        }
+    }
+
+    /// Returns whether reads may lag, so that the service is judged by what is read in the end.
+    pub(crate) fn is_eventual(self) -> bool {
+        self.is_set() || self.is_counter() || self == Self::Kafka
+    }
+
+    /// Returns whether each node must answer in the end, and not only some node.
+    pub(crate) fn asks_every_node(self) -> bool {
+        self.is_set() || self.is_counter() || matches!(self, Self::Echo | Self::UniqueIds)
+    }
+
+    fn is_set(self) -> bool {
+        matches!(self, Self::Broadcast | Self::GSet)
+    }
+
+    fn is_counter(self) -> bool {
+        matches!(self, Self::GCounter | Self::PnCounter)
+    }
+}
+
+/// The workload of one scenario.
+pub(crate) struct Workload {
+    settings: Settings,
+    faults_end: Time,
+}
+
+impl Workload {
+    pub(crate) fn new(settings: Settings, scenario: &Scenario) -> Self {
+        let faults_end = Time(scenario.time.chaos_ns);
+        Self { settings, faults_end }
+    }
+}
+
+impl OwnWorkload for Workload {
+    fn script(&self, client: ClientId, draw: &Parameters) -> Box<dyn OwnScript> {
+        Box::new(script::Script::new(&self.settings, client, draw))
+    }
+
+    fn follows_model(&self) -> bool {
+        self.settings.service == Service::LinKv
+    }
+
+    fn record(&self, records: &[&OperationRecord]) -> History {
+        history::record(self.settings.service, records)
+    }
+
+    fn judge(&self, records: &[&OperationRecord], history: &History) -> Option<Failure> {
+        judge::judge(self, records, history)
+    }
+
+    fn measure(&self, report: &RunReport) -> Option<Figures> {
+        figures::measure(self.settings.service, report)
+    }
+}
+
+fn to_operation(body: &Value) -> Operation {
+    let value = body.to_string().into();
+    Operation::Append { key: 0, value }
+}
+
+/// Returns the body of the request for an operation, or `None` for an operator's command.
+pub(crate) fn to_body(operation: &Operation) -> Option<Value> {
+    let parse = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| Value::from(text));
+    Some(match operation {
+        Operation::Read { key } => json!({ "type": "read", "key": key }),
+        Operation::Write { key, value } => json!({ "type": "write", "key": key, "value": parse(value) }),
+        Operation::Cas { key, from, to } => json!({ "type": "cas", "key": key, "from": parse(from), "to": parse(to) }),
+        // A capsule can be edited, and then its requests are whatever it says.
+        Operation::Append { value, .. } => Some(parse(value)).filter(Value::is_object).unwrap_or_else(|| json!({})),
+        _ => return None,
+    })
+}
+
+/// Wraps the body of a response. One that answers nothing gets the number 0, which no request has.
+pub(crate) fn to_answer(body: Value) -> Answer {
+    let sequence = body["in_reply_to"].as_u64().unwrap_or(0);
+    Answer::new(sequence, to_reply(body))
+}
+
+fn to_reply(mut body: Value) -> Reply {
+    if let Some(fields) = body.as_object_mut() {
+        fields.retain(|name, _| name != "in_reply_to" && name != "msg_id");
+    }
+    let value = body.to_string().into();
+    Reply::Value { value }
+}
+
+fn to_response(reply: &Reply) -> Value {
+    match reply {
+        Reply::Value { value } => serde_json::from_str(value).unwrap_or_default(),
+        _ => Value::Null,
+    }
+}
+
+/// Returns the items of a list. Go writes an empty one as `null`, or leaves it out.
+fn list_items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}

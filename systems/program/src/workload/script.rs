@@ -1,0 +1,315 @@
+//! One client's requests, and the check that each reply has the shape that its request asks for.
+
+use super::{Service, list_items, to_body, to_operation, to_reply, to_response};
+use crate::node::services::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
+use crate::settings::Settings;
+use serde_json::{Map, Value, json};
+use simulator::trace::format_value;
+use simulator::{ClientId, Duration, NodeId, Stream};
+use squall_engine::operation::{Operation, Reply};
+use squall_engine::parameters::Parameters;
+use squall_engine::system::own_workload::OwnScript;
+use std::collections::BTreeMap;
+
+/// The codes of errors after which a request has certainly had no effect. Any other leaves that open.
+const DEFINITE: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
+
+/// The count from which the last operations take their values. A capsule's own lie below, and are not drawn again.
+const LAST_COUNT: u64 = 900_000;
+
+#[derive(Clone, Debug)]
+pub(super) struct Script {
+    service: Service,
+    client: u64,
+    keys: u16,
+    wait: Duration,
+    /// The number of values that this client has made up.
+    count: u64,
+    /// For `lin-kv`, the value that each key had when this client last saw it.
+    seen: BTreeMap<u16, String>,
+    /// For `kafka`, the offset from which each key is polled next.
+    positions: BTreeMap<String, u64>,
+    /// The nodes or keys that this client is still to ask after the faults, and whether it has begun to.
+    left: Vec<u16>,
+    is_ending: bool,
+}
+
+impl Script {
+    pub(super) fn new(settings: &Settings, client: ClientId, draw: &Parameters) -> Self {
+        let service = settings.service;
+        let all = if service.asks_every_node() {
+            draw.all_nodes()
+        } else {
+            draw.keys
+        };
+        let share = (0..all).rev().filter(|one| one % draw.clients == client.0);
+        // A key is read, and then written.
+        let twice = if service == Service::LinKv { 2 } else { 1 };
+        Self {
+            service,
+            client: client.0.into(),
+            keys: draw.keys,
+            wait: settings.wait(),
+            count: 0,
+            seen: BTreeMap::new(),
+            positions: BTreeMap::new(),
+            left: share.flat_map(|one| std::iter::repeat_n(one, twice)).collect(),
+            is_ending: false,
+        }
+    }
+
+    /// Returns a number that occurs once in the run. Its last two digits name the client.
+    fn make_value(&mut self) -> u64 {
+        self.count += 1;
+        self.count * 100 + self.client
+    }
+
+    fn draw_key(&self, stream: &mut Stream) -> u16 {
+        stream.below(self.keys.into()) as u16
+    }
+
+    fn write_key(&mut self, key: u16) -> Operation {
+        let value = self.make_value().to_string().into();
+        Operation::Write { key, value }
+    }
+
+    fn draw_of_store(&mut self, stream: &mut Stream) -> Operation {
+        let key = self.draw_key(stream);
+        match stream.below(4) {
+            0 | 1 => Operation::Read { key },
+            2 => self.write_key(key),
+            _ => Operation::Cas {
+                key,
+                from: self.seen.get(&key).map_or("0", String::as_str).into(),
+                to: self.make_value().to_string().into(),
+            },
+        }
+    }
+
+    fn write_step(&mut self, key: u16) -> Value {
+        let name = if self.service == Service::TxnList {
+            "append"
+        } else {
+            "w"
+        };
+        json!([name, key, self.make_value()])
+    }
+
+    fn draw_transaction(&mut self, stream: &mut Stream) -> Value {
+        let steps = (0..stream.range(1, 4)).map(|_| {
+            let key = self.draw_key(stream);
+            if stream.below(2) == 0 {
+                json!(["r", key, null])
+            } else {
+                self.write_step(key)
+            }
+        });
+        json!({ "type": "txn", "txn": steps.collect::<Vec<_>>() })
+    }
+
+    fn poll(&self, keys: impl IntoIterator<Item = u16>) -> Value {
+        let keys = keys.into_iter().map(|key| key.to_string());
+        let position = |key: String| (key.clone(), self.positions.get(&key).map_or(0, |at| *at).into());
+        json!({ "type": "poll", "offsets": keys.map(position).collect::<Map<_, _>>() })
+    }
+
+    fn draw_of_logs(&mut self, stream: &mut Stream) -> Value {
+        let (key, other) = (self.draw_key(stream), self.draw_key(stream));
+        match stream.below(20) {
+            0..10 => json!({ "type": "send", "key": key.to_string(), "msg": self.make_value() }),
+            10 | 11 if !self.positions.is_empty() => {
+                let polled = self
+                    .positions
+                    .iter()
+                    .map(|(key, next)| (key.clone(), (next - 1).into()));
+                json!({ "type": "commit_offsets", "offsets": polled.collect::<Map<_, _>>() })
+            }
+            12 => json!({ "type": "list_committed_offsets", "keys": [key.to_string()] }),
+            13 => {
+                self.positions.remove(&key.to_string());
+                self.poll([key])
+            }
+            _ => self.poll([key, other]),
+        }
+    }
+
+    /// Moves past the messages of a poll, and returns whether there were new ones.
+    fn take_messages(&mut self, request: &Value, response: &Value) -> bool {
+        let mut has_moved = false;
+        for (key, from) in request["offsets"].as_object().into_iter().flatten() {
+            let offsets = list_items(&response["msgs"][key])
+                .iter()
+                .filter_map(|pair| pair[0].as_u64());
+            if let Some(last) = offsets.max().filter(|last| Some(*last) >= from.as_u64()) {
+                self.positions.insert(key.clone(), last + 1);
+                has_moved = true;
+            }
+        }
+        has_moved
+    }
+
+    /// Converts a response of `lin-kv` that has a result into the engine's reply.
+    fn read_of_store(&mut self, operation: &Operation, response: &Value) -> Reply {
+        let is_ok = response["type"] != "error";
+        match operation {
+            Operation::Read { key } => {
+                let value = Some(&response["value"]).filter(|value| !value.is_null());
+                let value = value.map(Value::to_string);
+                self.seen.extend(value.clone().map(|value| (*key, value)));
+                let value = value.unwrap_or_default().into();
+                Reply::Value { value }
+            }
+            Operation::Cas { key, to, .. } => {
+                self.seen.extend(is_ok.then(|| (*key, to.to_string())));
+                Reply::Swapped { swapped: is_ok }
+            }
+            Operation::Write { key, value } => {
+                self.seen.insert(*key, value.to_string());
+                Reply::Done
+            }
+            _ => Reply::Unknown,
+        }
+    }
+}
+
+impl OwnScript for Script {
+    fn draw(&mut self, stream: &mut Stream) -> Operation {
+        let is_read = (self.service.is_set() || self.service.is_counter()) && stream.below(2) == 0;
+        to_operation(&match self.service {
+            _ if is_read => json!({ "type": "read" }),
+            Service::Echo => json!({ "type": "echo", "echo": format!("hello {}", self.make_value()) }),
+            Service::UniqueIds => json!({ "type": "generate" }),
+            Service::Broadcast => json!({ "type": "broadcast", "message": self.make_value() }),
+            Service::GSet => json!({ "type": "add", "element": self.make_value() }),
+            Service::GCounter => json!({ "type": "add", "delta": stream.range(1, 9) }),
+            Service::PnCounter => json!({ "type": "add", "delta": stream.range(0, 18) as i64 - 9 }),
+            Service::LinKv => return self.draw_of_store(stream),
+            Service::TxnRegister | Service::TxnList => self.draw_transaction(stream),
+            Service::Kafka => self.draw_of_logs(stream),
+        })
+    }
+
+    fn wait(&self) -> Duration {
+        self.wait
+    }
+
+    fn draw_last(&mut self) -> Option<(Operation, Option<NodeId>)> {
+        if !std::mem::replace(&mut self.is_ending, true) {
+            self.count = LAST_COUNT;
+            self.positions.clear();
+        }
+        let next = *self.left.last()?;
+        let body = match self.service {
+            Service::Echo => json!({ "type": "echo", "echo": "goodbye" }),
+            Service::UniqueIds => json!({ "type": "generate" }),
+            Service::Broadcast | Service::GSet | Service::GCounter | Service::PnCounter => json!({ "type": "read" }),
+            Service::LinKv if self.left.len().is_multiple_of(2) => return Some((Operation::Read { key: next }, None)),
+            Service::LinKv => return Some((self.write_key(next), None)),
+            Service::TxnRegister | Service::TxnList => {
+                json!({ "type": "txn", "txn": [["r", next, null], self.write_step(next)] })
+            }
+            Service::Kafka => self.poll([next]),
+        };
+        Some((
+            to_operation(&body),
+            self.service.asks_every_node().then_some(NodeId(next)),
+        ))
+    }
+
+    fn count_left(&self) -> usize {
+        self.left.len()
+    }
+
+    fn read_reply(&mut self, operation: &Operation, reply: Reply) -> Result<Reply, String> {
+        let (request, response) = (to_body(operation).unwrap_or_default(), to_response(&reply));
+        if response["type"] == "error" {
+            // These errors are results: the key was missing, or had another value.
+            match (operation, response["code"].as_u64()) {
+                (Operation::Read { .. } | Operation::Cas { .. }, Some(KEY_DOES_NOT_EXIST))
+                | (Operation::Cas { .. }, Some(PRECONDITION_FAILED)) => {}
+                (_, Some(code)) if DEFINITE.contains(&code) => return Ok(Reply::Refused),
+                _ => return Ok(Reply::Unknown),
+            }
+        } else if let Some(lack) = find_lack(self.service, &request, &response) {
+            return Err(format!("must have {lack}, but is {}", format_value(&response, 200)));
+        }
+        let has_more = request["type"] == "poll" && self.take_messages(&request, &response);
+        if self.is_ending && !has_more {
+            self.left.pop();
+        }
+        Ok(match self.service {
+            Service::LinKv => self.read_of_store(operation, &response),
+            _ => to_reply(response),
+        })
+    }
+
+    fn show_operation(&self, operation: &Operation) -> Value {
+        match (operation, to_body(operation)) {
+            (Operation::Append { .. }, Some(Value::Object(mut fields))) => {
+                let name = fields.remove("type").unwrap_or_default();
+                fields.insert("op".to_owned(), name);
+                fields.into()
+            }
+            _ => json!(operation),
+        }
+    }
+
+    fn show_reply(&self, reply: &Reply) -> Value {
+        let Some(Value::Object(mut fields)) = (self.service != Service::LinKv).then(|| to_response(reply)) else {
+            return json!(reply);
+        };
+        fields.remove("type");
+        if fields.is_empty() {
+            json!(Reply::Done)
+        } else {
+            fields.into()
+        }
+    }
+
+    fn copy(&self) -> Box<dyn OwnScript> {
+        Box::new(self.clone())
+    }
+}
+
+/// Returns what a response lacks in order to answer the request, if anything.
+fn find_lack(service: Service, request: &Value, response: &Value) -> Option<String> {
+    let asked = request["type"].as_str().unwrap_or_default();
+    if response["type"] != format!("{asked}_ok") {
+        return Some(format!("the type `{asked}_ok` or `error`"));
+    }
+    let is_list = |value: &Value| value.is_array() || value.is_null();
+    let is_offset = |value: &Value| value.as_u64().is_some_and(|offset| offset < 1 << 62);
+    let is_map_of = |value: &Value, fits: &dyn Fn(&Value) -> bool| {
+        value.as_object().map_or(value.is_null(), |map| map.values().all(fits))
+    };
+    let (fits, lack) = match (asked, service) {
+        ("generate", _) => (!response["id"].is_null(), "an `id`"),
+        ("read", Service::Broadcast) => (is_list(&response["messages"]), "a list in `messages`"),
+        ("read", Service::GSet) => (is_list(&response["value"]), "a list in `value`"),
+        ("read", Service::GCounter | Service::PnCounter) => (response["value"].is_i64(), "an integer in `value`"),
+        ("send", _) => (is_offset(&response["offset"]), "a whole number in `offset`"),
+        ("poll", _) => {
+            let is_pair = |pair: &Value| list_items(pair).len() == 2 && is_offset(&pair[0]);
+            let is_log = |log: &Value| is_list(log) && list_items(log).iter().all(is_pair);
+            (
+                is_map_of(&response["msgs"], &is_log),
+                "`msgs` with a list of [offset, message] for each key",
+            )
+        }
+        ("list_committed_offsets", _) => (
+            is_map_of(&response["offsets"], &Value::is_i64),
+            "`offsets` with an integer for each key",
+        ),
+        ("txn", _) => {
+            let (asked, done) = (list_items(&request["txn"]), list_items(&response["txn"]));
+            let fits = |(asked, done): (&Value, &Value)| match asked[0] == "r" {
+                true => done[0] == "r" && done[1] == asked[1] && (service == Service::TxnRegister || is_list(&done[2])),
+                false => asked == done,
+            };
+            let fits = asked.len() == done.len() && asked.iter().zip(done).all(fits);
+            (fits, "the same steps in `txn`, with the reads filled in")
+        }
+        _ => (true, ""),
+    };
+    (!fits).then(|| lack.to_owned())
+}
