@@ -1,0 +1,16 @@
+//! Tests of the host, through the `squall` binary that `SQUALL_BINARY` names. It must have the feature `programs`.
+//!
+//! `guest` builds small modules in WebAssembly text, and `lab` runs them. The other modules hold the tests.
+
+mod commands;
+mod failures;
+mod files;
+mod guest;
+mod lab;
+mod limits;
+mod loading;
+mod lockstep;
+mod reports;
+mod sandbox;
+mod time;
+mod workloads;

@@ -1,0 +1,67 @@
+//! The replies of a program reach the check of its workload, and its requests reach the services.
+
+use crate::guest::Guest;
+use crate::lab::{Lab, Ran, exit};
+use crate::lockstep::write_node;
+use serde_json::{Value, json};
+
+/// Runs a script that answers requests of the type `asked` with these fields.
+fn answer_always(workload: &str, asked: &str, fields: &Value) -> Ran {
+    let fields = fields.to_string();
+    let fields = &fields[1..fields.len() - 1];
+    let lab = write_node(&format!(
+        r#"{asked}) field src; client=$value; field msg_id
+           send "$client" '"type":"{asked}_ok",{fields},"in_reply_to":'$value; type=answered"#
+    ));
+    lab.run_program(&format!("--program 'sh node.sh' --workload {workload}"))
+}
+
+/// Runs `lin-kv` on three nodes that pass each client's request on to a store.
+fn pass_on_to(store: &str) -> Ran {
+    let lab = write_node(&format!(
+        r#"read | write | cas) field src; echo "{{\"src\":$value,\"dest\":\"{store}\",${{line#*\"dest\":\"n?\",}}""#
+    ));
+    lab.run_program("--program 'sh node.sh' --workload lin-kv --set cluster.nodes=3 --set workload.think=5ms")
+}
+
+#[test]
+fn a_wrong_echo_is_found() {
+    answer_always("echo", "echo", &json!({ "echo": "what?" })).fails(exit::SAFETY, "echo/differs");
+}
+
+#[test]
+fn a_repeated_id_is_found() {
+    answer_always("unique-ids", "generate", &json!({ "id": 7 })).fails(exit::SAFETY, "unique-ids/duplicate");
+}
+
+#[test]
+fn a_set_that_forgets_its_elements_is_found() {
+    let lab = Lab::with_guest(&Guest::new().echo());
+    for workload in ["broadcast", "g-set"] {
+        let ran = lab.run_program(&format!("--program node.wasm --workload {workload}"));
+        ran.fails(exit::SAFETY, &format!("{workload}/lost"));
+    }
+}
+
+#[test]
+fn a_node_is_as_linearizable_as_the_store_that_it_passes_requests_to() {
+    pass_on_to("lin-kv").passes();
+    pass_on_to("lww-kv").exits(exit::SAFETY).says("linearizable");
+}
+
+#[test]
+fn the_reply_of_a_service_takes_a_round_trip() {
+    let lab = Lab::with_guest(
+        &Guest::new()
+            .send("lin-tso", &json!({ "type": "ts", "msg_id": 9 }))
+            .echo(),
+    );
+    lab.run("--set network.client_latency=3ms").passes();
+    let (line, event) = &lab.read_logged_events()[0];
+    let body = json!({ "type": "ts_ok", "ts": 0, "in_reply_to": 9 });
+    assert_eq!(
+        line.parse::<Value>().unwrap(),
+        json!({ "src": "lin-tso", "dest": "n0", "body": body })
+    );
+    assert_eq!(event["t"], 6_000_000);
+}
