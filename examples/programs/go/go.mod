@@ -1,0 +1,3 @@
+module example/node
+
+go 1.22
