@@ -33,7 +33,9 @@ fn a_sweep_runs_the_default_scenarios_of_its_workload() {
 #[test]
 fn a_sweep_finds_shrinks_and_explains_a_failure() {
     let lab = Lab::with_guest(&build_broken());
-    let ran = lab.squall(&format!("sweep short.toml {MODULE} --seeds 0..2 --out out"));
+    let ran = lab.squall(&format!(
+        "sweep short.toml {MODULE} --seeds 0..2 --shrink-time 300ms --out out"
+    ));
     ran.exits(exit::PANIC).says("program/trap").says(MODULE);
     lab.squall(&format!("replay {FAILURE}")).exits(0).says("REPRODUCED");
     lab.squall(&format!("explain {FAILURE}"))
@@ -102,7 +104,8 @@ fn a_shrunk_capsule_has_only_the_requests_that_the_failure_needs() {
     let lab = Lab::with_guest(&build_broken());
     lab.run("--set workload.clients=8 --capsule bug.capsule.json")
         .exits(exit::PANIC);
-    lab.squall("shrink bug.capsule.json -o small.capsule.json").exits(0);
+    lab.squall("shrink bug.capsule.json -o small.capsule.json --attempts 100")
+        .exits(0);
     lab.squall("replay small.capsule.json --trace trace.jsonl")
         .exits(0)
         .says("REPRODUCED");

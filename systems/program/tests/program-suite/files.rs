@@ -2,9 +2,10 @@
 
 use crate::guest::flag::{APPEND, CREATE, DIRECTORY, EXCLUSIVE, SYNC, TRUNCATE};
 use crate::guest::{BUFFER, FIRST, Guest, MIB, RESULT, ROOT, SECOND, VECTOR, errno};
-use crate::lab::{Lab, assert_steps};
+use crate::lab::{Lab, assert_steps, exit};
 use serde_json::{Value, json};
 
+const DISK_ERROR: &str = r#"kind = "disk-error", at = "10ms", for = "200ms""#;
 const POWER_LOSS: &str = r#"kind = "power-loss", at = "200ms", for = "10ms""#;
 
 const MAKE_DIRECTORY: &str = "path_create_directory";
@@ -23,6 +24,18 @@ fn a_file_exists_once_it_is_created() {
         .expect_file("file", "next")
         .fail("fd_close", &[FIRST], errno::BADF);
     assert_steps(guest);
+}
+
+#[test]
+fn a_fresh_disk_has_a_directory_for_temporary_files() {
+    let guest = Guest::new()
+        .call_on(MAKE_DIRECTORY, &["tmp"], errno::EXIST)
+        .create("tmp/file", "text");
+    assert_steps(
+        guest
+            .expect_file("tmp/../tmp/file", "text")
+            .fail_to_open("file", 0, errno::NOENT),
+    );
 }
 
 #[test]
@@ -218,13 +231,27 @@ fn a_guest_that_stops_after_an_error_of_its_disk_is_restarted() {
         .open("log", CREATE, FIRST)
         .write(FIRST, "text");
     let lab = Lab::with_guest(&guest.call("fd_sync", &[FIRST]).log("synced").echo());
-    let lab = lab.with_fault(r#"kind = "disk-error", at = "10ms", for = "200ms""#);
+    let lab = lab.with_fault(DISK_ERROR);
     lab.run("").passes();
     let log = lab.read_log();
     assert!(
         matches!(&log[..], [failed, synced] if failed.ends_with("not 29") && synced == "synced"),
         "{log:?}"
     );
+}
+
+#[test]
+fn a_trap_long_after_an_error_of_the_disk_is_a_failure() {
+    let guest = Guest::new()
+        .sleep(50_000_000)
+        .open("log", CREATE, FIRST)
+        .write(FIRST, "text");
+    let guest = guest
+        .fail("fd_sync", &[FIRST], errno::IO)
+        .sleep(2_000_000_000)
+        .log("much later");
+    let lab = Lab::with_guest(&guest.trap()).with_fault(DISK_ERROR);
+    lab.run("").fails(exit::PANIC, "program/trap").says("much later");
 }
 
 /// Adds requests to `disk`, which are numbered from 0.

@@ -49,6 +49,7 @@ pub(crate) mod errno {
     pub(crate) const FAULT: i64 = 21;
     pub(crate) const FBIG: i64 = 22;
     pub(crate) const INVAL: i64 = 28;
+    pub(crate) const IO: i64 = 29;
     pub(crate) const ISDIR: i64 = 31;
     pub(crate) const MFILE: i64 = 33;
     pub(crate) const NOENT: i64 = 44;
