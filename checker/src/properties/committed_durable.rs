@@ -5,7 +5,7 @@
 //! configuration: both sets while joint, and never learners. The disk of a node that is down counts, but the leader's
 //! memory does not. Entries that a faulty disk lost (`Damaged`) count until the end of the run, because the node
 //! acknowledged them and a leader may receive that late. If the configuration changes in the same event as the commit,
-//! the previous one is also accepted.
+//! the previous one is also accepted. An entry of an earlier term that is committed already needs no new majority.
 //!
 //! Only a leader decides that an entry is committed, so no other node may be the first to commit it. `commit-own-term`
 //! checks that the leader may commit the entry by counting, and `configuration-of-log` that it uses the right
@@ -48,6 +48,10 @@ pub fn committed(ghost: &Ghost, step: Step, index: u64, under: Option<Configurat
         .log
         .mark(index)
         .expect("a commit index within the log was checked by index-order");
+    // A leader may learn from a late message what its predecessor has committed, under another configuration.
+    if mark.term < node.role_term && index <= ghost.committed_last() {
+        return Ok(());
+    }
     let under = node.membership.active();
     Err(too_few(ghost, step, "too-few-copies", under, index, mark).in_term(node.role_term))
 }

@@ -233,6 +233,26 @@ fn committed_durable_counts_what_the_disk_lost_no_more() {
 }
 
 #[test]
+fn committed_durable_lets_a_leader_learn_what_its_predecessor_has_committed() {
+    let mut feed = led();
+    feed.properties = feed.properties.clone().only(&["committed-durable"]).unwrap();
+    for node in [0, 1] {
+        feed.store(node, entry(1, 1));
+    }
+    feed.commit(0, 1);
+    feed.store(1, entry(2, 1));
+    feed.elect(1, 2, &[1, 2]);
+    // As under a new configuration, one voter in three has the entry.
+    feed.ok(0, Observation::DurableTruncated { from: 1 });
+    feed.commit(1, 1);
+    feed.breaks(
+        1,
+        Observation::Committed { index: 2 },
+        "committed-durable/too-few-copies",
+    );
+}
+
+#[test]
 fn committed_durable_ahead_of_leaders() {
     let mut feed = committed(1);
     feed.store(0, entry(2, 1));
