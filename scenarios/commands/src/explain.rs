@@ -126,6 +126,12 @@ fn explain_when(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) ->
             ForkSource::of_seed(subject, seed)?
         }
     };
+    if !fork_source.can_fork() {
+        return Err(CliError::Usage(
+            "--when forks the run, but the nodes of its system cannot be copied (`System::copy`): omit --when"
+                .to_owned(),
+        ));
+    }
     let effort = ForkBudget {
         futures: args.futures,
         time: args.time,

@@ -132,6 +132,7 @@ impl RunResult {
         } else {
             None
         };
+        let own = find_own_workload(&subject.scenario);
         Self {
             schema: "squall-run/1",
             tool: TOOL,
@@ -146,7 +147,8 @@ impl RunResult {
             deviations: Vec::new(),
             draw_json: draw_json(&report.draw, report.resolved.as_deref().unwrap_or(&subject.scenario)),
             draw: report.draw,
-            is_log: !system::of(&subject.scenario).log_properties.is_empty(),
+            // A system with a workload of its own may or may not keep a log.
+            is_log: !system::of(&subject.scenario).log_properties.is_empty() && (own.is_none() || report.committed > 0),
             drawn: report.resolved.as_ref().map(|drawn| drawn.to_toml()),
             is_swarm: subject.scenario.swarm.is_some(),
             swarm: report
@@ -158,7 +160,7 @@ impl RunResult {
             operations: report.operations,
             unknown_outcomes: report.unknown_outcomes,
             committed: report.committed,
-            figures: find_own_workload(&subject.scenario).and_then(|own| own.measure(report)),
+            figures: own.and_then(|own| own.measure(report)),
             recovery: Recovered::of(report.recovered.map(Option::unwrap_or_default)),
             faults: Counts::of_faults(&report.exposure),
             faults_skipped: report.exposure.skipped(),
@@ -271,8 +273,7 @@ impl RunResult {
             format!("{} simulated", span(self.end_ns.into())),
             operations,
         ];
-        // A system with a workload of its own may or may not keep a log.
-        if self.is_log && (self.committed > 0 || self.figures.is_none()) {
+        if self.is_log {
             let noun = if self.committed == 1 { "entry" } else { "entries" };
             ran.push(format!("{} {noun} committed", grouped(self.committed)));
         }

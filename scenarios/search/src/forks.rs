@@ -173,14 +173,26 @@ impl ForkSource {
         Shift::begin(&scenario.name, None)
     }
 
+    /// Returns whether the nodes of the run's system can be copied, as every fork needs.
+    pub fn can_fork(&self) -> bool {
+        let parameters = self.draw();
+        let _shift = self.begin_shift();
+        !self
+            .try_start(&parameters)
+            .is_err_and(|failure| failure.signature == "fork/not-copied")
+    }
+
     fn start<'a>(&'a self, parameters: &'a Parameters) -> Option<Fork<'a>> {
+        self.try_start(parameters).ok()
+    }
+
+    fn try_start<'a>(&'a self, parameters: &'a Parameters) -> Result<Fork<'a>, Box<squall_engine::verdict::Failure>> {
         match self {
             Self::Seed(subject, seed) => Fork::new(&subject.scenario, parameters, *seed, subject.bug),
             Self::Capsule(capsule) => {
                 Fork::with_run_plan((&capsule.scenario, &capsule.run_plan), parameters, capsule.bug)
             }
         }
-        .ok()
     }
 }
 

@@ -229,6 +229,15 @@ impl Subject {
     /// # Errors
     /// Fails if something is missing or unfit.
     pub fn bound(mut self, origin: Origin) -> Result<Self, LoadError> {
+        let own = self.scenario.known.system;
+        if let Some(chosen) = binding::find_chosen_system().filter(|chosen| chosen.name != own) {
+            return Err(LoadError::Usage(format!(
+                "an option is for the system {}, but `{}` is for {own}: remove that option, or name a scenario of \
+                 that system without --system",
+                chosen.name,
+                squall_base::plain::line(&self.name)
+            )));
+        }
         binding::bind(&mut self.scenario, origin).map_err(LoadError::Unbound)?;
         Ok(self)
     }

@@ -86,6 +86,9 @@ pub struct SweepResult {
     pub(super) figures: Vec<super::figures::RunFigures>,
     /// The time spent.
     pub(super) time: Cost,
+    /// Whether the system brings its own workload. Situations and election timeouts then say little.
+    #[serde(skip)]
+    pub(super) has_own_workload: bool,
     /// Whether the sweep was merged from parts, in which case its total wall time is unknown.
     #[serde(skip)]
     pub(super) is_merged: bool,
@@ -213,6 +216,9 @@ impl SweepResult {
             tool: TOOL,
             run_by: None,
             figures: Vec::new(),
+            has_own_workload: subjects
+                .iter()
+                .any(|subject| squall_engine::run::find_own_workload(&subject.scenario).is_some()),
             interrupted_saving: false,
             unfinished: Vec::new(),
             missing: Vec::new(),

@@ -21,7 +21,7 @@ pub(super) struct RunFigures {
 
 impl RunFigures {
     pub(super) fn text(&self, layout: Layout) -> String {
-        let run = std::iter::once(format!("{}, first seed:", self.scenario));
+        let run = std::iter::once(format!("{}, one run:", self.scenario));
         layout.label(
             "figures",
             &run.chain(self.figures.phrases.iter().cloned()).collect::<Vec<_>>(),

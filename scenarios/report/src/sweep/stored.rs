@@ -3,16 +3,17 @@
 use crate::shrink::ShrinkSummary;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use squall_base::file_error::FileError;
 use squall_base::notices::{Notices, attempt};
 use squall_base::seed::parse_seed;
 use squall_base::shell::split_quoted;
-use squall_engine::system::Info;
+use squall_engine::system::{self, Info, binding};
 use squall_search::campaign;
 use squall_search::error::LoadError;
 use squall_search::shard_folders::ShardOutput;
 use squall_search::store::{failures, files};
-use squall_search::subject::{Loader, Subject};
+use squall_search::subject::{self, Loader, Subject};
 use squall_search::sweep::Group;
 use squall_search::sweep::isolate::PROCESS;
 use std::path::Path;
@@ -29,6 +30,12 @@ pub(super) struct ReplaySpec {
     /// The planted bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     bug: Option<String>,
+    /// The system, unless it is the program's first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    system: Option<String>,
+    /// The values of the system's own options.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    options: Vec<(String, String)>,
 }
 
 impl ReplaySpec {
@@ -37,6 +44,10 @@ impl ReplaySpec {
             scenario: subject.name.clone(),
             set: subject.set.clone(),
             bug: subject.bug.map(|bug| bug.id.to_owned()),
+            system: subject::system_named(&subject.scenario),
+            options: binding::list_options(&subject.scenario)
+                .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                .collect(),
         }
     }
 
@@ -51,6 +62,8 @@ impl ReplaySpec {
             scenario: scenario.clone(),
             set: Vec::new(),
             bug: None,
+            system: None,
+            options: Vec::new(),
         };
         for option in options.chunks(2) {
             let [flag, value] = option else { return None };
@@ -73,6 +86,8 @@ impl ReplaySpec {
             scenario: run.scenario.clone(),
             set: run.set.clone(),
             bug: run.bug.clone(),
+            system: None,
+            options: Vec::new(),
         }
     }
 }
@@ -142,12 +157,25 @@ pub fn read_last_failures(folder: &Path, system: &'static Info) -> Result<LastFa
         )));
     }
     let load = |(run, seeds): (ReplaySpec, Vec<u64>)| {
+        let named = run.system.as_deref().map(system::find).transpose();
+        let as_override = |(name, value): &(String, String)| (format!("system.{name}"), json!(value).to_string());
+        let set: Vec<_> = run
+            .set
+            .iter()
+            .cloned()
+            .chain(run.options.iter().map(as_override))
+            .collect();
         let loader = Loader {
-            system,
-            set: &run.set,
+            system: named
+                .map_err(|error| LoadError::Usage(error.to_string()))?
+                .unwrap_or(system),
+            set: &set,
             bug: run.bug.as_deref(),
         };
-        Ok((loader.load(&run.scenario)?, seeds))
+        let mut subject = loader.load(&run.scenario)?;
+        // The options are in the scenario now, and a replay line takes them from there.
+        subject.set.retain(|one| run.set.contains(one) || !set.contains(one));
+        Ok((subject, seeds))
     };
     let runs = runs.into_iter().map(load).collect::<Result<_, LoadError>>()?;
     Ok(LastFailures { runs, is_harmful })

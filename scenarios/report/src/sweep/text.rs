@@ -144,11 +144,13 @@ impl SweepResult {
         if due > 0 {
             text += &layout.label("faults", &coverage_summary(fired, &of));
         }
-        text += &layout.label("situations", &coverage_summary(reached, &situations));
+        if !self.has_own_workload {
+            text += &layout.label("situations", &coverage_summary(reached, &situations));
+        }
         if let Some(note) = thin::note(&self.thin_coverage).filter(|_| self.failures.is_empty()) {
             text += &layout.label("coverage", &[note]);
         }
-        if let Some(slowest) = self.slowest() {
+        if let Some(slowest) = self.slowest().filter(|_| !self.has_own_workload) {
             text += &layout.label("slowest", &[slowest]);
         }
         text.extend(self.figures.iter().map(|figures| figures.text(layout)));

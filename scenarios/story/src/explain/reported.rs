@@ -152,9 +152,14 @@ impl Steps<'_, '_> {
             text += &format!("{state}{since}{changes}");
         }
         let records = self.timeline.events[root].log_records();
-        let records = records
-            .iter()
-            .map(|record| (record.level, phrases::plain(&record.to_string())));
+        let records = records.iter().map(|record| {
+            // A program's standard error has no levels.
+            let text = record.to_string();
+            (
+                record.level,
+                phrases::plain(text.strip_prefix("INFO stderr: ").unwrap_or(&text)),
+            )
+        });
         let (records, more) = keep_first_by(count_equal(records), RECORDS_MAX);
         text.extend(records.iter().map(|record| format!("{log}{record}")));
         if more > 0 {

@@ -49,6 +49,12 @@ const BETWEEN_SYNCS_NS: u64 = 500_000_000;
 /// Returns all coverage goals of a scenario. With `[swarm]`, each seed draws its own faults, so only the goals listed
 /// in `[expect]` apply.
 pub fn due(scenario: &Scenario) -> Vec<RatedGoal> {
+    // The rates of those that are merely switched on count on messages and syncs for each operation of a model.
+    list_goals(scenario, crate::run::find_own_workload(scenario).is_none())
+}
+
+/// Like [`due`], with or without the classes that sections other than `[[fault]]` switch on.
+pub(super) fn list_goals(scenario: &Scenario, has_switched_on: bool) -> Vec<RatedGoal> {
     let mut all: Vec<RatedGoal> = Vec::new();
     if scenario.has_late_events() {
         // The rates of the other goals may count on what never fires.
@@ -76,7 +82,7 @@ pub fn due(scenario: &Scenario) -> Vec<RatedGoal> {
     if scenario.swarm.is_some() {
         return all;
     }
-    for (class, rate) in switched_on(scenario) {
+    for (class, rate) in switched_on(scenario).into_iter().filter(|_| has_switched_on) {
         let what = Goal::Class(class);
         if all.iter().all(|due| due.what != what) {
             all.push(RatedGoal { what, rate });

@@ -1,6 +1,6 @@
 //! Tags for selecting scenarios by topic.
 
-use super::goals::{Goal, due};
+use super::goals::{Goal, list_goals};
 use crate::scenario::{Order, Scenario};
 use std::collections::BTreeSet;
 
@@ -72,7 +72,7 @@ const DOMAINS: [(&str, &[&str]); 4] = [
 ///
 /// Tags are derived from the scenario, so they cannot be missing or stale.
 pub fn tags(scenario: &Scenario) -> BTreeSet<&'static str> {
-    let due = due(scenario).into_iter().filter_map(|due| match due.what {
+    let due = list_goals(scenario, true).into_iter().filter_map(|due| match due.what {
         Goal::Class(class) => Some(class.name()),
         Goal::Situation(situation) => Some(situation.name()),
         Goal::Fault(_) => None,

@@ -89,6 +89,25 @@ pub(super) const OPENING: &[(&str, Cuts)] = &[
     ("remixes", Cuts::Remixes),
 ];
 
+/// The passes that come first for a system with a workload of its own, whose runs may take a thousand times as long as
+/// others. They keep the capsule's decisions and try no long shots, so that they pay within dozens of attempts.
+pub(super) const DIRECT: &[(&str, Cuts)] = &[
+    ("time", each(shorter, 0)),
+    ("clients", each(fewer_clients, 0)),
+    ("operations", direct_list(operations, without_operations)),
+    ("faults", direct_list(faults, without_faults)),
+    ("nodes", each(fewer_nodes, 0)),
+];
+
+const fn direct_list(items: fn(&Capsule) -> usize, without: fn(&Capsule, usize, usize) -> Vec<Capsule>) -> Cuts {
+    Cuts::List {
+        items,
+        without,
+        fresh: false,
+        pieces: |_| 8,
+    }
+}
+
 const fn with_slack(candidates: fn(&Capsule) -> Vec<Capsule>, slack: u64) -> Cuts {
     Cuts::Each {
         candidates,

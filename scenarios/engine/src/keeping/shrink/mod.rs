@@ -199,8 +199,10 @@ pub fn shrink(
         effort: Effort::Coarse,
         remixes: 0,
     };
-    if is_pressed {
-        search.run_opening();
+    if crate::run::find_own_workload(&capsule.scenario).is_some() {
+        search.run_direct();
+    } else if is_pressed {
+        search.run_opening(cuts::OPENING);
     }
     let finished = search.exhaust();
     let (smallest, attempts) = (search.current, search.attempts);
@@ -312,9 +314,18 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Runs the passes whose candidates are much shorter than the capsule.
-    fn run_opening(&mut self) {
-        for &(pass, cuts) in cuts::OPENING {
+    /// Repeats the direct passes while they gain much.
+    fn run_direct(&mut self) {
+        let mut before = u64::MAX;
+        while self.cost() < before / 10 * 9 && !self.is_over() {
+            before = self.cost();
+            self.run_opening(cuts::DIRECT);
+        }
+    }
+
+    /// Runs some passes once, before the usual rounds.
+    fn run_opening(&mut self, passes: &[(&'static str, Cuts)]) {
+        for &(pass, cuts) in passes {
             self.pass = pass;
             self.run_pass(cuts);
         }

@@ -103,19 +103,19 @@ impl<S: System> Runner for SystemRunner<S> {
 
 /// Calls [`System::bind`] of the scenario's system.
 pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
-    runner(scenario).bind(scenario, origin)
+    find_runner(scenario).map_or(Ok(None), |runner| runner.bind(scenario, origin))
 }
 
 /// Returns whether a built-in scenario runs when the user names none.
 #[doc(hidden)]
 pub fn runs_by_default(scenario: &Scenario) -> bool {
-    runner(scenario).runs_by_default(scenario)
+    find_runner(scenario).is_none_or(|runner| runner.runs_by_default(scenario))
 }
 
 /// Returns the workload that the scenario's system brings, if any.
 #[doc(hidden)]
 pub fn find_own_workload(scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-    runner(scenario).own_workload(scenario)
+    find_runner(scenario)?.own_workload(scenario)
 }
 
 fn begin_shift(given: &RunInputs<'_>) -> Shift {
@@ -161,9 +161,12 @@ pub fn register<S: System>(system: S) -> &'static Info {
 /// Returns the runner for the scenario's system.
 pub(super) fn runner(scenario: &Scenario) -> &'static dyn Runner {
     let name = scenario.known.system;
-    let runners = RUNNERS.read().unwrap_or_else(PoisonError::into_inner);
-    let found = runners.iter().find(|(known, _)| *known == name);
-    found
+    find_runner(scenario)
         .unwrap_or_else(|| panic!("the system `{name}` is not registered in this program: see `squall::register`"))
-        .1
+}
+
+fn find_runner(scenario: &Scenario) -> Option<&'static dyn Runner> {
+    let runners = RUNNERS.read().unwrap_or_else(PoisonError::into_inner);
+    let (_, runner) = runners.iter().find(|(known, _)| *known == scenario.known.system)?;
+    Some(*runner)
 }

@@ -404,14 +404,15 @@ impl<S: System> Run<'_, S> {
         {
             return self.violated(deferred).err();
         }
-        if !ended.as_deref().is_none_or(Failure::is_conformance) || !is_listed(self.scenario, LINEARIZABLE) {
+        if !ended.as_deref().is_none_or(Failure::is_conformance) {
+            return ended;
+        } else if let Some(own) = self.own_workload.as_deref().filter(|own| !own.follows_model()) {
+            return self.judge_own(own, seen).or(ended);
+        } else if !is_listed(self.scenario, LINEARIZABLE) {
             return ended;
         }
         if let Some(failure) = self.find_refusal_with_effect() {
             return Some(failure);
-        }
-        if let Some(own) = self.own_workload.as_deref().filter(|own| !own.follows_model()) {
-            return self.judge_own(own, seen).or(ended);
         }
         let judgement = Judgement::of(self.scenario.workload.model, seen);
         let judged = judgement.failure();
