@@ -145,7 +145,7 @@ impl System for Program {
     }
 
     fn sometimes(&self) -> &'static [Sometimes] {
-        &[node::PEER_MESSAGE, node::SERVICE_REQUEST]
+        &[node::PEER_MESSAGE, node::SERVICE_REQUEST, node::CLIENT_REQUEST]
     }
 
     fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {

@@ -7,7 +7,9 @@ use super::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop};
 use crate::source::BUILD;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::time::{ClockId, clock_gettime};
 use serde::Deserialize;
+use serde_json::Value;
 use squall_base::plain;
 use squall_engine::watchdog;
 use std::collections::VecDeque;
@@ -15,9 +17,10 @@ use std::io::{self, ErrorKind, Read, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{ChildStderr, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
-/// A silent child is waited for in slices, so that a machine that sleeps in between loses only one.
-const SLICE_MS: u32 = 100;
+/// A child is waited for in slices. No wait counts for more than two, so a suspended Squall does not fail the step.
+const SLICE: Duration = Duration::from_millis(100);
 
 /// The most steps in one event. Only an endless exchange with the disk needs more than a few.
 const STEPS_MAX: u32 = 100_000;
@@ -37,7 +40,9 @@ impl Pool {
         );
         let mut child = Child::spawn(&command).map_err(|error| format!("cannot be started ({error}). {remedy}"))?;
         let (mut output, line) = (Output::default(), add_clocks(&write_boot("n0", 0), Clocks::default()));
-        if let Err(Ending::Exit(what) | Ending::Endless(what) | Ending::Flood(what)) = child.step(&line, &mut output) {
+        if let Err(Ending::Exit(what) | Ending::Endless(what) | Ending::Flood(what) | Ending::Unfit(what)) =
+            child.step(&line, &mut output)
+        {
             let stderr = String::from_utf8_lossy(&output.stderr);
             let last = stderr.lines().rfind(|line| !line.trim().is_empty());
             let last = last.map(|line| plain::line(line).chars().take(200).collect::<String>());
@@ -175,7 +180,7 @@ impl Child {
 
     /// Sends a line, collects what the child writes up to its `done`, and returns the deadline in that.
     fn step(&mut self, line: &str, output: &mut Output) -> Result<Option<u64>, Ending> {
-        let (mut unsent, mut scanned, mut slices) = (line.as_bytes(), output.stdout.len(), 0);
+        let (mut unsent, mut scanned, mut waited) = (line.as_bytes(), output.stdout.len(), Duration::ZERO);
         let mut is_stderr_open = true;
         loop {
             if !unsent.is_empty() {
@@ -185,20 +190,18 @@ impl Child {
                     Err(_) => unsent = &[],
                 }
             }
-            if !self.wait(!unsent.is_empty(), is_stderr_open) {
-                slices += 1;
-            }
+            waited += self.wait(!unsent.is_empty(), is_stderr_open);
             let is_open = read_some(&mut self.stdout, &mut output.stdout);
             let done = take_done(&mut output.stdout, &mut scanned);
             // Whatever the child has logged before its `done` is in the pipe by now.
             is_stderr_open = read_some(&mut self.stderr, &mut output.stderr);
             if let Some(done) = done {
-                return Ok(done.wake_at);
+                return done.read_deadline();
             } else if !is_open {
                 return Err(self.describe_exit(output));
             } else if output.stdout.len() + output.stderr.len() > OUTPUT_MAX {
                 return Err(Ending::flood());
-            } else if u128::from(slices * SLICE_MS) >= watchdog::limit().as_millis() {
+            } else if waited >= watchdog::limit() {
                 return Err(Ending::Endless(format!(
                     "did not end a step with `done` within {:?} (--stuck-after)",
                     watchdog::limit()
@@ -207,16 +210,15 @@ impl Child {
         }
     }
 
-    /// Waits for one slice at most, and returns whether a pipe is ready.
-    fn wait(&self, has_input: bool, is_stderr_open: bool) -> bool {
+    /// Waits for one slice at most, until a pipe is ready, and returns how long that took.
+    fn wait(&self, has_input: bool, is_stderr_open: bool) -> Duration {
         let mut pipes = vec![PollFd::new(&self.stdout, PollFlags::IN)];
         pipes.extend(is_stderr_open.then(|| PollFd::new(&self.stderr, PollFlags::IN)));
         pipes.extend(has_input.then(|| PollFd::new(&self.stdin, PollFlags::OUT)));
-        let slice = Timespec {
-            tv_sec: 0,
-            tv_nsec: (SLICE_MS * 1_000_000).into(),
-        };
-        poll(&mut pipes, Some(&slice)) != Ok(0)
+        let read_clock = || Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default();
+        let start = read_clock();
+        let _ = poll(&mut pipes, Timespec::try_from(SLICE).ok().as_ref());
+        read_clock().saturating_sub(start).min(2 * SLICE)
     }
 
     /// Tells how a child has ended that has closed its standard output. It may still be writing why.
@@ -273,7 +275,23 @@ fn read_some(pipe: &mut impl Read, bytes: &mut Vec<u8>) -> bool {
 struct Done {
     #[serde(rename = "type")]
     kind: String,
-    wake_at: Option<u64>,
+    #[serde(default)]
+    wake_at: Value,
+}
+
+impl Done {
+    fn read_deadline(&self) -> Result<Option<u64>, Ending> {
+        let deadline = self
+            .wake_at
+            .as_u64()
+            .or_else(|| Some(self.wake_at.as_f64()?.ceil() as u64));
+        match deadline.is_some() || self.wake_at.is_null() {
+            true => Ok(deadline),
+            false => Err(Ending::Unfit(
+                "ended a step with a `wake_at` that is neither a number nor null".to_owned(),
+            )),
+        }
+    }
 }
 
 /// Removes the line `done` from the whole lines after `scanned`, if it is among them.

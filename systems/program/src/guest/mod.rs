@@ -59,6 +59,8 @@ pub(crate) enum Ending {
     Memory(String),
     /// It has written more than [`OUTPUT_MAX`], or reads none of its input.
     Flood(String),
+    /// It has broken the protocol of lock-step.
+    Unfit(String),
     /// It could not be started, which says nothing about its protocol.
     Unavailable(String),
 }

@@ -4,8 +4,8 @@
 //! and waits; the node carries it out and polls the task again.
 
 use super::files::FileError;
-use serde_json::json;
-use simulator::{Context, FileId, Process, SyncToken};
+use simulator::trace::LogLevel;
+use simulator::{Context, FileId, LocalTime, Process, SyncToken};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
@@ -49,8 +49,8 @@ struct Slot {
 #[derive(Debug, Default)]
 pub(super) struct Controller {
     tokens: u64,
-    /// Whether the disk has reported an error since the node booted.
-    pub has_failed: bool,
+    /// When the disk last reported an error.
+    pub failed_at: Option<LocalTime>,
 }
 
 impl Device {
@@ -94,7 +94,7 @@ impl Controller {
             Operation::Write(file, offset, bytes) => ctx.file(file).write(offset, &bytes),
             Operation::Rename(from, to) => _ = ctx.file(from).rename(to),
             Operation::Remove(file) => _ = ctx.file(file).remove(),
-            Operation::Name(file, path) => ctx.trace("path", || json!({ "file": file, "is": path })),
+            Operation::Name(file, path) => ctx.log(LogLevel::Debug, "squall", &format!("file {} is {path}", file.0)),
             Operation::Sync(file) => {
                 self.tokens += 1;
                 let token = SyncToken(self.tokens);
@@ -106,7 +106,9 @@ impl Controller {
                 return false;
             }
         }
-        self.has_failed |= outcome.is_err();
+        if outcome.is_err() {
+            self.failed_at = Some(ctx.now());
+        }
         slot.outcome = Some(outcome);
         true
     }

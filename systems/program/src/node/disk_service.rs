@@ -3,7 +3,8 @@
 //! Requests are carried out in order. Only `sync` lets later ones pass while it waits.
 
 use super::device::{Controller, Device};
-use super::files::{Directory, Entry, FileError, Files, Handle, Names, Opening};
+use super::failure::Fault;
+use super::files::{Directory, Entry, FileError, Files, Handle, Names, Opening, SCRATCH};
 use super::services::{ABORT, CRASH, KEY_DOES_NOT_EXIST, MALFORMED, write_error};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -14,6 +15,10 @@ use std::collections::VecDeque;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Poll, Waker};
+
+const WAITING_MAX: usize = 10_000;
+/// The most bytes that one `read` returns.
+const READ_MAX: u64 = 16 << 20;
 
 #[derive(Debug, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -59,8 +64,18 @@ struct Task {
 pub(super) struct DiskService(VecDeque<Task>);
 
 impl DiskService {
-    pub(super) fn submit(&mut self, body: Value, names: &Arc<Mutex<Names>>) {
-        let (files, id, is_sync) = (Files::new(names), body["msg_id"].clone(), body["type"] == "sync");
+    pub(super) fn submit(&mut self, body: Value, names: &Arc<Mutex<Names>>) -> Result<(), Fault> {
+        if self.0.len() == WAITING_MAX {
+            return Err(Fault::of_protocol(
+                "flood",
+                format!("has more than {WAITING_MAX} requests waiting for `disk`"),
+            ));
+        }
+        let (files, id, is_sync) = (
+            Files::new(names, SCRATCH[1]),
+            body["msg_id"].clone(),
+            body["type"] == "sync",
+        );
         let device = files.device.clone();
         let body = Box::pin(async move {
             match serde_json::from_value(body) {
@@ -74,32 +89,33 @@ impl DiskService {
             is_sync,
             body,
         });
+        Ok(())
     }
 
     pub(super) fn complete(&self, token: SyncToken, result: Result<(), FileError>) {
         self.0.iter().for_each(|task| task.device.complete(token, result));
     }
 
-    /// Works on the requests, and returns the `msg_id` and the reply of each that is finished.
+    /// Works on the requests until one is finished, and returns its `msg_id` and its reply.
     pub(super) fn advance<P: Process>(
         &mut self,
         disk: &mut Controller,
         ctx: &mut Context<'_, P>,
-    ) -> Vec<(Value, Value)> {
-        let (mut replies, mut next) = (Vec::new(), 0);
-        while let Some(task) = self.0.get_mut(next) {
+    ) -> Option<(Value, Value)> {
+        let mut next = 0;
+        loop {
+            let task = self.0.get_mut(next)?;
             match task
                 .body
                 .as_mut()
                 .poll(&mut std::task::Context::from_waker(Waker::noop()))
             {
-                Poll::Ready(reply) => replies.extend(self.0.remove(next).map(|task| (task.id, reply))),
+                Poll::Ready(reply) => return self.0.remove(next).map(|task| (task.id, reply)),
                 Poll::Pending if disk.serve(&task.device, ctx) => {}
                 Poll::Pending if task.is_sync => next += 1,
-                Poll::Pending => break,
+                Poll::Pending => return None,
             }
         }
-        replies
     }
 }
 
@@ -108,7 +124,15 @@ async fn carry_out(request: Request, files: &Files) -> Result<Value, FileError> 
     Ok(match request {
         Request::Read { file, offset, length } => {
             let file = open(files, &file, false).await?;
-            let data = files.read(&file, offset, length.unwrap_or(u64::MAX)).await?;
+            let data = files
+                .read(&file, offset, length.unwrap_or(u64::MAX).min(READ_MAX + 1))
+                .await?;
+            if data.len() as u64 > READ_MAX {
+                return Ok(write_error(
+                    ABORT,
+                    "a reply holds at most 16 MiB: read the file in parts",
+                ));
+            }
             json!({ "type": "read_ok", "data": STANDARD.encode(data) })
         }
         Request::Write { file, offset, data } => {

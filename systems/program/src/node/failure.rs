@@ -94,6 +94,7 @@ impl Fault {
             (Ending::Memory(what), _) => Self::of_program("memory", FailureKind::Panic, what),
             (Ending::Endless(what), _) => Self::of_program("endless", FailureKind::Liveness, what),
             (Ending::Flood(what), _) => Self::of_protocol("flood", what),
+            (Ending::Unfit(what), _) => Self::of_protocol("unfit-report", what),
             (Ending::Unavailable(what), _) => Self::of_program("unavailable", FailureKind::Inconclusive, what),
         }
     }

@@ -17,6 +17,8 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 pub(crate) const FILE_BYTES_MAX: u64 = 64 << 20;
+/// The most that a node may write in a run. The simulator keeps whatever is not synced, even if it was overwritten.
+const WRITTEN_MAX: u64 = 1 << 30;
 const HEADER_BYTES: u64 = 512;
 const PATH_BYTES_MAX: usize = 1_024;
 
@@ -41,6 +43,8 @@ pub(crate) struct Directory(u16);
 
 impl Directory {
     pub(crate) const ROOT: Self = Self(0);
+    /// `/tmp`, which many programs take for granted. It is always there, but not listed.
+    const TMP: Self = Self(u16::MAX);
 }
 
 /// An open file. All handles of a file share its number, which follows it through renames.
@@ -87,20 +91,31 @@ pub(super) struct Names {
     /// For each place, the number that it has as a file (`None`), and as each directory that has been there.
     numbers: BTreeMap<Place, BTreeMap<Option<Directory>, FileId>>,
     last: u16,
+    /// The bytes that have been written, or by which files have grown.
+    written: u64,
     open: BTreeMap<FileId, Weak<AtomicU16>>,
     /// The copies of files that were removed while they were open.
     orphans: BTreeSet<FileId>,
 }
 
-/// The number of the copy that is made to shorten a file.
-const SCRATCH: FileId = FileId(u16::MAX);
+/// The numbers of the copies that are made to shorten a file, by the guest's own calls and by the service `disk`.
+pub(super) const SCRATCH: [FileId; 2] = [FileId(u16::MAX - 1), FileId(u16::MAX)];
 
 impl Names {
     fn allocate(&mut self) -> Result<FileId> {
         self.last = Some(self.last + 1)
-            .filter(|next| *next < SCRATCH.0)
+            .filter(|next| *next < SCRATCH[0].0)
             .ok_or(FileError::NoSpace)?;
         Ok(FileId(self.last))
+    }
+
+    fn count_write(&mut self, bytes: u64) -> Result<()> {
+        self.written += bytes + 64;
+        if self.written > WRITTEN_MAX {
+            Err(FileError::NoSpace)
+        } else {
+            Ok(())
+        }
     }
 
     fn open(&mut self, id: FileId, directory: Option<Directory>) -> Entry {
@@ -130,13 +145,15 @@ type Found = (FileId, Option<Directory>);
 pub(crate) struct Files {
     pub(super) device: Device,
     names: Arc<Mutex<Names>>,
+    scratch: FileId,
 }
 
 impl Files {
-    pub(super) fn new(names: &Arc<Mutex<Names>>) -> Self {
+    pub(super) fn new(names: &Arc<Mutex<Names>>, scratch: FileId) -> Self {
         Self {
             device: Device::default(),
             names: Arc::clone(names),
+            scratch,
         }
     }
 
@@ -193,13 +210,12 @@ impl Files {
 
     /// Writes at `offset`, or else at the end, and returns the offset after the write.
     pub(crate) async fn write(&self, file: &Handle, offset: Option<u64>, bytes: Vec<u8>) -> Result<u64> {
-        let offset = match offset {
-            Some(offset) => offset,
-            None => self.measure(&Entry::File(file.clone())).await,
-        };
+        let size = self.measure(&Entry::File(file.clone())).await;
+        let offset = offset.unwrap_or(size);
         let end = Some(offset.saturating_add(bytes.len() as u64)).filter(|end| *end <= FILE_BYTES_MAX);
         let end = end.ok_or(FileError::TooLarge)?;
         if !bytes.is_empty() {
+            self.names().count_write(end - offset.min(size))?;
             self.device
                 .ask(Operation::Write(file.id(), HEADER_BYTES + offset, bytes))
                 .await?;
@@ -221,11 +237,13 @@ impl Files {
         if size > now {
             self.write(file, Some(size - 1), vec![0]).await?;
         } else if size < now {
+            // Without room for a copy, reading the file would be work that costs the guest nothing.
+            self.names().count_write(0)?;
             let kept = self.read(file, 0, size).await?;
-            self.device.ask(Operation::Remove(SCRATCH)).await?;
-            self.create(SCRATCH, kept).await?;
-            self.device.ask(Operation::Sync(Some(SCRATCH))).await?;
-            self.device.ask(Operation::Rename(SCRATCH, file.id())).await?;
+            self.device.ask(Operation::Remove(self.scratch)).await?;
+            self.create(self.scratch, kept).await?;
+            self.device.ask(Operation::Sync(Some(self.scratch))).await?;
+            self.device.ask(Operation::Rename(self.scratch, file.id())).await?;
             self.device.ask(Operation::Sync(None)).await?;
         }
         Ok(())
@@ -302,6 +320,7 @@ impl Files {
         }
         let shared = self.names().open.get(&id).and_then(Weak::upgrade);
         if let Some(file) = shared.map(Handle) {
+            self.names().count_write(0)?;
             let (bytes, orphan) = (self.read(&file, 0, FILE_BYTES_MAX).await?, self.names().allocate()?);
             self.create(orphan, bytes).await?;
             self.names().orphans.insert(orphan);
@@ -323,6 +342,7 @@ impl Files {
             }
             match name {
                 "." => {}
+                "tmp" if above.last() == Some(&Directory::ROOT) => above.push(Directory::TMP),
                 ".." => above.truncate((above.len() - 1).max(1)),
                 _ => last = Some(Place(above[above.len() - 1], name.to_owned())),
             }
@@ -357,6 +377,7 @@ impl Files {
     }
 
     async fn create(&self, id: FileId, content: Vec<u8>) -> Result<()> {
+        self.names().count_write(content.len() as u64)?;
         let bytes = [vec![0], content].concat();
         self.device
             .ask(Operation::Write(id, HEADER_BYTES - 1, bytes))

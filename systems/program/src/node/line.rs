@@ -76,6 +76,7 @@ pub(crate) struct Line {
     text: Arc<str>,
     body: Range<usize>,
     kind: &'static str,
+    is_of_client: bool,
 }
 
 impl Line {
@@ -93,7 +94,14 @@ impl Line {
             text: text.into(),
             body: start..start + body.len(),
             kind: head.map_or("message", |head| words.admit(&head.kind, "message")),
+            is_of_client: false,
         }
+    }
+
+    /// Marks this as a response to a client.
+    pub(super) fn for_client(mut self) -> Self {
+        self.is_of_client = true;
+        self
     }
 
     pub(crate) fn of_request(mut body: Value, id: u64) -> Self {
@@ -101,7 +109,12 @@ impl Line {
         let kind = intern(body["type"].as_str().unwrap_or("request"));
         let text: Arc<str> = body.to_string().into();
         let body = 0..text.len();
-        Self { text, body, kind }
+        Self {
+            text,
+            body,
+            kind,
+            is_of_client: true,
+        }
     }
 
     pub(super) fn text(&self) -> &str {
@@ -114,7 +127,7 @@ impl Line {
 }
 
 impl Serialize for Line {
-    /// The trace has the kind and both ends already.
+    /// The trace has the kind and both ends already, and pairs a client's requests with their responses.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut body = self.body();
         if let Some(fields) = body
@@ -122,6 +135,9 @@ impl Serialize for Line {
             .filter(|fields| fields.get("type") == Some(&self.kind.into()))
         {
             fields.remove("type");
+        }
+        if self.is_of_client {
+            strip_numbers(&mut body);
         }
         body.serialize(serializer)
     }
@@ -138,6 +154,13 @@ impl Payload for Line {
 
     fn size(&self) -> u64 {
         self.text.len() as u64
+    }
+}
+
+/// Removes the numbers that pair a request with its reply.
+pub(crate) fn strip_numbers(body: &mut Value) {
+    if let Some(fields) = body.as_object_mut() {
+        fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
     }
 }
 

@@ -17,7 +17,7 @@ pub(crate) mod services;
 mod setup;
 
 pub(crate) use failure::Unbroken;
-pub(crate) use line::Line;
+pub(crate) use line::{Line, strip_numbers};
 
 use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop};
 use crate::settings::Settings;
@@ -44,12 +44,17 @@ pub(crate) const SERVICE_REQUEST: Sometimes = Sometimes {
     about: "a program asks a key-value store or the source of timestamps",
 };
 
+pub(crate) const CLIENT_REQUEST: Sometimes = Sometimes {
+    name: "client-request",
+    about: "a client's request reaches a program",
+};
+
 const SECOND: u64 = 1_000_000_000;
 /// What the wall clock reads when a run begins: 1 January 2025.
 const EPOCH: u64 = 1_735_689_600 * SECOND;
 /// How long a supervisor waits before it restarts a program that has given up on its disk.
 const RESTART_AFTER: Duration = Duration::from_millis(500);
-/// The most bytes and lines of messages that a node may write in a second, since the network has to hold them.
+/// The most bytes that a node may write or get from services in a second, and the most messages. They all take memory.
 const BYTES_A_SECOND_MAX: usize = 64 << 20;
 const LINES_A_SECOND_MAX: usize = 200_000;
 
@@ -139,7 +144,7 @@ impl Process for Node {
         let stream = |name| Stream::new(seed, name, u64::from(id.0) << 32 | u64::from(ctx.boots()));
         let mut random = stream("program-node");
         let names = Arc::clone(config.shared().names.entry(id).or_default());
-        let files = Files::new(&names);
+        let files = Files::new(&names, files::SCRATCH[0]);
         let mut node = Self {
             config: config.clone(),
             guest: None,
@@ -191,6 +196,7 @@ impl Process for Node {
 
     fn on_request(&mut self, from: ClientId, request: Line, ctx: &mut Ctx<'_>) {
         let line = format!(r#"{{"src":"{from}","dest":"{}","body":{}}}"#, ctx.id(), request.text());
+        self.reached.push(CLIENT_REQUEST.name);
         match self.setup.is_empty() {
             true => self.push(&line),
             false => self.held.push(line),
@@ -207,7 +213,7 @@ impl Process for Node {
     }
 
     fn on_sync_failed(&mut self, token: SyncToken, error: DiskError, ctx: &mut Ctx<'_>) {
-        self.disk.has_failed = true;
+        self.disk.failed_at = Some(ctx.now());
         let is_full = error == DiskError::NoSpace;
         self.end_sync(
             token,
@@ -255,25 +261,40 @@ impl Node {
         let now = self.clocks.monotonic;
         while let Some(reply) = self.replies.first_entry().filter(|reply| reply.key().0 <= now) {
             let line = reply.remove();
+            ctx.trace("reply", || {
+                Envelope::parse(&line)
+                    .map(|it| show_exchange(("from", &it.src), it.body()))
+                    .unwrap_or_default()
+            });
             self.push(&line);
         }
         if let Some(guest) = &mut self.guest {
             guest.begin_event(self.clocks);
         }
+        if let Err(fault) = self.run_guest(ctx) {
+            (self.guest, self.fault) = (None, Some(fault));
+        }
+    }
+
+    fn run_guest(&mut self, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         while let Some(guest) = &mut self.guest {
             self.has_news = false;
+            let before = (self.output.stdout.len(), self.output.stderr.len());
             let stop = guest.run(&mut self.output);
+            self.count_traffic(self.output.stderr.len() - before.1, 0)?;
             self.take_stderr(matches!(stop, Stop::Ended(_)), ctx);
-            let deadline = match (self.take_stdout(ctx), stop) {
-                (Ok(()), Stop::Waits(deadline)) => deadline,
-                (Ok(()), Stop::Ended(ending)) => return self.end(ending, ctx),
-                (Err(fault), _) => {
-                    (self.guest, self.fault) = (None, Some(fault));
-                    return;
+            self.take_stdout(before.0, ctx)?;
+            let deadline = match stop {
+                Stop::Waits(deadline) => deadline,
+                Stop::Ended(ending) => {
+                    self.end(ending, ctx);
+                    break;
                 }
             };
-            for (id, reply) in self.disk_service.advance(&mut self.disk, ctx) {
-                self.push(&write_reply("disk", &ctx.id().to_string(), id, reply));
+            while let Some((id, reply)) = self.disk_service.advance(&mut self.disk, ctx) {
+                let line = write_reply("disk", &ctx.id().to_string(), id, reply);
+                self.count_traffic(line.len(), 0)?;
+                self.push(&line);
             }
             if !self.disk.serve(&self.device, ctx) && !self.has_news {
                 let next = deadline
@@ -281,19 +302,24 @@ impl Node {
                     .chain(self.replies.keys().next().map(|(at, _)| *at))
                     .min();
                 // Nothing that is due after a year can matter, and the sum must not overflow.
-                let wait = next
-                    .map(|at| at.saturating_sub(now))
-                    .filter(|wait| *wait < 365 * 86_400 * SECOND);
-                return ctx.set_timer(wait.map(|wait| ctx.now() + Duration(wait)));
+                let wait = next.map(|at| at.saturating_sub(self.clocks.monotonic));
+                let wait = wait.filter(|wait| *wait < 365 * 86_400 * SECOND);
+                ctx.set_timer(wait.map(|wait| ctx.now() + Duration(wait)));
+                break;
             }
         }
+        Ok(())
     }
 
     fn end(&mut self, ending: Ending, ctx: &mut Ctx<'_>) {
         self.guest = None;
+        let has_cause = self
+            .disk
+            .failed_at
+            .is_some_and(|at| ctx.now().0.abs_diff(at.0) <= SECOND);
         match ending {
             // Stopping is the right answer to an error of the disk.
-            Ending::Exit(_) | Ending::Trap(_) if self.disk.has_failed => ctx.restart(RESTART_AFTER),
+            Ending::Exit(_) | Ending::Trap(_) if has_cause => ctx.restart(RESTART_AFTER),
             ending => self.fault = Some(Fault::of_ending(ending, &self.last_words)),
         }
     }
@@ -312,12 +338,15 @@ impl Node {
         stderr.drain(..whole);
     }
 
-    fn take_stdout(&mut self, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
+    /// Routes the whole lines. There is no line feed among the first `old` bytes.
+    fn take_stdout(&mut self, old: usize, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         let mut stdout = std::mem::take(&mut self.output.stdout);
-        let whole = measure_lines(&stdout);
+        let whole = Some(measure_lines(&stdout[old..]))
+            .filter(|new| *new > 0)
+            .map_or(0, |new| old + new);
         for line in stdout[..whole].split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii) {
             if !line.is_empty() {
-                self.count_traffic(line.len())?;
+                self.count_traffic(line.len(), 1)?;
                 self.route(line, ctx)?;
             }
         }
@@ -330,16 +359,18 @@ impl Node {
         Ok(())
     }
 
-    fn count_traffic(&mut self, len: usize) -> Result<(), Fault> {
+    fn count_traffic(&mut self, more_bytes: usize, more_lines: usize) -> Result<(), Fault> {
         let second = self.clocks.monotonic / SECOND;
         let (_, bytes, lines) = Some(self.traffic).filter(|it| it.0 == second).unwrap_or_default();
-        self.traffic = (second, bytes + len, lines + 1);
-        if bytes < BYTES_A_SECOND_MAX && lines < LINES_A_SECOND_MAX {
-            return Ok(());
-        }
-        let mib = BYTES_A_SECOND_MAX >> 20;
-        let what = format!("wrote more than {LINES_A_SECOND_MAX} messages or {mib} MiB of them in one second");
-        Err(Fault::of_protocol("flood", what))
+        self.traffic = (second, bytes + more_bytes, lines + more_lines);
+        let what = match self.traffic {
+            (_, bytes, _) if bytes > BYTES_A_SECOND_MAX => {
+                format!("wrote or asked for {} MiB", BYTES_A_SECOND_MAX >> 20)
+            }
+            (_, _, lines) if lines > LINES_A_SECOND_MAX => format!("wrote {LINES_A_SECOND_MAX} messages"),
+            _ => return Ok(()),
+        };
+        Err(Fault::of_protocol("flood", format!("{what} within one second")))
     }
 
     /// Carries a line of the guest to its destination.
@@ -357,7 +388,7 @@ impl Node {
             self.reached.push(PEER_MESSAGE.name);
             return Ok(());
         } else if let Some(client) = parse_name(&envelope.dest, 'c', self.config.clients) {
-            ctx.respond(ClientId(client), wrap());
+            ctx.respond(ClientId(client), wrap().for_client());
             return Ok(());
         }
         match &*envelope.dest {
@@ -365,9 +396,9 @@ impl Node {
                 let taken = self.reports.take(envelope.body(), &mut self.config.shared(), ctx);
                 taken.map_err(|objection| Fault::of_objection(objection, text))?;
             }
-            "disk" => self.disk_service.submit(envelope.body(), &self.names),
+            "disk" => self.disk_service.submit(envelope.body(), &self.names)?,
             setup::CLIENT => self.take_setup_reply(&envelope.body(), ctx.id())?,
-            service if services::NAMES.contains(&service) => self.ask_service(&envelope, ctx),
+            service if services::NAMES.contains(&service) => self.ask_service(&envelope, ctx)?,
             other => {
                 let what = format!(
                     "sent a message to \"{}\", which does not exist: {}",
@@ -380,27 +411,27 @@ impl Node {
         Ok(())
     }
 
-    fn ask_service(&mut self, envelope: &Envelope<'_>, ctx: &mut Ctx<'_>) {
+    fn ask_service(&mut self, envelope: &Envelope<'_>, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         let (service, request) = (&*envelope.dest, envelope.body());
         let reply = self
             .config
             .shared()
             .services
             .handle(service, ctx.id(), &request, &mut self.random);
-        ctx.trace("service", || json!({ "asks": service, "for": request, "gets": reply }));
+        ctx.trace("call", || show_exchange(("of", service), request.clone()));
         self.reached.push(SERVICE_REQUEST.name);
         let line = write_reply(service, &envelope.src, request["msg_id"].clone(), reply);
+        self.count_traffic(line.len(), 0)?;
         // A node may pass a client's request on as it is.
         if parse_name(&envelope.src, 'c', self.config.clients).is_some() {
-            self.route(line.as_bytes(), ctx)
-                .expect("a reply to a client is a message");
-            return;
+            return self.route(line.as_bytes(), ctx);
         }
         let (min, max) = self.config.latency;
         let round_trip = self.random.duration(min, max).0 + self.random.duration(min, max).0;
         self.requests += 1;
         self.replies
             .insert((self.clocks.monotonic + round_trip, self.requests), line);
+        Ok(())
     }
 
     fn take_setup_reply(&mut self, reply: &Value, id: NodeId) -> Result<(), Fault> {
@@ -430,6 +461,12 @@ impl Node {
 /// Returns the length of the whole lines at the start of `bytes`.
 fn measure_lines(bytes: &[u8]) -> usize {
     bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1)
+}
+
+/// Returns a request to a service or its reply, for the trace: the service, and the body without its numbers.
+fn show_exchange((field, service): (&str, &str), mut body: Value) -> Value {
+    strip_numbers(&mut body);
+    json!({ field: service, "with": body })
 }
 
 fn write_reply(from: &str, to: &str, id: Value, mut body: Value) -> String {

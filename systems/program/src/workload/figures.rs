@@ -1,9 +1,9 @@
 //! What a run has cost: messages for each operation, latencies, and how long a set takes to spread an element.
 
 use super::Service;
-use crate::node::{PEER_MESSAGE, SERVICE_REQUEST};
+use crate::node::{CLIENT_REQUEST, PEER_MESSAGE, SERVICE_REQUEST};
 use checker::history::{Atom, History, Op, Output};
-use squall_base::text::span;
+use squall_base::text::{counted, span};
 use squall_engine::run::RunReport;
 use squall_engine::situations::{Situation, Sometimes};
 use squall_engine::system::own_workload::Figures;
@@ -13,10 +13,24 @@ pub(super) fn measure(service: Service, report: &RunReport) -> Option<Figures> {
     let count = |it: Sometimes| Situation::from_name(it.name).map_or(0, |it| report.situations.count(it));
     // A service answers each request.
     let messages = count(PEER_MESSAGE) + 2 * count(SERVICE_REQUEST);
-    let tenths = (10 * messages).checked_div(report.operations as u64)?;
+    let (operations, succeeded) = (
+        count(CLIENT_REQUEST),
+        (report.operations - report.unknown_outcomes) as u64,
+    );
+    let tenths = (10 * messages).checked_div(operations)?;
     let mut figures = Figures::default();
-    figures.values.insert("server_messages", messages);
-    figures.values.insert("operations", report.operations as u64);
+    let nodes = report.draw.all_nodes().into();
+    let counts = [
+        ("nodes", nodes),
+        ("operations", operations),
+        ("succeeded", succeeded),
+        ("server_messages", messages),
+    ];
+    figures.values.extend(counts);
+    figures.phrases.push(counted(nodes, "node"));
+    figures
+        .phrases
+        .push(format!("{succeeded} of {operations} operations succeeded"));
     figures
         .phrases
         .push(format!("{}.{} messages an operation", tenths / 10, tenths % 10));

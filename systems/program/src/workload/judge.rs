@@ -152,8 +152,8 @@ fn read_report(checked: Result<Report, String>, history: &History) -> Option<Fin
     };
     let cited = history.ids().filter(is_cited).map(OperationId::index).collect();
     Some(Finding {
-        details: format!("{example}\n"),
-        ..Finding::new(worst.name, format!("{}: {}", worst.meaning, worst.count), cited)
+        details: format!("The number of {} is {}.\n", worst.meaning, worst.count),
+        ..Finding::new(worst.name, example, cited)
     })
 }
 

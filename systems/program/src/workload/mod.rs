@@ -154,9 +154,7 @@ pub(crate) fn to_answer(body: Value) -> Answer {
 }
 
 fn to_reply(mut body: Value) -> Reply {
-    if let Some(fields) = body.as_object_mut() {
-        fields.retain(|name, _| name != "in_reply_to" && name != "msg_id");
-    }
+    crate::node::strip_numbers(&mut body);
     let value = body.to_string().into();
     Reply::Value { value }
 }

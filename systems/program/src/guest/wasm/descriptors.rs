@@ -94,6 +94,7 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
             let bytes = files
                 .read(&file, offset, buffers.iter().map(|(_, len)| len).sum())
                 .await?;
+            host.charge(bytes.len() as u64)?;
             scatter(host, &buffers, &bytes)?;
             if name == "fd_read" {
                 find(host, descriptor)?.position = offset + bytes.len() as u64;

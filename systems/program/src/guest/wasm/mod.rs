@@ -82,10 +82,14 @@ impl Module {
                 _ => format!("the module imports `{name}`, which Squall does not provide"),
             }));
         }
-        let has_start = matches!(module.get_export("_start"), Some(ExternType::Func(_)));
+        let has_start = matches!(
+            module.get_export("_start"),
+            Some(ExternType::Func(start)) if start.params().len() + start.results().len() == 0
+        );
         if !has_start || !matches!(module.get_export("memory"), Some(ExternType::Memory(_))) {
             return Err(unfit(
-                "the module is no command: it must export `_start` and `memory`".to_owned(),
+                "the module is no command: it must export `memory`, and `_start` without parameters or results"
+                    .to_owned(),
             ));
         }
         let mut linker = Linker::new(engine);
