@@ -55,8 +55,9 @@ class Node:
         self._timers[self._last_id] = (self.now + round(seconds * 1e9), then)
         return self._last_id
 
-    def cancel_timer(self, timer: int) -> None:
-        self._timers.pop(timer, None)
+    def cancel_timer(self, timer: int) -> bool:
+        """Returns whether the timer was still running."""
+        return self._timers.pop(timer, None) is not None
 
     def log(self, text: str) -> None:
         sys.stderr.write(text + "\n")

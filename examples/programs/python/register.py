@@ -55,25 +55,24 @@ class Register(Node):
             self.log(f"writing {version} after {found}")
             self.ask_majority(request, {"type": "store", "version": version}, lambda _: self.reply(request))
 
-        if BROKEN:
-            # BUG: this saves a round, but a node that has missed some writes numbers its own below them.
-            store([self.versions.get(json.dumps(request["body"]["key"]), MISSING)])
-        else:
-            self.ask_majority(request, {"type": "query"}, store)
+        self.ask_majority(request, {"type": "query"}, store)
 
     def ask_majority(self, request: Json, body: Json, then: Callable[[list[Version]], None]) -> None:
         """Asks all nodes about the key of a client's request, and goes on with the versions of the first majority."""
+        key = json.dumps(request["body"]["key"])
         found: list[Version] = []
+        if BROKEN:
+            # BUG: the node also asks itself below, and so counts twice.
+            found.append(self.versions.get(key, MISSING))
         timer = self.set_timer(TIMEOUT_SECONDS, lambda: self.reply(request, type="error", code=TIMED_OUT))
 
         def count(reply: Json) -> None:
             found.append(tuple(reply["version"]))
-            if len(found) == len(self.nodes) // 2 + 1:
-                self.cancel_timer(timer)
+            if len(found) > len(self.nodes) // 2 and self.cancel_timer(timer):
                 then(found)
 
         for node in self.nodes:
-            self.call(node, {**body, "key": json.dumps(request["body"]["key"])}, count)
+            self.call(node, {**body, "key": key}, count)
 
     # What nodes ask. One that is still recovering stays silent.
 
