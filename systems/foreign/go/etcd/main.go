@@ -99,12 +99,12 @@ func (s *server) process(ready raft.Ready) {
 	s.reports.changed(ready, status)
 	// MustSync does not count a snapshot, though the messages acknowledge it.
 	hasSnapshot := !raft.IsEmptySnap(ready.Snapshot)
-	mustSync := ready.MustSync || hasSnapshot
-	s.store.save(ready, mustSync)
-	if mustSync {
+	if ready.MustSync || hasSnapshot {
+		s.store.save(ready)
 		s.reports.synced()
 	}
 	s.reports.committed(status.Commit)
+	s.store.saveCommit(status.Commit)
 	for _, m := range ready.Messages {
 		send(m)
 	}

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/raft/raftpb"
 )
 
-// change is a record of the journal. All that one Ready stores is in one, so a crash keeps all of it or nothing.
+// change is a record of the journal. A crash keeps all of it or nothing.
 type change struct {
 	Installed *raftpb.Snapshot  `json:",omitempty"`
 	Entries   []raftpb.Entry    `json:",omitempty"`
@@ -34,8 +34,13 @@ func openStore() *store {
 
 // InitialState names the members, which never change, so that the log needs no entries for them.
 func (s *store) InitialState() (raftpb.HardState, raftpb.ConfState, error) {
+	return s.hard(), s.members, nil
+}
+
+func (s *store) hard() raftpb.HardState {
 	hard, _, err := s.MemoryStorage.InitialState()
-	return hard, s.members, err
+	shim.Check(err)
+	return hard
 }
 
 func (s *store) latest() raftpb.Snapshot {
@@ -44,26 +49,35 @@ func (s *store) latest() raftpb.Snapshot {
 	return snapshot
 }
 
-func (s *store) save(ready raft.Ready, mustSync bool) {
+// save makes all of a Ready durable but its commit index. That is stored after its report, or a crash between the two
+// would bring the node back with a commit that Squall has never heard of.
+func (s *store) save(ready raft.Ready) {
 	c := change{Entries: ready.Entries}
 	if !raft.IsEmptySnap(ready.Snapshot) {
 		c.Installed = &ready.Snapshot
 	}
 	if !raft.IsEmptyHardState(ready.HardState) {
 		c.Hard = &ready.HardState
+		c.Hard.Commit = max(s.hard().Commit, ready.Snapshot.Metadata.Index)
 	}
-	if c.Installed != nil || c.Hard != nil || len(c.Entries) > 0 {
-		s.journal.Append(c)
-		s.apply(c)
-	}
-	if mustSync {
-		s.journal.Sync()
+	s.write(c)
+	s.journal.Sync()
+}
+
+// saveCommit needs no sync, as the library's MustSync says.
+func (s *store) saveCommit(commit uint64) {
+	if hard := s.hard(); hard.Commit != commit {
+		hard.Commit = commit
+		s.write(change{Hard: &hard})
 	}
 }
 
 // compact needs no sync: if the record is lost, the entries are still in the journal.
 func (s *store) compact(index uint64, state []byte) {
-	c := change{Taken: index, State: state}
+	s.write(change{Taken: index, State: state})
+}
+
+func (s *store) write(c change) {
 	s.journal.Append(c)
 	s.apply(c)
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"strings"
 
@@ -11,7 +12,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-type machine struct{ state shim.Machine }
+type machine struct {
+	state    shim.Machine
+	restores int // How often in a row it has been restored to this state.
+}
 
 func (m *machine) Apply(entry *raft.Log) any {
 	_, reply := m.state.Apply(entry.Index, entry.Data)
@@ -30,9 +34,16 @@ func (m *machine) Restore(source io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
-	m.state = shim.Decode[shim.Machine](content)
+	before := m.state.Index
+	if m.state = shim.Decode[shim.Machine](content); m.state.Index != before {
+		m.restores = 0
+	}
 	shim.Report("event", shim.Fields{"name": "restore-snapshot", "index": m.state.Index})
 	shim.Report("decide", shim.Fields{"index": m.state.Index})
+	if m.restores++; m.restores == *restoresMax {
+		text := fmt.Sprintf("installed the snapshot of index %d %d times in a row", m.state.Index, m.restores)
+		shim.Report("fail", shim.Fields{"text": text})
+	}
 	return nil
 }
 

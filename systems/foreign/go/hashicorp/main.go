@@ -22,6 +22,7 @@ var (
 	trailing       = flag.Uint64("trailing", 2, "TrailingLogs")
 	fastHeartbeats = flag.Bool("fast-heartbeats", false, "handle heartbeats aside, as NetworkTransport does")
 	transferEvery  = flag.Duration("transfer-every", 0, "the mean time until a leader hands over to a random node")
+	restoresMax    = flag.Int("fail-at-restore", 0, "fail if the same snapshot is installed this often in a row")
 	logLevel       = flag.String("log", "warn", "the level of the library's log")
 )
 
@@ -66,7 +67,7 @@ func start(network *transport) *raft.Raft {
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger("/", 2, config.Logger)
 	shim.Check(err)
 
-	node, err := raft.NewRaft(config, &machine{shim.NewMachine()}, logs, logs, snapshots, network)
+	node, err := raft.NewRaft(config, &machine{state: shim.NewMachine()}, logs, logs, snapshots, network)
 	shim.Check(err)
 	// A filter runs at the very change, where a channel would tell of it later.
 	node.RegisterObserver(raft.NewObserver(nil, false, func(seen *raft.Observation) bool {
