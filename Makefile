@@ -1,7 +1,7 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shares bugs-table mutants mutants-slice ci
-.PHONY: test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
+.PHONY: programs programs-slice lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-16s %s\n", $$1, $$2}'
@@ -13,18 +13,41 @@ demo: ## from a fresh clone: check five seeds of every built-in scenario, then f
 
 TEST = cargo test --workspace --exclude squall-queue --exclude squall-program
 
-test: ## the tests of all crates but the queue (ARGS are passed to cargo)
+test: ## the tests of all crates but those of the queue and of programs (ARGS are passed to cargo)
 	$(TEST) $(ARGS)
 
 test-queue: ## the tests of the queue and its commands, which compile SQLite and a client of PostgreSQL
 	cargo test --workspace --features squall-cli/queue --test queue
 	cargo test --workspace --features squall-cli/queue --test cli --test guide -- queue fleets
 
+PROGRAMS = cargo test --workspace --exclude squall-queue --features squall-cli/programs $(CARGO_ARGS)
+# A copy, because the next `make test` puts a binary without the feature in its place.
+PROGRAMS_SQUALL = $(CURDIR)/target/programs/squall
+
+programs-slice: ## test `--program`, which compiles wasmtime, and two seeds of its examples (needs Go and Python)
+	$(PROGRAMS) --no-run --test guide
+	install -D "$${CARGO_TARGET_DIR:-target}/debug/squall" $(PROGRAMS_SQUALL)
+	SQUALL_BINARY=$(PROGRAMS_SQUALL) $(PROGRAMS) --test program-suite
+	$(PROGRAMS) --lib -- node::services:: node::setup::
+	examples/programs/test $(PROGRAMS_SQUALL) target/programs/examples
+
+programs: programs-slice ## that, the guide's chapter and two Raft libraries (needs Debian's golang-github-hashicorp-raft-dev and golang-etcd-server-dev)
+	$(PROGRAMS) --test guide -- --ignored programs
+	systems/foreign/go/test $(PROGRAMS_SQUALL) target/programs/libraries
+
+lint-programs: ## lint the Go and Python of the examples (needs Go, ruff and mypy)
+	test -z "$$(gofmt -l examples/programs/go systems/foreign/go docs/guide/files)"
+	cd examples/programs/go && GOOS=wasip1 GOARCH=wasm go vet ./...
+	GOOS=wasip1 GOARCH=wasm go vet docs/guide/files/broadcast.go
+	ruff check examples/programs/python
+	ruff format --check examples/programs/python
+	mypy --strict --cache-dir target/programs/mypy examples/programs/python
+
 test-public: ## test against public histories and conformance files, in SQUALL_PUBLIC=DIR
 	SQUALL_PUBLIC="$(abspath $(SQUALL_PUBLIC))" $(TEST) --test suite -- --ignored public_
 
 test-guide: ## test the pages of the guide that need python3, or the programs that `make test` builds
-	$(TEST) --test guide -- --ignored --skip fleets
+	$(TEST) --test guide -- --ignored --skip fleets --skip programs
 
 released: ## check that programs written against a release still compile (needs the git history)
 	tools/released/check
@@ -77,7 +100,7 @@ picture: ## regenerate docs/page.png, the README's screenshot of a planted bug (
 
 lint: ## formatting, and clippy with warnings denied
 	cargo fmt --all --check
-	cargo clippy --workspace --all-targets --features squall-cli/queue -- -D warnings
+	cargo clippy --workspace --all-targets --features squall-cli/queue,squall-cli/programs -- -D warnings
 	cargo clippy -p raft-core -- -D warnings
 
 lint-more: ## clippy without the default features, the documentation, and the fuzz targets (needs a C++ compiler)
@@ -92,7 +115,7 @@ lint-tools: ## lint the tools outside the workspace, and their scripts (needs sh
 	    cargo clippy --manifest-path $$tool/Cargo.toml --target-dir target/apart --all-targets -- -D warnings || exit; \
 	done
 	cargo fmt --manifest-path tools/fuzz/Cargo.toml --check
-	shellcheck -x .ci/run fleet/drills/crowd fleet/drills/tls tools/fuzz/seed
+	shellcheck -x .ci/run fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test
 	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check
 
 no-std: ## proof that raft-core needs no standard library
@@ -153,7 +176,7 @@ mutants-slice: ## check the digests of a build without planted bugs, and that a 
 
 package: ## write the .crate files and an archive of the binary to target/package (needs jq)
 	tools/package/crates target/package
-	cargo build --locked --release -p squall-cli
+	cargo build --locked --release -p squall-cli --features programs
 	tools/package/archive "$${CARGO_TARGET_DIR:-target}/release/squall" target/package
 
 test-install: ## install from those packages and from git, outside the checkout, and try both (needs jq)

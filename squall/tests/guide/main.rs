@@ -253,6 +253,8 @@ pages! {
     long_sweeps "docs/guide/long-sweeps.md";
     #[cfg_attr(not(feature = "queue"), ignore = "needs the feature `queue`: `make test-queue` runs it")]
     fleets "docs/guide/fleets.md";
+    #[ignore = "needs Go and the feature `programs`: `make programs` runs it"]
+    programs "docs/guide/programs.md";
     small_scopes "docs/guide/small-scopes.md";
     determinism "docs/guide/determinism.md";
     settings "docs/reference/settings.md";
