@@ -182,7 +182,7 @@ fn a_program_is_not_ignored_when_another_system_is_named() {
     let lab = Lab::with_guest(&build_broken());
     lab.squall(&format!("run calm --seed 1 --system raft-kv {MODULE}"))
         .exits(exit::USAGE)
-        .says("--program");
+        .says("is for the system program");
 }
 
 #[test]

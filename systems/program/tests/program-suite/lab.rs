@@ -115,6 +115,7 @@ impl Lab {
         let mut logged = Vec::new();
         for event in self.read_trace() {
             let lines = event["squall:log"].as_array().into_iter().flatten();
+            let lines = lines.filter(|line| line["target"] == "stderr");
             logged.extend(lines.map(|line| (line["text"].as_str().unwrap().to_owned(), event.clone())));
         }
         logged

@@ -127,5 +127,5 @@ fn standard_error_is_in_the_trace_and_the_story_by_whole_lines() {
     let lab = Lab::with_guest(&guest.serve().trap());
     lab.run("").exits(exit::PANIC);
     assert_eq!(lab.read_log(), ["half a line", "another"]);
-    lab.squall("explain trace.jsonl").exits(0).says("stderr: half a line");
+    lab.squall("explain trace.jsonl").exits(0).says("log: half a line");
 }
