@@ -1,7 +1,7 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shares bugs-table mutants mutants-slice ci
-.PHONY: programs programs-slice lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
+.PHONY: bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-16s %s\n", $$1, $$2}'
@@ -20,25 +20,26 @@ test-queue: ## the tests of the queue and its commands, which compile SQLite and
 	cargo test --workspace --features squall-cli/queue --test queue
 	cargo test --workspace --features squall-cli/queue --test cli --test guide -- queue fleets
 
-PROGRAMS = cargo test --workspace --exclude squall-queue --features squall-cli/programs $(CARGO_ARGS)
+PROGRAMS = cargo test --workspace --exclude squall-queue --features squall-cli/programs
 # A copy, because the next `make test` puts a binary without the feature in its place.
 PROGRAMS_SQUALL = $(CURDIR)/target/programs/squall
 
-programs-slice: ## test `--program`, which compiles wasmtime, and two seeds of its examples (needs Go and Python)
+test-programs: ## the tests of `--program`, which compile wasmtime
 	$(PROGRAMS) --no-run --test guide
 	install -D "$${CARGO_TARGET_DIR:-target}/debug/squall" $(PROGRAMS_SQUALL)
 	SQUALL_BINARY=$(PROGRAMS_SQUALL) $(PROGRAMS) --test program-suite
 	$(PROGRAMS) --lib -- node::services:: node::setup::
-	examples/programs/test $(PROGRAMS_SQUALL) target/programs/examples
 
-programs: programs-slice ## that, the guide's chapter and two Raft libraries (needs Debian's golang-github-hashicorp-raft-dev and golang-etcd-server-dev)
+programs: test-programs ## those, the examples in Go and Python, the guide's chapter and two Raft libraries (needs Go, and Debian's golang-github-hashicorp-raft-dev and golang-etcd-server-dev)
+	examples/programs/test $(PROGRAMS_SQUALL) target/programs/examples
 	$(PROGRAMS) --test guide -- --ignored programs
 	systems/foreign/go/test $(PROGRAMS_SQUALL) target/programs/libraries
 
 lint-programs: ## lint the Go and Python of the examples (needs Go, ruff and mypy)
-	test -z "$$(gofmt -l examples/programs/go systems/foreign/go docs/guide/files)"
+	test -z "$$(gofmt -l examples/programs/go systems/foreign/go docs/guide/files tools/bench/programs)"
 	cd examples/programs/go && GOOS=wasip1 GOARCH=wasm go vet ./...
 	GOOS=wasip1 GOARCH=wasm go vet docs/guide/files/broadcast.go
+	GOOS=wasip1 GOARCH=wasm go vet tools/bench/programs/gossip.go
 	ruff check examples/programs/python
 	ruff format --check examples/programs/python
 	mypy --strict --cache-dir target/programs/mypy examples/programs/python
@@ -98,9 +99,11 @@ picture: ## regenerate docs/page.png, the README's screenshot of a planted bug (
 	npm install --silent --no-audit --no-fund --prefix target/page playwright-core@1
 	node squall/tests/page/picture.mjs "$${CARGO_TARGET_DIR:-target}/debug/squall" target/page docs
 
+LINTED = --features squall-cli/queue,squall-cli/programs
+
 lint: ## formatting, and clippy with warnings denied
 	cargo fmt --all --check
-	cargo clippy --workspace --all-targets --features squall-cli/queue,squall-cli/programs -- -D warnings
+	cargo clippy --workspace --all-targets $(LINTED) -- -D warnings
 	cargo clippy -p raft-core -- -D warnings
 
 lint-more: ## clippy without the default features, the documentation, and the fuzz targets (needs a C++ compiler)
@@ -115,7 +118,7 @@ lint-tools: ## lint the tools outside the workspace, and their scripts (needs sh
 	    cargo clippy --manifest-path $$tool/Cargo.toml --target-dir target/apart --all-targets -- -D warnings || exit; \
 	done
 	cargo fmt --manifest-path tools/fuzz/Cargo.toml --check
-	shellcheck -x .ci/run fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test
+	shellcheck -x .ci/run .ci/rustc fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
 	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check
 
 no-std: ## proof that raft-core needs no standard library
@@ -132,6 +135,10 @@ bench: ## throughput per CPU-second, in turns with raft-rs (needs protoc) and wi
 	cargo run --release -p squall-bench -- time --against target/apart/release/raft-rs-peer $(addprefix --against ,$(AGAINST))
 	cargo bench -p raft-core --bench wire --features serde,wire-lz4,wire-zstd
 	cargo bench -p checker --bench linearizability -- smoke
+
+bench-programs: ## events a CPU-second of a Go module and of a Python child (needs Go and jq)
+	cargo build -p squall-cli --features programs
+	tools/bench/programs/run "$${CARGO_TARGET_DIR:-target}/debug/squall" target/programs/bench
 
 instructions: ## compare the instructions of six workloads with tools/bench/instructions.json, or write it with UPDATE=1 (needs valgrind)
 	cargo run --release -p squall-bench -- instructions tools/bench/instructions.json $(if $(UPDATE),--update)
@@ -182,5 +189,5 @@ package: ## write the .crate files and an archive of the binary to target/packag
 test-install: ## install from those packages and from git, outside the checkout, and try both (needs jq)
 	tools/package/test-install
 
-ci: ## what CI runs; ARGS=--all adds lint-more, two sweeps, outside, test-install, mutants-slice, foreign and a campaign over commits
+ci: ## what CI runs; ARGS=--all adds the slow tests, test-queue, programs, lint-more, two sweeps, outside, test-install, mutants-slice, foreign and a campaign over commits
 	bash .ci/run $(ARGS)

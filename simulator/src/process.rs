@@ -158,6 +158,13 @@ impl<'a, P: Process> Context<'a, P> {
         self.kernel.nodes[self.node.index()].disk.has_silent_loss()
     }
 
+    /// Returns whether the power has failed at a disk operation of this event, so that nothing has an effect any more.
+    /// A real process does not get to ask. This is for a host that must stop code which would notice.
+    #[doc(hidden)]
+    pub fn has_lost_power(&self) -> bool {
+        self.kernel.fired_crash.is_some()
+    }
+
     /// Returns the version of the settings this process runs with, which is 0 until an upgrade.
     pub fn version(&self) -> u32 {
         self.kernel.nodes[self.node.index()].version

@@ -209,7 +209,9 @@ impl Logbook {
     }
 
     /// Makes the win of a sole voter count only once its term is durable, it commits, or it is revealed.
-    pub(crate) fn hiding_lone_wins(mut self) -> Self {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn hiding_lone_wins(mut self) -> Self {
         self.durable_term = Some(self.term);
         self
     }

@@ -24,6 +24,9 @@ const ROLE_HOPS: usize = 4;
 /// The maximum number of log entries to follow.
 const ENTRIES_MAX: usize = 3;
 
+/// A trace with fewer events up to the failure is short.
+const SHORT_EVENTS: usize = 100;
+
 /// The steps selected for a story, of which `length` keeps those that fit.
 #[derive(Debug, Default)]
 pub(crate) struct Narrative {
@@ -171,6 +174,11 @@ pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
             told.add(past, weight.max(Weight::Setting), clues::other_replies(past, step));
             let stop = scene.timeline.causes[step].filter(|_| past.event(step).kind == "restart");
             told.add(past, weight, stop);
+        }
+        // What never arrived is in no causal chain. In a shrunk run, every loss and every log line is likely to matter.
+        if focus < SHORT_EVENTS {
+            let is_telling = |row: &Row| past.event(*row).kind == "drop" || !past.event(*row).log_records().is_empty();
+            told.add(past, Weight::Context, (0..=focus).filter(is_telling));
         }
     }
     told

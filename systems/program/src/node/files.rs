@@ -43,7 +43,7 @@ pub(crate) struct Directory(u16);
 
 impl Directory {
     pub(crate) const ROOT: Self = Self(0);
-    /// `/tmp`, which many programs take for granted. It is always there, but not listed.
+    /// `/tmp`, which many programs take for granted. Paths lead through it even if nobody has created it.
     const TMP: Self = Self(u16::MAX);
 }
 
@@ -84,6 +84,12 @@ pub(crate) struct Opening {
 /// A name in a directory.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Place(Directory, String);
+
+impl Place {
+    fn is_tmp(&self) -> bool {
+        self.0 == Directory::ROOT && self.1 == "tmp"
+    }
+}
 
 /// The numbers of one node's names.
 #[derive(Debug, Default)]
@@ -254,7 +260,11 @@ impl Files {
         if self.find(&place).await.is_some() {
             return Err(FileError::Exists);
         }
-        let identity = Directory(self.names().allocate()?.0);
+        let identity = if place.is_tmp() {
+            Directory::TMP
+        } else {
+            Directory(self.names().allocate()?.0)
+        };
         let id = self.number(place, Some(identity), path).await?;
         self.create(id, Vec::new()).await?;
         let synced = self.device.ask(Operation::Sync(Some(id))).await;
@@ -337,12 +347,14 @@ impl Files {
         let (mut above, mut last) = (vec![base], None);
         for name in path.split('/').filter(|name| !name.is_empty()) {
             if let Some(place) = last.take() {
-                let (_, identity) = self.find(&place).await.ok_or(FileError::Missing)?;
-                above.push(identity.ok_or(FileError::NoDirectory)?);
+                above.push(match self.find(&place).await {
+                    Some((_, identity)) => identity.ok_or(FileError::NoDirectory)?,
+                    None if place.is_tmp() => Directory::TMP,
+                    None => return Err(FileError::Missing),
+                });
             }
             match name {
                 "." => {}
-                "tmp" if above.last() == Some(&Directory::ROOT) => above.push(Directory::TMP),
                 ".." => above.truncate((above.len() - 1).max(1)),
                 _ => last = Some(Place(above[above.len() - 1], name.to_owned())),
             }

@@ -277,7 +277,8 @@ impl Node {
     }
 
     fn run_guest(&mut self, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
-        while let Some(guest) = &mut self.guest {
+        // After a cut of the power its writes would vanish, and a guest that saw that might rightly fail.
+        while let Some(guest) = self.guest.as_mut().filter(|_| !ctx.has_lost_power()) {
             self.has_news = false;
             let before = (self.output.stdout.len(), self.output.stderr.len());
             let stop = guest.run(&mut self.output);
@@ -386,6 +387,7 @@ impl Node {
         if let Some(node) = parse_name(&envelope.dest, 'n', ctx.nodes().len() as u16) {
             ctx.send(NodeId(node), wrap());
             self.reached.push(PEER_MESSAGE.name);
+            self.reports.note_message();
             return Ok(());
         } else if let Some(client) = parse_name(&envelope.dest, 'c', self.config.clients) {
             ctx.respond(ClientId(client), wrap().for_client());

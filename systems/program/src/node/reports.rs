@@ -163,6 +163,11 @@ impl Reports {
         }
     }
 
+    /// Records that the node sends a message, from which others could learn that it leads.
+    pub(super) fn note_message(&mut self) {
+        self.book.iter_mut().for_each(Logbook::reveal_win);
+    }
+
     /// Returns the members that the node has reported, if it has.
     pub(super) fn members(&self) -> Option<&Members> {
         self.book.as_ref().map(Logbook::members)
@@ -230,7 +235,7 @@ impl Reports {
                 commit: snapshot.index,
             };
             self.is_announced &= found.term == 0 && found.entries.is_empty() && snapshot.index == 0;
-            self.book = Some(Logbook::new(found, ctx));
+            self.book = Some(Logbook::new(found, ctx).hiding_lone_wins());
             return Ok(());
         }
         if self.book.is_none() && self.owes_recovery {
@@ -239,7 +244,7 @@ impl Reports {
         }
         let book = self
             .book
-            .get_or_insert_with(|| Logbook::new(RecoveredState::default(), ctx));
+            .get_or_insert_with(|| Logbook::new(RecoveredState::default(), ctx).hiding_lone_wins());
         let mut write = LogWrite::default();
         let sync = match report {
             Report::Role { role, term, vote, sync } => {
@@ -363,7 +368,20 @@ impl Shared {
         if before == value {
             return Ok(());
         }
-        let show = |value: &Value| simulator::trace::format_value(value, 80);
+        let (value, before) = (value.to_string(), before.to_string());
+        let same = value
+            .chars()
+            .zip(before.chars())
+            .take_while(|(one, other)| one == other)
+            .count();
+        // Long values are shown from shortly before the place where they differ.
+        let show = |text: String| {
+            let skipped = same.saturating_sub(40);
+            let shown: String = text.chars().skip(skipped).take(64).collect();
+            let [start, end] =
+                [skipped > 0, text.chars().count() > skipped + 64].map(|is_cut| if is_cut { "…" } else { "" });
+            format!("{start}{shown}{end}")
+        };
         let (value, before) = (show(value), show(before));
         Err(Objection::Differs(format!(
             "decided {value} at index {index}, where {first} has decided {before}"

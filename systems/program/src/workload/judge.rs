@@ -3,7 +3,7 @@
 use super::history::Exchange;
 use super::{Service, Workload, list_items};
 use checker::findings::{Report, Verdict};
-use checker::history::{History, OperationId};
+use checker::history::{History, Op, OperationId};
 use checker::transactions::{IsolationVerdict, check_isolation};
 use checker::{eventual, kafka};
 use serde_json::Value;
@@ -15,6 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The most steps of a search for an order of transactions.
 const STEPS_MAX: u64 = 2_000_000;
+
+const ADDS_SHOWN: usize = 6;
 
 /// What is wrong with a history, or why it was not decided.
 struct Finding {
@@ -65,7 +67,16 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
             let finals: Vec<OperationId> = history.ids().filter(is_final).collect();
             let model = if service.is_set() { "set" } else { "counter" };
             let checked = eventual::check(history, Some(model), None, Some(&finals));
-            read_report(checked.map_err(|error| error.to_string()), history)
+            let mut finding = read_report(checked.map_err(|error| error.to_string()), history)?;
+            // A wrong sum cites no add. Once a run is shrunk to a few, they all matter.
+            let is_add = |id: &OperationId| matches!(history.operation(*id).op, Op::Add { .. });
+            let adds: Vec<usize> = history.ids().filter(is_add).map(OperationId::index).collect();
+            if let ([read], true) = (&finding.shown_by[..], service.is_counter() && adds.len() <= ADDS_SHOWN) {
+                let is_earlier = |add: &usize| records[*add].end.is_some_and(|end| Some(end) < records[*read].end);
+                let earlier: Vec<usize> = adds.into_iter().filter(is_earlier).collect();
+                finding.shown_by.extend(earlier);
+            }
+            Some(finding)
         }
     }?;
     let mut shown_by: Vec<&OperationRecord> = finding.shown_by.iter().map(|place| records[*place]).collect();

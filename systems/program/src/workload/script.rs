@@ -247,6 +247,10 @@ impl OwnScript for Script {
         match (operation, to_body(operation)) {
             (Operation::Append { .. }, Some(Value::Object(mut fields))) => {
                 let name = fields.remove("type").unwrap_or_default();
+                // Stories put the name before the fields, and would say `txn txn`.
+                if let Some(content) = name.as_str().and_then(|name| fields.remove(name)) {
+                    fields.insert("value".to_owned(), content);
+                }
                 fields.insert("op".to_owned(), name);
                 fields.into()
             }
@@ -258,7 +262,14 @@ impl OwnScript for Script {
         let Some(Value::Object(mut fields)) = (self.service != Service::LinKv).then(|| to_response(reply)) else {
             return json!(reply);
         };
-        fields.remove("type");
+        if fields.remove("type").is_some_and(|kind| kind == "read_ok") && self.service.is_set() {
+            let list = if self.service == Service::Broadcast {
+                "messages"
+            } else {
+                "value"
+            };
+            return list_items(fields.get(list).unwrap_or(&Value::Null)).into();
+        }
         if fields.is_empty() {
             json!(Reply::Done)
         } else {

@@ -29,13 +29,18 @@ fn a_file_exists_once_it_is_created() {
 #[test]
 fn a_fresh_disk_has_a_directory_for_temporary_files() {
     let guest = Guest::new()
-        .call_on(MAKE_DIRECTORY, &["tmp"], errno::EXIST)
-        .create("tmp/file", "text");
+        .create("tmp/file", "text")
+        .call_on(MAKE_DIRECTORY, &["tmp"], 0);
     assert_steps(
         guest
             .expect_file("tmp/../tmp/file", "text")
             .fail_to_open("file", 0, errno::NOENT),
     );
+}
+
+#[test]
+fn a_file_may_be_called_tmp() {
+    assert_steps(Guest::new().create("tmp", "text").expect_file("tmp", "text"));
 }
 
 #[test]
