@@ -14,8 +14,8 @@ fn main() -> ExitCode {
     let words: Vec<_> = std::env::args_os().skip(1).collect();
     let is_option =
         |word: &std::ffi::OsString| word == "--program" || word.as_encoded_bytes().starts_with(b"--program=");
-    // `fleet kubernetes` has an option of the same name.
-    if words.iter().any(is_option) && !words.iter().any(|word| word == "kubernetes") {
+    // `fleet` and `campaign` have options of the same name.
+    if words.iter().any(is_option) && !words.iter().any(|word| word == "fleet" || word == "campaign") {
         eprintln!(
             "error: this build cannot run programs: install it with the feature `programs`, as in `cargo install --path \
              squall --features programs`"

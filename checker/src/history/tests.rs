@@ -324,6 +324,13 @@ proptest! {
 }
 
 #[test]
+fn an_unknown_field_may_stand_twice_in_a_record() {
+    let text =
+        "{:process 3, :type :invoke, :f :write, :value 1}\n{:process 3, :type :ok, :f :write, :value 1, :x 1, :x 2}";
+    assert_eq!(History::read(text.as_bytes()).unwrap().len(), 1);
+}
+
+#[test]
 fn every_operation_and_lists_are_written_and_read_back() {
     let text = r#"{"client":1,"op":"txn","key":null,"value":[["r","x"],["w","y",[1,null,"é"]]],"output":[[1]],"call":1,"return":2}
 {"client":1,"op":"add","key":"s","value":1,"call":3,"return":4}

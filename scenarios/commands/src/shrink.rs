@@ -81,6 +81,15 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
             "--rust-test needs the capsule in a file: leave out `-o -`".to_owned(),
         ));
     }
+    if args.rust_test.is_some()
+        && squall_engine::system::binding::list_options(&capsule.scenario)
+            .next()
+            .is_some()
+    {
+        return Err(CliError::Usage(
+            "--rust-test cannot run a system that lives outside Rust: keep the capsule in a corpus instead".to_owned(),
+        ));
+    }
     let toml = args.toml.as_deref().map(Draft::create).transpose()?;
     let rust_test = args.rust_test.as_deref().map(Draft::create).transpose()?;
     let options = Options {

@@ -1,7 +1,7 @@
 //! The keys of `[system]`, and how `--program` and `--workload` get into a scenario.
 
 use crate::guest::Limits;
-use crate::source::Source;
+use crate::source::{self, Source};
 use crate::workload::Service;
 use checker::transactions::Isolation;
 use squall_base::{names, plain};
@@ -134,8 +134,17 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
     let set = |scenario: &mut Scenario, setting, text: &str| {
         scenario.set(setting, SettingValue::Word(names::intern(text)));
     };
-    if let Some(program) = binding::find_given(PROGRAM.name) {
-        set(scenario, &PROGRAM, program);
+    let mut other_arguments = None;
+    if let Some(given) = binding::find_given(PROGRAM.name) {
+        let stored = Some(read_word(scenario, &PROGRAM)).filter(|_| origin != Origin::Scenario);
+        let (program, differs) = source::keep_arguments(given, stored.unwrap_or_default());
+        other_arguments = stored.filter(|_| differs).map(|stored| {
+            format!(
+                "this was recorded with `{}`, whose arguments differ, so the run may too",
+                plain::line(stored)
+            )
+        });
+        set(scenario, &PROGRAM, &program);
     }
     let recorded = read_word(scenario, &WORKLOAD);
     match binding::find_given(WORKLOAD.name) {
@@ -152,7 +161,7 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
     let (recorded, found) = (read_word(scenario, &SHA256), Source::load(program)?);
     set(scenario, &SHA256, &found.sha256);
     if recorded.is_empty() || recorded == found.sha256 {
-        return Ok(None);
+        return Ok(other_arguments);
     }
     let short = |hash: &str| plain::line(hash).chars().take(12).collect::<String>();
     let hashes = format!(

@@ -43,13 +43,10 @@ impl Source {
     }
 
     fn read(text: &str) -> Result<Self, String> {
-        let words = match Path::new(text).is_file() {
-            true => vec![text.to_owned()],
-            false => shlex::split(text).ok_or("a quotation mark is not closed")?,
-        };
+        let words = split(text).ok_or("a quotation mark is not closed")?;
         let (first, arguments) = words.split_first().ok_or("no program is named")?;
         let path = Path::new(first);
-        if path.extension().is_some_and(|it| it == "wasm") || read_start(path).starts_with(b"\0asm") {
+        if is_module(path) {
             let bytes = read_module(path)?;
             return Ok(Self {
                 sha256: format_hash(Sha256::new_with_prefix(&bytes)),
@@ -80,6 +77,31 @@ impl Source {
             Form::Module(module) => Box::new(module.start(boot)),
             Form::Command(pool) => Box::new(pool.start(&boot)),
         }
+    }
+}
+
+/// Splits a program into words as a shell would, unless all of it is the name of a file.
+fn split(text: &str) -> Option<Vec<String>> {
+    match Path::new(text).is_file() {
+        true => Some(vec![text.to_owned()]),
+        false => shlex::split(text),
+    }
+}
+
+fn is_module(path: &Path) -> bool {
+    path.extension().is_some_and(|it| it == "wasm") || read_start(path).starts_with(b"\0asm")
+}
+
+/// Returns the program that is `given` in place of a `stored` one, and whether their arguments differ. A module that is
+/// given without any keeps the stored ones.
+pub(crate) fn keep_arguments(given: &str, stored: &str) -> (String, bool) {
+    let (words, stored) = (split(given).unwrap_or_default(), split(stored).unwrap_or_default());
+    match (&words[..], stored.get(1..).unwrap_or_default()) {
+        ([module], arguments @ [_, ..]) if is_module(Path::new(module)) => {
+            let words: Vec<String> = [module].into_iter().chain(arguments).map(|word| quote(word)).collect();
+            (words.join(" "), false)
+        }
+        (_, arguments) => (given.to_owned(), words.get(1..).unwrap_or_default() != arguments),
     }
 }
 

@@ -11,6 +11,7 @@ use crate::timeline::Timeline;
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{RefusalRole, TracedOperation};
 use crate::timeline::state::DisplayStatus;
+use simulator::trace::LogLevel;
 use simulator::trace::events::{TracedRole, Violated};
 use simulator::{Endpoint, NodeId, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
@@ -177,7 +178,10 @@ pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
         }
         // What never arrived is in no causal chain. In a shrunk run, every loss and every log line is likely to matter.
         if focus < SHORT_EVENTS {
-            let is_telling = |row: &Row| past.event(*row).kind == "drop" || !past.event(*row).log_records().is_empty();
+            let is_telling = |row: &Row| {
+                let event = past.event(*row);
+                event.kind == "drop" || event.log_records().iter().any(|record| record.level <= LogLevel::Info)
+            };
             told.add(past, Weight::Context, (0..=focus).filter(is_telling));
         }
     }

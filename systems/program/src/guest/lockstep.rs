@@ -44,7 +44,8 @@ impl Pool {
             child.step(&line, &mut output)
         {
             let stderr = String::from_utf8_lossy(&output.stderr);
-            let last = stderr.lines().rfind(|line| !line.trim().is_empty());
+            let last = stderr.lines().rfind(|line| line.contains("Error"));
+            let last = last.or_else(|| stderr.lines().rfind(|line| !line.trim().is_empty()));
             let last = last.map(|line| plain::line(line).chars().take(200).collect::<String>());
             let last = last.map_or_else(String::new, |line| format!(" Its last words: {line}"));
             return Err(format!("when told to boot, it {what}. {remedy}{last}"));

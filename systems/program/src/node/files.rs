@@ -274,7 +274,7 @@ impl Files {
         synced.map(drop)
     }
 
-    /// Returns the entries of a directory. Each has a number, by which they are sorted and which removals do not change.
+    /// Returns the entries of a directory, sorted by their numbers, which removals do not change.
     pub(crate) async fn list(&self, directory: Directory) -> Vec<(u64, String, Entry)> {
         let Ok(Outcome::Files(existing)) = self.device.ask(Operation::List).await else {
             return Vec::new();

@@ -58,6 +58,8 @@ const RESTART_AFTER: Duration = Duration::from_millis(500);
 const BYTES_A_SECOND_MAX: usize = 64 << 20;
 const LINES_A_SECOND_MAX: usize = 200_000;
 
+const UNNUMBERED_MAX: u32 = 5;
+
 /// What the nodes of one run have in common.
 #[derive(Clone)]
 pub(crate) struct NodeConfig {
@@ -125,6 +127,8 @@ pub(crate) struct Node {
     disk_service: DiskService,
     /// The second of the monotonic clock, and the bytes and lines that were written in it.
     traffic: (u64, usize, usize),
+    /// The number of messages to clients, as long as none of them has said what it answers.
+    unnumbered: Option<u32>,
     /// The situations that were reached in this event.
     reached: Vec<&'static str>,
     pub reports: Reports,
@@ -166,6 +170,7 @@ impl Process for Node {
             disk: Controller::default(),
             disk_service: DiskService::default(),
             traffic: (0, 0, 0),
+            unnumbered: Some(0),
             reached: Vec::new(),
             reports: Reports::new(config.shared().with_logs.contains(&id)),
             last_words: LastWords::default(),
@@ -391,6 +396,15 @@ impl Node {
             return Ok(());
         } else if let Some(client) = parse_name(&envelope.dest, 'c', self.config.clients) {
             ctx.respond(ClientId(client), wrap().for_client());
+            // Clients ignore a message that answers nothing, so only a node that never does better is at fault.
+            self.unnumbered = self
+                .unnumbered
+                .filter(|_| !text.contains("in_reply_to"))
+                .map(|count| count + 1);
+            if self.unnumbered == Some(UNNUMBERED_MAX) {
+                let what = format!("keeps writing to clients without `in_reply_to`: {}", quote(text));
+                return Err(Fault::of_protocol("no-in-reply-to", what));
+            }
             return Ok(());
         }
         match &*envelope.dest {

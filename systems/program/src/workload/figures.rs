@@ -30,7 +30,7 @@ pub(super) fn measure(service: Service, report: &RunReport) -> Option<Figures> {
     figures.phrases.push(counted(nodes, "node"));
     figures
         .phrases
-        .push(format!("{succeeded} of {operations} operations succeeded"));
+        .push(format!("{succeeded} of {operations} delivered requests succeeded"));
     figures
         .phrases
         .push(format!("{}.{} messages an operation", tenths / 10, tenths % 10));

@@ -94,6 +94,19 @@ fn a_replay_with_another_module_says_so() {
 }
 
 #[test]
+fn a_replay_keeps_the_arguments_of_a_module_or_says_that_they_differ() {
+    let lab = Lab::with_guest(&build_broken());
+    lab.run_program("--program 'node.wasm one' --capsule bug.capsule.json")
+        .exits(exit::PANIC);
+    lab.write("copy.wasm", build_broken().build());
+    lab.squall("replay bug.capsule.json --program copy.wasm --capsule again.capsule.json")
+        .exits(0);
+    assert!(lab.read("again.capsule.json").contains("copy.wasm one"));
+    lab.squall("replay bug.capsule.json --program 'copy.wasm two'")
+        .says("whose arguments differ");
+}
+
+#[test]
 fn a_replay_with_another_workload_is_refused() {
     let ran = record_failure().squall("replay bug.capsule.json --workload kafka");
     ran.exits(exit::BAD_FILE).says("recorded with the workload echo");

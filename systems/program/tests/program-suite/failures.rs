@@ -164,3 +164,11 @@ fn a_decision_must_not_change() {
     assert_fails_at_request(differs, "", exit::SAFETY, "program/decisions-differ")
         .says("decided 6 at index 1, where n0 has decided 5");
 }
+
+#[test]
+fn replies_that_never_say_what_they_answer_are_named() {
+    let guest = Guest::new()
+        .serve()
+        .repeat(5, |guest| guest.send("c0", &json!({ "type": "echo_ok" })));
+    run(&guest.echo(), "").fails(exit::SAFETY, "line-protocol/no-in-reply-to");
+}

@@ -351,3 +351,14 @@ fn wasi_and_the_service_can_shorten_two_files_at_once() {
         .expect_file("b", "bbb");
     assert_steps(guest);
 }
+
+#[test]
+fn a_guest_does_not_outlive_a_cut_of_the_power_at_its_disk() {
+    let guest = Guest::new()
+        .sleep(50_000_000)
+        .create("one", "text")
+        .create("two", "text");
+    let lab = Lab::with_guest(&guest.expect_file("two", "text").echo());
+    let lab = lab.with_fault(r#"kind = "crash-at-disk", at = "10ms", for = "10ms""#);
+    assert_eq!(lab.run("").passes().json()["faults"]["disk-crash"], 1);
+}

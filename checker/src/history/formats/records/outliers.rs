@@ -26,7 +26,8 @@ pub(super) struct Outliers {
 
 impl Outliers {
     pub(super) fn add(&mut self, id: OperationId, row: usize, look: Look, place: Place) {
-        if look != Look::Fine {
+        // A record may have a field twice, and is one operation all the same.
+        if look != Look::Fine && self.marked.last().is_none_or(|(last, ..)| *last != id) {
             self.counts.resize(OPERATIONS.len(), Default::default());
             let (count, first) = &mut self.counts[row][look as usize - 1];
             *count += 1;
@@ -40,7 +41,7 @@ impl Outliers {
     pub(super) fn find(&self, totals: &[u64]) -> Option<(Place, Vec<OperationId>)> {
         let stands_out = |row: usize, look: Look| {
             let [(trues, _), (falses, _), (others, _)] = self.counts[row];
-            let fine = totals[row] - trues - falses - others;
+            let fine = totals[row].saturating_sub(trues + falses + others);
             match look {
                 // Errors may be frequent, but a field that is nearly always set is rather a number or a name.
                 Look::Other => 2 * fine >= others,

@@ -35,10 +35,14 @@ pub fn why_not<S: System>(
     let waits = |client| Some((client, world.client(client).client()?.describe_request()?));
     let unserved = || {
         let (client, operation) = world.clients().find_map(waits)?;
-        Some((
-            "not-served",
-            format!("{client} still waits for an answer to its request to {operation}"),
-        ))
+        let sentence = match world.client(client).client()?.recorded().last() {
+            // Only a client that sends each request once records a refusal during recovery.
+            Some(last) if last.is_refused() && last.call >= faults_end => {
+                format!("{client} has still had no result: its last request to {operation} was refused")
+            }
+            _ => format!("{client} still waits for an answer to its request to {operation}"),
+        };
+        Some(("not-served", sentence))
     };
     let of_clients = matches!(milestone, Milestone::Serve | Milestone::Durable);
     let survivors = Survivors::of(world, lost);

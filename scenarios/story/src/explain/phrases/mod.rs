@@ -198,12 +198,22 @@ pub(crate) fn clock(nanoseconds: u64) -> String {
     format!("{seconds}.{millis:03} s")
 }
 
+/// Returns whether the node of an event has written to a file other than its main one before.
+fn has_written_files(timeline: &Timeline<'_>, row: Row) -> bool {
+    let mut before = timeline.events[..row].iter().rev();
+    before.any(|it| it.node == timeline.events[row].node && it.kind == "write" && it.fields.get("file").is_some())
+}
+
 /// Describes the event that starts a step.
 pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -> String {
     let event = timeline.events[row];
     let from = || text(event, "from");
     let words = match &*event.kind {
         "boot" => "starts with an empty disk".to_owned(),
+        // The event counts only the main file, which a node with other files need not use.
+        "restart" if Timeline::number(event, "bytes") == Some(0) && has_written_files(timeline, row) => {
+            "restarts from its files".to_owned()
+        }
         "restart" => format!("restarts from the {} on its disk", bytes(event, "bytes")),
         "crash" if text(event, "action") == "crash-at-disk" => {
             "crashes at a disk operation of its last step, whose later writes and messages never happen".to_owned()

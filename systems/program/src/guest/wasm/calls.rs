@@ -1,7 +1,7 @@
 //! The functions of WASI preview 1, and among them those for arguments, clocks, randomness and waiting.
 
 use super::descriptors;
-use super::host::{Failed, Host, INVALID, NOT_SUPPORTED, State};
+use super::host::{Failed, Host, INVALID, NAP, NOT_SUPPORTED, State};
 use crate::guest::Ending;
 use wasmtime::{Error, FuncType, Linker, Val, ValType};
 
@@ -170,6 +170,7 @@ async fn poll(host: &mut Host<'_>, [subscriptions, events, count, result, ..]: A
                 let since = if clock == 0 { now.wall } else { now.monotonic };
                 match time.saturating_sub(if is_absolute { since } else { 0 }) {
                     0 => Awaited::Time(0),
+                    NAP if count == 1 && host.take_nap() => Awaited::Time(0),
                     span => Awaited::Time(now.monotonic.saturating_add(span)),
                 }
             }

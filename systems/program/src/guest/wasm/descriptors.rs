@@ -24,9 +24,9 @@ pub(super) struct Descriptors {
     open: BTreeMap<u64, Open>,
     /// Whether reading an empty standard input fails instead of waiting.
     ///
-    /// A read that waits would stop all of Go's goroutines. Go asks first whether the stream blocks, and is told that it
-    /// does not. A program that never asks expects that it does.
-    is_stdin_nonblocking: bool,
+    /// A read that waits would stop all of Go's goroutines. Go asks first whether the stream blocks, and is told that
+    /// it does not. A program that never asks expects that it does.
+    pub is_stdin_nonblocking: bool,
 }
 
 #[derive(Clone)]

@@ -11,6 +11,8 @@ use wasmtime::{Caller, Error, Memory, ResourceLimiter, Trap};
 
 /// The fuel that a call costs, beside one for each byte that it moves. A loop of calls must run out in time too.
 const CALL_FUEL: u64 = 2_000;
+/// How long Go's runtime sleeps, twice, before it reports a panic.
+pub(super) const NAP: u64 = 1_000_000;
 const TABLE_ELEMENTS_MAX: usize = 1 << 20;
 
 /// What the guest shares with its node.
@@ -37,6 +39,7 @@ pub(super) struct State {
     /// The last monotonic time that the guest has read.
     pub last_read: u64,
     pub yields: u32,
+    naps: u32,
     /// Set before a call ends the guest.
     pub ending: Option<Ending>,
 }
@@ -52,6 +55,7 @@ impl State {
             descriptors: Descriptors::new(boot.files),
             last_read: 0,
             yields: 0,
+            naps: 0,
             ending: None,
         }
     }
@@ -144,7 +148,7 @@ impl Host<'_> {
     pub(super) fn settle_fuel(&mut self) -> Result<(), Failed> {
         if std::mem::take(&mut self.port().is_fresh) {
             self.0.set_fuel(self.0.data().limits.work)?;
-            self.state().yields = 0;
+            (self.state().yields, self.state().naps) = (0, 0);
         }
         self.charge(CALL_FUEL)
     }
@@ -190,6 +194,17 @@ impl Host<'_> {
         self.state().last_read = monotonic;
         let wall = clocks.wall + (monotonic - clocks.monotonic);
         Clocks { monotonic, wall }
+    }
+
+    /// Lets a [`NAP`] of Go pass on the guest's clock alone, so that a panic stays in the event that caused it. Returns
+    /// whether it has.
+    pub(super) fn take_nap(&mut self) -> bool {
+        let state = self.state();
+        let is_taken = state.descriptors.is_stdin_nonblocking && state.naps < 2;
+        if is_taken {
+            (state.naps, state.last_read) = (state.naps + 1, state.last_read + NAP);
+        }
+        is_taken
     }
 
     /// Waits until the `deadline`, or for input if it `is_reading`.
