@@ -96,7 +96,7 @@ fn a_replay_with_another_module_says_so() {
 #[test]
 fn a_replay_keeps_the_arguments_of_a_module_or_says_that_they_differ() {
     let lab = Lab::with_guest(&build_broken());
-    lab.run_program("--program 'node.wasm one' --capsule bug.capsule.json")
+    lab.run_program("--program 'node.wasm one' --workload echo --capsule bug.capsule.json")
         .exits(exit::PANIC);
     lab.write("copy.wasm", build_broken().build());
     lab.squall("replay bug.capsule.json --program copy.wasm --capsule again.capsule.json")
