@@ -129,6 +129,8 @@ fn an_acknowledgement_may_leave_after_a_later_leader_has_replaced_its_entries() 
 fn an_acknowledgement_may_leave_after_its_sender_has_heard_that_another_entry_is_committed() {
     let mut feed = proposed();
     feed.properties = feed.properties.clone().only(&["acknowledged-durable"]).unwrap();
+    feed.follow(2, 1);
+    feed.ok(2, durable(1, None));
     feed.store(2, entry(1, 1));
     feed.store(2, entry(2, 1));
     feed.follow(0, 2);

@@ -15,6 +15,7 @@ use serde_json::Value;
 use simulator::{ClientId, Duration, NodeId, Stream};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 
 /// The operations and the rules of a service.
 pub trait OwnWorkload: Send + Sync {
@@ -34,8 +35,8 @@ pub trait OwnWorkload: Send + Sync {
     fn measure(&self, report: &RunReport) -> Option<Figures>;
 }
 
-/// Generates the operations of one client.
-pub trait OwnScript: Debug + Send {
+/// Generates the operations of one client. A `Client` holds it, and so has only the auto traits that are named here.
+pub trait OwnScript: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
     /// Draws an operation of the fault phase. A capsule has those written down, so this may never be called.
     fn draw(&mut self, stream: &mut Stream) -> Operation;
 
