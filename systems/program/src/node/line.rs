@@ -75,7 +75,7 @@ fn parse_body(text: &str) -> Value {
 pub(crate) struct Line {
     text: Arc<str>,
     body: Range<usize>,
-    kind: &'static str,
+    pub(super) kind: &'static str,
     is_of_client: bool,
 }
 

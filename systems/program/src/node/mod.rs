@@ -127,8 +127,8 @@ pub(crate) struct Node {
     disk_service: DiskService,
     /// The second of the monotonic clock, and the bytes and lines that were written in it.
     traffic: (u64, usize, usize),
-    /// The number of messages to clients, as long as none of them has said what it answers.
-    unnumbered: Option<u32>,
+    /// The number of replies of each type, as long as none of that type has said what it answers.
+    unnumbered: BTreeMap<&'static str, Option<u32>>,
     /// The situations that were reached in this event.
     reached: Vec<&'static str>,
     pub reports: Reports,
@@ -170,7 +170,7 @@ impl Process for Node {
             disk: Controller::default(),
             disk_service: DiskService::default(),
             traffic: (0, 0, 0),
-            unnumbered: Some(0),
+            unnumbered: BTreeMap::new(),
             reached: Vec::new(),
             reports: Reports::new(config.shared().with_logs.contains(&id)),
             last_words: LastWords::default(),
@@ -395,13 +395,14 @@ impl Node {
             self.reports.note_message();
             return Ok(());
         } else if let Some(client) = parse_name(&envelope.dest, 'c', self.config.clients) {
-            ctx.respond(ClientId(client), wrap().for_client());
-            // Clients ignore a message that answers nothing, so only a node that never does better is at fault.
-            self.unnumbered = self
-                .unnumbered
-                .filter(|_| !text.contains("in_reply_to"))
-                .map(|count| count + 1);
-            if self.unnumbered == Some(UNNUMBERED_MAX) {
+            let reply = wrap().for_client();
+            let kind = reply.kind;
+            ctx.respond(ClientId(client), reply);
+            // Clients ignore a message that answers nothing, so only a reply that never does better is at fault.
+            let count = self.unnumbered.entry(kind).or_insert(Some(0));
+            let is_unnumbered = kind.ends_with("_ok") && !text.contains("in_reply_to");
+            *count = count.filter(|_| is_unnumbered).map(|count| count + 1);
+            if *count == Some(UNNUMBERED_MAX) {
                 let what = format!("keeps writing to clients without `in_reply_to`: {}", quote(text));
                 return Err(Fault::of_protocol("no-in-reply-to", what));
             }

@@ -166,9 +166,13 @@ fn a_decision_must_not_change() {
 }
 
 #[test]
-fn replies_that_never_say_what_they_answer_are_named() {
-    let guest = Guest::new()
-        .serve()
-        .repeat(5, |guest| guest.send("c0", &json!({ "type": "echo_ok" })));
-    run(&guest.echo(), "").fails(exit::SAFETY, "line-protocol/no-in-reply-to");
+fn a_type_of_reply_that_never_says_what_it_answers_is_named() {
+    let run_with = |kind: &str| {
+        let guest = Guest::new().repeat(3, Guest::serve);
+        let guest = guest.repeat(5, |guest| guest.send("c0", &json!({ "type": kind })));
+        run(&guest.echo(), "")
+    };
+    run_with("cas_ok").fails(exit::SAFETY, "line-protocol/no-in-reply-to");
+    run_with("echo_ok").passes();
+    run_with("gossip").passes();
 }
