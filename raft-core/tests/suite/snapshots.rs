@@ -292,6 +292,15 @@ fn section_7_a_snapshot_is_asked_for_once_when_the_threshold_is_reached() {
     assert_eq!(asked_for(&mut raft, 7..=9), [8], "and again after as many");
 }
 
+#[test]
+fn section_7_entries_may_be_reported_as_applied_after_a_later_snapshot_has_arrived() {
+    let mut raft = core(3, 2, &[1; 9], |config| config.snapshot_threshold = Some(4));
+    replies_without_applying(&mut raft);
+    outputs(&mut raft, snapshot_message(20, 1, 2));
+    assert_eq!(asked_for(&mut raft, [8, 9, 20].into_iter()), [0; 0]);
+    assert_eq!(raft.status().applied, 20);
+}
+
 /// A leader commits all nine entries.
 fn replies_without_applying(raft: &mut Raft) {
     outputs(raft, from_2(2, append((9, 1), &[], 9)));
