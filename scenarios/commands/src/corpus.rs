@@ -10,7 +10,6 @@ use clap::{Arg, Args, Command, Subcommand, ValueHint};
 use serde::Serialize;
 use squall_base::file_error::FileError;
 use squall_base::seed::parse_seed;
-use squall_base::shell::quote;
 use squall_base::text::grouped;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::table::Table;
@@ -256,7 +255,7 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
         let file = entry.path.display().to_string();
         let failure = missed.as_ref().map(|(failure, _)| failure);
         if let Some(failure) = failure {
-            let replay = format!("{} replay {}", program::name(), quote(&file));
+            let replay = squall_search::subject::format_command("replay", &file);
             let seed = parse_seed(&entry.capsule.origin.seed).ok();
             output::found(global, seed, &entry.capsule.origin.scenario, failure, &replay);
         }

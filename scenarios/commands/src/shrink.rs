@@ -10,9 +10,8 @@ use crate::terminal::output;
 use crate::terminal::progress::ShrinkDisplay;
 use crate::terminal::signals::{self, interruption};
 use clap::Args;
+use squall_base::exit;
 use squall_base::seed::{format_seed, parse_seed};
-use squall_base::shell::quote;
-use squall_base::{exit, program};
 use squall_engine::capsule::{Capsule, to_rust_test, to_scenario};
 use squall_engine::shrink::{Options, ShrinkError};
 use squall_engine::verdict::Failure;
@@ -142,7 +141,7 @@ fn report_stuck(args: &ShrinkArgs, global: &Global, capsule: &Capsule, failure: 
         command: "squall shrink",
         scenario: capsule.origin.qualified(&capsule.scenario.name),
         seed: capsule.origin.seed.clone(),
-        replay: format!("{} replay {}", program::name(), quote(&args.what)),
+        replay: squall_search::subject::format_command("replay", &args.what),
         time: None,
         reports: &Reports::default(),
     };

@@ -10,7 +10,6 @@ use serde::Serialize;
 use squall_base::file_error::FileError;
 use squall_base::notices::{self, Notices, attempt};
 use squall_base::seed::format_seed;
-use squall_base::shell::quote;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::strip_str;
 use squall_base::text::{grouped, plural, wrapped};
@@ -26,6 +25,7 @@ use squall_search::store::rerun::{trace_header, trace_of_capsule};
 use squall_search::store::trace::{self, Length, TraceReader};
 use squall_search::store::{files, history};
 use squall_search::subject::Subject;
+use squall_search::subject::format_command;
 use squall_search::sweep::Group;
 use squall_search::sweep::isolate::PROCESS;
 use squall_story::view;
@@ -237,7 +237,7 @@ fn summary(subject: &Subject, group: &Group, seed: u64, result: &RunResult, trac
     };
     format!(
         "# {signature}\n\n{kind}: {message}\n\nSeen in {count} run{s}; first in scenario `{scenario}`, seed `{seed}`. {again}\n\n\
-         ```sh\n{replay}\n{program} replay {trace}\n```\n\n```text\n{text}```\n",
+         ```sh\n{replay}\n{of_trace}\n```\n\n```text\n{text}```\n",
         signature = failure.signature,
         kind = failure.label(),
         message = failure.message,
@@ -246,8 +246,7 @@ fn summary(subject: &Subject, group: &Group, seed: u64, result: &RunResult, trac
         scenario = subject.scenario.name,
         seed = format_seed(seed),
         replay = result.replay,
-        program = program::name(),
-        trace = quote(&trace.display().to_string()),
+        of_trace = format_command("replay", &trace.display().to_string()),
         text = strip_str(&result.text(false, layout)),
     )
 }
@@ -255,10 +254,10 @@ fn summary(subject: &Subject, group: &Group, seed: u64, result: &RunResult, trac
 /// Returns the part of the summary that describes the story and the page.
 fn describe_story(trace: &Path) -> String {
     format!(
-        "\nIf there is a `capsule.json`, it is the smallest run with this failure, and `{STORY}` and `{PAGE}` \
-         describe that run. For this one:\n\n```sh\n{program} explain {trace}\n{program} view {trace}\n```\n",
-        program = program::name(),
-        trace = quote(&trace.display().to_string())
+        "\nIf there is a `capsule.json`, it is a shrunk run with this failure, and `{STORY}` and `{PAGE}` \
+         describe that run. For this one:\n\n```sh\n{}\n{}\n```\n",
+        format_command("explain", &trace.display().to_string()),
+        format_command("view", &trace.display().to_string())
     )
 }
 

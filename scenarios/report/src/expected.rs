@@ -1,8 +1,7 @@
 //! Checks whether a capsule's run ended as expected, and reports it to CI. Shared by `replay` and `corpus verify`.
 
 use crate::ci::{Case, CaseFailure};
-use squall_base::shell::quote;
-use squall_base::{exit, program};
+use squall_base::exit;
 use squall_engine::capsule::{Capsule, Comparison, Expectation, Outcome};
 use squall_engine::verdict::{Failure, FailureKind};
 
@@ -68,7 +67,7 @@ pub fn case(capsule: &Capsule, file: &str, comparison: &Comparison, missed: Opti
     let failed = |failure: &Failure| CaseFailure {
         failure: failure.clone(),
         seed: Some(capsule.origin.seed.clone()),
-        replay: Some(format!("{} replay {}", program::name(), quote(file))),
+        replay: Some(squall_search::subject::format_command("replay", file)),
         artefacts: None,
     };
     let stale = if comparison.stale { ", stale" } else { "" };

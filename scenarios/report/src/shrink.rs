@@ -3,16 +3,16 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
-use squall_base::shell::quote;
 use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped};
-use squall_base::{TOOL, atomic_file, program};
+use squall_base::{TOOL, atomic_file};
 use squall_engine::capsule::{Capsule, Outcome, Size, compare};
 use squall_engine::run::RunOptions;
 use squall_engine::shrink::Shrunk;
 use squall_search::store::draft::Draft;
 use squall_search::store::files;
+use squall_search::subject::format_command;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -53,15 +53,18 @@ impl ShrinkSummary {
         let stopped = if self.finished {
             String::new()
         } else {
-            let capsule = quote(&self.capsule.display().to_string());
-            format!(
-                "\n        stopped before it was done; continue with: {} shrink {capsule}",
-                program::name()
-            )
+            let command = format_command("shrink", &self.capsule.display().to_string());
+            format!("\n        stopped before it was done; continue with: {command}")
         };
         let counts = |of: fn(&Size) -> u64, noun| format!("{} → {}", grouped(of(before)), counted(of(after), noun));
+        // The operations that follow the faults are the same in every run, and are not counted.
+        let closing = if after.operations == 0 && before.operations > 0 {
+            " but the closing ones"
+        } else {
+            ""
+        };
         format!(
-            "{}, {}, {} in {}.{} s\n        {}{stopped}",
+            "{}, {}, {}{closing} in {}.{} s\n        {}{stopped}",
             counts(|size| size.events, "event"),
             counts(|size| size.faults as u64, "fault"),
             counts(|size| size.operations as u64, "operation"),
@@ -79,11 +82,12 @@ impl ShrinkSummary {
     /// Fails if the capsule cannot be written.
     pub fn keep(shrunk: &Shrunk, folder: &Path) -> Result<Self, FileError> {
         let path = folder.join("capsule.json");
-        let kept = files::read_capsule(&path).ok().filter(|kept| {
+        let kept = files::read_earlier_capsule(&path).filter(|kept| {
             let is_smaller =
                 kept.size().events <= shrunk.after.events && kept.signature() == shrunk.capsule.signature();
             is_smaller
                 && kept.bug == shrunk.capsule.bug
+                && is_of_same_code(kept, &shrunk.capsule)
                 && compare(kept, RunOptions::default()).0.outcome == Outcome::Reproduced
         });
         let after = kept.as_ref().map_or(shrunk.after, Capsule::size);
@@ -103,10 +107,17 @@ impl ShrinkSummary {
     }
 }
 
+/// Returns whether two capsules name the same system and, if its code lies outside, the same code.
+fn is_of_same_code(one: &Capsule, other: &Capsule) -> bool {
+    let (one, other) = (&one.scenario, &other.scenario);
+    let mut fixed = one.known.settings.iter().filter(|setting| setting.is_fixed());
+    one.known.system == other.known.system && fixed.all(|setting| one.setting(setting) == other.setting(setting))
+}
+
 /// Renames the capsule that an earlier sweep left at `path` if its planted bug differs from that of `next`. The same
 /// property can fail for two reasons.
 fn set_aside(path: &Path, next: &Capsule) -> Result<(), FileError> {
-    let Some(earlier) = files::read_capsule(path).ok().filter(|earlier| earlier.bug != next.bug) else {
+    let Some(earlier) = files::read_earlier_capsule(path).filter(|earlier| earlier.bug != next.bug) else {
         return Ok(());
     };
     let bug = earlier.bug.map_or("unplanted", |bug| bug.id);
@@ -118,7 +129,7 @@ fn set_aside(path: &Path, next: &Capsule) -> Result<(), FileError> {
 }
 
 fn replay_line(capsule: &Path) -> String {
-    format!("{} replay {}", program::name(), quote(&capsule.display().to_string()))
+    format_command("replay", &capsule.display().to_string())
 }
 
 /// The JSON output of `squall shrink`.

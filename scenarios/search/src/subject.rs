@@ -331,6 +331,17 @@ pub fn system_option(scenario: &Scenario) -> String {
     system_named(scenario).map_or_else(String::new, |name| format!(" --system {}", quote(&name)))
 }
 
+/// Formats the command that does `verb` with a stored run. It repeats the system's own options that the user has
+/// given, since the run may need them.
+pub fn format_command(verb: &str, file: &str) -> String {
+    let settings = system::all().into_iter().flat_map(|system| system.known.settings);
+    let given = settings.filter_map(|setting| Some((setting.name, binding::find_given(setting.name)?)));
+    let options: String = given
+        .map(|(name, value)| format!(" --{name} {}", quote(value)))
+        .collect();
+    format!("{} {verb} {}{options}", program::name(), quote(file))
+}
+
 /// Returns the name of a scenario's system unless it is the default.
 pub fn system_named(scenario: &Scenario) -> Option<String> {
     let name = scenario.known.system;

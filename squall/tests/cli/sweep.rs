@@ -367,7 +367,7 @@ fn a_failure_with_a_long_trace_has_the_story_and_the_page_of_the_smaller_run_or_
     let page = read("view.html");
     assert!(page.contains("capsule.json"), "the page is of the capsule");
     assert!(read("explained.txt").contains("recovers/elect-no-leader"));
-    assert!(read("summary.md").contains("`capsule.json`, it is the smallest run with this failure"));
+    assert!(read("summary.md").contains("`capsule.json`, it is a shrunk run with this failure"));
     // The trace itself is complete.
     let trace = failure.join("trace.jsonl.zst");
     let again = squall(&["replay", trace.to_str().unwrap()]);

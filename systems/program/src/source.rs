@@ -35,9 +35,11 @@ impl Source {
         static LOADED: Mutex<BTreeMap<String, Result<Arc<Source>, String>>> = Mutex::new(BTreeMap::new());
         let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
         let load = || {
-            Self::read(text)
-                .map(Arc::new)
-                .map_err(|what| format!("{}: {what}", plain::line(text)))
+            // What is wrong with a module has nothing to do with its arguments.
+            let module = split(text).and_then(|words| words.into_iter().next());
+            let name = module.filter(|first| is_module(Path::new(first)));
+            let blame = |what| format!("{}: {what}", plain::line(name.as_deref().unwrap_or(text)));
+            Self::read(text).map(Arc::new).map_err(blame)
         };
         loaded.entry(text.to_owned()).or_insert_with(load).clone()
     }

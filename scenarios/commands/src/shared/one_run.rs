@@ -11,7 +11,6 @@ use simulator::{DigestAlgorithm, TraceSink};
 use squall_base::notices::attempt;
 use squall_base::program;
 use squall_base::seed::{format_seed, parse_seed};
-use squall_base::shell::quote;
 use squall_base::text::style::{BAD, GOOD};
 use squall_engine::capsule::{Capsule, Comparison, Outcome, compare_recorded};
 use squall_engine::run::{RunOptions, RunReport, guarded_with_deviations};
@@ -202,7 +201,7 @@ pub(crate) fn replay_and_record(
         command: "squall replay",
         scenario: capsule.origin.qualified(&capsule.scenario.name),
         seed: capsule.origin.seed.clone(),
-        replay: format!("{} replay {}", program::name(), quote(file)),
+        replay: squall_search::subject::format_command("replay", file),
         time: None,
         reports: &outputs.reports,
     };

@@ -255,7 +255,7 @@ impl CampaignReport {
             };
             let links = [
                 link(failures::PAGE, "view"),
-                link("capsule.json", "the smallest run"),
+                link("capsule.json", "the shrunk run"),
                 link("summary.md", "summary"),
             ];
             let links: Vec<String> = links.into_iter().flatten().collect();

@@ -24,7 +24,7 @@ const FAILURES_MAX: usize = 100;
 const STORY_MAX: u64 = 100 << 10;
 
 /// Stands between the message of the run that was found and the story of the shrunk one.
-const OTHER_RUN: &str = "<p class=\"soft\">The message above is from the original run. This is the story of the smallest \
+const OTHER_RUN: &str = "<p class=\"soft\">The message above is from the original run. This is the story of a shrunk \
                          run that fails in the same way, whose nodes and numbers may differ.</p>";
 
 /// The legend of [`shade`].
@@ -232,7 +232,7 @@ impl FailureGroup {
             let linked = folder.strip_prefix(out).unwrap_or(folder);
             let files = [
                 (failures::PAGE, "view"),
-                ("capsule.json", "the smallest run"),
+                ("capsule.json", "the shrunk run"),
                 ("trace.jsonl.zst", "the whole trace"),
                 ("history.jsonl", "what the clients saw"),
                 ("summary.md", "summary"),

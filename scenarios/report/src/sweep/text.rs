@@ -5,13 +5,12 @@ use crate::cut::UnfinishedRow;
 use crate::run::render_failure;
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
 use crate::sweep::thin;
-use squall_base::program;
-use squall_base::shell::quote;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{compact, counted, grouped, indented, span};
 use squall_search::store::failures;
+use squall_search::subject::format_command;
 use std::fmt::Write as _;
 
 /// The width of a counter's name and total in a table.
@@ -297,9 +296,9 @@ impl FailureGroup {
             }
             line("more:", &folder.display().to_string());
             if folder.join(failures::PAGE).is_file() {
-                let folder = quote(&folder.display().to_string());
-                line("show:", &format!("{} explain {folder}", program::name()));
-                line("", &format!("{} view {folder} --open", program::name()));
+                let folder = folder.display().to_string();
+                line("show:", &format_command("explain", &folder));
+                line("", &format!("{} --open", format_command("view", &folder)));
             }
         }
         if let Some(replay) = &self.replay {

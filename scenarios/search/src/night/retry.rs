@@ -9,8 +9,6 @@ use crate::sweep::Group;
 use crate::sweep::isolate::{Limits, PROCESS};
 use crate::workers;
 use serde::Serialize;
-use squall_base::program;
-use squall_base::shell::quote;
 use squall_engine::capsule::{Capsule, Outcome, compare};
 use squall_engine::run::{RunOptions, guarded};
 
@@ -64,7 +62,7 @@ impl NightRunner<'_> {
         let (now, replay, why) = match capsule {
             Some(capsule) => (
                 Some(retry_capsule(&capsule)),
-                format!("{} replay {}", program::name(), quote(&path.display().to_string())),
+                crate::subject::format_command("replay", &path.display().to_string()),
                 None,
             ),
             None => match self.load_subject(known) {

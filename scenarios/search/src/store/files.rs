@@ -84,6 +84,12 @@ pub fn read_capsule(path: &Path) -> Result<Capsule, LoadError> {
     parse_capsule(Input::open(path)?)
 }
 
+/// Reads what an earlier sweep may have left at `path`. It does not look for the code that the capsule names.
+pub fn read_earlier_capsule(path: &Path) -> Option<Capsule> {
+    let input = Input::open(path).ok()?.require(&[Kind::Capsule]).ok()?;
+    Capsule::parse("", &input.read_whole("a capsule", BYTES_MAX).ok()?).ok()
+}
+
 /// Reads a capsule from a file that is already open.
 pub fn parse_capsule(input: Input) -> Result<Capsule, LoadError> {
     let path = input.path().to_owned();

@@ -21,7 +21,7 @@ use squall_engine::scenario::{self, Scenario};
 use squall_engine::setup::Parameters;
 use squall_engine::situations::Situation;
 use squall_engine::swarm;
-use squall_engine::system::binding::Origin;
+use squall_engine::system::binding::{self, Origin};
 use squall_engine::system::{self, Info};
 use std::borrow::Cow;
 use std::path::Path;
@@ -50,6 +50,16 @@ struct RunDescription {
     /// The system, if that program needs `--system`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     system: Option<String>,
+    /// The system's own options, such as `--program`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    options: Vec<(String, String)>,
+}
+
+fn list_options(scenario: &Scenario) -> Vec<(String, String)> {
+    let options = binding::list_options(scenario);
+    options
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
 }
 
 /// Creates the capsule of a seed.
@@ -135,6 +145,7 @@ pub fn capsule_header(capsule: &Capsule, file: &str) -> TraceHeader {
         file: Some(file.to_owned()),
         program: program::told(),
         system: None,
+        options: list_options(&capsule.scenario),
     };
     let run = serde_json::to_value(run).expect("a record of strings is JSON");
     TraceHeader {
@@ -158,6 +169,7 @@ pub fn trace_header(subject: &Subject, seed: u64) -> TraceHeader {
         file: None,
         program: program::told(),
         system: subject::system_named(&subject.scenario),
+        options: list_options(&subject.scenario),
     };
     let run = serde_json::to_value(run).expect("a record of strings is JSON");
     TraceHeader {

@@ -226,10 +226,15 @@ impl Contents<'_> {
             }
         };
         let program = quoted(run.get("program").and_then(Value::as_str).unwrap_or("squall"));
+        let mut options = String::new();
+        for pair in run.get("options").and_then(Value::as_array).into_iter().flatten() {
+            let (name, value) = (pair.get(0)?.as_str()?, pair.get(1)?.as_str()?);
+            options += &format!(" {} {}", quoted(&format!("--{name}")), quoted(value));
+        }
         // No seed reproduces a capsule's run.
         if run.get("capsule").is_some() {
             let file = run.get("file")?.as_str()?;
-            return Some(format!("{program} replay {}", quoted(file)));
+            return Some(format!("{program} replay {}{options}", quoted(file)));
         }
         let name = run.get("name")?.as_str()?;
         let mut line = format!("{program} run {} --seed {}", quoted(name), quoted(&header.seed));
@@ -243,7 +248,7 @@ impl Contents<'_> {
         if let Some(system) = run.get("system").and_then(Value::as_str) {
             line.push_str(&format!(" --system {}", quoted(system)));
         }
-        Some(line)
+        Some(line + &options)
     }
 
     /// Returns the summary that is shown when scripts are disabled.
