@@ -1,7 +1,7 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shares bugs-table mutants mutants-slice ci
-.PHONY: bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
+.PHONY: test-tokio cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-16s %s\n", $$1, $$2}'
@@ -11,16 +11,18 @@ demo: ## from a fresh clone: check five seeds of every built-in scenario, then f
 	cargo run --profile demo --quiet -- sweep leader-isolation --bug L2; test $$? -eq 100
 	cat target/squall/failures/read-freshness--stale-read/explained.txt
 
-TEST = cargo test --workspace --exclude squall-queue --exclude squall-program
+NO_TOKIO = --exclude squall-tokio --exclude kv-server --exclude kv-server-simulated
+WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
+TEST = cargo test $(WITH_TOKIO) $(NO_TOKIO)
 
-test: ## the tests of all crates but those of the queue and of programs (ARGS are passed to cargo)
+test: ## the tests of all crates but those of the queue, of programs and of Tokio (ARGS are passed to cargo)
 	$(TEST) $(ARGS)
 
 test-queue: ## the tests of the queue and its commands, which compile SQLite and a client of PostgreSQL
-	cargo test --workspace --features squall-cli/queue --test queue
-	cargo test --workspace --features squall-cli/queue --test cli --test guide -- queue fleets
+	cargo test --workspace $(NO_TOKIO) --features squall-cli/queue --test queue
+	cargo test --workspace $(NO_TOKIO) --features squall-cli/queue --test cli --test guide -- queue fleets
 
-PROGRAMS = cargo test --workspace --exclude squall-queue --features squall-cli/programs
+PROGRAMS = cargo test --workspace --exclude squall-queue $(NO_TOKIO) --features squall-cli/programs
 # A copy, because the next `make test` puts a binary without the feature in its place.
 PROGRAMS_SQUALL = $(CURDIR)/target/programs/squall
 
@@ -43,6 +45,17 @@ lint-programs: ## lint the Go and Python of the examples (needs Go, ruff and myp
 	ruff check examples/programs/python
 	ruff format --check examples/programs/python
 	mypy --strict --cache-dir target/programs/mypy examples/programs/python
+
+test-tokio: ## the tests of Tokio nodes and of the server, real and simulated, which compile Tokio and hyper
+	cargo test $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite $(ARGS)
+
+cluster: ## run three servers on the loopback interface until Ctrl-C, with their data in target/cluster
+	cargo build -p kv-server
+	examples/server/cluster "$${CARGO_TARGET_DIR:-target}/debug/kv-server" target/cluster
+
+drill-server: ## kill, pause and restart real servers for half a minute, and check what their clients saw
+	cargo build -p kv-server -p squall-cli
+	examples/server/drill "$${CARGO_TARGET_DIR:-target}/debug/kv-server" "$${CARGO_TARGET_DIR:-target}/debug/squall" target/drills/server
 
 test-public: ## test against public histories and conformance files, in SQUALL_PUBLIC=DIR
 	SQUALL_PUBLIC="$(abspath $(SQUALL_PUBLIC))" $(TEST) --test suite -- --ignored public_

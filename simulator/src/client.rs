@@ -6,7 +6,7 @@
 use crate::decision::Topic;
 use crate::id::{ClientId, Endpoint, NodeId, NodeIds};
 use crate::kernel::Kernel;
-use crate::process::{Never, Payload, Process};
+use crate::process::{Never, Payload, Polled, Process};
 use crate::random::Stream;
 use crate::time::Time;
 use crate::trace::events::TypedEvent;
@@ -29,6 +29,17 @@ pub trait Client: Sized {
 
     /// Called when the timer set by [`ClientContext::set_timer`] fires. The timer is then unset.
     fn on_timer(&mut self, ctx: &mut ClientContext<'_, Self>);
+
+    /// Whether [`poll_timer`](Self::poll_timer) is called.
+    #[doc(hidden)]
+    const POLLS_TIMER: bool = false;
+
+    /// As [`Process::poll_timer`].
+    #[doc(hidden)]
+    fn poll_timer(&mut self, now: Time) -> Polled<Time> {
+        let _ = now;
+        Polled::Due
+    }
 }
 
 /// A client whose request and response types match the process `P`.

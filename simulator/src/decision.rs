@@ -57,13 +57,13 @@ topics! {
     Behind = "behind",
     /// 0, or 1 + the nanoseconds after which a message's duplicate arrives.
     Copy = "copy",
-    /// The profile, huge delays and overflows of a non-plain link.
+    /// The profile, huge delays and overflows of a non-plain link. For a node or a client: 1 if a connection breaks.
     Link = "link",
     /// 1 if an impaired link loses a message.
     ImpairedLoss = "impaired-loss",
     /// The latency that an impaired link adds to a message, in nanoseconds.
     ImpairedDelay = "impaired-delay",
-    /// The position of the damage in a corrupted frame.
+    /// The position of the damage in a corrupted frame. For a node or a client: where a read or a write is cut short.
     Frame = "frame",
     /// Which old messages the network keeps and delivers again.
     Replay = "replay",

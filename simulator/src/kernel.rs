@@ -158,7 +158,7 @@ struct ClientState {
 pub(crate) struct Kernel<M, Q, R> {
     pub now: Time,
     /// The number of the last trace event, recorded or not.
-    seq: u64,
+    pub seq: u64,
     /// The trace number of the event being handled, which is the cause of any new effect. Zero between events.
     pub current: u64,
     /// The ticket of the queue event being handled.

@@ -109,10 +109,33 @@ pub trait Process: Sized {
         let _ = (from, request, ctx);
     }
 
+    /// Whether [`poll_timer`](Self::poll_timer) is called.
+    #[doc(hidden)]
+    const POLLS_TIMER: bool = false;
+
+    /// Called before [`on_timer`](Self::on_timer), for a host that cannot tell when the code in it next has something
+    /// to do. If it has nothing, there is no event.
+    #[doc(hidden)]
+    fn poll_timer(&mut self, now: LocalTime) -> Polled<LocalTime> {
+        let _ = now;
+        Polled::Due
+    }
+
     /// Returns whether this node believes it is the primary. Used by faults that target the primary.
     fn is_primary(&self) -> bool {
         false
     }
+}
+
+/// What a process or a client has found when its timer was polled.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Polled<T> {
+    /// The timer fires.
+    Due,
+    /// There is nothing to do, and this is the timer's next deadline.
+    Idle(Option<T>),
 }
 
 pub(crate) type KernelOf<P> = Kernel<<P as Process>::Message, <P as Process>::Request, <P as Process>::Response>;
@@ -305,6 +328,12 @@ impl<'a, P: Process> Context<'a, P> {
     #[inline]
     pub fn random(&mut self) -> u64 {
         self.kernel.node_stream(self.node).next_u64()
+    }
+
+    /// Returns that stream itself, whose other draws a shrinker can make neutral.
+    #[doc(hidden)]
+    pub fn stream(&mut self) -> &mut Stream {
+        self.kernel.node_stream(self.node)
     }
 
     /// Returns whether a trace is being recorded. The process's behaviour must not depend on this.

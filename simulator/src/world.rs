@@ -7,6 +7,7 @@ mod boot;
 mod faults;
 mod fork;
 mod harness;
+mod polling;
 mod storage;
 mod view;
 
@@ -423,6 +424,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     fn handle_timer(&mut self, node: NodeId, generation: u32) -> Option<Step> {
         let cause = self.kernel.fire_timer(node, generation)?;
+        if P::POLLS_TIMER && self.is_node_idle(node, cause) {
+            return None;
+        }
         let kernel = &mut self.kernel;
         kernel
             .digester
@@ -452,6 +456,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     fn handle_client_timer(&mut self, client: ClientId, generation: u32) -> Option<Step> {
         let cause = self.kernel.fire_client_timer(client, generation)?;
+        if C::POLLS_TIMER && self.is_client_idle(client, cause) {
+            return None;
+        }
         let kernel = &mut self.kernel;
         kernel
             .digester

@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The most log records kept for one event.
-const RECORDS_MAX: usize = 200;
+pub(super) const RECORDS_MAX: usize = 200;
 /// The most bytes kept of a record's target and of its text.
 const RECORD_BYTES_MAX: usize = 2_000;
 
@@ -22,6 +22,8 @@ pub struct HeldLines(Arc<Mutex<Held>>);
 struct Held {
     lines: Vec<HeldLine>,
     bytes: usize,
+    /// Present during a poll, whose records belong to no line yet.
+    early: Option<Vec<LogRecord>>,
 }
 
 #[derive(Debug)]
@@ -80,9 +82,18 @@ impl HeldLines {
         }
     }
 
+    /// Begins or ends a poll, and returns the records of the one that ends.
+    pub(super) fn set_polling(&self, is_polling: bool) -> Vec<LogRecord> {
+        std::mem::replace(&mut self.lock().early, is_polling.then(Vec::new)).unwrap_or_default()
+    }
+
     /// Attaches a record to the event being handled.
     pub(crate) fn add_record(&self, level: LogLevel, target: &str, text: &str) {
         let mut held = self.lock();
+        if let Some(early) = &mut held.early {
+            // One more than fit, so that the event says that some are left out.
+            return early.extend((early.len() <= RECORDS_MAX).then(|| make_record(level, target, text)));
+        }
         match held.lines.iter_mut().rfind(|line| line.is_handled) {
             Some(line) if line.records.len() < RECORDS_MAX => line.records.push(make_record(level, target, text)),
             Some(line) => line.records_left_out += 1,

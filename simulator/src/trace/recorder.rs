@@ -2,10 +2,10 @@
 //!
 //! If the receiver wants [remarks](super::remarks), the lines of a step are [held](super::held) until the next begins.
 
-use super::held::HeldLines;
+use super::held::{HeldLines, RECORDS_MAX};
 use super::line::{Head, LineWriter};
 use super::states::ShownState;
-use super::{EventLine, Fields, LogLevel, TraceEvent, TraceSink, is_handled};
+use super::{EventLine, Fields, LogLevel, LogRecord, TraceEvent, TraceSink, is_handled};
 use crate::id::{Endpoint, NodeId};
 use crate::logs::Listener;
 use crate::time::Time;
@@ -40,6 +40,8 @@ struct Remarks {
     held: HeldLines,
     states: BTreeMap<NodeId, ShownState>,
     listener: Listener,
+    /// What was logged during polls. It goes with the next event of the same node or client.
+    early: BTreeMap<Endpoint, Vec<LogRecord>>,
 }
 
 impl Clone for Recorder {
@@ -143,6 +145,39 @@ impl Recorder {
         if self.make_room() {
             self.writer.line(&head, &fields);
             self.pass_on(head);
+            self.attach_early(at, kind);
+        }
+    }
+
+    fn attach_early(&mut self, at: Option<Endpoint>, kind: &str) {
+        let (Some(remarks), Some(at)) = (self.remarks.as_mut().filter(|_| is_handled(kind)), at) else {
+            return;
+        };
+        // A new process has not written those of its predecessor.
+        for record in remarks
+            .early
+            .remove(&at)
+            .into_iter()
+            .flatten()
+            .filter(|_| kind != "restart")
+        {
+            remarks.held.add_record(record.level, &record.target, &record.text);
+        }
+    }
+
+    pub fn begin_poll(&mut self) {
+        if let Some(remarks) = &mut self.remarks {
+            remarks.held.set_polling(true);
+            remarks.listener.start(&remarks.held);
+        }
+    }
+
+    pub fn end_poll(&mut self, at: Endpoint) {
+        if let Some(remarks) = &mut self.remarks {
+            remarks.listener.stop();
+            let early = remarks.early.entry(at).or_default();
+            early.extend(remarks.held.set_polling(false));
+            early.truncate(RECORDS_MAX + 1);
         }
     }
 

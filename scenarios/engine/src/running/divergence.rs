@@ -4,6 +4,7 @@ use crate::run::{RunOptions, RunReport, guarded_with_sink};
 use crate::scenario::Scenario;
 use crate::system::PlantedBug;
 use crate::verdict::{Failure, FailureKind};
+use serde_json::Value;
 use simulator::{EventLine, TraceEvent, TraceSink};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -52,11 +53,38 @@ pub fn compare_reports(
         guarded_with_sink(scenario, one.seed, options, Some(sink));
     };
     let place = (0..PAIRS).find_map(|_| of_runs(traced, traced));
-    let place = place
-        .unwrap_or_else(|| "more runs with tracing were identical, so the first difference is not known".to_owned());
+    let place = match place {
+        Some(place) => format!("{place}{}", suggest_cause(&place).unwrap_or_default()),
+        None => "more runs with tracing were identical, so the first difference is not known".to_owned(),
+    };
+    let causes = crate::run::runner::list_leaks(scenario).unwrap_or(CAUSES);
     Some(Failure {
-        details: format!("{place}\n{CAUSES}"),
+        details: format!("{place}\n{causes}"),
         ..Failure::new(FailureKind::NonDeterminism, "non-determinism", "digest", message)
+    })
+}
+
+/// Says how the two events at the end of `place` differ, and what usually does that.
+fn suggest_cause(place: &str) -> Option<&'static str> {
+    let mut events = place.lines().rev().map(|line| serde_json::from_str::<Value>(line).ok());
+    let (mut one, mut other) = (events.next()??, events.next()??);
+    for event in [&mut one, &mut other] {
+        event.as_object_mut()?.retain(|key, _| !key.starts_with("squall:"));
+    }
+    let spell = |event: &Value, keeps: fn(&char) -> bool| {
+        let mut letters: Vec<char> = event.to_string().chars().filter(keeps).collect();
+        letters.sort_unstable();
+        letters
+    };
+    let is_spelt_alike = |keeps| spell(&one, keeps) == spell(&other, keeps);
+    Some(if one["t"] != other["t"] {
+        "\nthe time differs; the likely cause is a delay taken from the real clock or from an unseeded generator"
+    } else if one["to"] != other["to"] || is_spelt_alike(|_| true) {
+        "\nthe order differs; the likely cause is iterating over a HashMap or HashSet"
+    } else if is_spelt_alike(|letter| !letter.is_ascii_digit()) {
+        "\nonly a number differs; the likely cause is the real clock or an unseeded generator"
+    } else {
+        "\nsomething else happens at the same instant; the likely cause is an unseeded choice or order"
     })
 }
 

@@ -60,6 +60,30 @@ pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
     })
 }
 
+/// A panic that the code under test has caught, as an asynchronous runtime does with those of its tasks.
+#[derive(Debug)]
+pub struct Swallowed((String, String));
+
+impl Swallowed {
+    /// Returns the latest panic of this thread that has not reached [`caught`], and forgets it.
+    pub fn take() -> Option<Self> {
+        LAST.take().map(Self)
+    }
+
+    /// Calls `code`, and forgets the panics that it catches.
+    pub fn forget_those_of(code: impl FnOnce()) {
+        let before = LAST.take();
+        code();
+        LAST.set(before);
+    }
+
+    /// Unwinds to [`caught`], which reports the panic with its own message and place.
+    pub fn resume(self) -> ! {
+        LAST.set(Some(self.0));
+        std::panic::resume_unwind(Box::new(()))
+    }
+}
+
 fn failure_at(place: &str, message: &str) -> Failure {
     if is_ours(place) {
         let message = format!(

@@ -96,7 +96,9 @@ pub fn world<S: System>(
     let faults_end = Time(scenario.time.chaos_ns);
     let scripted = scenario.orders.iter();
     let scripted = scripted.map(|order| Actor::scripted_among(system, order, &scenario.orders, faults_end));
-    let clients = clients.chain(operator).chain(scripted).collect();
+    let clients = clients.chain(operator).chain(scripted).zip(0..);
+    let clients = clients.map(|(actor, id)| actor.with_own_client(system.own_client(&nodes, ClientId(id))));
+    let clients = clients.collect();
     World::with_disk_model(config, scenario.disk_model(), nodes, clients, sink)
 }
 

@@ -3,8 +3,8 @@
 pub(crate) mod lockstep;
 pub(crate) mod wasm;
 
-use crate::node::files::Files;
 use simulator::Stream;
+use squall_files::Files;
 
 /// The most bytes that a guest may write in one event.
 pub(crate) const OUTPUT_MAX: usize = 8 << 20;

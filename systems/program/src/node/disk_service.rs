@@ -2,15 +2,14 @@
 //!
 //! Requests are carried out in order. Only `sync` lets later ones pass while it waits.
 
-use super::device::{Controller, Device};
 use super::failure::Fault;
-use super::files::{Directory, Entry, FileError, Files, Handle, Names, Opening, SCRATCH};
 use super::services::{ABORT, CRASH, KEY_DOES_NOT_EXIST, MALFORMED, write_error};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use simulator::{Context, Process, SyncToken};
+use squall_files::{Controller, Device, Directory, Entry, FileError, Files, Handle, Names, Opening, SCRATCH};
 use std::collections::VecDeque;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};

@@ -4,13 +4,10 @@
 //! |---|---|
 //! | `line`, `setup` | a message, and the requests that begin each boot |
 //! | `services`, `disk_service`, `reports` | the addresses other than nodes and clients |
-//! | `files`, `device` | paths and directories on the simulated disk |
 //! | `failure` | what a run says when a guest ends or breaks the protocol |
 
-mod device;
 mod disk_service;
 mod failure;
-pub(crate) mod files;
 mod line;
 mod reports;
 pub(crate) mod services;
@@ -22,16 +19,15 @@ pub(crate) use line::{Line, strip_numbers};
 use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop};
 use crate::settings::Settings;
 use crate::source::Source;
-use device::{Controller, Device};
 use disk_service::DiskService;
 use failure::{Fault, LastWords, quote};
-use files::{FileError, Files, Names};
 use line::{Envelope, Words, parse_name};
 use reports::Reports;
 use serde_json::{Value, json};
 use services::Services;
 use simulator::trace::LogLevel;
 use squall_engine::prelude::*;
+use squall_files::{Controller, Device, FileError, Files, Names, SCRATCH};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -148,7 +144,7 @@ impl Process for Node {
         let stream = |name| Stream::new(seed, name, u64::from(id.0) << 32 | u64::from(ctx.boots()));
         let mut random = stream("program-node");
         let names = Arc::clone(config.shared().names.entry(id).or_default());
-        let files = Files::new(&names, files::SCRATCH[0]);
+        let files = Files::new(&names, SCRATCH[0]);
         let mut node = Self {
             config: config.clone(),
             guest: None,
@@ -204,7 +200,13 @@ impl Process for Node {
         self.reached.push(CLIENT_REQUEST.name);
         match self.setup.is_empty() {
             true => self.push(&line),
-            false => self.held.push(line),
+            false => {
+                ctx.trace(
+                    "held",
+                    || json!({ "until": format!("{}_ok", self.setup[0]["type"].as_str().unwrap_or_default()) }),
+                );
+                self.held.push(line);
+            }
         }
         self.advance(ctx);
     }
@@ -414,7 +416,10 @@ impl Node {
                 taken.map_err(|objection| Fault::of_objection(objection, text))?;
             }
             "disk" => self.disk_service.submit(envelope.body(), &self.names)?,
-            setup::CLIENT => self.take_setup_reply(&envelope.body(), ctx.id())?,
+            setup::CLIENT => {
+                ctx.trace("setup", || json!({ "answer": envelope.body() }));
+                self.take_setup_reply(&envelope.body(), ctx.id())?;
+            }
             service if services::NAMES.contains(&service) => self.ask_service(&envelope, ctx)?,
             other => {
                 let what = format!(

@@ -20,6 +20,8 @@ mod cluster;
 mod footprint;
 mod info;
 #[doc(hidden)]
+pub mod own_client;
+#[doc(hidden)]
 pub mod own_workload;
 mod property;
 mod steadiness;
@@ -39,7 +41,7 @@ use crate::scenario::{FaultKind, Model, Scenario, Setting};
 use crate::situations::{ServiceSignal, Situation, Sometimes};
 use checker::properties::{Fact, Observation};
 use serde::Serialize;
-use simulator::{ClientOf, Duration, LocalTime, NodeId, Process, World};
+use simulator::{ClientId, ClientOf, Duration, LocalTime, NodeId, Process, World};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -76,6 +78,20 @@ pub trait System: Sized + Send + Sync + 'static {
     fn boot_all(&self, cluster: &Cluster<'_>) -> Vec<ConfigOf<Self>> {
         let nodes = (0..cluster.nodes()).map(NodeId);
         nodes.map(|node| self.boot(&cluster.at(node), node)).collect()
+    }
+
+    /// Returns a client of the system's own, given the configurations of the run's nodes. [`request`](Self::request)
+    /// then only tells which operations there are. Such a system must [poll](Process::POLLS_TIMER) its timers.
+    #[doc(hidden)]
+    fn own_client(&self, nodes: &[ConfigOf<Self>], id: ClientId) -> Option<Box<dyn own_client::OwnClient<Self>>> {
+        let _ = (nodes, id);
+        None
+    }
+
+    /// Returns what usually makes two runs of this system differ, if that is not what it is for a state machine.
+    #[doc(hidden)]
+    fn list_leaks(&self) -> Option<&'static str> {
+        None
     }
 
     /// Finds what the runs of a scenario need from outside, and records it in the scenario: see [`binding`]. Returns

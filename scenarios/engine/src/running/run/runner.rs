@@ -49,6 +49,8 @@ pub(super) trait Runner: Send + Sync {
     fn runs_by_default(&self, scenario: &Scenario) -> bool;
 
     fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>>;
+
+    fn list_leaks(&self) -> Option<&'static str>;
 }
 
 struct SystemRunner<S: System>(&'static S);
@@ -99,6 +101,15 @@ impl<S: System> Runner for SystemRunner<S> {
     fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
         self.0.own_workload(scenario)
     }
+
+    fn list_leaks(&self) -> Option<&'static str> {
+        self.0.list_leaks()
+    }
+}
+
+/// Calls [`System::list_leaks`] of the scenario's system.
+pub(crate) fn list_leaks(scenario: &Scenario) -> Option<&'static str> {
+    find_runner(scenario)?.list_leaks()
 }
 
 /// Calls [`System::bind`] of the scenario's system.

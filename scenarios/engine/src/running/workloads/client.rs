@@ -166,6 +166,15 @@ impl Client {
         }
     }
 
+    /// Handles an attempt that has ended in an error, and may still take effect.
+    pub(super) fn lose_attempt<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+        match &self.current {
+            None => {}
+            Some(current) if self.own.is_none() && ctx.may_repeat(&current.operation) => self.redirected(None, ctx),
+            Some(_) => self.reissue(ctx),
+        }
+    }
+
     pub(super) fn woken<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         match &self.current {
             None => self.next_operation(ctx),
@@ -353,9 +362,12 @@ impl Client {
             // retries would lengthen that queue.
             let of_current = current.timeouts.saturating_sub(ctx.nodes().len() as u32);
             // An operation that cannot be retried has one attempt, which may be too short for any answer.
-            let more = of_current.max(self.abandoned.saturating_sub(ABANDONED_MAX)).min(20);
+            // A system's own client may need several round trips for one, to connect and to find the leader.
+            let (spared, trips) = if ctx.own.is_some() { (0, 4) } else { (ABANDONED_MAX, 1) };
+            let more = of_current.max(self.abandoned.saturating_sub(spared)).min(20);
             let longer = Duration(patience.0.saturating_mul(1 << more));
-            patience = longer.min(self.work.attempt_max).max(patience);
+            let longest = Duration(self.work.attempt_max.0.saturating_mul(trips));
+            patience = longer.min(longest).max(patience);
         }
         let until = ctx.now() + patience;
         self.wake(until, ctx);
@@ -429,7 +441,7 @@ impl Client {
     /// replacement.
     fn reissue<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let operation = self.current.as_ref().map(|current| current.operation.clone());
-        if let Some(left) = &mut self.to_serve {
+        if let Some(left) = self.to_serve.as_mut().filter(|_| self.own.is_none()) {
             left.extend(operation);
         }
         self.outcome_unknown(ctx);

@@ -14,12 +14,14 @@ pub mod tasks;
 
 use crate::operation::Operation;
 use crate::scenario::ScriptedOrder;
+use crate::system::own_client::{Outcome, OwnClient};
 use crate::system::own_workload::OwnScript;
-use crate::system::{Attempt, RequestOf, ResponseOf, System};
+use crate::system::{Answer, Attempt, RequestOf, ResponseOf, System};
 use client::{Client, ClientConfig};
 use operator::{OperatorConfig, RandomOperator};
 use scripted::Scripted;
-use simulator::{ClientContext, NodeId, Time, World};
+use simulator::process::Polled;
+use simulator::{ClientContext, NodeId, Process, Time, World};
 use std::ops::{Deref, DerefMut};
 
 /// The world that a system runs in.
@@ -30,14 +32,27 @@ pub type WorldOf<S> = World<<S as System>::Process, Actor<S>>;
 pub struct Actor<S: System> {
     system: &'static S,
     part: ActorKind,
+    own: Option<Hosted<S>>,
+}
+
+/// A system's own client, which shares its actor's timer.
+#[derive(Debug)]
+struct Hosted<S: System> {
+    client: Box<dyn OwnClient<S>>,
+    /// The actor's own deadline.
+    alarm: Option<Time>,
+}
+
+impl<S: System> Hosted<S> {
+    fn deadline(&self) -> Option<Time> {
+        self.alarm.into_iter().chain(self.client.deadline()).min()
+    }
 }
 
 impl<S: System> Clone for Actor<S> {
+    /// A system's own client is left out. Nor can its processes be copied, so such a world is never cloned.
     fn clone(&self) -> Self {
-        Self {
-            system: self.system,
-            part: self.part.clone(),
-        }
+        Self::new(self.system, self.part.clone())
     }
 }
 
@@ -54,6 +69,7 @@ enum ActorKind {
 pub(crate) struct ActorContext<'a, 'c, S: System> {
     system: &'static S,
     ctx: &'a mut ClientContext<'c, Actor<S>>,
+    own: Option<&'a mut Hosted<S>>,
 }
 
 impl<'c, S: System> Deref for ActorContext<'_, 'c, S> {
@@ -76,8 +92,22 @@ impl<S: System> ActorContext<'_, '_, S> {
         self.system.is_idempotent(operation)
     }
 
+    fn set_timer(&mut self, at: Option<Time>) {
+        match &mut self.own {
+            Some(own) => own.alarm = at,
+            None => self.ctx.set_timer(at),
+        }
+    }
+
     /// Sends an operation to a node. Returns `false` if the system does not support it.
     fn ask(&mut self, node: NodeId, operation: Operation, attempt: Attempt) -> bool {
+        if let Some(own) = &mut self.own {
+            let has = self.system.request(operation.clone(), attempt).is_some();
+            if has {
+                own.client.call(node, operation, attempt, self.ctx);
+            }
+            return has;
+        }
         let request = self.system.request(operation, attempt);
         let has = request.is_some();
         if let Some(request) = request {
@@ -110,49 +140,102 @@ impl<S: System> simulator::Client for Actor<S> {
     type Request = RequestOf<S>;
     type Response = ResponseOf<S>;
 
+    const POLLS_TIMER: bool = S::Process::POLLS_TIMER;
+
     fn on_start(&mut self, ctx: &mut ClientContext<'_, Self>) {
-        let line = &mut ActorContext {
-            system: self.system,
-            ctx,
-        };
-        match &mut self.part {
+        self.act(ctx, |part, line| match part {
             ActorKind::Client(client) => client.start(line),
             ActorKind::Operator(operator) => operator.start(line),
             ActorKind::Scripted(operator) => operator.start(line),
-        }
+        });
     }
 
     fn on_response(&mut self, from: NodeId, response: ResponseOf<S>, ctx: &mut ClientContext<'_, Self>) {
-        let answer = self.system.answer(response);
-        let line = &mut ActorContext {
-            system: self.system,
-            ctx,
-        };
-        match &mut self.part {
-            ActorKind::Client(client) => client.answered(answer, line),
-            ActorKind::Operator(operator) => operator.answered(from, &answer, line),
-            ActorKind::Scripted(operator) => operator.answered(from, &answer, line),
+        if let Some(own) = &mut self.own {
+            own.client.receive(from, response, ctx);
+            return self.act(ctx, ActorKind::take_outcome);
         }
+        let answer = self.system.answer(response);
+        self.act(ctx, |part, line| part.take_answer(from, answer, line));
     }
 
     fn on_timer(&mut self, ctx: &mut ClientContext<'_, Self>) {
-        let line = &mut ActorContext {
-            system: self.system,
-            ctx,
-        };
-        match &mut self.part {
-            ActorKind::Client(client) => client.woken(line),
-            ActorKind::Operator(operator) => operator.woken(line),
-            ActorKind::Scripted(operator) => operator.woken(line),
+        if let Some(own) = &mut self.own {
+            own.client.wake(ctx);
+            self.act(ctx, ActorKind::take_outcome);
+        }
+        let now = ctx.now();
+        let is_due = |own: &mut Hosted<S>| own.alarm.take_if(|alarm| *alarm <= now).is_some();
+        if self.own.as_mut().is_none_or(is_due) {
+            self.act(ctx, |part, line| match part {
+                ActorKind::Client(client) => client.woken(line),
+                ActorKind::Operator(operator) => operator.woken(line),
+                ActorKind::Scripted(operator) => operator.woken(line),
+            });
+        }
+    }
+
+    fn poll_timer(&mut self, now: Time) -> Polled<Time> {
+        match &mut self.own {
+            Some(own) if own.alarm.is_none_or(|alarm| alarm > now) => match own.client.poll(now) {
+                true => Polled::Due,
+                false => Polled::Idle(own.deadline()),
+            },
+            _ => Polled::Due,
+        }
+    }
+}
+
+impl ActorKind {
+    #[inline]
+    fn take_answer<S: System>(&mut self, from: NodeId, answer: Answer, line: &mut ActorContext<'_, '_, S>) {
+        match self {
+            Self::Client(client) => client.answered(answer, line),
+            Self::Operator(operator) => operator.answered(from, &answer, line),
+            Self::Scripted(operator) => operator.answered(from, &answer, line),
+        }
+    }
+
+    /// Passes on how an attempt of the system's own client has ended, if it has. An operator just times out.
+    fn take_outcome<S: System>(&mut self, line: &mut ActorContext<'_, '_, S>) {
+        let now = line.now();
+        match (line.own.as_mut().and_then(|own| own.client.take_outcome(now)), self) {
+            (Some(Outcome::Answered(from, answer)), part) => part.take_answer(from, answer, line),
+            (Some(Outcome::Lost), Self::Client(client)) => client.lose_attempt(line),
+            _ => {}
         }
     }
 }
 
 impl<S: System> Actor<S> {
+    fn new(system: &'static S, part: ActorKind) -> Self {
+        let own = None;
+        Self { system, part, own }
+    }
+
+    #[inline(always)]
+    fn act(
+        &mut self,
+        ctx: &mut ClientContext<'_, Self>,
+        act: impl FnOnce(&mut ActorKind, &mut ActorContext<'_, '_, S>),
+    ) {
+        let (system, own) = (self.system, self.own.as_mut());
+        act(&mut self.part, &mut ActorContext { system, ctx, own });
+        if let Some(own) = &self.own {
+            ctx.set_timer(own.deadline());
+        }
+    }
+
     /// Creates a client.
     pub fn client_of(system: &'static S, work: ClientConfig) -> Self {
         let part = ActorKind::Client(Client::new(work));
-        Self { system, part }
+        Self::new(system, part)
+    }
+
+    /// Lets a system's own client carry out this actor's operations.
+    pub(crate) fn with_own_client(mut self, client: Option<Box<dyn OwnClient<S>>>) -> Self {
+        self.own = client.map(|client| Hosted { client, alarm: None });
+        self
     }
 
     /// Says whether a client takes the refusal of a first attempt as final.
@@ -174,7 +257,7 @@ impl<S: System> Actor<S> {
     /// Creates an operator for a cluster with `founders` founding members.
     pub fn operator_of(system: &'static S, orders: OperatorConfig, founders: u16) -> Self {
         let part = ActorKind::Operator(RandomOperator::new(orders, founders));
-        Self { system, part }
+        Self::new(system, part)
     }
 
     /// Creates an operator that issues one scripted command.
@@ -190,7 +273,7 @@ impl<S: System> Actor<S> {
         faults_end: Time,
     ) -> Self {
         let part = ActorKind::Scripted(Scripted::new(order, faults_end).among(all));
-        Self { system, part }
+        Self::new(system, part)
     }
 
     /// Returns the client, if this actor is one.

@@ -3,7 +3,7 @@
 use super::calls::Arguments;
 use super::host::{AGAIN, BAD_DESCRIPTOR, Failed, Host, INVALID, NOT_SEEKABLE, NOT_SUPPORTED, TOO_MANY_FILES};
 use crate::guest::{Ending, OUTPUT_MAX};
-use crate::node::files::{Directory, Entry, FILE_BYTES_MAX, FileError, Files, Handle, Opening};
+use squall_files::{Directory, Entry, FILE_BYTES_MAX, FileError, Files, Handle, Opening};
 use std::collections::BTreeMap;
 
 /// The descriptor of `/`, the only directory that is open from the start.

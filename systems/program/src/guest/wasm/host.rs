@@ -2,8 +2,8 @@
 
 use super::descriptors::Descriptors;
 use crate::guest::{Boot, Clocks, Ending, Limits, Output};
-use crate::node::files::FileError;
 use simulator::Stream;
+use squall_files::FileError;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;

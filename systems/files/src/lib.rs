@@ -5,25 +5,31 @@
 //!
 //! - A directory is a marker file. Its number also stands for the directory's identity, and its entries are named
 //!   relative to that, so one rename moves it whole.
-//! - The disk forgets an empty file in a power cut. So each file begins with a sector that the guest does not see.
+//! - The disk forgets an empty file in a power cut. So each file begins with a sector that the program does not see.
 //! - The disk cannot shorten a file. A durable copy of the part that stays takes its place.
 //!
 //! Creating a directory and shortening a file therefore wait for a sync, and are durable sooner than POSIX promises.
 
-use super::device::{Device, Operation, Outcome};
+#![expect(missing_docs, reason = "only Squall's own hosts use it")]
+
+mod device;
+
+pub use device::{Controller, Device};
+
+use device::{Operation, Outcome};
 use simulator::FileId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-pub(crate) const FILE_BYTES_MAX: u64 = 64 << 20;
+pub const FILE_BYTES_MAX: u64 = 64 << 20;
 /// The most that a node may write in a run. The simulator keeps whatever is not synced, even if it was overwritten.
 const WRITTEN_MAX: u64 = 1 << 30;
 const HEADER_BYTES: u64 = 512;
 const PATH_BYTES_MAX: usize = 1_024;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FileError {
+pub enum FileError {
     Missing,
     Exists,
     IsDirectory,
@@ -39,17 +45,17 @@ type Result<T> = std::result::Result<T, FileError>;
 
 /// The identity of a directory, whatever its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Directory(u16);
+pub struct Directory(u16);
 
 impl Directory {
-    pub(crate) const ROOT: Self = Self(0);
+    pub const ROOT: Self = Self(0);
     /// `/tmp`, which many programs take for granted. Paths lead through it even if nobody has created it.
     const TMP: Self = Self(u16::MAX);
 }
 
 /// An open file. All handles of a file share its number, which follows it through renames.
 #[derive(Clone, Debug)]
-pub(crate) struct Handle(Arc<AtomicU16>);
+pub struct Handle(Arc<AtomicU16>);
 
 impl Handle {
     fn id(&self) -> FileId {
@@ -58,13 +64,13 @@ impl Handle {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Entry {
+pub enum Entry {
     File(Handle),
     Directory(Directory),
 }
 
 impl Entry {
-    pub(crate) fn inode(&self) -> u64 {
+    pub fn inode(&self) -> u64 {
         match self {
             Self::File(file) => file.id().0.into(),
             Self::Directory(Directory(identity)) => 1 << 16 | u64::from(*identity),
@@ -74,7 +80,7 @@ impl Entry {
 
 /// How a path is opened.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Opening {
+pub struct Opening {
     pub creates: bool,
     pub is_exclusive: bool,
     pub truncates: bool,
@@ -93,7 +99,7 @@ impl Place {
 
 /// The numbers of one node's names.
 #[derive(Debug, Default)]
-pub(super) struct Names {
+pub struct Names {
     /// For each place, the number that it has as a file (`None`), and as each directory that has been there.
     numbers: BTreeMap<Place, BTreeMap<Option<Directory>, FileId>>,
     last: u16,
@@ -104,8 +110,8 @@ pub(super) struct Names {
     orphans: BTreeSet<FileId>,
 }
 
-/// The numbers of the copies that are made to shorten a file, by the guest's own calls and by the service `disk`.
-pub(super) const SCRATCH: [FileId; 2] = [FileId(u16::MAX - 1), FileId(u16::MAX)];
+/// The numbers of the copies that are made to shorten a file. Views that may do so at once need one each.
+pub const SCRATCH: [FileId; 2] = [FileId(u16::MAX - 1), FileId(u16::MAX)];
 
 impl Names {
     fn allocate(&mut self) -> Result<FileId> {
@@ -148,14 +154,14 @@ type Found = (FileId, Option<Directory>);
 
 /// One task's view of a node's files.
 #[derive(Clone, Debug)]
-pub(crate) struct Files {
-    pub(super) device: Device,
+pub struct Files {
+    pub device: Device,
     names: Arc<Mutex<Names>>,
     scratch: FileId,
 }
 
 impl Files {
-    pub(super) fn new(names: &Arc<Mutex<Names>>, scratch: FileId) -> Self {
+    pub fn new(names: &Arc<Mutex<Names>>, scratch: FileId) -> Self {
         Self {
             device: Device::default(),
             names: Arc::clone(names),
@@ -163,7 +169,7 @@ impl Files {
         }
     }
 
-    pub(crate) async fn open(&self, base: Directory, path: &str, how: Opening) -> Result<Entry> {
+    pub async fn open(&self, base: Directory, path: &str, how: Opening) -> Result<Entry> {
         let (mut above, place) = self.resolve(base, path).await?;
         let Some(place) = place else {
             return Ok(Entry::Directory(above.pop().unwrap_or(base)));
@@ -173,6 +179,7 @@ impl Files {
             Some((_, None)) if how.needs_directory => return Err(FileError::NoDirectory),
             Some((_, Some(_))) if how.creates || how.truncates => return Err(FileError::IsDirectory),
             Some(found) => found,
+            None if place.is_tmp() && !how.creates => return Ok(Entry::Directory(Directory::TMP)),
             None if how.creates => {
                 let id = self.number(place, None, path).await?;
                 self.create(id, Vec::new()).await?;
@@ -187,7 +194,7 @@ impl Files {
         Ok(entry)
     }
 
-    pub(crate) async fn close(&self, entry: Entry) {
+    pub async fn close(&self, entry: Entry) {
         let Entry::File(file) = entry else { return };
         if Arc::strong_count(&file.0) == 1 && self.names().orphans.remove(&file.id()) {
             let _ = self.device.ask(Operation::Remove(file.id())).await;
@@ -195,14 +202,14 @@ impl Files {
     }
 
     /// Returns the length of a file, or 0 for a directory.
-    pub(crate) async fn measure(&self, entry: &Entry) -> u64 {
+    pub async fn measure(&self, entry: &Entry) -> u64 {
         match entry {
             Entry::File(file) => self.measure_stored(file.id()).await.saturating_sub(HEADER_BYTES),
             Entry::Directory(_) => 0,
         }
     }
 
-    pub(crate) async fn read(&self, file: &Handle, offset: u64, len: u64) -> Result<Vec<u8>> {
+    pub async fn read(&self, file: &Handle, offset: u64, len: u64) -> Result<Vec<u8>> {
         let (offset, len) = (offset.min(FILE_BYTES_MAX), len.min(FILE_BYTES_MAX));
         match self
             .device
@@ -215,7 +222,7 @@ impl Files {
     }
 
     /// Writes at `offset`, or else at the end, and returns the offset after the write.
-    pub(crate) async fn write(&self, file: &Handle, offset: Option<u64>, bytes: Vec<u8>) -> Result<u64> {
+    pub async fn write(&self, file: &Handle, offset: Option<u64>, bytes: Vec<u8>) -> Result<u64> {
         let size = self.measure(&Entry::File(file.clone())).await;
         let offset = offset.unwrap_or(size);
         let end = Some(offset.saturating_add(bytes.len() as u64)).filter(|end| *end <= FILE_BYTES_MAX);
@@ -230,7 +237,7 @@ impl Files {
     }
 
     /// Syncs a file, or for a directory the names in all directories.
-    pub(crate) async fn sync(&self, entry: &Entry) -> Result<()> {
+    pub async fn sync(&self, entry: &Entry) -> Result<()> {
         let file = match entry {
             Entry::File(file) => Some(file.id()),
             Entry::Directory(_) => None,
@@ -238,12 +245,12 @@ impl Files {
         self.device.ask(Operation::Sync(file)).await.map(drop)
     }
 
-    pub(crate) async fn resize(&self, file: &Handle, size: u64) -> Result<()> {
+    pub async fn resize(&self, file: &Handle, size: u64) -> Result<()> {
         let now = self.measure(&Entry::File(file.clone())).await;
         if size > now {
             self.write(file, Some(size - 1), vec![0]).await?;
         } else if size < now {
-            // Without room for a copy, reading the file would be work that costs the guest nothing.
+            // Without room for a copy, reading the file would be work that costs the program nothing.
             self.names().count_write(0)?;
             let kept = self.read(file, 0, size).await?;
             self.device.ask(Operation::Remove(self.scratch)).await?;
@@ -255,7 +262,7 @@ impl Files {
         Ok(())
     }
 
-    pub(crate) async fn create_directory(&self, base: Directory, path: &str) -> Result<()> {
+    pub async fn create_directory(&self, base: Directory, path: &str) -> Result<()> {
         let place = self.resolve(base, path).await?.1.ok_or(FileError::Exists)?;
         if self.find(&place).await.is_some() {
             return Err(FileError::Exists);
@@ -275,7 +282,7 @@ impl Files {
     }
 
     /// Returns the entries of a directory, sorted by their numbers, which removals do not change.
-    pub(crate) async fn list(&self, directory: Directory) -> Vec<(u64, String, Entry)> {
+    pub async fn list(&self, directory: Directory) -> Vec<(u64, String, Entry)> {
         let Ok(Outcome::Files(existing)) = self.device.ask(Operation::List).await else {
             return Vec::new();
         };
@@ -291,14 +298,14 @@ impl Files {
         found.into_iter().map(open).collect()
     }
 
-    pub(crate) async fn remove(&self, base: Directory, path: &str, is_directory: bool) -> Result<()> {
+    pub async fn remove(&self, base: Directory, path: &str, is_directory: bool) -> Result<()> {
         let place = self.resolve(base, path).await?.1.ok_or(FileError::BadName)?;
         let found = self.find(&place).await.ok_or(FileError::Missing)?;
         self.vacate(found, is_directory).await?;
         self.device.ask(Operation::Remove(found.0)).await.map(drop)
     }
 
-    pub(crate) async fn rename(&self, from: (Directory, &str), to: (Directory, &str)) -> Result<()> {
+    pub async fn rename(&self, from: (Directory, &str), to: (Directory, &str)) -> Result<()> {
         let place = self.resolve(from.0, from.1).await?.1.ok_or(FileError::BadName)?;
         let (id, identity) = self.find(&place).await.ok_or(FileError::Missing)?;
         let (above, other) = self.resolve(to.0, to.1).await?;
@@ -372,7 +379,7 @@ impl Files {
         None
     }
 
-    /// Returns the number of a file or directory at `place`, which the guest has called `path`.
+    /// Returns the number of a file or directory at `place`, which the program has called `path`.
     async fn number(&self, place: Place, identity: Option<Directory>, path: &str) -> Result<FileId> {
         let known = self
             .names()

@@ -3,7 +3,7 @@
 //! Only the node has the simulator's context, and only during an event. So a task leaves its operation in a [`Device`]
 //! and waits; the node carries it out and polls the task again.
 
-use super::files::FileError;
+use crate::FileError;
 use simulator::trace::LogLevel;
 use simulator::{Context, FileId, LocalTime, Process, SyncToken};
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
 
 #[derive(Debug)]
-pub(super) enum Operation {
+pub(crate) enum Operation {
     /// Asks which files exist.
     List,
     Measure(FileId),
@@ -26,7 +26,7 @@ pub(super) enum Operation {
 }
 
 #[derive(Debug)]
-pub(super) enum Outcome {
+pub(crate) enum Outcome {
     Done,
     Files(BTreeSet<FileId>),
     Length(u64),
@@ -35,7 +35,7 @@ pub(super) enum Outcome {
 
 /// One task's connection to the disk. It has one operation under way at a time.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Device(Arc<Mutex<Slot>>);
+pub struct Device(Arc<Mutex<Slot>>);
 
 #[derive(Debug, Default)]
 struct Slot {
@@ -47,7 +47,7 @@ struct Slot {
 
 /// A node's side of its devices.
 #[derive(Debug, Default)]
-pub(super) struct Controller {
+pub struct Controller {
     tokens: u64,
     /// When the disk last reported an error.
     pub failed_at: Option<LocalTime>,
@@ -58,13 +58,13 @@ impl Device {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) async fn ask(&self, operation: Operation) -> Result<Outcome, FileError> {
+    pub(crate) async fn ask(&self, operation: Operation) -> Result<Outcome, FileError> {
         self.slot().operation = Some(operation);
         std::future::poll_fn(|_| self.slot().outcome.take().map_or(Poll::Pending, Poll::Ready)).await
     }
 
     /// Hands the end of a sync to the task, if it waits for that one.
-    pub(super) fn complete(&self, token: SyncToken, result: Result<(), FileError>) {
+    pub fn complete(&self, token: SyncToken, result: Result<(), FileError>) {
         let mut slot = self.slot();
         if slot.sync.take_if(|awaited| *awaited == token).is_some() {
             slot.outcome = Some(result.map(|()| Outcome::Done));
@@ -74,7 +74,7 @@ impl Device {
 
 impl Controller {
     /// Carries out the operation that waits in `device`, and returns whether the task can go on at once.
-    pub(super) fn serve<P: Process>(&mut self, device: &Device, ctx: &mut Context<'_, P>) -> bool {
+    pub fn serve<P: Process>(&mut self, device: &Device, ctx: &mut Context<'_, P>) -> bool {
         let mut slot = device.slot();
         let Some(operation) = slot.operation.take() else {
             return false;

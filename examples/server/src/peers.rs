@@ -1,0 +1,95 @@
+//! Sends messages to the other nodes, over one connection to each. Their replies come over connections of their own.
+//!
+//! Raft survives the loss of any message. So a message is dropped if its peer is slow or cannot be reached.
+
+use crate::{Mistake, Options};
+use raft_core::wire::{Encoder, Limits};
+use raft_core::{Message, NodeId};
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio::time::{Duration, sleep, timeout};
+
+/// The largest frame has room for the longest line of a client.
+pub(crate) const LIMITS: Limits = Limits {
+    max_body_bytes: 2 << 20,
+    max_items: 1 << 12,
+};
+const QUEUE_MAX: usize = 256;
+const CONNECT_MAX: Duration = Duration::from_millis(500);
+const WRITE_MAX: Duration = Duration::from_secs(5);
+const PAUSE: Duration = Duration::from_millis(20);
+
+pub(crate) struct Peers {
+    queues: BTreeMap<NodeId, mpsc::Sender<Message>>,
+    /// Dropping this ends the tasks.
+    _tasks: JoinSet<()>,
+}
+
+impl Peers {
+    pub(crate) fn start(options: &Options) -> Self {
+        let (mut queues, mut tasks) = (BTreeMap::new(), JoinSet::new());
+        for (peer, address) in options.addresses.iter().filter(|(peer, _)| **peer != options.raft.id) {
+            let (queue, messages) = mpsc::channel(QUEUE_MAX);
+            queues.insert(*peer, queue);
+            tasks.spawn(keep_sending(*address, messages, options.mistake));
+        }
+        Self { queues, _tasks: tasks }
+    }
+
+    pub(crate) fn knows(&self, peer: NodeId) -> bool {
+        self.queues.contains_key(&peer)
+    }
+
+    pub(crate) fn send(&self, message: Message) {
+        match self.queues.get(&message.to) {
+            Some(queue) => _ = queue.try_send(message),
+            None => log::warn!("{} has no address here: restart this node with one", message.to),
+        }
+    }
+}
+
+async fn keep_sending(address: SocketAddr, mut messages: mpsc::Receiver<Message>, mistake: Option<Mistake>) {
+    let mut batch = Vec::new();
+    while messages.recv_many(&mut batch, QUEUE_MAX).await > 0 {
+        if let Ok(Ok(stream)) = timeout(CONNECT_MAX, TcpStream::connect(address)).await
+            && let Err(error) = send_all(stream, &mut batch, &mut messages).await
+        {
+            log::debug!("the connection to {address} has ended: {error}");
+            if mistake == Some(Mistake::NoReconnect) {
+                return;
+            }
+        }
+        // What has piled up meanwhile is stale.
+        batch.clear();
+        while messages.try_recv().is_ok() {}
+        sleep(PAUSE).await;
+    }
+}
+
+/// Sends `batch` and all later messages, until the connection fails.
+async fn send_all(
+    mut stream: TcpStream,
+    batch: &mut Vec<Message>,
+    messages: &mut mpsc::Receiver<Message>,
+) -> io::Result<()> {
+    stream.set_nodelay(true)?;
+    let (mut encoder, mut bytes) = (Encoder::new(LIMITS), Vec::new());
+    loop {
+        bytes.clear();
+        for message in batch.drain(..) {
+            encoder.encode(&message, &mut bytes).map_err(io::Error::other)?;
+        }
+        // A write that is cancelled leaves half a frame, so the connection ends with it.
+        timeout(WRITE_MAX, stream.write_all(&bytes)).await??;
+        tokio::select! {
+            count = messages.recv_many(batch, QUEUE_MAX) => if count == 0 { return Ok(()) },
+            // The peer never writes, so this is the end of the connection. Unnoticed, it would cost a message.
+            _ = stream.read_u8() => return Err(ErrorKind::ConnectionAborted.into()),
+        }
+    }
+}

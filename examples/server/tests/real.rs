@@ -1,0 +1,202 @@
+//! Real servers on the loopback interface, and what is done to their ports and files.
+
+#![expect(clippy::disallowed_methods, reason = "real processes take real time")]
+
+use std::fs;
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::PathBuf;
+use std::process::{Child, Command, Output};
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::time::Duration;
+
+const BINARY: &str = env!("CARGO_BIN_EXE_kv-server");
+
+struct Cluster {
+    folder: tempfile::TempDir,
+    ports: Vec<u16>,
+    running: Vec<Option<Child>>,
+}
+
+impl Cluster {
+    fn new(nodes: usize) -> Self {
+        // Below the range from which the kernel picks ports, so that nobody takes one while its server is down.
+        static NEXT: AtomicU16 = AtomicU16::new(0);
+        let first = 10_000 + (std::process::id() % 90) as u16 * 100;
+        let ports = std::iter::repeat_with(|| first + NEXT.fetch_add(1, Ordering::Relaxed));
+        Self {
+            folder: tempfile::tempdir().unwrap(),
+            ports: ports
+                .filter(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok())
+                .take(nodes)
+                .collect(),
+            running: (0..=nodes).map(|_| None).collect(),
+        }
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    fn shell(&self, line: &str) -> Command {
+        let (mut command, ports) = (Command::new("sh"), self.ports.iter().map(u16::to_string));
+        command.args(["-c", line, BINARY]).current_dir(&self.folder);
+        command.env("KV_NODES", ports.collect::<Vec<_>>().join(","));
+        command
+    }
+
+    fn start_after(&mut self, prelude: &str, id: usize, more: &str) {
+        let line = format!("{prelude} exec \"$0\" serve --id {id} --data {id} {more} 2>{id}.err");
+        self.running[id] = Some(self.shell(&line).spawn().unwrap());
+    }
+
+    fn start(&mut self, id: usize, more: &str) {
+        self.start_after("", id, more);
+    }
+
+    fn kill(&mut self, id: usize) {
+        if let Some(mut child) = self.running[id].take() {
+            _ = child.kill();
+            child.wait().unwrap();
+        }
+    }
+
+    fn run(&self, arguments: &str) -> Output {
+        self.shell(&format!("exec \"$0\" {arguments}")).output().unwrap()
+    }
+
+    #[track_caller]
+    fn ask(&self, arguments: &str) -> String {
+        let output = self.run(arguments);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
+    }
+
+    #[track_caller]
+    fn assert_refuses(&self, arguments: &str, why: &str) {
+        let output = self.run(arguments);
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(1) && error.contains(why), "{error}");
+    }
+
+    #[track_caller]
+    fn assert_logged(&self, text: &str) {
+        let read = || fs::read_to_string(self.path("1.err")).unwrap_or_default();
+        let is_found = (0..1_000).any(|_| {
+            std::thread::sleep(Duration::from_millis(10));
+            read().contains(text)
+        });
+        assert!(is_found, "{}", read());
+    }
+
+    /// Sends bytes to node 1, and returns its answer.
+    fn send(&self, bytes: &[u8]) -> String {
+        let (mut stream, mut answer) = (TcpStream::connect(("127.0.0.1", self.ports[0])).unwrap(), Vec::new());
+        // The server may hang up first.
+        _ = stream
+            .write_all(bytes)
+            .and_then(|()| stream.shutdown(std::net::Shutdown::Write));
+        _ = stream.read_to_end(&mut answer);
+        String::from_utf8_lossy(&answer).into_owned()
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        (0..self.running.len()).for_each(|id| self.kill(id));
+    }
+}
+
+fn start_one() -> Cluster {
+    let mut cluster = Cluster::new(1);
+    cluster.start(1, "");
+    cluster.ask("put a 1");
+    cluster
+}
+
+#[test]
+fn a_new_member_gets_a_snapshot_and_serves_alone() {
+    let mut cluster = Cluster::new(4);
+    (1..=4).for_each(|id| cluster.start(id, "--founders 3 --snapshot-every 10"));
+    cluster.ask("put a 1");
+    cluster.ask("load --seconds 1 --writes");
+    cluster.assert_refuses("members 1 9", "no address of n9");
+    cluster.assert_refuses("members", "name 1 to 32 voters");
+    cluster.ask("members 4");
+    (1..=4).for_each(|id| cluster.kill(id));
+    cluster.start(4, "--founders 3");
+    assert_eq!(cluster.ask("get a"), "1");
+}
+
+#[test]
+fn garbage_on_the_port_ends_only_its_connection() {
+    let cluster = start_one();
+    assert!(
+        cluster
+            .send(b"GET / HTTP/1.1\r\n\r\n")
+            .contains("not a line of this protocol")
+    );
+    cluster.send(&[b'{'; 2 << 20]);
+    cluster.assert_logged("a line is longer than 1 MiB");
+    cluster.send(&[1; 64]);
+    cluster.assert_logged("checksum");
+    assert_eq!(cluster.send(b"{\"get\":\"a\"}\n"), "{\"value\":\"1\"}\n");
+}
+
+#[test]
+fn connections_beyond_the_limit_are_turned_away() {
+    let cluster = start_one();
+    let connect = |_| TcpStream::connect(("127.0.0.1", cluster.ports[0])).unwrap();
+    let crowd: Vec<TcpStream> = (0..520).map(connect).collect();
+    cluster.assert_logged("512 connections are open");
+    drop(crowd);
+    assert_eq!(cluster.ask("get a"), "1");
+}
+
+#[test]
+fn a_torn_end_is_dropped_and_damage_is_refused() {
+    let mut cluster = start_one();
+    cluster.ask("put b 2");
+    cluster.kill(1);
+    let (path, mut bytes) = (cluster.path("1/log"), fs::read(cluster.path("1/log")).unwrap());
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    fs::write(&path, &bytes).unwrap();
+    cluster.assert_refuses("serve --id 1 --data 1", "is damaged; keep the file");
+    assert_eq!(fs::read(&path).unwrap(), bytes);
+
+    bytes[middle] ^= 1;
+    bytes.extend([40, 0, 0, 0, 7, 7]);
+    fs::write(&path, &bytes).unwrap();
+    cluster.start(1, "");
+    cluster.assert_logged("torn write at byte");
+    assert_eq!([cluster.ask("get a"), cluster.ask("get b")], ["1", "2"]);
+}
+
+#[test]
+fn a_full_disk_stops_the_server_and_loses_nothing() {
+    let mut cluster = Cluster::new(1);
+    cluster.start_after("trap '' XFSZ; ulimit -f 16;", 1, "");
+    cluster.ask("put a 1");
+    let put = format!(
+        r#"{{"propose":{{"put":{{"session":2,"sequence":9,"key":"b","value":"{}"}}}}}}"#,
+        "x".repeat(50_000)
+    );
+    assert_eq!(cluster.send(format!("{put}\n").as_bytes()), "");
+    cluster.assert_logged("make room for a second copy of it, and start again");
+    cluster.kill(1);
+    cluster.start(1, "");
+    assert_eq!([cluster.ask("get a"), cluster.ask("get b")], ["1", ""]);
+}
+
+#[test]
+fn a_directory_serves_one_node_at_a_time() {
+    let mut cluster = Cluster::new(2);
+    cluster.start(1, "--founders 1");
+    cluster.ask("put a 1");
+    cluster.assert_refuses("serve --id 2 --data 1", "another server uses it");
+    cluster.assert_refuses("serve --id 1 --data other", "cannot listen on 127.0.0.1");
+    cluster.assert_refuses("serve --id 3 --data other", "must be from 1 to 2");
+    cluster.kill(1);
+    cluster.assert_refuses("serve --id 2 --data 1", "no log of this node");
+}

@@ -1,0 +1,45 @@
+//! A client that a system brings along, such as its own client library. This is no stable interface.
+//!
+//! The engine still draws the operations, paces and retries them, and records the history. But in place of one request
+//! and one response, the system's client exchanges whatever it likes with the nodes, until it has an [`Outcome`].
+
+use super::{Answer, Attempt, ResponseOf, System};
+use crate::operation::Operation;
+use crate::workloads::Actor;
+use simulator::{ClientContext, NodeId, Time};
+use std::fmt::Debug;
+use std::panic::{RefUnwindSafe, UnwindSafe};
+
+/// The context of a client of `S`. Its timer belongs to the engine.
+pub type OwnContext<'a, S> = ClientContext<'a, Actor<S>>;
+
+/// Carries out the operations of one client or operator. An `Actor` holds it, and so has only these auto traits.
+pub trait OwnClient<S: System>: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
+    /// Begins an attempt at an operation. An earlier attempt that has no outcome yet must never get one.
+    fn call(&mut self, node: NodeId, operation: Operation, attempt: Attempt, ctx: &mut OwnContext<'_, S>);
+
+    /// Handles what a node has sent.
+    fn receive(&mut self, from: NodeId, response: ResponseOf<S>, ctx: &mut OwnContext<'_, S>);
+
+    /// Returns when the client wants to be [polled](Self::poll).
+    fn deadline(&self) -> Option<Time>;
+
+    /// Lets time pass, and returns whether the client must be [woken](Self::wake).
+    fn poll(&mut self, now: Time) -> bool;
+
+    /// Does what is due.
+    fn wake(&mut self, ctx: &mut OwnContext<'_, S>);
+
+    /// Returns how the attempt has ended, once. It must not end at the instant at which it began.
+    fn take_outcome(&mut self, now: Time) -> Option<Outcome>;
+}
+
+/// How an attempt has ended.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Outcome {
+    /// With an answer of the node that was called.
+    Answered(NodeId, Answer),
+    /// With an error, after which it may still take effect.
+    Lost,
+}

@@ -1,0 +1,42 @@
+//! The addresses and names of nodes and clients.
+//!
+//! They are in 198.18.0.0/15, which is reserved for tests (RFC 2544), so that a stray real socket reaches nobody.
+
+use simulator::{ClientId, Endpoint, NodeId};
+use std::net::{IpAddr, Ipv4Addr};
+
+const NODES: u32 = Ipv4Addr::new(198, 18, 0, 1).to_bits();
+const CLIENTS: u32 = Ipv4Addr::new(198, 19, 0, 1).to_bits();
+
+/// Who exists in a run.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Directory {
+    pub nodes: u16,
+    /// The program's own names.
+    pub resolve: fn(&str) -> Option<NodeId>,
+}
+
+pub(crate) fn to_ip(endpoint: Endpoint) -> IpAddr {
+    IpAddr::V4(Ipv4Addr::from_bits(match endpoint {
+        Endpoint::Node(node) => NODES + u32::from(node.0),
+        Endpoint::Client(client) => CLIENTS + u32::from(client.0),
+    }))
+}
+
+/// Returns whose address `ip` would be.
+pub(crate) fn to_endpoint(ip: IpAddr) -> Option<Endpoint> {
+    let IpAddr::V4(ip) = ip.to_canonical() else { return None };
+    let count_from = |first: u32| u16::try_from(ip.to_bits().checked_sub(first)?).ok();
+    let client = count_from(CLIENTS).map(|id| ClientId(id).into());
+    client.or(count_from(NODES).map(|id| NodeId(id).into()))
+}
+
+impl Directory {
+    pub(crate) fn look_up(&self, name: &str) -> Option<IpAddr> {
+        if name == "localhost" {
+            return Some(Ipv4Addr::LOCALHOST.into());
+        }
+        let node = (self.resolve)(name).or_else(|| Some(NodeId(name.strip_prefix('n')?.parse().ok()?)));
+        node.filter(|node| node.0 < self.nodes).map(|node| to_ip(node.into()))
+    }
+}

@@ -1,0 +1,220 @@
+//! A client's runtime: it carries out the engine's operations with the service's own client, one at a time.
+
+use super::host::{Host, Report};
+use super::machine::Machine;
+use super::node::format_error;
+use super::packet::Packet;
+use super::runtime::{Port, Runtime};
+use super::system::{Run, Simulated};
+use send_wrapper::SendWrapper;
+use serde_json::{Value, json};
+use simulator::{ClientId, Endpoint, Topic};
+use squall_engine::prelude::*;
+use squall_engine::system::own_client::{Outcome, OwnClient, OwnContext};
+use std::any::Any;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::panic::AssertUnwindSafe;
+use std::rc::Rc;
+use std::sync::Arc;
+use tokio::task::JoinHandle;
+
+/// The least time that a call takes, so that one which fails at once is not repeated forever at one instant.
+const CALL_MIN: Duration = Duration::from_millis(1);
+
+type Ctx<'a> = OwnContext<'a, Simulated>;
+
+/// The service's clients that are not in use, by the node for which they were made.
+type Idle = Rc<RefCell<BTreeMap<NodeId, Box<dyn Any>>>>;
+
+pub(crate) struct Client {
+    run: Arc<Run>,
+    id: ClientId,
+    /// Started by the first call. A run stays on one thread, but the engine's types do not say so.
+    started: Option<AssertUnwindSafe<SendWrapper<Started>>>,
+}
+
+struct Started {
+    runtime: Runtime,
+    idle: Idle,
+    call: Option<Call>,
+}
+
+struct Call {
+    task: JoinHandle<()>,
+    outcome: Rc<Cell<Option<Outcome>>>,
+    began: Time,
+}
+
+impl Client {
+    pub(crate) fn new(run: Arc<Run>, id: ClientId) -> Self {
+        let started = None;
+        Self { run, id, started }
+    }
+
+    fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
+        if let Some(started) = &mut self.started {
+            started.runtime.run(ctx.now().0, packet, &mut ClientPort(ctx));
+            if let Some(panic) = started.runtime.panic.take() {
+                panic.resume();
+            }
+        }
+    }
+}
+
+impl OwnClient<Simulated> for Client {
+    fn call(&mut self, node: NodeId, operation: Operation, attempt: Attempt, ctx: &mut Ctx<'_>) {
+        let (run, me, began) = (Arc::clone(&self.run), self.id.into(), ctx.now());
+        let started = self.started.get_or_insert_with(|| {
+            let seed = ctx.stream().on(Topic::Process, Stream::next_u64);
+            let runtime = run.start(me, began.0, Stream::new(seed, "tokio-client", self.id.0.into()));
+            let (idle, call) = Default::default();
+            AssertUnwindSafe(SendWrapper::new(Started { runtime, idle, call }))
+        });
+        let earlier = started.call.take().map(|call| call.task);
+        if let Some(task) = earlier.as_ref().filter(|task| !task.is_finished()) {
+            ctx.trace("call-cancelled", || json!({}));
+            task.abort();
+        }
+        let host = Host {
+            run,
+            machine: started.runtime.machine.clone(),
+            me,
+            is_wiped: false,
+        };
+        let (idle, outcome) = (Rc::clone(&started.idle), Rc::<Cell<_>>::default());
+        let ended = Rc::clone(&outcome);
+        let task = started.runtime.spawn(async move {
+            // The cancelled call gives its client back first.
+            if let Some(earlier) = earlier {
+                _ = earlier.await;
+            }
+            ended.set(Some(match attempt_call(&host, idle, node, operation, attempt).await {
+                Some(reply) => Outcome::Answered(node, Answer::new(attempt.sequence, reply)),
+                None => Outcome::Lost,
+            }));
+            host.report(Report::End);
+        });
+        started.call = Some(Call { task, outcome, began });
+        self.advance(None, ctx);
+    }
+
+    fn receive(&mut self, from: NodeId, packet: Packet, ctx: &mut Ctx<'_>) {
+        self.advance(Some((from.into(), packet)), ctx);
+    }
+
+    fn deadline(&self) -> Option<Time> {
+        let started = self.started.as_ref()?;
+        let over = started.call.as_ref().filter(|call| call.task.is_finished());
+        let over = over.map(|call| call.began + CALL_MIN);
+        started.runtime.deadline().map(Time).into_iter().chain(over).min()
+    }
+
+    fn poll(&mut self, now: Time) -> bool {
+        self.started.as_mut().is_some_and(|started| {
+            started.runtime.poll(now.0) || started.call.as_ref().is_some_and(|call| call.task.is_finished())
+        })
+    }
+
+    fn wake(&mut self, ctx: &mut Ctx<'_>) {
+        self.advance(None, ctx);
+    }
+
+    fn take_outcome(&mut self, now: Time) -> Option<Outcome> {
+        let is_over = |call: &mut Call| call.task.is_finished() && now > call.began;
+        self.started.as_mut()?.call.take_if(is_over)?.outcome.take()
+    }
+}
+
+/// Returns the reply, or `None` if the operation may or may not take effect.
+async fn attempt_call(host: &Host, idle: Idle, node: NodeId, operation: Operation, attempt: Attempt) -> Option<Reply> {
+    let service = host.run.service;
+    let known = idle.borrow_mut().remove(&node);
+    let client = match known {
+        Some(client) => Ok(client),
+        None => service.connect(host.clone(), node).await,
+    };
+    let client = client.inspect_err(|error| host.trace("connect-fails", json!({ "error": format_error(&**error) })));
+    let Ok(client) = client else {
+        return Some(Reply::Refused);
+    };
+    let mut lent = Lent {
+        client,
+        node,
+        idle,
+        is_kept: service.keeps_clients(),
+    };
+    match service.call(&mut *lent.client, operation, attempt).await {
+        Ok(reply) => {
+            lent.is_kept = true;
+            Some(reply).filter(|reply| *reply != Reply::Unknown)
+        }
+        Err(error) => {
+            host.trace("call-fails", json!({ "error": format_error(&*error) }));
+            None
+        }
+    }
+}
+
+/// A client during a call, which may end by being cancelled.
+struct Lent {
+    client: Box<dyn Any>,
+    node: NodeId,
+    idle: Idle,
+    is_kept: bool,
+}
+
+impl Drop for Lent {
+    fn drop(&mut self) {
+        if self.is_kept {
+            let client = std::mem::replace(&mut self.client, Box::new(()));
+            self.idle.borrow_mut().insert(self.node, client);
+        }
+    }
+}
+
+impl Drop for Started {
+    /// The service's clients go while their runtime is there, since their destructors may need it.
+    fn drop(&mut self) {
+        let idle = std::mem::take(&mut self.idle);
+        drop(self.runtime.spawn(async move { drop(idle) }));
+    }
+}
+
+impl fmt::Debug for Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the runtime of {}", self.id)
+    }
+}
+
+struct ClientPort<'a, 'c>(&'a mut Ctx<'c>);
+
+impl Port for ClientPort<'_, '_> {
+    fn send(&mut self, to: Endpoint, packet: Packet) {
+        self.0
+            .send(to.node().expect("a client has no route to another"), packet);
+    }
+
+    fn note(&mut self, kind: &'static str, fields: Value) {
+        self.0.trace(kind, || fields);
+    }
+
+    fn stream(&mut self) -> &mut Stream {
+        self.0.stream()
+    }
+
+    fn report(&mut self, report: Report) {
+        if let Report::Event(kind, fields) = report {
+            self.note(kind, fields);
+        }
+    }
+
+    fn serve_disk(&mut self, _: &Machine) -> bool {
+        false
+    }
+
+    fn has_lost_power(&self) -> bool {
+        false
+    }
+}

@@ -1,0 +1,281 @@
+//! The simulator's process around a node's runtime: it turns events into packets and time, and judges how `serve` ends.
+
+use super::disk::Disk;
+use super::host::{Host, Report, State};
+use super::machine::Machine;
+use super::packet::Packet;
+use super::runtime::{Port, Runtime};
+use super::system::Run;
+use serde_json::{Value, json};
+use simulator::process::Polled;
+use simulator::{Endpoint, Ratio, Topic};
+use squall_engine::logbook::Logbook;
+use squall_engine::prelude::*;
+use squall_engine::verdict::FailureKind;
+use squall_files::FileError;
+use std::any::Any;
+use std::cell::Cell;
+use std::rc::Rc;
+use std::sync::Arc;
+use tokio::task::JoinHandle;
+
+/// How long a supervisor waits before it restarts a process that has stopped.
+pub(crate) const RESTART_AFTER: Duration = Duration::from_millis(200);
+/// A process may stop for this long after an error of its disk.
+const GRACE: Duration = Duration::from_millis(1_000);
+
+/// What a node boots with.
+#[derive(Clone)]
+pub struct NodeConfig(pub(crate) Arc<Run>);
+
+/// A node of a [`Service`](super::Service), as its properties see it.
+pub struct Node {
+    run: Arc<Run>,
+    id: NodeId,
+    runtime: Runtime,
+    main: Option<JoinHandle<()>>,
+    /// What `serve` has returned.
+    result: Rc<Cell<Option<Result<(), String>>>>,
+    disk: Disk,
+    pub(crate) told: Told,
+    /// Why the node has stopped, if it should not have.
+    fault: Option<String>,
+}
+
+/// What the tasks have reported.
+#[derive(Default)]
+pub(crate) struct Told {
+    pub status: Option<NodeStatus>,
+    pub progress: Option<NodeProgress>,
+    pub state: Option<Arc<dyn State>>,
+    pub reached: Vec<&'static str>,
+    pub logbook: Option<Logbook>,
+}
+
+type Ctx<'a> = Context<'a, Node>;
+
+impl Process for Node {
+    type Config = NodeConfig;
+    type Message = Packet;
+    type Request = Packet;
+    type Response = Packet;
+
+    const POLLS_TIMER: bool = true;
+
+    fn boot(NodeConfig(run): &NodeConfig, _: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
+        let id = ctx.id();
+        // A shrunk run may give every node the same seed, so the stream is also named after the node and the boot.
+        let random = Stream::new(
+            ctx.random(),
+            "tokio-node",
+            u64::from(id.0) << 32 | u64::from(ctx.boots()),
+        );
+        let runtime = run.start(id.into(), ctx.now().0, random);
+        let host = Host {
+            run: Arc::clone(run),
+            machine: runtime.machine.clone(),
+            me: id.into(),
+            is_wiped: ctx.wiped(),
+        };
+        let result = Rc::<Cell<_>>::default();
+        let (service, returned) = (run.service, Rc::clone(&result));
+        let main = runtime.spawn(async move {
+            returned.set(Some(
+                service.serve(host.clone()).await.map_err(|error| format_error(&*error)),
+            ));
+            host.report(Report::End);
+        });
+        let mut node = Self {
+            run: Arc::clone(run),
+            id,
+            runtime,
+            main: Some(main),
+            result,
+            disk: Disk::new(Arc::clone(&run.lasting(id).names)),
+            told: Told::default(),
+            fault: None,
+        };
+        // After a kill the peers are told that the connections are gone. After a cut of the power they stay half open.
+        let resets = std::mem::take(&mut run.lasting(id).resets);
+        if !resets.is_empty()
+            && !ctx
+                .stream()
+                .on(Topic::Link, |stream| stream.chance(Ratio::from_ppm(500_000)))
+        {
+            resets.into_iter().for_each(|(to, packet)| send(to, packet, ctx));
+        }
+        // The tasks start in an event of their own, in which they can fail like in any other.
+        node.set_timer(ctx);
+        node
+    }
+
+    fn on_message(&mut self, from: NodeId, packet: Packet, ctx: &mut Ctx<'_>) {
+        self.advance(Some((from.into(), packet)), ctx);
+    }
+
+    fn on_request(&mut self, from: ClientId, packet: Packet, ctx: &mut Ctx<'_>) {
+        self.advance(Some((from.into(), packet)), ctx);
+    }
+
+    fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
+        self.advance(None, ctx);
+    }
+
+    fn poll_timer(&mut self, now: LocalTime) -> Polled<LocalTime> {
+        match self.runtime.poll(now.0) {
+            true => Polled::Due,
+            false => Polled::Idle(self.runtime.deadline().map(LocalTime)),
+        }
+    }
+
+    fn on_sync(&mut self, token: SyncToken, ctx: &mut Ctx<'_>) {
+        self.disk.end_sync(token, Ok(()));
+        self.advance(None, ctx);
+    }
+
+    fn on_sync_failed(&mut self, token: SyncToken, error: DiskError, ctx: &mut Ctx<'_>) {
+        self.disk.controller.failed_at = Some(ctx.now());
+        let is_full = error == DiskError::NoSpace;
+        self.disk
+            .end_sync(token, Err(if is_full { FileError::NoSpace } else { FileError::Io }));
+        self.advance(None, ctx);
+    }
+
+    fn is_primary(&self) -> bool {
+        self.told.status.is_some_and(|status| status.is_primary == Some(true))
+    }
+}
+
+impl Node {
+    /// Returns what the node has last given to [`Host::set_state`], if that is a `T`.
+    pub fn state<T: Any>(&self) -> Option<&T> {
+        (self.told.state.as_deref()? as &dyn Any).downcast_ref()
+    }
+
+    fn set_timer(&mut self, ctx: &mut Ctx<'_>) {
+        ctx.set_timer(self.runtime.deadline().map(LocalTime));
+    }
+
+    fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
+        let Some(main) = &self.main else { return };
+        let (disk, told) = (&mut self.disk, &mut self.told);
+        self.runtime.run(ctx.now().0, packet, &mut NodePort { ctx, disk, told });
+        if main.is_finished() {
+            return self.stop(ctx);
+        } else if let Some(panic) = self.runtime.panic.take() {
+            panic.resume();
+        }
+        self.set_timer(ctx);
+    }
+
+    /// Ends the process, because `serve` has returned or panicked.
+    fn stop(&mut self, ctx: &mut Ctx<'_>) {
+        let failed_at = self.disk.controller.failed_at;
+        // Stopping is the right answer to an error of the disk, by a panic too.
+        let has_cause = failed_at.is_some_and(|at| ctx.now().0.abs_diff(at.0) <= GRACE.0);
+        if let Some(panic) = self.runtime.panic.take().filter(|_| !has_cause) {
+            panic.resume();
+        }
+        let how = match self.result.take() {
+            Some(Ok(())) => "returned `Ok`".to_owned(),
+            Some(Err(error)) => format!("returned the error \"{error}\""),
+            None => "panicked".to_owned(),
+        };
+        ctx.trace("stops", || json!({ "serve": how }));
+        self.main = None;
+        let resets = self.runtime.machine.lock().sockets.list_resets();
+        self.runtime.stop();
+        resets.into_iter().for_each(|(to, packet)| send(to, packet, ctx));
+        ctx.set_timer(None);
+        match has_cause || self.run.service.is_supervised() {
+            true => ctx.restart(RESTART_AFTER),
+            false => self.fault = Some(how),
+        }
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        if self.main.is_some() {
+            self.run.lasting(self.id).resets = self.runtime.machine.lock().sockets.list_resets();
+        }
+    }
+}
+
+/// Returns an error with its causes, on one line.
+pub(crate) fn format_error(error: &dyn std::error::Error) -> String {
+    let mut text = error.to_string();
+    for cause in std::iter::successors(error.source(), |cause| cause.source()) {
+        text += &format!(": {cause}");
+    }
+    squall_engine::plain::line(&text).to_string()
+}
+
+fn send(to: Endpoint, packet: Packet, ctx: &mut Ctx<'_>) {
+    match to {
+        Endpoint::Node(node) => ctx.send(node, packet),
+        Endpoint::Client(client) => ctx.respond(client, packet),
+    }
+}
+
+struct NodePort<'a, 'c> {
+    ctx: &'a mut Ctx<'c>,
+    disk: &'a mut Disk,
+    told: &'a mut Told,
+}
+
+impl Port for NodePort<'_, '_> {
+    fn send(&mut self, to: Endpoint, packet: Packet) {
+        send(to, packet, self.ctx);
+    }
+
+    fn note(&mut self, kind: &'static str, fields: Value) {
+        self.ctx.trace(kind, || fields);
+    }
+
+    fn stream(&mut self) -> &mut Stream {
+        self.ctx.stream()
+    }
+
+    fn report(&mut self, report: Report) {
+        match report {
+            Report::End => {}
+            Report::Status(status) => self.told.status = Some(status),
+            Report::Progress(progress) => self.told.progress = Some(progress),
+            Report::State(state) => self.told.state = Some(state),
+            Report::Sometimes(name) => self.told.reached.push(name),
+            Report::Event(kind, fields) => self.note(kind, fields),
+            Report::Recovered(found) => self.told.logbook = Some(Logbook::new(*found, self.ctx)),
+            Report::Logged(write) => {
+                let logbook = self.told.logbook.as_mut();
+                write(logbook.expect("call `Host::open_logbook` before `Host::log`"), self.ctx);
+            }
+        }
+    }
+
+    fn serve_disk(&mut self, machine: &Machine) -> bool {
+        self.disk.serve(machine, self.ctx)
+    }
+
+    fn has_lost_power(&self) -> bool {
+        self.ctx.has_lost_power()
+    }
+}
+
+/// The property that `serve` returns only after an error of the disk.
+#[derive(Clone, Default)]
+pub(crate) struct KeepsRunning;
+
+impl Property<Node> for KeepsRunning {
+    fn judge(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
+        let Some((id, Node { fault: Some(how), .. })) = moment.node() else {
+            return Ok(());
+        };
+        let remedy = "If something restarts your server whenever it stops, say so in `Service::is_supervised`.";
+        let broken = Broken::new(
+            "stops",
+            format!("{id} has stopped with no recent error of its disk: `serve` {how}"),
+        );
+        Err(broken.of(id).reported_as(FailureKind::Panic, remedy.to_owned()))
+    }
+}

@@ -1,0 +1,208 @@
+//! What travels on the simulator's links, and how a trace shows it.
+//!
+//! A packet holds what a program has written to one connection in one turn. There are no acknowledgements: both ends
+//! share a [`Link`], in which the sender sees how much has arrived. So a story has the program's messages and little
+//! else. In exchange, data keeps flowing if only the opposite direction is cut.
+
+use serde::{Serialize, Serializer};
+use serde_json::{Value, json};
+use simulator::{Payload, Stamp};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+
+/// The kinds of packets that have no [`Description`].
+pub(crate) const KINDS: [&str; 8] = [
+    "connect", "accept", "refuse", "data", "close", "reset", "window", "datagram",
+];
+
+/// The most bytes of a packet that a trace shows.
+const BYTES_SHOWN: usize = 1_000;
+
+/// What some bytes mean, for stories and the page: see [`Service::describe`](super::Service::describe).
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Description {
+    kind: &'static str,
+    fields: Value,
+}
+
+impl Description {
+    /// Describes a message of the given kind, such as `append-entries`. `fields` is best a struct.
+    pub fn new(kind: &'static str, fields: impl Serialize) -> Self {
+        let fields = serde_json::to_value(fields).unwrap_or_else(|error| error.to_string().into());
+        Self { kind, fields }
+    }
+}
+
+pub(crate) type Describe = fn(&[u8]) -> Option<Description>;
+
+/// What the two ends of a connection share. End 0 has connected, and end 1 has accepted.
+#[derive(Debug)]
+pub(crate) struct Link {
+    pub id: u64,
+    pub addresses: [SocketAddr; 2],
+    /// What each end has got.
+    pub intakes: [Intake; 2],
+    pub is_accepted: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Intake {
+    /// The bytes that have arrived in order, plus one for the end of the stream.
+    pub received: AtomicU64,
+    /// The bytes that the program has read.
+    pub consumed: AtomicU64,
+    /// Whether the other end waits for room.
+    pub is_awaited: AtomicBool,
+    /// Whether this end was closed by its program, rather than lost.
+    pub is_closed: AtomicBool,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Segment {
+    pub offset: u64,
+    pub bytes: Arc<[u8]>,
+    pub is_last: bool,
+    pub is_repeated: bool,
+}
+
+impl Segment {
+    pub(crate) fn end(&self) -> u64 {
+        self.offset + self.bytes.len() as u64 + u64::from(self.is_last)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Signal {
+    Connect,
+    Accept,
+    Refuse,
+    Data(Segment),
+    /// The reader has made room.
+    Window,
+    Reset,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Body {
+    /// For end `to` of a connection.
+    Tcp { link: Arc<Link>, to: usize, signal: Signal },
+    Udp {
+        from: SocketAddr,
+        to: SocketAddr,
+        bytes: Arc<[u8]>,
+    },
+}
+
+/// A message on the simulated network.
+#[derive(Clone, Debug)]
+pub struct Packet {
+    pub(crate) body: Body,
+    pub(crate) describe: Describe,
+}
+
+impl Packet {
+    fn bytes(&self) -> &[u8] {
+        match &self.body {
+            Body::Tcp {
+                signal: Signal::Data(Segment { bytes, .. }),
+                ..
+            }
+            | Body::Udp { bytes, .. } => bytes,
+            Body::Tcp { .. } => &[],
+        }
+    }
+
+    fn find_description(&self) -> Option<Description> {
+        Some(self.bytes())
+            .filter(|bytes| !bytes.is_empty())
+            .and_then(self.describe)
+    }
+
+    /// Returns the place of its kind in [`KINDS`].
+    fn classify(&self) -> usize {
+        let Body::Tcp { signal, .. } = &self.body else { return 7 };
+        match signal {
+            Signal::Connect => 0,
+            Signal::Accept => 1,
+            Signal::Refuse => 2,
+            Signal::Data(segment) if segment.bytes.is_empty() => 4,
+            Signal::Data(_) => 3,
+            Signal::Reset => 5,
+            Signal::Window => 6,
+        }
+    }
+}
+
+impl Payload for Packet {
+    fn kind(&self) -> &'static str {
+        self.find_description().map_or(KINDS[self.classify()], |it| it.kind)
+    }
+
+    fn stamp(&self, stamp: &mut Stamp<'_>) {
+        let place = match &self.body {
+            Body::Tcp {
+                link,
+                signal: Signal::Data(segment),
+                ..
+            } => [link.id, segment.end()],
+            Body::Tcp { link, .. } => [link.id, link.addresses[1].port().into()],
+            Body::Udp { from, to, .. } => [from.port().into(), to.port().into()],
+        };
+        stamp.words(&[self.classify() as u64, place[0], place[1]]);
+        stamp.bytes(self.bytes());
+    }
+
+    fn size(&self) -> u64 {
+        40 + self.bytes().len() as u64
+    }
+}
+
+impl Serialize for Packet {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut fields = match self.find_description().map(|it| it.fields) {
+            Some(fields @ Value::Object(_)) => fields,
+            Some(Value::Null) => json!({}),
+            Some(value) => json!({ "value": value }),
+            None => show_bytes(self.bytes()),
+        };
+        match &self.body {
+            Body::Udp { to, .. } => fields["udp"] = to.port().into(),
+            Body::Tcp { link, signal, .. } => {
+                fields["tcp"] = link.id.into();
+                match signal {
+                    Signal::Connect | Signal::Refuse => fields["port"] = link.addresses[1].port().into(),
+                    Signal::Data(segment) => {
+                        let flags = [
+                            ("resent", segment.is_repeated),
+                            ("closes", segment.is_last && !segment.bytes.is_empty()),
+                        ];
+                        flags
+                            .iter()
+                            .filter(|flag| flag.1)
+                            .for_each(|(name, _)| fields[name] = true.into());
+                    }
+                    _ => {}
+                }
+            }
+        }
+        fields.serialize(serializer)
+    }
+}
+
+fn show_bytes(bytes: &[u8]) -> Value {
+    let is_text = |text: &&str| !text.contains(|letter: char| letter.is_control() && !letter.is_whitespace());
+    let mut fields = match str::from_utf8(bytes).ok().filter(is_text) {
+        Some("") => json!({}),
+        Some(text) => json!({ "text": text[..text.floor_char_boundary(BYTES_SHOWN)] }),
+        None => {
+            let shown = bytes.iter().take(BYTES_SHOWN);
+            json!({ "hex": shown.map(|byte| format!("{byte:02x}")).collect::<String>() })
+        }
+    };
+    if bytes.len() > BYTES_SHOWN {
+        fields["bytes"] = bytes.len().into();
+    }
+    fields
+}

@@ -1,0 +1,243 @@
+//! Runs a paused Tokio runtime from outside: up to a given time, and then until all its tasks wait.
+
+use super::chance::Cuts;
+use super::clock::{Clock, TICK};
+use super::host::Report;
+use super::machine::{Machine, State};
+use super::packet::Packet;
+use super::sockets::{Sockets, Wiring};
+use serde_json::Value;
+use simulator::{Endpoint, Stream};
+use squall_engine::panics::Swallowed;
+use std::future::poll_fn;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Poll, Waker};
+use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
+use tokio::task::JoinHandle;
+use tokio::time::{Duration, Instant, advance, sleep_until};
+
+const NO_THREADS: &str = "a simulation has no threads, but Tokio's own `fs`, `spawn_blocking`, `stdin` or `lookup_host` \
+                          wants one: take it from `squall_tokio`, also in dependencies";
+
+/// The context of a node or of a client, as far as they are alike.
+pub(crate) trait Port {
+    fn send(&mut self, to: Endpoint, packet: Packet);
+    fn note(&mut self, kind: &'static str, fields: Value);
+    fn stream(&mut self) -> &mut Stream;
+    fn report(&mut self, report: Report);
+    /// Carries out file operations, and returns whether that may have woken a task.
+    fn serve_disk(&mut self, machine: &Machine) -> bool;
+    /// Returns whether nothing has an effect any more.
+    fn has_lost_power(&self) -> bool;
+}
+
+/// What a machine starts with.
+pub(crate) struct Start {
+    pub wiring: Wiring,
+    /// The reading of its clock.
+    pub local: u64,
+    pub random: Stream,
+    pub is_surprised: Arc<AtomicBool>,
+}
+
+/// The tasks of one process. Dropping it drops them wherever they wait, as a crash does.
+pub(crate) struct Runtime {
+    /// `None` once the process has ended.
+    tokio: Option<LocalRuntime>,
+    pub machine: Machine,
+    idle: Arc<Idle>,
+    /// Tokio's clock, as the time since the start.
+    reached: u64,
+    /// When the tasks must next run.
+    planned: Option<u64>,
+    has_started: bool,
+    /// The first panic of a task.
+    pub panic: Option<Swallowed>,
+}
+
+/// Holds the waker of the future that waits for all tasks to wait. Without one, an idle runtime advances its clock.
+#[derive(Default)]
+struct Idle(Mutex<Option<Waker>>);
+
+impl Idle {
+    fn waker(&self) -> MutexGuard<'_, Option<Waker>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn wait(&self) {
+        let mut has_asked = false;
+        poll_fn(|context| match &mut *self.waker() {
+            None if has_asked => Poll::Ready(()),
+            waker => {
+                (*waker, has_asked) = (Some(context.waker().clone()), true);
+                Poll::Pending
+            }
+        })
+        .await;
+    }
+}
+
+impl Runtime {
+    pub(crate) fn new(start: Start) -> Self {
+        let (idle, mut builder, mut random) = (Arc::<Idle>::default(), Builder::new_current_thread(), start.random);
+        let parked = Arc::clone(&idle);
+        builder.enable_time().start_paused(true);
+        builder.on_thread_park(move || parked.waker().take().into_iter().for_each(Waker::wake));
+        // Tokio asks for the name before it starts the thread, which therefore never touches the real machine.
+        builder.thread_name_fn(|| panic!("{NO_THREADS}"));
+        let _seed = random.next_u64().to_le_bytes();
+        #[cfg(tokio_unstable)]
+        builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&_seed));
+        let tokio = builder.build_local(LocalOptions::default());
+        let tokio = tokio.expect("a runtime without I/O needs nothing of the system");
+        let origin = {
+            let _entered = tokio.enter();
+            Instant::now()
+        };
+        drop(Swallowed::take());
+        Self {
+            tokio: Some(tokio),
+            machine: Machine::new(State {
+                clock: Clock::new(origin, start.local, start.is_surprised),
+                random,
+                cuts: Cuts::new(start.wiring.partial),
+                jobs: start.wiring.me.node().map(|_| Default::default()),
+                sockets: Sockets::new(start.wiring),
+                reports: Vec::new(),
+                notes: Vec::new(),
+            }),
+            idle,
+            reached: 0,
+            planned: Some(0),
+            has_started: false,
+            panic: None,
+        }
+    }
+
+    pub(crate) fn spawn<T: 'static>(&self, task: impl Future<Output = T> + 'static) -> JoinHandle<T> {
+        self.tokio.as_ref().expect("the process runs").spawn_local(task)
+    }
+
+    /// Returns when to [poll](Self::poll), on the simulator's clock.
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        let state = self.machine.lock();
+        let next = self.planned.into_iter().chain(state.sockets.deadline()).min();
+        next.map(|at| state.clock.to_local(at))
+    }
+
+    /// Lets time pass until the simulator's clock reads `local`. Returns whether that has left anything to do.
+    pub(crate) fn poll(&mut self, local: u64) -> bool {
+        let mut state = self.machine.lock();
+        state.clock.follow(local);
+        let now = state.clock.now;
+        if !self.has_started || state.sockets.is_due(now) {
+            return true;
+        } else if self.planned.is_none_or(|planned| planned > now) {
+            return false;
+        }
+        let was_announced = state.clock.pass_deadlines();
+        drop(state);
+        self.drive(now, |_| false);
+        let state = self.machine.lock();
+        if state.has_effects() && !was_announced {
+            state.clock.note_surprise();
+        }
+        state.has_effects() || self.panic.is_some()
+    }
+
+    /// Handles an event: lets time pass, delivers the packet if there is one, and carries out what the tasks then do.
+    pub(crate) fn run(&mut self, local: u64, packet: Option<(Endpoint, Packet)>, port: &mut impl Port) {
+        let mut state = self.machine.lock();
+        state.clock.follow(local);
+        state.clock.note_activity();
+        state.cuts.refill(port.stream());
+        let now = state.clock.now;
+        drop(state);
+        if !std::mem::replace(&mut self.has_started, true) {
+            // It listens before the first packet arrives.
+            self.drive(now, |_| false);
+        }
+        let mut arrival = Some(packet);
+        self.drive(now, |machine| match arrival.take() {
+            Some(packet) => {
+                let sockets = &mut machine.lock().sockets;
+                sockets.expire(now, port);
+                packet
+                    .into_iter()
+                    .for_each(|(from, packet)| sockets.receive(from, packet, now, port));
+                true
+            }
+            None => flush(machine, now, port),
+        });
+    }
+
+    /// Brings Tokio's clock to `now`. Then calls `turn` before the tasks run, and each time that they all wait, until
+    /// it has woken none.
+    fn drive(&mut self, now: u64, mut turn: impl FnMut(&Machine) -> bool) {
+        let Self {
+            tokio: Some(tokio),
+            machine,
+            idle,
+            ..
+        } = self
+        else {
+            return;
+        };
+        let _entered = machine.enter();
+        let (mut reached, tick) = (self.reached, now - now % TICK);
+        // A process that was paused, or whose clock has leapt, finds all its timers overdue at once.
+        let is_gradual = self.planned.is_none_or(|planned| now < planned + TICK) && tick > reached + TICK;
+        let origin = is_gradual.then(|| machine.lock().clock.origin);
+        tokio.block_on(async {
+            if let Some(origin) = origin {
+                sleep_until(origin + Duration::from_nanos(tick)).await;
+                reached = tick;
+            }
+            if now > reached {
+                advance(Duration::from_nanos(now - reached)).await;
+            }
+            turn(machine);
+            idle.wait().await;
+            while turn(machine) {
+                idle.wait().await;
+            }
+        });
+        let clock = &mut machine.lock().clock;
+        clock.pass_deadlines();
+        (self.reached, self.planned) = (now, clock.plan());
+        self.panic = self.panic.take().or(Swallowed::take());
+    }
+
+    /// Drops all tasks.
+    pub(crate) fn stop(&mut self) {
+        let _entered = self.machine.enter();
+        // A real crash runs no destructors, so their panics are no finding. Nor may they hide the one that unwinds.
+        Swallowed::forget_those_of(|| drop(self.tokio.take()));
+        self.planned = None;
+        // These can hold the machine, which would then never be freed.
+        let mut state = self.machine.lock();
+        let left = (state.jobs.take(), std::mem::take(&mut state.reports));
+        drop(state);
+        drop(left);
+    }
+}
+
+impl Drop for Runtime {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
+
+/// Carries out the tasks' effects, and returns whether they may have more to do.
+fn flush(machine: &Machine, now: u64, port: &mut impl Port) -> bool {
+    let reports = std::mem::take(&mut machine.lock().reports);
+    reports.into_iter().for_each(|report| port.report(report));
+    let mut state = machine.lock();
+    state.notes.drain(..).for_each(|(kind, fields)| port.note(kind, fields));
+    state.cuts.refill(port.stream());
+    let has_delivered = state.sockets.flush(now, port);
+    drop(state);
+    // After a cut of the power its writes would vanish, and a task that saw that might rightly fail.
+    (port.serve_disk(machine) || has_delivered) && !port.has_lost_power()
+}

@@ -1,0 +1,277 @@
+//! Makes one of the engine's systems of a service, and holds what the machines of one run share.
+
+use super::addresses::Directory;
+use super::calls::Calls;
+use super::chance::{PARTIAL_IO, RESETS};
+use super::client::Client;
+use super::host::State;
+use super::node::{KeepsRunning, Node, NodeConfig, RESTART_AFTER};
+use super::packet::{Body, KINDS, Packet};
+use super::runtime::{Runtime, Start};
+use super::service::AnyService;
+use super::sockets::{RETRY_MAX, Wiring};
+use simulator::{Endpoint, Ratio};
+use squall_engine::Registered;
+use squall_engine::logbook::Logbook;
+use squall_engine::parameters::Parameters;
+use squall_engine::prelude::*;
+use squall_engine::scenario::{FOR_ANY_SYSTEM, Flips, Scenario};
+use squall_engine::system::own_client::OwnClient;
+use squall_engine::system::own_workload::OwnWorkload;
+use squall_files::Names;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+const SCENARIOS: [(&str, &str); 2] = [
+    (
+        "broken-connections",
+        include_str!("../../scenarios/broken-connections.toml"),
+    ),
+    ("unsynced-names", include_str!("../../scenarios/unsynced-names.toml")),
+];
+
+/// The shortest pause before TCP sends something again, in nanoseconds.
+const RETRY_MIN: u64 = 20_000_000;
+
+macro_rules! leaks {
+    ($($more:literal)?) => {
+        concat!(
+            "the usual causes:\n",
+            "  the order of a HashMap or HashSet: use BTreeMap or BTreeSet\n",
+            $($more,)?
+            "  std's Instant::now or SystemTime::now: use tokio::time::Instant or squall_tokio::wall_clock\n",
+            "  rand::rng or Uuid::new_v4: seed a generator with squall_tokio::random\n",
+            "  a static, a thread-local, a thread or std::fs: create all state in `serve`, and use squall_tokio::fs"
+        )
+    };
+}
+
+#[cfg(tokio_unstable)]
+const LEAKS: &str = leaks!();
+#[cfg(not(tokio_unstable))]
+const LEAKS: &str = leaks!("  Tokio's own select! or watch channel: build with RUSTFLAGS=\"--cfg tokio_unstable\"\n");
+
+pub(crate) struct Simulated {
+    service: &'static dyn AnyService,
+    settings: &'static [Setting],
+    message_kinds: &'static [&'static str],
+}
+
+pub(crate) fn register(service: &'static dyn AnyService) -> Registered {
+    Registered::from(Simulated {
+        service,
+        settings: [service.settings(), &[PARTIAL_IO, RESETS]].concat().leak(),
+        message_kinds: [service.message_kinds(), &KINDS].concat().leak(),
+    })
+}
+
+/// What the nodes and clients of one run have in common.
+pub(crate) struct Run {
+    pub service: &'static dyn AnyService,
+    scenario: Scenario,
+    draw: Parameters,
+    flips: Option<Flips>,
+    bug: Option<&'static PlantedBug>,
+    lasting: Vec<Mutex<Lasting>>,
+    clients: Arc<AtomicU64>,
+    connections: Arc<AtomicU64>,
+    /// For the nodes and for the clients, whether an unannounced timer has had an effect.
+    surprises: [Arc<AtomicBool>; 2],
+}
+
+/// What outlives a node's crash without being on its disk.
+#[derive(Default)]
+pub(crate) struct Lasting {
+    pub names: Arc<Mutex<Names>>,
+    /// The packets that would end the connections of the last process.
+    pub resets: Vec<(Endpoint, Packet)>,
+}
+
+impl Run {
+    pub(crate) fn cluster(&self) -> Cluster<'_> {
+        Cluster {
+            flips: self.flips,
+            bug: self.bug,
+            ..Cluster::new(&self.scenario, &self.draw)
+        }
+    }
+
+    pub(crate) fn lasting(&self, node: NodeId) -> MutexGuard<'_, Lasting> {
+        self.lasting[node.index()]
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Starts a machine whose clock reads `local`.
+    pub(crate) fn start(&self, me: Endpoint, local: u64, random: Stream) -> Runtime {
+        let cluster = me.node().map_or(self.cluster(), |node| self.cluster().at(node));
+        let read_ratio = |setting: Setting| Ratio::from_ppm(cluster.number(setting.name) as u32);
+        let wiring = Wiring {
+            me,
+            directory: Directory {
+                nodes: cluster.nodes(),
+                resolve: self.service.resolver(),
+            },
+            clients: Arc::clone(&self.clients),
+            connections: Arc::clone(&self.connections),
+            describe: self.service.describer(),
+            retry: choose_retry(&self.scenario),
+            partial: read_ratio(PARTIAL_IO),
+            resets: read_ratio(RESETS),
+        };
+        Runtime::new(Start {
+            wiring,
+            local,
+            random,
+            is_surprised: Arc::clone(&self.surprises[usize::from(me.node().is_none())]),
+        })
+    }
+}
+
+/// Returns a pause after which an answer is overdue, unless there is a fault.
+fn choose_retry(scenario: &Scenario) -> u64 {
+    let network = &scenario.network;
+    (3 * network.latency.max_ns.max(network.client_latency.max_ns)).max(RETRY_MIN)
+}
+
+impl System for Simulated {
+    type Process = Node;
+
+    fn name(&self) -> &'static str {
+        self.service.name()
+    }
+
+    fn about(&self) -> &'static str {
+        self.service.about()
+    }
+
+    fn models(&self) -> &'static [Model] {
+        Some(self.service.models())
+            .filter(|models| !models.is_empty())
+            .unwrap_or(&[Model::Register])
+    }
+
+    fn own_workload(&self, _: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        self.service.models().is_empty().then(|| Arc::new(Calls) as _)
+    }
+
+    fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> NodeConfig {
+        NodeConfig(Arc::new(Run {
+            service: self.service,
+            scenario: cluster.scenario.clone(),
+            draw: *cluster.draw,
+            flips: cluster.flips,
+            bug: cluster.bug,
+            lasting: (0..cluster.nodes()).map(|_| Mutex::default()).collect(),
+            clients: Arc::default(),
+            connections: Arc::default(),
+            surprises: Default::default(),
+        }))
+    }
+
+    fn boot_all(&self, cluster: &Cluster<'_>) -> Vec<NodeConfig> {
+        vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()]
+    }
+
+    fn own_client(&self, nodes: &[NodeConfig], id: ClientId) -> Option<Box<dyn OwnClient<Self>>> {
+        let NodeConfig(run) = nodes.first()?;
+        run.clients.fetch_add(1, Relaxed);
+        Some(Box::new(Client::new(Arc::clone(run), id)))
+    }
+
+    /// The packet is never sent.
+    fn request(&self, operation: Operation, _: Attempt) -> Option<Packet> {
+        let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
+        (!operation.is_order() || self.service.takes_command(&operation)).then(|| Packet {
+            body: Body::Udp {
+                from: nowhere,
+                to: nowhere,
+                bytes: Arc::default(),
+            },
+            describe: |_| None,
+        })
+    }
+
+    /// Only a client's own code reads packets, so this answers no operation.
+    fn answer(&self, _: Packet) -> Answer {
+        Answer::new(0, Reply::Unknown)
+    }
+
+    fn is_idempotent(&self, operation: &Operation) -> bool {
+        self.service.is_idempotent(operation)
+    }
+
+    fn list_leaks(&self) -> Option<&'static str> {
+        Some(LEAKS)
+    }
+
+    fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
+        let own = self.service.scenarios();
+        let built_in = FOR_ANY_SYSTEM.iter().copied().chain(SCENARIOS);
+        let kept: Vec<_> = built_in
+            .filter(|(name, _)| own.iter().all(|it| it.0 != *name))
+            .collect();
+        [kept, own].concat()
+    }
+
+    fn message_kinds(&self) -> &'static [&'static str] {
+        self.message_kinds
+    }
+
+    fn settings(&self) -> &'static [Setting] {
+        self.settings
+    }
+
+    fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
+        self.service.assumptions(cluster)
+    }
+
+    fn status(&self, node: &Node) -> Option<NodeStatus> {
+        node.told.status
+    }
+
+    fn progress(&self, node: &Node) -> NodeProgress {
+        let logged = || node.told.logbook.as_ref().map(Logbook::progress);
+        node.told.progress.or_else(logged).unwrap_or_default()
+    }
+
+    fn inspect(&self, node: &Node) -> impl serde::Serialize {
+        node.told.state.as_deref().map(State::show)
+    }
+
+    fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
+        node.told.reached.drain(..).for_each(|name| tell.sometimes(name));
+        node.told.logbook.as_mut().map_or(Ok(()), |book| book.tell(tell))
+    }
+
+    fn log_properties(&self) -> Vec<&'static str> {
+        self.service.log_properties()
+    }
+
+    fn properties(&self) -> Vec<OwnProperty<Node>> {
+        let about = "a node's `serve` returns only after an error of its disk";
+        let mut properties = vec![OwnProperty::new::<KeepsRunning>("keeps-running", about)];
+        properties.extend(self.service.properties());
+        properties
+    }
+
+    fn sometimes(&self) -> &'static [Sometimes] {
+        self.service.sometimes()
+    }
+
+    fn bugs(&self) -> &'static [PlantedBug] {
+        self.service.bugs()
+    }
+
+    fn obstacle(&self, survivors: &Survivors<'_, Node>) -> Option<Obstacle> {
+        self.service.obstacle(survivors)
+    }
+
+    /// When the faults end, a node may be about to restart, and TCP may have just begun its longest pause. What it
+    /// then sends may find the connection gone, and the first try at a new one may have been lost as well.
+    fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
+        let pause = RETRY_MAX.max(choose_retry(cluster.scenario));
+        Duration(RESTART_AFTER.0 + 2 * pause + self.service.catch_up(cluster).0)
+    }
+}

@@ -1,0 +1,133 @@
+//! Runs a server and a client that are given as closures.
+
+use serde_json::Value;
+use simulator::TraceEvent;
+use squall_engine::prelude::*;
+use squall_engine::run::{RunOptions, RunReport};
+use squall_engine::scenario::{self, Scenario};
+use squall_tokio::net::TcpListener;
+use squall_tokio::sim::{Error, Host, Service};
+use std::pin::Pin;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+pub(crate) type Work = Pin<Box<dyn Future<Output = Result<(), Error>>>>;
+type Program = Box<dyn Fn(Host) -> Work + Send + Sync + std::panic::RefUnwindSafe>;
+
+struct Lab {
+    name: &'static str,
+    serve: Program,
+    call: Program,
+}
+
+impl Service for Lab {
+    type Client = Host;
+
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn models(&self) -> &'static [Model] {
+        &[]
+    }
+
+    async fn serve(&self, host: Host) -> Result<(), Error> {
+        (self.serve)(host).await
+    }
+
+    async fn connect(&self, host: Host, _: NodeId) -> Result<Host, Error> {
+        Ok(host)
+    }
+
+    async fn call(&self, host: &mut Host, _: Operation, _: Attempt) -> Result<Reply, Error> {
+        (self.call)(host.clone()).await.map(|()| Reply::Done)
+    }
+
+    fn resolve(name: &str) -> Option<NodeId> {
+        (name == "server").then_some(NodeId(0))
+    }
+}
+
+/// Two nodes and one client for two seconds, a millisecond apart, with whatever `set` changes or adds.
+pub(crate) fn describe(service: impl Service, set: &[(&str, &str)], more: &str) -> Scenario {
+    let text = format!(
+        "schema = \"squall-scenario/1\"\nname = \"lab\"\n[cluster]\nnodes = 2\n[time]\nchaos = \"2s\"\n\
+         settle = \"20s\"\n[network]\nlatency = \"1ms\"\nclient_latency = \"1ms\"\n[workload]\nclients = 1\n{more}"
+    );
+    let set: Vec<_> = set
+        .iter()
+        .map(|(key, value)| (key.to_string(), value.to_string()))
+        .collect();
+    let known = squall_tokio::sim::register(service).info().known;
+    scenario::parse("lab", &text, &set, &known).unwrap_or_else(|error| panic!("{error}"))
+}
+
+pub(crate) fn with_client<
+    S: Future<Output = Result<(), Error>> + 'static,
+    C: Future<Output = Result<(), Error>> + 'static,
+>(
+    set: &[(&str, &str)],
+    more: &str,
+    serve: fn(Host) -> S,
+    call: fn(Host) -> C,
+) -> Scenario {
+    static COUNT: AtomicU32 = AtomicU32::new(0);
+    let lab = Lab {
+        name: format!("lab-{}", COUNT.fetch_add(1, Ordering::Relaxed)).leak(),
+        serve: Box::new(move |host| Box::pin(serve(host))),
+        call: Box::new(move |host| Box::pin(call(host))),
+    };
+    describe(lab, set, more)
+}
+
+/// Describes nodes whose client does nothing.
+pub(crate) fn nodes<S: Future<Output = Result<(), Error>> + 'static>(
+    set: &[(&str, &str)],
+    more: &str,
+    serve: fn(Host) -> S,
+) -> Scenario {
+    let set = [set, &[("workload.operations", "1")]].concat();
+    with_client(&set, more, serve, |_| async { Ok(()) })
+}
+
+pub(crate) fn run(scenario: &Scenario, seed: u64) -> RunReport {
+    let options = RunOptions {
+        trace: true,
+        ..RunOptions::default()
+    };
+    squall_engine::run::guarded(scenario, seed, options)
+}
+
+#[track_caller]
+pub(crate) fn pass(scenario: &Scenario, seed: u64) -> RunReport {
+    let report = run(scenario, seed);
+    assert_eq!(report.failure, None, "seed {seed}");
+    report
+}
+
+pub(crate) fn list<'a>(report: &'a RunReport, kind: &'a str) -> impl Iterator<Item = &'a TraceEvent> {
+    report.trace.iter().filter(move |event| event.kind == kind)
+}
+
+/// Tells the test something, through the trace.
+pub(crate) fn say(host: &Host, what: impl serde::Serialize) {
+    host.trace("says", serde_json::json!({ "what": what }));
+}
+
+pub(crate) fn said(report: &RunReport) -> Vec<Value> {
+    list(report, "says")
+        .map(|event| event.fields.get("what").unwrap().clone())
+        .collect()
+}
+
+pub(crate) async fn listen() -> TcpListener {
+    TcpListener::bind("0.0.0.0:7").await.unwrap()
+}
+
+pub(crate) async fn forever() -> Result<(), Error> {
+    std::future::pending().await
+}
+
+/// A fault at one moment.
+pub(crate) fn fault(kind: &str, at: &str, more: &str) -> String {
+    format!("[[fault]]\nkind = \"{kind}\"\nat = \"{at}\"\n{more}\n")
+}
