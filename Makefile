@@ -1,7 +1,7 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shares bugs-table mutants mutants-slice ci
-.PHONY: test-tokio cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
+.PHONY: lint-format test-tokio cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-16s %s\n", $$1, $$2}'
@@ -11,7 +11,7 @@ demo: ## from a fresh clone: check five seeds of every built-in scenario, then f
 	cargo run --profile demo --quiet -- sweep leader-isolation --bug L2; test $$? -eq 100
 	cat target/squall/failures/read-freshness--stale-read/explained.txt
 
-NO_TOKIO = --exclude squall-tokio --exclude kv-server --exclude kv-server-simulated
+NO_TOKIO = --exclude squall-tokio --exclude kv-server --exclude kv-server-simulated --exclude notes
 WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
 TEST = cargo test $(WITH_TOKIO) $(NO_TOKIO)
 
@@ -47,7 +47,9 @@ lint-programs: ## lint the Go and Python of the examples (needs Go, ruff and myp
 	mypy --strict --cache-dir target/programs/mypy examples/programs/python
 
 test-tokio: ## the tests of Tokio nodes and of the server, real and simulated, which compile Tokio and hyper
-	cargo test $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite $(ARGS)
+	cargo test $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite
+	cargo build $(WITH_TOKIO) --example simulate
+	cargo test $(WITH_TOKIO) --test guide -- --ignored tokio
 
 cluster: ## run three servers on the loopback interface until Ctrl-C, with their data in target/cluster
 	cargo build -p kv-server
@@ -61,7 +63,7 @@ test-public: ## test against public histories and conformance files, in SQUALL_P
 	SQUALL_PUBLIC="$(abspath $(SQUALL_PUBLIC))" $(TEST) --test suite -- --ignored public_
 
 test-guide: ## test the pages of the guide that need python3, or the programs that `make test` builds
-	$(TEST) --test guide -- --ignored --skip fleets --skip programs
+	$(TEST) --test guide -- --ignored --skip fleets --skip programs --skip tokio
 
 released: ## check that programs written against a release still compile (needs the git history)
 	tools/released/check
@@ -112,15 +114,20 @@ picture: ## regenerate docs/page.png, the README's screenshot of a planted bug (
 	npm install --silent --no-audit --no-fund --prefix target/page playwright-core@1
 	node squall/tests/page/picture.mjs "$${CARGO_TARGET_DIR:-target}/debug/squall" target/page docs
 
-LINTED = --features squall-cli/queue,squall-cli/programs
-
-lint: ## formatting, and clippy with warnings denied
+lint-format:
 	cargo fmt --all --check
-	cargo clippy --workspace --all-targets $(LINTED) -- -D warnings
+
+lint: lint-format ## formatting, and clippy with warnings denied
+	cargo clippy --workspace --all-targets --features squall-cli/queue,squall-cli/programs -- -D warnings
 	cargo clippy -p raft-core -- -D warnings
 
 lint-more: ## clippy without the default features, the documentation, and the fuzz targets (needs a C++ compiler)
 	cargo clippy --manifest-path tools/fuzz/Cargo.toml --target-dir target/apart -- -D warnings
+	rustfmt --edition 2024 --check tools/bench/tokio/src/*.rs
+	for simulator in squall turmoil madsim; do \
+	    RUSTFLAGS=$$([ $$simulator != madsim ] || echo --cfg madsim) cargo clippy --features $$simulator \
+	        --manifest-path tools/bench/tokio/Cargo.toml --target-dir target/apart -- -D warnings || exit; \
+	done
 	cargo clippy -p simulator --features log,tracing -- -D warnings
 	cargo clippy -p squall-cli -p same-features --no-default-features -- -D warnings
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps
@@ -132,6 +139,7 @@ lint-tools: ## lint the tools outside the workspace, and their scripts (needs sh
 	done
 	cargo fmt --manifest-path tools/fuzz/Cargo.toml --check
 	shellcheck -x .ci/run .ci/rustc fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
+	shellcheck examples/server/bench examples/server/cluster examples/server/drill tools/bench/tokio/run
 	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check
 
 no-std: ## proof that raft-core needs no standard library
@@ -152,6 +160,11 @@ bench: ## throughput per CPU-second, in turns with raft-rs (needs protoc) and wi
 bench-programs: ## events a CPU-second of a Go module and of a Python child (needs Go and jq)
 	cargo build -p squall-cli --features programs
 	tools/bench/programs/run "$${CARGO_TARGET_DIR:-target}/debug/squall" target/programs/bench
+
+bench-tokio: ## one Tokio program in turns under Squall, turmoil and madsim; then real servers, beside the disk's rate of syncs
+	tools/bench/tokio/run target/bench-tokio
+	cargo build --release -p kv-server
+	examples/server/bench "$${CARGO_TARGET_DIR:-target}/release/kv-server" target/bench-server
 
 instructions: ## compare the instructions of six workloads with tools/bench/instructions.json, or write it with UPDATE=1 (needs valgrind)
 	cargo run --release -p squall-bench -- instructions tools/bench/instructions.json $(if $(UPDATE),--update)
@@ -202,5 +215,5 @@ package: ## write the .crate files and an archive of the binary to target/packag
 test-install: ## install from those packages and from git, outside the checkout, and try both (needs jq)
 	tools/package/test-install
 
-ci: ## what CI runs; ARGS=--all adds the slow tests, test-queue, programs, lint-more, two sweeps, outside, test-install, mutants-slice, foreign and a campaign over commits
+ci: ## what CI runs; ARGS=--all adds the slow tests, test-queue, programs, lint, lint-more, two sweeps, outside, test-install, mutants-slice, foreign and a campaign over commits
 	bash .ci/run $(ARGS)

@@ -65,7 +65,7 @@ impl Terminal {
     fn run(&mut self, command: &str) -> String {
         let beside = squall().with_file_name("");
         let script = format!(
-            "exec 2>&1; PATH=\"{}:$PATH\"
+            "exec 2>&1; PATH=\"{0}:{0}/examples:$PATH\"
              patient() {{
                  program=$1 command=$2; shift 2
                  [ $command != sweep ] || set -- --shrink-time 10m \"$@\"
@@ -73,7 +73,8 @@ impl Terminal {
              }}
              squall() {{ patient squall \"$@\"; }}
              cargo() {{ shift 2; patient my-store \"$@\"; }}
-             (exit {}); {command}",
+             simulate() {{ patient simulate \"$@\"; }}
+             (exit {1}); {command}",
             beside.display(),
             self.code
         );
@@ -255,6 +256,8 @@ pages! {
     fleets "docs/guide/fleets.md";
     #[ignore = "needs Go and the feature `programs`: `make programs` runs it"]
     programs "docs/guide/programs.md";
+    #[ignore = "needs the example that `make test-tokio` builds, which also runs it"]
+    tokio "docs/guide/tokio.md";
     small_scopes "docs/guide/small-scopes.md";
     determinism "docs/guide/determinism.md";
     settings "docs/reference/settings.md";

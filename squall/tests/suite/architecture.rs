@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// Each library, and the packages of this workspace that it may use outside its tests.
-const LAYERS: [(&str, &[&str]); 18] = [
+const LAYERS: [(&str, &[&str]); 20] = [
     ("raft-core", &[]),
     ("simulator", &[]),
     ("checker", &[]),
@@ -68,8 +68,10 @@ const LAYERS: [(&str, &[&str]); 18] = [
     ),
     (
         "squall-program",
-        &["squall-base", "squall-engine", "simulator", "checker"],
+        &["squall-base", "squall-engine", "squall-files", "simulator", "checker"],
     ),
+    ("squall-files", &["simulator"]),
+    ("squall-tokio", &["squall-engine", "squall-files", "simulator"]),
     ("abd-register", &["squall"]),
     ("paxos", &["squall"]),
     ("primary-backup", &["squall"]),
@@ -177,11 +179,28 @@ fn adding_proptest_changes_no_feature_of_a_crate_under_squall() {
 
 #[test]
 fn the_tests_build_no_database_and_no_compiler() {
-    let crates = compiled_for("--workspace --exclude squall-queue --exclude squall-program -e normal,dev");
+    let apart = [
+        "squall-queue",
+        "squall-program",
+        "squall-tokio",
+        "kv-server",
+        "kv-server-simulated",
+        "notes",
+    ];
+    let crates = compiled_for(&format!(
+        "--workspace --exclude {} -e normal,dev",
+        apart.join(" --exclude ")
+    ));
     assert!(crates.contains("proptest"), "{crates:?}");
     for heavy in ["sqlx", "ring", "rustls", "tokio", "wasmtime"] {
         assert!(!crates.contains(heavy), "`make test` must do without {heavy}");
     }
+}
+
+#[test]
+fn a_real_server_compiles_nothing_of_the_simulation() {
+    let crates = compiled_for("-p kv-server -e normal");
+    assert!(crates.contains("tokio") && !crates.contains("simulator"), "{crates:?}");
 }
 
 /// Stable `rustfmt` does not wrap comments. Table rows and example lines cannot be wrapped, so they are exempt.

@@ -18,7 +18,13 @@ pub(crate) fn describe(bytes: &[u8]) -> Option<Description> {
             Request::Members(members) => Description::new("members", members),
         });
     } else if let Ok(response) = serde_json::from_slice::<Response>(bytes) {
-        return Some(Description::new("answer", json!({ "is": response })));
+        return Some(match response {
+            Response::Value(value) => Description::new("value", value),
+            Response::Opened(session) => Description::new("opened", json!({ "session": session })),
+            Response::Done => Description::new("done", ()),
+            Response::Retry(leader) => Description::new("retry", json!({ "leader": leader })),
+            other => Description::new("answer", json!({ "is": other })),
+        });
     }
     let mut decoder = Decoder::new(Limits::default());
     decoder.push(bytes);

@@ -1,1 +1,94 @@
-//! Tests.
+//! The server passes in simulation, and each of its mistakes is found, shrunk and explained.
+
+use std::path::Path;
+use std::process::Command;
+
+/// Runs the command line in `folder`, and returns what it printed.
+#[track_caller]
+fn run(folder: &Path, arguments: &str, code: i32) -> String {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_kv-server-simulated"));
+    let output = command.args(arguments.split(' ')).current_dir(folder).output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!(output.status.code(), Some(code), "{arguments}: {text}");
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+const SHORT: &str = "--set time.chaos=3s --set workload.operations=40";
+
+#[test]
+fn it_passes_with_every_kind_of_fault_and_runs_alike_twice() {
+    let folder = tempfile::tempdir().unwrap();
+    let scenarios = "broken-connections changing-members kills-and-power-cuts unsynced-names";
+    let text = run(
+        folder.path(),
+        &format!("sweep {scenarios} --seeds 0..1 {SHORT} --verify-determinism all"),
+        0,
+    );
+    assert!(text.contains("PASS 4 runs of 4 scenarios, 4 of them twice"), "{text}");
+}
+
+#[test]
+fn each_mistake_is_found_where_the_server_passes() {
+    for (bug, scenario, signature) in [
+        (
+            "reply-before-sync",
+            "unsynced-names --set cluster.nodes=1 --set disk.sync=40ms",
+            "linearizable/kv",
+        ),
+        ("no-directory-sync", "unsynced-names", "linearizable/kv"),
+        (
+            "short-read",
+            "unsynced-names --set system.partial_io=100%",
+            "keeps-running/stops",
+        ),
+        (
+            "no-reconnect",
+            "unsynced-names --set cluster.nodes=3 --set network.loss=20% --set system.resets=100%",
+            "recovers/",
+        ),
+        ("cancelled-call", "broken-connections", "linearizable/"),
+        (
+            "dropped-error",
+            "unsynced-names --set disk.error=5%",
+            "keeps-running/stops",
+        ),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let options = "--seeds 0..40 -j 1 --shrink off --verify-determinism off --set time.chaos=3s";
+        let text = run(
+            folder.path(),
+            &format!("sweep {scenario} {options} --bug {bug}"),
+            100 + i32::from(bug == "no-reconnect"),
+        );
+        let seed = text.split(' ').find(|word| word.starts_with("0x")).unwrap();
+        assert!(text.contains(signature), "{bug}: {text}");
+        run(
+            folder.path(),
+            &format!("run {scenario} --set time.chaos=3s --seed {seed}"),
+            0,
+        );
+    }
+}
+
+#[test]
+fn a_failure_is_shrunk_replayed_told_and_drawn() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |arguments: &str, code| run(folder.path(), arguments, code);
+    let sweep = "sweep unsynced-names --set cluster.nodes=1 --set time.chaos=2s --set workload.operations=5";
+    run(
+        &format!("{sweep} --bug no-directory-sync -j 1 --out out --shrink-time 10m"),
+        100,
+    );
+    let failure = "out/failures/linearizable--kv";
+    assert!(run(&format!("replay {failure}/capsule.json --expect same"), 0).contains("every event is the same"));
+    let story = run(&format!("explain {failure}"), 0);
+    for part in [
+        "shrunk from",
+        "receives a request from c0: put (",
+        "unsynced changes of file names",
+        "is now leader",
+    ] {
+        assert!(story.contains(part), "{part}: {story}");
+    }
+    assert!(folder.path().join(failure).join("view.html").is_file());
+}

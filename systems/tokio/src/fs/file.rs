@@ -27,6 +27,8 @@ pub struct File(Either<tokio::fs::File, Simulated>);
 struct Simulated {
     machine: Machine,
     entry: Entry,
+    /// The path by which it was opened, for the trace.
+    path: Arc<str>,
     options: OpenOptions,
     /// Operations read it when their turn comes.
     position: Arc<AtomicU64>,
@@ -36,13 +38,17 @@ struct Simulated {
 }
 
 impl File {
-    pub(super) fn simulate(machine: Machine, entry: Entry, options: OpenOptions) -> Self {
-        Self(Either::Simulated(Simulated::new(
+    pub(super) fn simulate(machine: Machine, entry: Entry, path: &str, options: OpenOptions) -> Self {
+        Self(Either::Simulated(Simulated {
             machine,
             entry,
+            path: path.into(),
             options,
-            Arc::default(),
-        )))
+            position: Arc::default(),
+            reading: None,
+            writing: None,
+            seeking: None,
+        }))
     }
 
     pub fn options() -> OpenOptions {
@@ -67,13 +73,15 @@ impl File {
     }
 
     pub async fn try_clone(&self) -> io::Result<Self> {
-        Ok(Self(match &self.0 {
-            Either::Real(real) => Either::Real(real.try_clone().await?),
-            Either::Simulated(it) => {
-                let (machine, position) = (it.machine.clone(), Arc::clone(&it.position));
-                Either::Simulated(Simulated::new(machine, it.entry.clone(), it.options.clone(), position))
-            }
-        }))
+        let it = match &self.0 {
+            Either::Real(real) => return real.try_clone().await.map(Self::from),
+            Either::Simulated(it) => it,
+        };
+        let mut clone = Self::simulate(it.machine.clone(), it.entry.clone(), &it.path, it.options.clone());
+        if let Either::Simulated(clone) = &mut clone.0 {
+            clone.position = Arc::clone(&it.position);
+        }
+        Ok(clone)
     }
 
     pub async fn sync_all(&self) -> io::Result<()> {
@@ -127,18 +135,6 @@ impl From<tokio::fs::File> for File {
 }
 
 impl Simulated {
-    fn new(machine: Machine, entry: Entry, options: OpenOptions, position: Arc<AtomicU64>) -> Self {
-        Self {
-            machine,
-            entry,
-            options,
-            position,
-            reading: None,
-            writing: None,
-            seeking: None,
-        }
-    }
-
     fn find_handle(&self, is_allowed: bool) -> io::Result<Handle> {
         match &self.entry {
             Entry::Directory(_) => Err(to_io_error(FileError::IsDirectory)),
@@ -157,7 +153,7 @@ impl Simulated {
         if kept < len {
             state
                 .notes
-                .push((kind, json!({ "file": self.entry.inode(), "bytes": kept, "of": len })));
+                .push((kind, json!({ "file": &*self.path, "bytes": kept, "of": len })));
         }
         kept
     }

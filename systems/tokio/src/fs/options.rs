@@ -71,6 +71,11 @@ impl OpenOptions {
             }
         };
         let entry = submit(path.as_ref(), work).expect("this is a simulation").await?;
-        Ok(File::simulate(machine, entry, self.clone()))
+        Ok(File::simulate(
+            machine,
+            entry,
+            &path.as_ref().to_string_lossy(),
+            self.clone(),
+        ))
     }
 }

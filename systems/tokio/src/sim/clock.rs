@@ -6,8 +6,8 @@
 //! - The functions of `crate::time` *announce* their deadlines.
 //! - For all others, such as those of a dependency, the runtime is polled at growing intervals: a thirty-second of the
 //!   time for which it has been quiet, and at least Tokio's tick. Tasks still see such a timer fire on time, but what
-//!   they then send leaves with the next poll, as if the process had been slow. Until one has had any effect in the
-//!   run, only the start of the process counts as the end of quiet.
+//!   they then send leaves with the next poll, as if the process had been slow. Until a poll has found one with
+//!   an effect, only the start of the process counts as the end of quiet, and tasks too may see such a timer late.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -79,6 +79,13 @@ impl Clock {
         }
     }
 
+    /// Returns whether an announced deadline has passed.
+    pub(crate) fn is_due(&self) -> bool {
+        self.announced
+            .first()
+            .is_some_and(|(at, _)| *at <= self.now - self.now % TICK)
+    }
+
     /// Forgets the announced deadlines that have passed, and returns whether there were any.
     pub(crate) fn pass_deadlines(&mut self) -> bool {
         let (tick, mut has_passed) = (self.now - self.now % TICK, false);
@@ -96,17 +103,17 @@ impl Clock {
         self.active_at = self.now;
     }
 
+    pub(crate) fn is_surprised(&self) -> bool {
+        self.is_surprised.load(Relaxed)
+    }
+
     pub(crate) fn note_surprise(&self) {
         self.is_surprised.store(true, Relaxed);
     }
 
     /// Returns when the runtime must next run, if nothing arrives.
     pub(crate) fn plan(&self) -> Option<u64> {
-        let quiet_since = if self.is_surprised.load(Relaxed) {
-            self.active_at
-        } else {
-            0
-        };
+        let quiet_since = if self.is_surprised() { self.active_at } else { 0 };
         let pause = ((self.now - quiet_since) / QUIET_PER_POLL).max(TICK);
         let poll = (self.now + pause) / TICK * TICK;
         let announced = self.announced.first().map(|(at, _)| at.next_multiple_of(TICK));

@@ -176,12 +176,12 @@ impl Node {
         if let Some(panic) = self.runtime.panic.take().filter(|_| !has_cause) {
             panic.resume();
         }
-        let how = match self.result.take() {
-            Some(Ok(())) => "returned `Ok`".to_owned(),
-            Some(Err(error)) => format!("returned the error \"{error}\""),
-            None => "panicked".to_owned(),
+        let (how, fields) = match self.result.take() {
+            Some(Ok(())) => ("returned `Ok`".to_owned(), json!({})),
+            Some(Err(error)) => (format!("returned the error \"{error}\""), json!({ "error": error })),
+            None => ("panicked".to_owned(), json!({ "by": "panic" })),
         };
-        ctx.trace("stops", || json!({ "serve": how }));
+        ctx.trace("stop", || fields);
         self.main = None;
         let resets = self.runtime.machine.lock().sockets.list_resets();
         self.runtime.stop();

@@ -10,9 +10,10 @@ use serde_json::Value;
 use simulator::{Endpoint, Stream};
 use squall_engine::panics::Swallowed;
 use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Poll, Waker};
+use std::task::{Context, Poll, Waker};
 use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
 use tokio::task::JoinHandle;
 use tokio::time::{Duration, Instant, advance, sleep_until};
@@ -52,6 +53,8 @@ pub(crate) struct Runtime {
     /// When the tasks must next run.
     planned: Option<u64>,
     has_started: bool,
+    /// Whether the tasks have just run in a poll, and only their effects are left.
+    is_polled: bool,
     /// The first panic of a task.
     pub panic: Option<Swallowed>,
 }
@@ -111,6 +114,7 @@ impl Runtime {
             reached: 0,
             planned: Some(0),
             has_started: false,
+            is_polled: false,
             panic: None,
         }
     }
@@ -136,14 +140,15 @@ impl Runtime {
         } else if self.planned.is_none_or(|planned| planned > now) {
             return false;
         }
-        let was_announced = state.clock.pass_deadlines();
+        let is_announced = state.clock.is_due();
         drop(state);
         self.drive(now, |_| false);
         let state = self.machine.lock();
-        if state.has_effects() && !was_announced {
+        if state.has_effects() && !is_announced {
             state.clock.note_surprise();
         }
-        state.has_effects() || self.panic.is_some()
+        self.is_polled = state.has_effects() || self.panic.is_some();
+        self.is_polled
     }
 
     /// Handles an event: lets time pass, delivers the packet if there is one, and carries out what the tasks then do.
@@ -157,6 +162,10 @@ impl Runtime {
         if !std::mem::replace(&mut self.has_started, true) {
             // It listens before the first packet arrives.
             self.drive(now, |_| false);
+        }
+        if std::mem::take(&mut self.is_polled) && !flush(&self.machine, now, port) {
+            self.planned = self.machine.lock().clock.plan();
+            return;
         }
         let mut arrival = Some(packet);
         self.drive(now, |machine| match arrival.take() {
@@ -175,37 +184,39 @@ impl Runtime {
     /// Brings Tokio's clock to `now`. Then calls `turn` before the tasks run, and each time that they all wait, until
     /// it has woken none.
     fn drive(&mut self, now: u64, mut turn: impl FnMut(&Machine) -> bool) {
-        let Self {
-            tokio: Some(tokio),
-            machine,
-            idle,
-            ..
-        } = self
-        else {
+        let (Some(tokio), machine, idle) = (&self.tokio, &self.machine, &self.idle) else {
             return;
         };
         let _entered = machine.enter();
-        let (mut reached, tick) = (self.reached, now - now % TICK);
-        // A process that was paused, or whose clock has leapt, finds all its timers overdue at once.
-        let is_gradual = self.planned.is_none_or(|planned| now < planned + TICK) && tick > reached + TICK;
-        let origin = is_gradual.then(|| machine.lock().clock.origin);
+        let (tick, planned) = (now - now % TICK, self.planned.unwrap_or(u64::MAX));
+        let state = machine.lock();
+        let is_watching = state.clock.is_surprised() || now >= planned && !state.clock.is_due();
+        let origin = state.clock.origin;
+        drop(state);
+        // Tokio walks through the timers that it alone knows. But a process that was paused, or whose clock has leapt,
+        // finds them all overdue at once.
+        let walks = is_watching && tick > self.reached + TICK && now < planned.saturating_add(TICK);
+        if !walks {
+            let _entered = tokio.enter();
+            leap(now - self.reached);
+        }
         tokio.block_on(async {
-            if let Some(origin) = origin {
+            if walks {
                 sleep_until(origin + Duration::from_nanos(tick)).await;
-                reached = tick;
-            }
-            if now > reached {
-                advance(Duration::from_nanos(now - reached)).await;
+                leap(now - tick);
             }
             turn(machine);
-            idle.wait().await;
-            while turn(machine) {
+            // Tokio looks at its timers once all tasks wait. If that may have woken some, they must run too.
+            let mut may_be_due = is_watching && tick > self.reached || now >= planned;
+            loop {
                 idle.wait().await;
+                let is_due = machine.lock().clock.pass_deadlines();
+                if !std::mem::take(&mut may_be_due) && !is_due && !turn(machine) {
+                    break;
+                }
             }
         });
-        let clock = &mut machine.lock().clock;
-        clock.pass_deadlines();
-        (self.reached, self.planned) = (now, clock.plan());
+        (self.reached, self.planned) = (now, machine.lock().clock.plan());
         self.panic = self.panic.take().or(Swallowed::take());
     }
 
@@ -226,6 +237,13 @@ impl Runtime {
 impl Drop for Runtime {
     fn drop(&mut self) {
         self.stop();
+    }
+}
+
+/// Advances the clock of the current runtime. Tokio does that at the first poll, and would then only yield.
+fn leap(nanoseconds: u64) {
+    if nanoseconds > 0 {
+        _ = pin!(advance(Duration::from_nanos(nanoseconds))).poll(&mut Context::from_waker(Waker::noop()));
     }
 }
 

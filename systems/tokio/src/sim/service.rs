@@ -51,6 +51,11 @@ pub trait Service: Send + Sync + RefUnwindSafe + 'static {
     /// [`Reply::Refused`].
     async fn call(&self, client: &mut Self::Client, operation: Operation, attempt: Attempt) -> Result<Reply, Error>;
 
+    /// Returns whether the program is one server rather than a cluster. It then gets scenarios of one node.
+    fn is_single(&self) -> bool {
+        false
+    }
+
     /// Returns whether a client is used again after a call that has failed or was dropped. By default a new one is
     /// made. Say yes to test that yours reconnects, and is safe to cancel.
     fn keeps_clients(&self) -> bool {
@@ -192,6 +197,7 @@ macro_rules! any_service {
 any_service! {
     fn name() -> &'static str;
     fn models() -> &'static [Model];
+    fn is_single() -> bool;
     fn keeps_clients() -> bool;
     fn is_supervised() -> bool;
     fn is_idempotent(operation: &Operation) -> bool;

@@ -23,13 +23,16 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-const SCENARIOS: [(&str, &str); 2] = [
-    (
-        "broken-connections",
-        include_str!("../../scenarios/broken-connections.toml"),
-    ),
-    ("unsynced-names", include_str!("../../scenarios/unsynced-names.toml")),
-];
+macro_rules! scenarios {
+    ($folder:literal: $($name:literal),+) => {
+        &[$(($name, include_str!(concat!("../../scenarios/", $folder, $name, ".toml")))),+]
+    };
+}
+
+/// What a cluster gets beside the generic scenarios.
+const OF_CLUSTER: &[(&str, &str)] = scenarios!("": "broken-connections", "unsynced-names");
+const OF_SINGLE: &[(&str, &str)] =
+    scenarios!("single/": "calm", "broken-connections", "pauses", "crashes", "failing-disks", "unsynced-names");
 
 /// The shortest pause before TCP sends something again, in nanoseconds.
 const RETRY_MIN: u64 = 20_000_000;
@@ -208,7 +211,11 @@ impl System for Simulated {
 
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
         let own = self.service.scenarios();
-        let built_in = FOR_ANY_SYSTEM.iter().copied().chain(SCENARIOS);
+        let built_in = match self.service.is_single() {
+            true => OF_SINGLE.to_vec(),
+            false => [FOR_ANY_SYSTEM, OF_CLUSTER].concat(),
+        };
+        let built_in = built_in.into_iter();
         let kept: Vec<_> = built_in
             .filter(|(name, _)| own.iter().all(|it| it.0 != *name))
             .collect();
@@ -237,7 +244,8 @@ impl System for Simulated {
     }
 
     fn inspect(&self, node: &Node) -> impl serde::Serialize {
-        node.told.state.as_deref().map(State::show)
+        let state = node.told.state.as_deref();
+        state.map_or_else(|| serde_json::json!({}), State::show)
     }
 
     fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {

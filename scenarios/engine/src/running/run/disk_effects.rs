@@ -11,12 +11,13 @@ const LOSSES: [(DiskEffect, &str); 2] = [
     (
         DiskEffect::CachedDataLost,
         "restarted with data that was only in the page cache, and lost it later. What a node reads at boot is durable \
-         only if it comes from `DiskImage::synced`, or after `File::drop_cache` and a sync of its own.",
+         only once it has written and synced it again. A `Process` can also take it from `DiskImage::synced`, or call \
+         `File::drop_cache` and sync.",
     ),
     (
         DiskEffect::NameLost,
-        "lost the creation, renaming or removal of a file in a power cut. That is durable only after \
-         `Context::sync_directory`.",
+        "lost the creation, renaming or removal of a file in a power cut. That is durable only after a sync of its \
+         directory, which in a `Process` is `Context::sync_directory`.",
     ),
 ];
 
