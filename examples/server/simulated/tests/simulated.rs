@@ -46,7 +46,7 @@ fn each_mistake_is_found_where_the_server_passes() {
             "unsynced-names --set cluster.nodes=3 --set network.loss=20% --set system.resets=100%",
             "recovers/",
         ),
-        ("cancelled-call", "broken-connections", "linearizable/"),
+        ("cancelled-call", "pauses --set workload.timeout=100ms", "linearizable/"),
         (
             "dropped-error",
             "unsynced-names --set disk.error=5%",
@@ -58,7 +58,7 @@ fn each_mistake_is_found_where_the_server_passes() {
         let text = run(
             folder.path(),
             &format!("sweep {scenario} {options} --bug {bug}"),
-            100 + i32::from(bug == "no-reconnect"),
+            if bug == "no-reconnect" { 102 } else { 100 },
         );
         let seed = text.split(' ').find(|word| word.starts_with("0x")).unwrap();
         assert!(text.contains(signature), "{bug}: {text}");

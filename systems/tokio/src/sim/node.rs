@@ -276,6 +276,6 @@ impl Property<Node> for KeepsRunning {
             "stops",
             format!("{id} has stopped with no recent error of its disk: `serve` {how}"),
         );
-        Err(broken.of(id).reported_as(FailureKind::Panic, remedy.to_owned()))
+        Err(broken.of(id).reported_as(FailureKind::Safety, remedy.to_owned()))
     }
 }
