@@ -9,6 +9,7 @@
 //! | [`linearizability`] | whether a history is linearizable in a model, with a proof either way |
 //! | [`consistency`] | whether it is sequentially consistent, or would be linearizable if reads were stale within a bound |
 //! | [`eventual`], [`kafka`] | whether sets and counters converge, and whether logs keep their messages; both report [`findings`] |
+//! | `transactions` | whether transactions meet an isolation level, and which anomalies they show |
 //! | [`brute`] | linearizability of a few operations, decided by trying every order |
 //! | [`properties`] | safety properties of replicated logs, checked online over plain observations |
 //!

@@ -5,6 +5,10 @@
 //! implementation, and its judge checks the real properties. Time is reduced to which node may act next. Any violation
 //! within the [`Bounds`] is found, by the shortest path. A clean result covers all states, not a random sample.
 //!
+//! Inside, a state is a few integers: node states, message sets and judge states are interned (`table`, `network`,
+//! `judges`). States are compared by hash (`visited`), so a `Hash` should cover only what can affect the future.
+//! `search/reductions` has symmetry, sleep sets and early answers, each with its argument.
+//!
 //! In this example, two nodes add up the numbers they receive, and together break a rule:
 //!
 //! ```

@@ -42,7 +42,30 @@
 //! `configuration` and `quorum` (membership and majorities). Committed entries leave through `commit`, and everything
 //! else through the outbox, which [`Raft::poll_output`] drains.
 //!
-//! Each guard of the algorithm is implemented in one place, and named as in the paper:
+//! The other modules:
+//!
+//! | module | owns |
+//! |---|---|
+//! | `types`, `message`, `io` | the vocabulary: entries and their ids, messages, inputs and outputs |
+//! | `status` | the view of a server from outside |
+//! | `membership` | changes by joint consensus or in one step; replication sessions with members |
+//! | `promises` | the promises that a node may have forgotten |
+//! | `state_hash` | server equivalence: a `Hash` that ignores time, randomness and names |
+//! | `sessions` | the exactly-once session table; part of the state machine, outside the core |
+//! | `wire` (feature) | a Protocol Buffers codec with checksums and limits; outside the core |
+//! | `bugs` (feature) | the planted bugs: `mutate!(self, Name, right => wrong)` is `right`, and costs nothing without the feature |
+//!
+//! `liveness` has every timer. The role enum in `raft` holds each role's state. A role's methods borrow that role and
+//! the server, so they cannot touch another role. A leader signals that it must step down through its return value
+//! (`Tenure`), and `Raft::lead` drops its state.
+//!
+//! Appends and writes are built when outputs are drained, not when inputs arrive, so all proposals since the last drain
+//! share one message and one write. A `Persist` carries the messages that must wait until it is durable, so the code
+//! cannot reply too early by accident. Truncation lowers the range that an in-flight write covers, so completing an
+//! overwritten write does not confirm the entries that replaced it.
+//!
+//! Each guard of the algorithm is implemented in one place, which makes a planted bug a one-line change. It is named as
+//! in the paper:
 //!
 //! | guard | where | source |
 //! |---|---|---|

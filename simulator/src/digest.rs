@@ -1,6 +1,8 @@
 //! The digest: one short value that two runs share exactly when the same things happened in both.
 //!
 //! Events are encoded in a fixed little-endian format, buffered, and hashed in blocks.
+//!
+//! The hash is XXH3, or BLAKE3 on request. A digest does not depend on whether a trace is recorded.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

@@ -30,6 +30,9 @@
 //! | [`digest`], [`trace`] | a hash that identifies a run; a record of every event and its cause |
 //! | [`logs`] | records of the `log` and `tracing` crates in a trace |
 //!
+//! Inside, `kernel` holds everything but the processes and clients, with the event `queue` and the lazy `timer`.
+//! Effects go straight into the queue through the context; there is no vector of effects.
+//!
 //! # Determinism
 //!
 //! There is one thread, one queue ordered by `(time, ticket)`, and one source of randomness, split into named streams

@@ -1,5 +1,5 @@
-//! The compact storage of operations. A record is less than half the size of an [`Operation`], which is built from it
-//! on demand.
+//! The compact storage of operations. A record takes 48 bytes, less than half the size of an [`Operation`], which is
+//! built from it on demand.
 //!
 //! Also holds the table of keys.
 

@@ -2,6 +2,8 @@
 //!
 //! An [`Observation`](super::Observation) says what a node holds. A fact says what others may rely on from now on, so
 //! that the properties can compare the two.
+//!
+//! Users match `Observation` exhaustively, so every new kind of report is a fact.
 
 /// Something that a node has said, and that others may rely on.
 ///

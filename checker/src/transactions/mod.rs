@@ -13,6 +13,9 @@
 //! A refusal names each kind of anomaly as the literature does, and shows the transactions of its cycles. A failed
 //! transaction did not happen. One of unknown outcome did if any transaction read from it.
 //!
+//! `tests/suite/isolation.rs` checks every level against all orders, and `tests/suite/anomalies.rs` plants each
+//! anomaly.
+//!
 //! ```
 //! use checker::history::History;
 //! use checker::transactions::{Level, IsolationVerdict, check};

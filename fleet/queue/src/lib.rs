@@ -4,6 +4,8 @@
 //! Leases, heartbeats and retries belong to [`apalis`]. A job is delivered at least once, and a result is keyed by its
 //! shard, so each shard counts exactly once. This crate runs nothing: plans and journals are opaque to it.
 //!
+//! `apalis` was chosen because it supports both databases; `graphile_worker` and `pgmq` are for PostgreSQL.
+//!
 //! | module | owns |
 //! |---|---|
 //! | `address` | URLs and paths, and warnings about their options |

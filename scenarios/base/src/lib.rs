@@ -2,6 +2,16 @@
 //!
 //! This crate depends on no other part of Squall, and nothing in it decides anything in a run. Programs use it through
 //! the package `squall`.
+//!
+//! | module | owns |
+//! |---|---|
+//! | `atomic_file` | atomic file writes, with every system call behind a hook that tests can fail |
+//! | `clock` | the stopwatches; in the harness, only they and the module `host` of `squall-search` read a wall clock |
+//! | `program` | the program's name, for the commands that it prints |
+//! | `quantity` | the grammar of durations and sizes |
+//! | `json_log` | the file format that journals, trials and ledgers share |
+//!
+//! What only the stories and the command line need is behind the feature `cli`.
 
 #![warn(unreachable_pub)]
 

@@ -2,6 +2,26 @@
 //! rare moments, a [`campaign`] over many nights, and the measurement of planted [`bugs`].
 //!
 //! Results do not depend on the number of threads. Programs use this crate through the package `squall`.
+//!
+//! | module | owns |
+//! |---|---|
+//! | `sweep` | parallel runs; `sweep/journal` records progress for resuming, `sweep/merge` combines journals from several machines, and `sweep/isolate` uses worker processes |
+//! | `stuck` | the report of a run that the engine's watchdog finds in one event for too long |
+//! | `explore` | the search for deep bugs |
+//! | `bugs` | how quickly planted bugs are found, also without the properties or a part of the storm (`bugs/ablation`); gated bugs share their runs (`bugs/trial`) |
+//! | `campaign` | the state that is kept between nightly sweeps |
+//! | `host` | the host's name, its time of day, and fresh seeds |
+//!
+//! What only the stories and the command line need is behind the feature `cli`:
+//!
+//! | module | owns |
+//! |---|---|
+//! | `subject` | scenarios by name or path |
+//! | `shard`, `shard_folders` | how seeds are split, and how the shards' folders are merged |
+//! | `night`, `commit` | a campaign's night, its retries and bisection; what Git says of the code under test |
+//! | `forks` | the search for the moment at which a failure became certain |
+//! | `workers` | child processes, for runs that may crash or hang |
+//! | `store` | traces, histories, corpora, journals, trials (saved as they finish) and ledgers; `store/input` opens them all, and tells them by their content |
 
 #![warn(unreachable_pub)]
 

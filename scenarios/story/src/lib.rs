@@ -3,6 +3,14 @@
 //!
 //! This crate cannot see the engine, so it knows of a run only what the trace says. Programs use it through the package
 //! `squall`.
+//!
+//! | module | owns |
+//! |---|---|
+//! | `timeline` | a trace read as lanes, messages, states and logs of nodes, fault intervals, and operations with their linearization points |
+//! | `explain` | a failure in prose |
+//! | `view` | the page |
+//! | `export` | the formats of other tools, from the same timeline |
+//! | `diff` (feature `cli`) | where two traces or two lists of digests part |
 
 #![warn(unreachable_pub)]
 

@@ -7,6 +7,8 @@
 //! journaling file system, that is a sync of any file, and a file exists as soon as some of its data is durable. With
 //! `DiskModel::directory_sync`, only a sync of the directory counts, and creating a file is a change like the others. A
 //! power cut keeps a prefix of the volatile changes and undoes the rest.
+//!
+//! Only a later write to the same file vouches for bytes that may decay.
 
 use super::{ActiveFaults, Disk, DiskConfig};
 use crate::decision::Topic;

@@ -3,6 +3,28 @@
 //! Requests enter the core through [`node`]. Committed entries go to [`store`], the state machine. Writes go through
 //! [`storage`] into the [`log_file`] on disk, and [`observe`] reports events to the checkers. [`system`](mod@system)
 //! connects all this to Squall's engine, as the system [`RaftKv`].
+//!
+//! | module | owns |
+//! |---|---|
+//! | `config` | what a node boots with |
+//! | `protocol`, `frame` | the messages and their digest; their size and corruption on the wire |
+//! | `backlog` | the queue of a slow state machine |
+//! | `tracker` | the one `Transition` that both `observe` (for the checkers) and `traced` (for the trace) report |
+//! | `heard_from_leader`, `members` | observations of messages from leaders and candidates, and of a leader's view of its members |
+//! | `properties`, `contract` | the service's own properties; a conformance check of the core, the driver, its file and the store's hash, one clause a file |
+//! | `recovery`, `assumptions`, `footprint` | what recovery is and which nodes may be lost; what the service assumes; how large its log and file may be |
+//! | `limits`, `benefits` | the core's limits as settings; when a feature had its intended effect |
+//! | `bugs`, `mutant` | the catalogue and the ladder of planted bugs; those of the driver |
+//! | `scenarios` | the list of `scenarios/*.toml` |
+//! | `scope` | the bare core as a system for `exhaust` |
+//!
+//! The engine's `situations/view` and the story's `timeline/state` stay separate from `tracker` because they serve any
+//! system, one from live observations and the other from a trace file.
+//!
+//! The log is compacted within the one file, so no crash can leave two half files.
+//!
+//! The digest of Raft messages is written by hand in `protocol`. It could come from `Serialize`, as it does by default,
+//! but that would change every recorded digest.
 
 mod assumptions;
 mod backlog;

@@ -3,6 +3,8 @@
 //!
 //! This module adapts a partition to [`transactions`](crate::transactions) and back. It is exact if each value is
 //! written once.
+//!
+//! The order is replayed, and a cycle seeds the search for a core.
 
 use super::decision::{Contradiction, Decision};
 use super::lowering::{Lowered, Moment, NEVER, Timed, by_call, known_at};

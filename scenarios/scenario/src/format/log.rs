@@ -3,6 +3,9 @@
 //! A system lists the ones it supports in `System::settings`. These are the only settings that the engine knows by
 //! name, because they constrain each other both in swarm draws (`swarm/masks.rs`) and in validation (`feasible.rs`,
 //! `read/cluster.rs`).
+//!
+//! For example, a lease needs check-quorum, removing members needs pre-vote or check-quorum, and elections take longer
+//! with pre-vote and priorities.
 
 use super::read::{KIB, MIB, MILLISECOND, MINUTE, WHOLE};
 use super::setting::{Setting, SettingValue, Settings};

@@ -6,6 +6,10 @@
 //! counts what repeats, and `columns` shows each node's last events side by side. All of them read a [`Timeline`], so
 //! the explanation agrees with the page and the exports. `ingredients` says what each property adds to its explanation,
 //! and `reported` what the system's own events, state and log records add.
+//!
+//! `clues`, `suspects` and `origins` find the steps that led to the failure, and `own_clues` and `changes` those that a
+//! system's own events and state point to. A property's ingredients add columns to the `table` of nodes and `evidence`
+//! to the story, and `remarks` words what stands below that table.
 
 mod changes;
 mod clues;

@@ -3,6 +3,10 @@
 //! This module turns a [`Timeline`] into HTML. `columns` encodes the events, `cut` trims them to the size limit, and
 //! `html` assembles the file. The viewer itself is plain JavaScript in `page/`.
 //!
+//! `compare` makes one page of two traces. The script has no dependencies: `axis` places events by time or by number,
+//! `diagram` draws with `lives`, `messages`, `density`, `faults`, `tracks` and `clients`, and `link` keeps the state of
+//! the view in the URL.
+//!
 //! Traces are untrusted, so their strings are never treated as markup. Most are embedded as compressed JSON in base64,
 //! and the rest are escaped. The scripts put them only into text nodes, and the content security policy allows only our
 //! own script, by hash.

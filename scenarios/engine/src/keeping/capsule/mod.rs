@@ -2,6 +2,11 @@
 //! seed. It also holds the outcome, so a replay can tell whether the run is unchanged, no longer fails, or has
 //! diverged.
 //!
+//! The inputs are a scenario with every choice resolved, the run plan and the decisions. The plan also holds what is
+//! fixed before the run: which disks may be damaged, and which settings upgrades flip. Triggers and targets are
+//! resolved: each fault records its time, its position among that instant's events, and its node. `Capsule::of_seed`
+//! runs the capsule and fails if it ends differently from the seed; a test compares the two event by event.
+//!
 //! `run_plan` holds the run plan, `format` the file format, and `replay` the comparison. [`crate::shrink`] makes
 //! capsules smaller.
 

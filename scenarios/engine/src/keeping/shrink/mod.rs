@@ -14,6 +14,16 @@
 //! candidate in list order, regardless of which finished first. The result is therefore deterministic for a given
 //! number of attempts, and depends on the machine only if the time limit is too short for the search. The recovery
 //! bound is never reduced, because a bound that is too short causes spurious failures.
+//!
+//! Rounds of coarse passes repeat while they gain a tenth; only then come the finer ones, which need many attempts. The
+//! pass that gains most is `excerpt`. A candidate first runs with only the failing property, stops once it cannot be
+//! smaller, and is not run again if it was rejected. A successful one is recorded anew from its actual run, which drops
+//! unreached operations and faults with no target.
+//!
+//! No edit may cause a failure by itself. So a candidate's decisions are only proposed: losses and long delays that an
+//! edit has moved past the end of the faults are left out. No node is removed while others are permanently lost, or if
+//! a majority of the rest could lose its data. An edit may also change the members, so a run skips any given permanent
+//! loss that the cluster cannot do without.
 
 mod change;
 mod cost;

@@ -1,5 +1,15 @@
 //! The second phase of a run. After the faults end, the cluster must elect a leader, serve every client and converge.
 //! This module tracks that and diagnoses failures.
+//!
+//! Within `time.settle` the cluster must elect a leader, catch up all members, serve each client a new operation and
+//! read every key again. Each of these `milestones` has its own bound in election timeouts. With `[recovery] lasting`,
+//! some nodes never return (`losses`), and the rest, still a quorum, must recover alone.
+//!
+//! Bounds must be achievable. `Pace` estimates how long elections and operations may take, given the scenario's
+//! latencies, sync times and timeouts. A bound below the low estimate is rejected at load, and no deadline precedes the
+//! high estimate. Nor does one precede the end of a delay that outlasts the faults (`World::backlog_until`). A deadline
+//! is extended by the round trips that the member furthest behind needs, and while the `remaining` work shrinks. A
+//! livelock is not progress: a stalled run fails, and the failure names what is missing.
 
 mod losses;
 mod milestones;

@@ -4,6 +4,15 @@
 //! safety properties. Then the faults end, and within `time.settle` the cluster must elect a leader, serve every key
 //! and converge. Finally, the client history is checked against the model.
 
+// - `runner` looks up a system's runner, `prepare` builds the run, and `phases` drives it.
+// - `watch` feeds each step to the checkers, `node_report` receives the nodes' reports, and `judgement` checks the
+//   history.
+// - `fork` is a paused run that can continue in many ways, and `branch` makes a run leave its seed at given moments.
+// - `cues` times faults by any system's messages and roles.
+// - `growth`, `refusals`, `steady` and `spinning` check bounded logs, final refusals, service and commands without
+//   faults, and runaway timers.
+// - `allowance` abandons a run that is too large for the shrinker.
+
 mod allowance;
 mod assumed;
 mod branch;

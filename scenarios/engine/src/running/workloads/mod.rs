@@ -2,6 +2,10 @@
 //!
 //! The engine provides them for every system. A system only translates operations into requests ([`System::request`])
 //! and responses into replies ([`System::answer`]).
+//!
+//! `script` generates operations, with one file for each kind of model, and `client` sends them to nodes. `history`
+//! builds the checker's input, with the log order or that of an event log's `offsets`. `online` stops a run at the
+//! first impossible response.
 
 pub mod client;
 pub mod history;

@@ -1,4 +1,7 @@
 //! openraft's `AsyncRuntime` on a deterministic executor.
+//!
+//! The adapter does not use `squall-tokio`: this executor draws the order of tasks, which Tokio cannot, and the stored
+//! runs depend on it.
 
 mod channels;
 mod executor;
