@@ -90,6 +90,14 @@ impl<'a, P: Process> File<'a, P> {
         self.kernel.rename(self.node, self.file, Some(to))
     }
 
+    /// Exchanges the contents of this file and another, at once and for good. This is for a host that has to shorten a
+    /// file. Returns false if either is missing or being synced.
+    #[doc(hidden)]
+    pub fn exchange(self, other: FileId) -> bool {
+        let files = &mut self.kernel.nodes[self.node.index()].files;
+        self.kernel.fired_crash.is_some() || files.exchange([self.file, other])
+    }
+
     /// Removes the file, with the same durability as [`File::rename`]. Returns false if it does not exist.
     ///
     /// # Panics

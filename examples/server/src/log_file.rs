@@ -136,7 +136,7 @@ impl LogFile {
     fn recover(&mut self, bytes: &[u8]) -> io::Result<()> {
         let refuse = |why: String| Err(Error::new(ErrorKind::InvalidData, why));
         if !bytes.starts_with(&self.preamble) {
-            return refuse("it is no log of this node; check `--id` and `--data`".to_owned());
+            return refuse("it is no log of this node, or its start is damaged; check `--id` and `--data`".to_owned());
         }
         let mut offset = self.preamble.len();
         while let Some(body) = find_record(bytes, offset) {

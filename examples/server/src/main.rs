@@ -109,7 +109,7 @@ async fn run(addresses: Addresses, command: Command) -> io::Result<()> {
 }
 
 async fn wait<T>(call: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    let why = "no answer in 10 s, and a change may still take effect: does a majority of `--nodes` run?";
+    let why = "no answer in 10 s: does a majority of `--nodes` run? If this was a change, it may still take effect";
     timeout(Duration::from_secs(10), call)
         .await
         .map_err(|_| Error::other(why))?
@@ -119,7 +119,7 @@ async fn wait<T>(call: impl Future<Output = io::Result<T>>) -> io::Result<T> {
 fn lock(directory: &Path) -> io::Result<std::fs::File> {
     let explain = |why: String| Error::other(format!("{}: {why}", directory.display()));
     let file = std::fs::create_dir_all(directory).and_then(|()| std::fs::File::create(directory.join("lock")));
-    let file = file.map_err(|error| explain(error.to_string()))?;
+    let file = file.map_err(|error| explain(format!("cannot be used as a directory: {error}")))?;
     file.try_lock()
         .map_err(|_| explain("another server uses it; give each its own `--data`".to_owned()))?;
     Ok(file)

@@ -15,6 +15,7 @@ use squall_base::text::style::strip_str;
 use squall_base::text::{grouped, plural, wrapped};
 use squall_base::{atomic_file, program};
 use squall_engine::run::{RunOptions, guarded_with_sink};
+use squall_engine::verdict::FailureKind;
 use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
 use squall_search::store::failures::folder_of;
@@ -80,9 +81,9 @@ pub fn write_failure(
 ) -> Result<FailureArtifacts, FileError> {
     let path = folder_of(out, &group.failure.signature);
     files::create_folder(&path)?;
-    if group.failure.property == PROCESS {
-        // Rerunning would take down this process too, so only a summary can be written.
-        let summary = summary_of_process(subject, group, seed);
+    if group.failure.property == PROCESS || group.failure.kind == FailureKind::NonDeterminism {
+        // Rerunning would take down this process too, or tell of yet another run. So only a summary can be written.
+        let summary = summary_without_run(subject, group, seed);
         Draft::create(&path.join("summary.md"))?.write(|out| out.write_all(summary.as_bytes()))?;
         return Ok(FailureArtifacts {
             folder: path,
@@ -261,11 +262,11 @@ fn describe_story(trace: &Path) -> String {
     )
 }
 
-fn summary_of_process(subject: &Subject, group: &Group, seed: u64) -> String {
+fn summary_without_run(subject: &Subject, group: &Group, seed: u64) -> String {
     let failure = &group.failure;
     format!(
-        "# {signature}\n\n{kind}: {message}\n\nSeen in {count} run{s}; first in scenario `{scenario}`, seed `{seed}`. The run hangs or \
-         ends its process, so it was not repeated for a trace.\n\n```sh\n{replay}\n```\n\n```text\n{details}```\n",
+        "# {signature}\n\n{kind}: {message}\n\nSeen in {count} run{s}; first in scenario `{scenario}`, seed `{seed}`. {why}, \
+         so it was not repeated for a trace.\n\n```sh\n{replay}\n```\n\n```text\n{details}```\n",
         signature = failure.signature,
         kind = failure.label(),
         message = failure.message,
@@ -274,6 +275,10 @@ fn summary_of_process(subject: &Subject, group: &Group, seed: u64) -> String {
         scenario = subject.scenario.name,
         seed = format_seed(seed),
         replay = subject.replay_of(seed, failure),
-        details = failure.details,
+        details = failure.details.trim_end().to_owned() + "\n",
+        why = match failure.kind {
+            FailureKind::NonDeterminism => "The run differs each time",
+            _ => "The run hangs or ends its process",
+        },
     )
 }

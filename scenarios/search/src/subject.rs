@@ -14,7 +14,7 @@ use squall_engine::run;
 use squall_engine::scenario::{self, Builtin, Scenario};
 use squall_engine::system::binding::{self, Origin};
 use squall_engine::system::{self, Info, PlantedBug};
-use squall_engine::verdict::Failure;
+use squall_engine::verdict::{Failure, FailureKind};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -293,8 +293,14 @@ impl Subject {
         )
     }
 
-    /// Returns the command that replays a failing seed, with `--isolate` for a process-level failure.
+    /// Returns the command that replays a failing seed, with `--isolate` for a process-level failure. Runs that differ
+    /// need a sweep, which makes two.
     pub fn replay_of(&self, seed: u64, failure: &Failure) -> String {
+        if failure.kind == FailureKind::NonDeterminism {
+            let (program, name, seed) = (program::name(), quote(&self.name), format_seed(seed));
+            let options = self.changes_line() + &system_option(&self.scenario);
+            return format!("{program} sweep {name} --seeds {seed}+1 --verify-determinism all{options}");
+        }
         let isolated = self.isolated.filter(|_| failure.property == PROCESS);
         self.replay_line(seed) + &isolated.map(format_limits).unwrap_or_default()
     }

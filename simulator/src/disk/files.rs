@@ -154,6 +154,18 @@ impl Files {
         true
     }
 
+    /// Exchanges the contents of two files, unless one is missing or being synced. No name changes.
+    pub fn exchange(&mut self, files: [FileId; 2]) -> bool {
+        let is_idle = |file: &FileId| self.get(*file).is_some_and(|disk| !disk.is_syncing());
+        if files[0] == files[1] || !files.iter().all(is_idle) {
+            return false;
+        }
+        let inodes = files.map(|file| self.names[&file]);
+        let disks = inodes.map(|inode| self.inodes.remove(&inode).unwrap_or_default());
+        self.inodes.extend(inodes.into_iter().rev().zip(disks));
+        true
+    }
+
     /// Handles the end of a sync of `file` that began with event `before`. If it covers names, it makes the earlier
     /// changes durable or, if it lies, only marks them as promised.
     pub fn synced(&mut self, file: Inode, before: u64, lies: bool) {

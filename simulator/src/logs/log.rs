@@ -105,7 +105,8 @@ impl Log for Bridge {
     }
 
     fn log(&self, record: &Record<'_>) {
-        if let Some(held) = find_current() {
+        // The host of programs runs on wasmtime, whose records say nothing of the program.
+        if let Some(held) = find_current().filter(|_| !record.target().starts_with("wasmtime")) {
             let level = match record.level() {
                 Level::Error => LogLevel::Error,
                 Level::Warn => LogLevel::Warn,

@@ -18,6 +18,7 @@ pub(crate) enum Operation {
     Read(FileId, u64, u64),
     Write(FileId, u64, Vec<u8>),
     Rename(FileId, FileId),
+    Exchange(FileId, FileId),
     Remove(FileId),
     /// Syncs a file, or the names of all.
     Sync(Option<FileId>),
@@ -28,6 +29,7 @@ pub(crate) enum Operation {
 #[derive(Debug)]
 pub(crate) enum Outcome {
     Done,
+    Refused,
     Files(BTreeSet<FileId>),
     Length(u64),
     Bytes(Vec<u8>),
@@ -93,6 +95,11 @@ impl Controller {
             }
             Operation::Write(file, offset, bytes) => ctx.file(file).write(offset, &bytes),
             Operation::Rename(from, to) => _ = ctx.file(from).rename(to),
+            Operation::Exchange(one, other) => {
+                if !ctx.file(one).exchange(other) {
+                    outcome = Ok(Outcome::Refused);
+                }
+            }
             Operation::Remove(file) => _ = ctx.file(file).remove(),
             Operation::Name(file, path) => ctx.log(LogLevel::Debug, "squall", &format!("file {} is {path}", file.0)),
             Operation::Sync(file) => {

@@ -6,7 +6,7 @@
 //! - A directory is a marker file. Its number also stands for the directory's identity, and its entries are named
 //!   relative to that, so one rename moves it whole.
 //! - The disk forgets an empty file in a power cut. So each file begins with a sector that the program does not see.
-//! - The disk cannot shorten a file. A durable copy of the part that stays takes its place.
+//! - The disk cannot shorten a file. A durable copy of the part that stays becomes its content.
 //!
 //! Creating a directory and shortening a file therefore wait for a sync, and are durable sooner than POSIX promises.
 
@@ -256,8 +256,11 @@ impl Files {
             self.device.ask(Operation::Remove(self.scratch)).await?;
             self.create(self.scratch, kept).await?;
             self.device.ask(Operation::Sync(Some(self.scratch))).await?;
-            self.device.ask(Operation::Rename(self.scratch, file.id())).await?;
-            self.device.ask(Operation::Sync(None)).await?;
+            // The names must stay as volatile as they are, or a missing sync of the directory would go unnoticed.
+            while let Outcome::Refused = self.device.ask(Operation::Exchange(self.scratch, file.id())).await? {
+                self.device.ask(Operation::Sync(Some(file.id()))).await?;
+            }
+            self.device.ask(Operation::Remove(self.scratch)).await?;
         }
         Ok(())
     }

@@ -21,6 +21,7 @@
 //! | `time` | Tokio's own timers, whose deadlines the simulator also learns |
 //! | `select!` | Tokio's macro, with a seeded first branch |
 //! | `task::spawn_blocking` | an ordinary task |
+//! | `signal` | signals that never come |
 //! | `sim` | describes the program to Squall |
 
 #![warn(unreachable_pub)]
@@ -31,6 +32,8 @@ pub use tokio::*;
 pub mod fs;
 #[cfg(feature = "sim")]
 pub mod net;
+#[cfg(all(feature = "sim", feature = "signal"))]
+pub mod signal;
 #[cfg(feature = "sim")]
 pub mod sim;
 #[cfg(feature = "sim")]

@@ -84,6 +84,10 @@ impl Service for KvServer {
         })
     }
 
+    fn survives_minority(&self) -> bool {
+        true
+    }
+
     /// The client claims to be safe to cancel.
     fn keeps_clients(&self) -> bool {
         true

@@ -79,12 +79,14 @@ fn suggest_cause(place: &str) -> Option<&'static str> {
     let is_spelt_alike = |keeps| spell(&one, keeps) == spell(&other, keeps);
     Some(if one["t"] != other["t"] {
         "\nthe time differs; the likely cause is a delay taken from the real clock or from an unseeded generator"
-    } else if one["to"] != other["to"] || is_spelt_alike(|_| true) {
-        "\nthe order differs; the likely cause is iterating over a HashMap or HashSet"
+    } else if one["to"] != other["to"] || one["kind"] != other["kind"] {
+        "\nthings happen in another order; the likely cause is a HashMap, a HashSet or an unseeded order of tasks"
+    } else if is_spelt_alike(|_| true) {
+        "\nonly the order within the event differs; the likely cause is iterating over a HashMap or HashSet"
     } else if is_spelt_alike(|letter| !letter.is_ascii_digit()) {
         "\nonly a number differs; the likely cause is the real clock or an unseeded generator"
     } else {
-        "\nsomething else happens at the same instant; the likely cause is an unseeded choice or order"
+        "\nthe content differs; the likely cause is a HashMap, a HashSet or an unseeded choice"
     })
 }
 

@@ -1,8 +1,8 @@
 //! System-specific settings: the keys of `[system]`, and the `[cluster]` keys that only some systems have.
 //!
 //! A [`Setting`] declares a name, a description, bounds, a default and the values that a swarm draws from. This one
-//! declaration drives parsing and serialization, `--set system.NAME=VALUE`, lists of values (each seed draws one, from
-//! a stream named after the setting), swarm draws, shrinking, the schema and `squall list settings`.
+//! declaration drives parsing and serialization, `--set system.NAME=VALUE`, lists of values (each seed draws one),
+//! swarm draws, shrinking, the schema and `squall list settings`.
 //!
 //! The system looks the value up by name, with `Cluster::flag` and similar methods.
 //! [`log`](super::log) declares the settings common to replicated logs.

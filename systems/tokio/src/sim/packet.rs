@@ -19,6 +19,9 @@ pub(crate) const KINDS: [&str; 8] = [
 /// The most bytes of a packet that a trace shows.
 const BYTES_SHOWN: usize = 1_000;
 
+const DATE: &[u8] = b"\r\ndate: ";
+const DATE_BYTES: usize = "Wed, 01 Jan 2025 00:00:00 GMT".len();
+
 /// What some bytes mean, for stories and the page: see [`Service::describe`](super::Service::describe).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -151,7 +154,15 @@ impl Payload for Packet {
             Body::Udp { from, to, .. } => [from.port().into(), to.port().into()],
         };
         stamp.words(&[self.classify() as u64, place[0], place[1]]);
-        stamp.bytes(self.bytes());
+        let mut rest = self.bytes();
+        // hyper puts the real date into each response. It always has the same length, so the run is the same.
+        while self.bytes().starts_with(b"HTTP/1.")
+            && let Some(at) = rest.windows(DATE.len()).position(|it| it.eq_ignore_ascii_case(DATE))
+        {
+            stamp.bytes(&rest[..at]);
+            rest = rest.get(at + DATE.len() + DATE_BYTES..).unwrap_or_default();
+        }
+        stamp.bytes(rest);
     }
 
     fn size(&self) -> u64 {

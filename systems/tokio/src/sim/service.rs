@@ -56,6 +56,12 @@ pub trait Service: Send + Sync + RefUnwindSafe + 'static {
         false
     }
 
+    /// Returns whether the cluster goes on serving if any minority of its nodes never comes back. By default it needs
+    /// them all, and every node that crashes is restarted in the end.
+    fn survives_minority(&self) -> bool {
+        false
+    }
+
     /// Returns whether a client is used again after a call that has failed or was dropped. By default a new one is
     /// made. Say yes to test that yours reconnects, and is safe to cancel.
     fn keeps_clients(&self) -> bool {
@@ -112,9 +118,14 @@ pub trait Service: Send + Sync + RefUnwindSafe + 'static {
         &[]
     }
 
-    /// See [`System::assumptions`]. By default the program syncs its directories, as Linux demands.
+    /// See [`System::assumptions`]. By default the program syncs its directories, as Linux demands, and loses nodes for
+    /// good only if it [says so](Self::survives_minority).
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
-        Assumptions::usual(cluster.scenario).survive_directory_sync()
+        let usual = Assumptions::usual(cluster.scenario).survive_directory_sync();
+        match self.survives_minority() {
+            true => usual,
+            false => usual.lose_at_most(0, (0..cluster.nodes()).map(NodeId)),
+        }
     }
 
     /// Returns how much longer than the scenario says the program may need to recover, for example because it waits

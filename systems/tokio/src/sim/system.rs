@@ -53,7 +53,8 @@ macro_rules! leaks {
 #[cfg(tokio_unstable)]
 const LEAKS: &str = leaks!();
 #[cfg(not(tokio_unstable))]
-const LEAKS: &str = leaks!("  Tokio's own select! or watch channel: build with RUSTFLAGS=\"--cfg tokio_unstable\"\n");
+const LEAKS: &str =
+    leaks!("  an order of tasks from Tokio's watch or own select!: build with RUSTFLAGS=\"--cfg tokio_unstable\"\n");
 
 pub(crate) struct Simulated {
     service: &'static dyn AnyService,

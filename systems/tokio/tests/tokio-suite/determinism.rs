@@ -84,3 +84,22 @@ fn the_double_run_names_the_likely_cause() {
         );
     }
 }
+
+/// Each receiver of a `watch` sends to a port of its own.
+#[test]
+fn the_order_in_which_a_watch_wakes_its_receivers_needs_that_flag_too() {
+    let scenario = nodes(&[], "", |_| async {
+        let (sender, receiver) = squall_tokio::sync::watch::channel(());
+        for port in 10..40 {
+            let (mut receiver, socket) = (receiver.clone(), UdpSocket::bind(("0.0.0.0", port)).await?);
+            squall_tokio::spawn(async move {
+                _ = receiver.changed().await;
+                socket.send_to(&[], ("n1", port)).await
+            });
+        }
+        squall_tokio::time::sleep(Duration::from_millis(5)).await;
+        sender.send(())?;
+        forever().await
+    });
+    assert_eq!(compare(&scenario).is_none(), cfg!(tokio_unstable));
+}

@@ -69,3 +69,14 @@ fn tokios_own_files_are_refused_before_they_touch_the_machine() {
     assert_fails(&scenario, "panic/", "a simulation has no threads");
     assert!(!std::path::Path::new(concat!(env!("CARGO_TARGET_TMPDIR"), "/leaked")).exists());
 }
+
+#[test]
+fn a_server_that_waits_for_a_signal_keeps_running() {
+    use squall_tokio::signal::{ctrl_c, unix};
+    let scenario = nodes(&[], "", |_| async {
+        let mut terminate = unix::signal(unix::SignalKind::terminate())?;
+        squall_tokio::select! { _ = ctrl_c() => {}, _ = terminate.recv() => {} }
+        Ok(())
+    });
+    pass(&scenario, 1);
+}

@@ -136,3 +136,22 @@ fn a_read_may_be_short() {
     });
     assert_eq!(said(&pass(&scenario, 1)), [true, true]);
 }
+
+#[test]
+fn a_log_that_is_emptied_before_its_snapshots_name_is_synced_can_lose_both() {
+    let found = survive(|host| async move {
+        if let Ok(log) = fs::read_to_string("log").await {
+            say(&host, log + &fs::read_to_string("snapshot").await.unwrap_or_default());
+            return forever().await;
+        }
+        let mut log = File::create("log").await?;
+        log.write_all(b"data").await?;
+        log.sync_all().await?;
+        File::open(".").await?.sync_all().await?;
+        fs::write("snapshot", "data").await?;
+        File::open("snapshot").await?.sync_all().await?;
+        log.set_len(0).await?;
+        forever().await
+    });
+    assert_eq!(Vec::from_iter(found), ["", "data"]);
+}

@@ -100,8 +100,17 @@ fn hyper_serves_a_linearizable_history_over_broken_connections() {
             report.history.len() > 20 && list(&report, "call-fails").count() > 0,
             "seed {seed}"
         );
-        assert_eq!(report.digest, run(&scenario, seed).digest);
     }
+}
+
+#[test]
+fn the_real_date_in_hypers_responses_makes_no_other_run() {
+    let scenario = describe(Registers { is_split: false }, &ROUGH, "");
+    let first = pass(&scenario, 1);
+    std::thread::sleep(std::time::Duration::from_millis(1_100));
+    let second = pass(&scenario, 1);
+    assert!(first.trace != second.trace, "hyper writes no date");
+    assert_eq!(first.digest, second.digest);
 }
 
 #[test]
