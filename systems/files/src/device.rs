@@ -6,7 +6,7 @@
 use crate::FileError;
 use simulator::trace::LogLevel;
 use simulator::{Context, FileId, LocalTime, Process, SyncToken};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
 
@@ -18,6 +18,7 @@ pub(crate) enum Operation {
     Read(FileId, u64, u64),
     Write(FileId, u64, Vec<u8>),
     Rename(FileId, FileId),
+    /// Gives the second file the content of the first, which is shorter.
     Exchange(FileId, FileId),
     Remove(FileId),
     /// Syncs a file, or the names of all.
@@ -95,11 +96,10 @@ impl Controller {
             }
             Operation::Write(file, offset, bytes) => ctx.file(file).write(offset, &bytes),
             Operation::Rename(from, to) => _ = ctx.file(from).rename(to),
-            Operation::Exchange(one, other) => {
-                if !ctx.file(one).exchange(other) {
-                    outcome = Ok(Outcome::Refused);
-                }
-            }
+            Operation::Exchange(one, other) => match ctx.file(one).exchange(other) {
+                true => ctx.trace("truncation", || BTreeMap::from([("file", other.0)])),
+                false => outcome = Ok(Outcome::Refused),
+            },
             Operation::Remove(file) => _ = ctx.file(file).remove(),
             Operation::Name(file, path) => ctx.log(LogLevel::Debug, "squall", &format!("file {} is {path}", file.0)),
             Operation::Sync(file) => {

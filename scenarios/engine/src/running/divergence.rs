@@ -83,10 +83,11 @@ fn suggest_cause(place: &str) -> Option<&'static str> {
         "\nthings happen in another order; the likely cause is a HashMap, a HashSet or an unseeded order of tasks"
     } else if is_spelt_alike(|_| true) {
         "\nonly the order within the event differs; the likely cause is iterating over a HashMap or HashSet"
-    } else if is_spelt_alike(|letter| !letter.is_ascii_digit()) {
+    // In bytes that are shown as digits, anything looks like a number.
+    } else if one["message"]["hex"].is_null() && is_spelt_alike(|letter| !letter.is_ascii_digit()) {
         "\nonly a number differs; the likely cause is the real clock or an unseeded generator"
     } else {
-        "\nthe content differs; the likely cause is a HashMap, a HashSet or an unseeded choice"
+        "\nthe content differs; the likely cause is a HashMap, a HashSet, the real clock or an unseeded choice"
     })
 }
 

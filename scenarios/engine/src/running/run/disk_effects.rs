@@ -10,14 +10,14 @@ use simulator::{DiskEffect, NodeId};
 const LOSSES: [(DiskEffect, &str); 2] = [
     (
         DiskEffect::CachedDataLost,
-        "restarted with data that was only in the page cache, and lost it later. What a node reads at boot is durable \
-         only once it has written and synced it again. A `Process` can also take it from `DiskImage::synced`, or call \
-         `File::drop_cache` and sync.",
+        "restarted with data that was only in the page cache, and lost it later, which may be unrelated. What a node \
+         reads at boot is durable only once it has written and synced it again. A `Process` can also take it from \
+         `DiskImage::synced`, or call `File::drop_cache` and sync.",
     ),
     (
         DiskEffect::NameLost,
-        "lost the creation, renaming or removal of a file in a power cut. That is durable only after a sync of its \
-         directory, which in a `Process` is `Context::sync_directory`.",
+        "lost the creation, renaming or removal of a file in a power cut, which may be unrelated. That is durable only \
+         once the directory is opened and synced or, in a `Process`, after `Context::sync_directory`.",
     ),
 ];
 
