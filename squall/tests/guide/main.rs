@@ -96,7 +96,10 @@ impl Terminal {
 fn lasting(printed: &str) -> String {
     const VARYING: [(&str, &str); 4] = [
         (r"sweep [0-9a-f]{12}\b", "sweep …"),
-        (r"(simulated|operations?|attempts|states) in [\d.,]+ \w+", "$1 in …"),
+        (
+            r"(simulated|operations?|closing ones|attempts|states) in [\d.,]+ \w+",
+            "$1 in …",
+        ),
         (r"[\d.,]+ runs per CPU second", "… runs per CPU second"),
         (r"[\d,]+ bytes", "… bytes"),
     ];

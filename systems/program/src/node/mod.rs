@@ -417,8 +417,15 @@ impl Node {
             }
             "disk" => self.disk_service.submit(envelope.body(), &self.names)?,
             setup::CLIENT => {
-                ctx.trace("setup", || json!({ "answer": envelope.body() }));
-                self.take_setup_reply(&envelope.body(), ctx.id())?;
+                let reply = envelope.body();
+                if self
+                    .setup
+                    .front()
+                    .is_some_and(|request| request["msg_id"] != reply["in_reply_to"])
+                {
+                    ctx.trace("answers-nothing", || json!({ "with": reply }));
+                }
+                self.take_setup_reply(&reply, ctx.id())?;
             }
             service if services::NAMES.contains(&service) => self.ask_service(&envelope, ctx)?,
             other => {

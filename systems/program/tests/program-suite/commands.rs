@@ -46,6 +46,21 @@ fn a_sweep_finds_shrinks_and_explains_a_failure() {
 }
 
 #[test]
+fn a_sweep_of_another_module_replaces_the_earlier_capsule_and_prints_the_options() {
+    let lab = Lab::with_guest(&build_broken());
+    let sweep = |module: &str| {
+        let options = "--workload echo --seeds 0..1 --shrink-time 300ms --out out";
+        lab.squall(&format!("sweep short.toml --program {module} {options}"))
+    };
+    sweep("node.wasm").exits(exit::PANIC);
+    lab.write("other.wasm", build_broken().log("never").build());
+    let ran = sweep("other.wasm");
+    ran.exits(exit::PANIC).says("capsule.json --program other.wasm");
+    assert!(!ran.text.contains("recorded with"), "{}", ran.text);
+    assert!(lab.read(&format!("{FAILURE}/capsule.json")).contains("other.wasm"));
+}
+
+#[test]
 fn the_printed_command_repeats_a_run() {
     let lab = Lab::with_guest(&build_broken());
     let run = lab.run_program("--program 'node.wasm -v' --workload echo").json();

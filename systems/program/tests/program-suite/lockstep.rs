@@ -114,7 +114,8 @@ fn a_child_that_is_not_deterministic_is_caught_by_the_second_run() {
     let ran = lab.squall(&format!(
         "sweep short.toml {COMMAND} --seeds 0..2 --verify-determinism all --out out"
     ));
-    ran.exits(exit::NOT_DETERMINISTIC);
+    ran.exits(exit::NOT_DETERMINISTIC).says("+1 --verify-determinism all");
+    assert!(!lab.path("out/failures/non-determinism--digest/explained.txt").exists());
 }
 
 #[test]
