@@ -55,8 +55,7 @@ impl Server {
     /// Asks the driver for a snapshot once enough entries were applied since the last one.
     pub(crate) fn request_snapshot_if_due(&mut self) {
         let index = self.committed.applied;
-        // A leader's snapshot may have arrived while the state machine was still applying earlier entries.
-        let since_last = index.saturating_sub(self.storage.snapshot_index());
+        let since_last = index.saturating_sub(self.storage.snapshot_index()); // A leader's snapshot may be ahead.
         let is_due = self
             .config
             .snapshot_threshold

@@ -23,7 +23,7 @@ fn no_failure_of_a_planted_bug_holds_debug_output_or_an_absurd_number() {
             let found = find_flaws_of_run(&scenario, row[2].parse().unwrap(), Some(bug));
             // The remedy for a loss in the page cache names the method to call, on purpose.
             let is_remedy =
-                |flaw: &&String| flaw.contains("a name from the code in `if it comes from `DiskImage::synced`");
+                |flaw: &&String| flaw.contains("a name from the code in `also take it from `DiskImage::synced`");
             let found = found.iter().filter(|flaw| !is_remedy(flaw));
             flaws.extend(found.map(|flaw| format!("{}: {flaw}", row.join(" "))));
         }
