@@ -2,6 +2,7 @@
 //! and read back as the default. A set of more than [`Configuration::MAX_VOTERS`] voters is rejected here, because the
 //! core relies on that limit. The core decides whether a message otherwise makes sense.
 
+use super::direct::Direct;
 use super::error::WireError;
 use super::frame::Kind;
 use super::scan::{self, Shape};
@@ -31,6 +32,10 @@ pub trait Coded: Sized {
     fn from_schema(schema: Self::Schema) -> Result<Self, WireError>;
     /// The number of entries and node ids, as [`scan::check`] counts them.
     fn items(&self) -> usize;
+    /// Returns the value as one that `direct.rs` writes, if it is one.
+    fn to_direct(&self) -> Option<Direct<'_>> {
+        None
+    }
 }
 
 impl Coded for Message {
@@ -65,6 +70,10 @@ impl Coded for Message {
             Body::InstallSnapshot { configuration, .. } => ids(configuration),
             _ => 0,
         }
+    }
+
+    fn to_direct(&self) -> Option<Direct<'_>> {
+        Direct::new(self)
     }
 }
 

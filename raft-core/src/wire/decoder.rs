@@ -4,7 +4,7 @@ use super::Limits;
 use super::error::WireError;
 use super::frame::{Frame, HEADER_BYTES};
 use crate::message::Message;
-use bytes::BytesMut;
+use bytes::{Buf as _, BytesMut};
 
 /// Reads the frames of one stream. [`Decoder::push`] bytes as they arrive, then take messages until there are none
 /// left.
@@ -89,6 +89,11 @@ impl Iterator for Decoder {
     type Item = Result<Message, WireError>;
 
     fn next(&mut self) -> Option<Self::Item> {
+        if let Some((length, message)) = Frame::peek_message(&self.buffer, &self.limits) {
+            self.buffer.advance(length);
+            self.at += length as u64;
+            return Some(Ok(message));
+        }
         let frame = self.next_frame()?;
         Some(frame.and_then(|frame| frame.decode(&self.limits)))
     }

@@ -53,20 +53,25 @@ impl Encoder {
                 max: self.limits.max_items,
             });
         }
-        let schema = value.to_schema();
-        let body_bytes = schema.encoded_len();
-        if body_bytes > max {
-            return Err(WireError::TooLarge {
-                at: 0,
-                bytes: body_bytes as u64,
-                max,
-            });
+        let begin = |out: &mut Vec<u8>, body_bytes: usize| {
+            if body_bytes > max {
+                let bytes = body_bytes as u64;
+                return Err(WireError::TooLarge { at: 0, bytes, max });
+            }
+            out.reserve(HEADER_BYTES + body_bytes);
+            out.extend_from_slice(&[0; HEADER_BYTES]);
+            Ok(())
+        };
+        if let Some(direct) = value.to_direct() {
+            begin(out, direct.encoded_len())?;
+            direct.encode(out);
+        } else {
+            let schema = value.to_schema();
+            begin(out, schema.encoded_len())?;
+            schema.encode_raw(out);
         }
-        out.reserve(HEADER_BYTES + body_bytes);
-        out.extend_from_slice(&[0; HEADER_BYTES]);
-        schema.encode_raw(out);
         let body = start + HEADER_BYTES;
-        let method = if body_bytes < self.compress_from {
+        let method = if out.len() - body < self.compress_from {
             Method::None
         } else {
             self.compressor

@@ -3,7 +3,8 @@
 use super::compression::{self, Method};
 use super::convert::Coded;
 use super::error::WireError;
-use super::{Limits, VERSION, Wire, scan};
+use super::{Limits, VERSION, Wire, direct, scan};
+use crate::message::Message;
 use bytes::{Bytes, BytesMut};
 use prost::Message as _;
 
@@ -123,6 +124,19 @@ impl Frame {
         }
         let bytes = buffer.split_to(length).freeze();
         (length, Some(Self::checked(header, bytes, at)))
+    }
+
+    /// Returns the length and the message of the frame at the front of `buffer`, if it is whole, intact, uncompressed
+    /// and one that `direct.rs` reads.
+    pub(super) fn peek_message(buffer: &[u8], limits: &Limits) -> Option<(usize, Message)> {
+        // The cheap tests come first, so that other frames are not checked twice.
+        if buffer.get(1..3)? != [Method::None as u8, Kind::Message as u8] {
+            return None;
+        }
+        let header = Header::parse(buffer, 0, limits).ok()?;
+        let body = buffer.get(HEADER_BYTES..HEADER_BYTES + header.body_bytes)?;
+        let message = direct::decode(body, limits.max_items)?;
+        (crc32c::crc32c(body) == header.body_checksum).then_some((HEADER_BYTES + body.len(), message))
     }
 
     /// Reads the frame at the front of `bytes` without copying it.

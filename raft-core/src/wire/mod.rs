@@ -54,6 +54,7 @@
 mod compression;
 mod convert;
 mod decoder;
+mod direct;
 mod encoder;
 mod error;
 mod frame;
