@@ -85,10 +85,8 @@ impl System for AbdRegister {
     }
 
     fn properties(&self) -> Vec<OwnProperty<Replica>> {
-        vec![OwnProperty::new::<TagsGrow>(
-            "tags-grow",
-            "a replica never replaces a value with an older one",
-        )]
+        let about = "a replica never replaces a value with an older one";
+        vec![OwnProperty::new::<TagsGrow>("tags-grow", about).watching(|replica: &Replica| &replica.registers)]
     }
 
     fn message_kinds(&self) -> &'static [&'static str] {

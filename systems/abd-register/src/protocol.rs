@@ -93,7 +93,7 @@ pub struct Replica {
     #[serde(skip)]
     config: ReplicaConfig,
     boot: u32,
-    registers: BTreeMap<u16, Versioned>,
+    pub(crate) registers: Watched<BTreeMap<u16, Versioned>>,
     /// The durable log of register updates.
     #[serde(skip)]
     disk: Records<(u16, Versioned)>,
@@ -299,10 +299,12 @@ impl Replica {
 
     /// Stores a value if it is newer, and acknowledges once it is durable.
     fn keep(&mut self, from: NodeId, operation: u64, key: u16, newest: Versioned, ctx: &mut Ctx<'_>) {
-        let register = self.registers.entry(key).or_default();
-        if newest.tag > register.tag || self.config.mutant == Some(Mutant::OlderOverwrites) {
-            *register = newest.clone();
+        let held = self.registers.get(&key).map(|register| register.tag);
+        if newest.tag > held.unwrap_or_default() || self.config.mutant == Some(Mutant::OlderOverwrites) {
+            self.registers.insert(key, newest.clone());
             self.disk.append(&(key, newest), ctx);
+        } else if held.is_none() {
+            self.registers.insert(key, Versioned::default());
         }
         // A newer value may still be unsynced, so the acknowledgement waits for all writes.
         let token = self.disk.sync(ctx);

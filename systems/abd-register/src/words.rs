@@ -18,19 +18,20 @@ pub(super) const READ_REPAIRED: Sometimes = Sometimes {
 
 /// The last tag seen for each replica and register.
 #[derive(Clone, Debug, Default)]
-pub(super) struct TagsGrow(BTreeMap<(NodeId, u16), Tag>);
+pub(super) struct TagsGrow(BTreeMap<NodeId, BTreeMap<u16, Tag>>);
 
 impl Property<Replica> for TagsGrow {
     fn judge(&mut self, moment: &Moment<'_, Replica>) -> Result<(), Broken> {
         let Some((node, replica)) = moment.node() else {
             return Ok(());
         };
+        let seen = self.0.entry(node).or_default();
         // A crash may lose a value that was not yet durable, and so not yet acknowledged, or all values of a register.
         if moment.has_restarted() {
-            self.0.retain(|(of, _), _| *of != node);
+            seen.clear();
         }
         for (key, kept) in replica.registers() {
-            let before = self.0.insert((node, *key), kept.tag).unwrap_or_default();
+            let before = seen.insert(*key, kept.tag).unwrap_or_default();
             if kept.tag < before {
                 let message = format!(
                     "{node} replaces {} in k{key} by the older {}",

@@ -25,6 +25,7 @@ pub mod own_client;
 pub mod own_workload;
 mod property;
 mod steadiness;
+mod watched;
 
 pub use crate::scenario::{Assumptions, DataLoss};
 pub use bug::{NotPlanted, PlantedBug, UnknownBug};
@@ -34,6 +35,7 @@ pub use info::{Info, SHARE_MAX, UnknownSystem, all, default, find, of, register}
 pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
 pub use steadiness::Steadiness;
+pub use watched::Watched;
 
 use crate::operation::{Operation, Reply, Value};
 use crate::recovery::Quorums;

@@ -4,11 +4,16 @@
 //! violation under the property's name, or as "behaviour changed" if it is a [conformance](OwnProperty::conformance)
 //! check. [`OwnProperty`] creates a fresh instance for each run.
 
+use super::watched::{Revision, Watched, Watching};
 use super::{Cluster, Nodes};
 use crate::verdict::FailureKind;
 use simulator::{NodeId, Process, Step, Time};
+use std::rc::Rc;
 
 /// An invariant over a system's nodes.
+///
+/// It is judged after every event, although most change nothing that it reads. If it walks a log or a map, declare it
+/// with [`OwnProperty::watching`].
 ///
 /// ```
 /// # extern crate squall_engine as squall;
@@ -166,6 +171,8 @@ pub struct OwnProperty<P: Process> {
     make: Box<Make<P>>,
     is_deferred: bool,
     pub(super) is_conformance: bool,
+    /// The parts of a node that the property reads. Empty if it may read anything.
+    parts: Vec<Rc<Revision<P>>>,
 }
 
 /// Creates an instance for a run, which is deferred if the flag is set.
@@ -195,6 +202,7 @@ impl<P: Process> OwnProperty<P> {
             }),
             is_deferred: false,
             is_conformance: false,
+            parts: Vec::new(),
         }
     }
 
@@ -210,17 +218,64 @@ impl<P: Process> OwnProperty<P> {
     /// may break it.
     ///
     /// A breach is [deferred](Self::deferred), and reported as "behaviour changed" instead of as a safety violation.
-    /// The run still fails, with the exit code 100. Reports know a property only by its name, so the mark has no effect
+    /// The run still fails, with the exit code 100. A long sweep makes the check on a sample of its seeds (`--conformance`).
+    ///
+    /// Reports know a property only by its name, so the mark has no effect
     /// if another system of the program has an unmarked property of that name.
     #[must_use]
     pub fn conformance(mut self) -> Self {
         self.is_conformance = true;
         self.deferred()
     }
+}
+
+impl<P: Process + 'static> OwnProperty<P> {
+    /// Judges the property only after an event in which a node has started, or has borrowed this `part` mutably. Call
+    /// it once for each part that the property reads. Other events, crashes among them, are not shown to it, and do not
+    /// count toward the limit of a [deferred](Self::deferred) violation. [`Property::at_rest`] is called as before.
+    ///
+    /// ```
+    /// # extern crate squall_engine as squall;
+    /// # use squall::prelude::*;
+    /// struct Node {
+    ///     log: Watched<Vec<u64>>,
+    /// }
+    /// # impl Process for Node {
+    /// #     type Config = ();
+    /// #     type Message = Never;
+    /// #     type Request = Never;
+    /// #     type Response = Never;
+    /// #     fn boot(_: &(), _: &DiskImage<'_>, _: &mut Context<'_, Self>) -> Self { Self { log: Watched::default() } }
+    /// #     fn on_message(&mut self, _: NodeId, _: Never, _: &mut Context<'_, Self>) {}
+    /// # }
+    ///
+    /// #[derive(Clone, Default)]
+    /// struct Sorted;
+    ///
+    /// impl Property<Node> for Sorted {
+    ///     fn judge(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
+    ///         match moment.node() {
+    ///             Some((id, node)) if !node.log.is_sorted() => Err(Broken::new("order", "the log is not sorted").of(id)),
+    ///             _ => Ok(()),
+    ///         }
+    ///     }
+    /// }
+    ///
+    /// let sorted = OwnProperty::new::<Sorted>("sorted", "a log is sorted").watching(|node: &Node| &node.log);
+    /// ```
+    #[must_use]
+    pub fn watching<T: 'static>(mut self, part: impl Fn(&P) -> &Watched<T> + 'static) -> Self {
+        self.parts.push(Rc::new(move |process| part(process).revision()));
+        self
+    }
 
     /// Creates an instance for a run.
     pub(crate) fn judge(&self, cluster: &Cluster<'_>) -> Box<dyn Judge<P>> {
-        (self.make)(cluster, self.is_deferred)
+        let judge = (self.make)(cluster, self.is_deferred);
+        match self.parts.is_empty() {
+            true => judge,
+            false => Box::new(Watching::new(judge, &self.parts, cluster.nodes())),
+        }
     }
 }
 
