@@ -153,7 +153,7 @@ drills: ## check that no finding is lost to kills, signals, full disks or a fail
 
 bench: ## throughput per CPU-second, in turns with raft-rs (needs protoc) and with AGAINST=another/squall-bench; the codec; the checker
 	cargo build --release --manifest-path tools/bench/peer/Cargo.toml --target-dir target/apart
-	cargo run --release -p squall-bench -- time --against target/apart/release/raft-rs-peer $(addprefix --against ,$(AGAINST))
+	cargo run --profile dist -p squall-bench -- time --against target/apart/release/raft-rs-peer $(addprefix --against ,$(AGAINST))
 	cargo bench -p raft-core --bench wire --features serde,wire-lz4,wire-zstd
 	cargo bench -p checker --bench linearizability -- smoke
 
@@ -166,10 +166,11 @@ bench-tokio: ## one Tokio program in turns under Squall, turmoil and madsim; the
 	cargo build --release -p kv-server
 	examples/server/bench "$${CARGO_TARGET_DIR:-target}/release/kv-server" target/bench-server
 
-instructions: ## compare the instructions of six workloads with tools/bench/instructions.json, or write it with UPDATE=1 (needs valgrind)
-	cargo run --release -p squall-bench -- instructions tools/bench/instructions.json $(if $(UPDATE),--update)
+instructions: ## compare the instructions of four workloads with tools/bench/instructions.json, or write it with UPDATE=1 (needs valgrind)
+	$(TEST) --no-run --test costs
+	"$${CARGO_TARGET_DIR:-target}/debug/squall-bench" instructions tools/bench/instructions.json $(if $(UPDATE),--update)
 
-pgo: ## build target/pgo/squall with profile-guided optimisation, for long sweeps (needs `rustup component add llvm-tools`)
+pgo: ## build target/pgo/squall with the profile `dist` and profile-guided optimisation (needs `rustup component add llvm-tools`)
 	bash tools/bench/pgo
 
 bench-checker: ## CPU time and peak memory of linearizability checks, from 1,000 to 1,000,000 operations
@@ -187,7 +188,7 @@ alarms: ## look for alarms without a bug in 20,000 generated scenario files, ten
 
 pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) and write squall/pairs.json
 	cargo build --release -p squall-cli
-	target/release/squall sweep pairwise --seeds $(or $(SEEDS),2000000+1000000) --max-fail 0 --out target/pairs
+	target/release/squall sweep pairwise --seeds $(or $(SEEDS),2000000+1000000) --max-fail 0 --conformance all --out target/pairs
 	target/release/squall list pairs --from target/pairs --save squall/pairs.json
 
 shares: ## measure how a sweep that is given only a time should divide it, and write both tables (about ten minutes)
@@ -207,10 +208,10 @@ mutants: ## test all automatic mutants of the core and the service, and rewrite 
 mutants-slice: ## check the digests of a build without planted bugs, and that a twentieth of the killed mutants still die
 	$(MUTANTS) --verify --part 1/20 --out target/mutants-slice
 
-package: ## write the .crate files and an archive of the binary to target/package (needs jq)
+package: ## write the .crate files and an archive of the fastest binary to target/package (needs jq, and what `pgo` needs)
 	tools/package/crates target/package
-	cargo build --locked --release -p squall-cli --features programs
-	tools/package/archive "$${CARGO_TARGET_DIR:-target}/release/squall" target/package
+	bash tools/bench/pgo --locked --features squall-cli/programs
+	tools/package/archive target/pgo/squall target/package
 
 test-install: ## install from those packages and from git, outside the checkout, and try both (needs jq)
 	tools/package/test-install

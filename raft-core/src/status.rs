@@ -140,7 +140,7 @@ impl Raft {
 
     /// Returns a summary of this node's state. Values that drivers need after every input also have their own getters.
     #[must_use]
-    #[inline]
+    #[inline(always)]
     pub fn status(&self) -> Status {
         let (storage, committed) = (&self.server.storage, &self.server.committed);
         let HardState { term, voted_for } = storage.hard_state();

@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use xxhash_rust::xxh3::Xxh3Default;
+use twox_hash::XxHash3_128;
 
 /// The number of bytes hashed at a time: few enough to leave the first-level cache to the run.
 const BLOCK: usize = 2 * 1024;
@@ -75,16 +75,23 @@ impl fmt::Debug for Digest {
 ///
 /// Fold in everything that distinguishes two payloads, with a length before each list and a tag before each variant. Do
 /// not use floats, addresses or unordered iteration.
-#[derive(Debug)]
 pub struct Stamp<'a> {
     buffer: &'a mut Vec<u8>,
+    /// Where the buffer goes, and long bytes without a copy. Tests of the encoding have none.
+    hasher: Option<&'a mut Hasher>,
+}
+
+impl fmt::Debug for Stamp<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Stamp").field("buffer", &self.buffer).finish()
+    }
 }
 
 #[cfg(test)]
 impl<'a> Stamp<'a> {
     /// Creates a stamp that writes to `buffer`.
     pub(crate) fn into(buffer: &'a mut Vec<u8>) -> Self {
-        Self { buffer }
+        Self { buffer, hasher: None }
     }
 }
 
@@ -137,7 +144,10 @@ impl Stamp<'_> {
     #[inline]
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.u64(bytes.len() as u64);
-        self.buffer.extend_from_slice(bytes);
+        match &mut self.hasher {
+            Some(hasher) if bytes.len() >= BLOCK / 2 => hasher.flush(self.buffer, bytes),
+            _ => self.buffer.extend_from_slice(bytes),
+        }
     }
 
     /// Folds in a length-prefixed string.
@@ -187,14 +197,22 @@ pub(crate) struct Digester {
 
 #[derive(Clone)]
 enum Hasher {
-    Xxh3(Box<Xxh3Default>),
+    Xxh3(Box<XxHash3_128>),
     Blake3(Box<blake3::Hasher>),
 }
 
 impl Hasher {
+    /// Hashes and empties `buffer`, and then hashes `more`.
+    #[cold]
+    fn flush(&mut self, buffer: &mut Vec<u8>, more: &[u8]) {
+        self.update(buffer);
+        self.update(more);
+        buffer.clear();
+    }
+
     fn update(&mut self, bytes: &[u8]) {
         match self {
-            Self::Xxh3(hasher) => hasher.update(bytes),
+            Self::Xxh3(hasher) => hasher.write(bytes),
             Self::Blake3(hasher) => _ = hasher.update(bytes),
         }
     }
@@ -215,7 +233,7 @@ impl Digester {
     #[inline(always)]
     pub fn entry(&mut self, entry: Entry, time: u64, ticket: u64, to: u16, from: u16) -> Stamp<'_> {
         if self.buffer.len() >= BLOCK {
-            self.flush();
+            self.hasher.flush(&mut self.buffer, &[]);
         }
         let mut head = [0; 21];
         head[0] = entry as u8;
@@ -226,6 +244,7 @@ impl Digester {
         self.buffer.extend_from_slice(&head);
         Stamp {
             buffer: &mut self.buffer,
+            hasher: Some(&mut self.hasher),
         }
     }
 
@@ -234,15 +253,9 @@ impl Digester {
         let mut hasher = self.hasher.clone();
         hasher.update(&self.buffer);
         match hasher {
-            Hasher::Xxh3(hasher) => Digest::Xxh3(hasher.digest128().to_be_bytes()),
+            Hasher::Xxh3(hasher) => Digest::Xxh3(hasher.finish_128().to_be_bytes()),
             Hasher::Blake3(hasher) => Digest::Blake3(*hasher.finalize().as_bytes()),
         }
-    }
-
-    #[cold]
-    fn flush(&mut self) {
-        self.hasher.update(&self.buffer);
-        self.buffer.clear();
     }
 }
 
@@ -271,6 +284,11 @@ mod tests {
             bytes.extend_from_slice(&(number + 1).to_le_bytes());
             bytes.extend_from_slice(&[2, 0, 255, 255]);
             bytes.extend_from_slice(&number.to_le_bytes());
+        }
+        for length in [0, BLOCK / 2 - 1, BLOCK / 2, 3 * BLOCK] {
+            let long = vec![length as u8; length];
+            digester.entry(Entry::Timer, 0, 0, 0, 0).bytes(&long);
+            bytes.extend([&[4][..], &[0; 20], &(length as u64).to_le_bytes(), &long].concat());
         }
         assert!(bytes.len() > 3 * BLOCK);
         assert_eq!(digester.digest(), at_once(&bytes));

@@ -5,6 +5,7 @@
 //! writing, and [`crate::world`] for dispatching events.
 
 mod armed_crash;
+mod arrival;
 mod cache;
 mod disk;
 mod hold;

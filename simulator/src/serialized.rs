@@ -33,6 +33,7 @@ pub(crate) fn kind(value: &impl Serialize) -> &'static str {
 
 /// Folds a value into a digest: numbers at their full width, lists and strings with a length prefix, and variants with
 /// a tag.
+#[inline]
 pub(crate) fn stamp(value: &impl Serialize, stamp: &mut Stamp<'_>) {
     let into = StampSerializer { stamp };
     value
@@ -206,6 +207,7 @@ impl Serializer for StampSerializer<'_, '_> {
         Ok(())
     }
 
+    #[inline]
     fn serialize_str(self, value: &str) -> Result<(), SerializeError> {
         self.stamp.bytes(value.as_bytes());
         Ok(())
@@ -216,6 +218,7 @@ impl Serializer for StampSerializer<'_, '_> {
         Ok(())
     }
 
+    #[inline]
     fn serialize_none(self) -> Result<(), SerializeError> {
         self.stamp.u8(0);
         Ok(())
@@ -287,6 +290,7 @@ impl Serializer for StampSerializer<'_, '_> {
         Ok(self)
     }
 
+    #[inline]
     fn serialize_struct_variant(
         self,
         _: &'static str,
@@ -321,6 +325,7 @@ macro_rules! parts {
                 type Ok = ();
                 type Error = SerializeError;
 
+                #[inline]
                 fn $method<T: Serialize + ?Sized>(&mut self, $($key: &'static str,)? value: &T) -> Result<(), SerializeError> {
                     $(let _ = $key;)?
                     value.serialize(self.again())

@@ -15,14 +15,15 @@ use crate::client::{ClientContext, ClientOf, NoClient};
 use crate::config::{ConfigError, WorldConfig};
 use crate::digest::Entry;
 use crate::disk::{DiskModel, FaultAim};
-use crate::event::{Event, InFlightMessage, Message, NO_ENDPOINT, NodeEvent, party};
+use crate::event::{Event, InFlightMessage, Message, NO_ENDPOINT, NodeEvent};
 use crate::exposure::FaultClass;
 use crate::fault::PlannedFault;
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::kernel::Kernel;
 use crate::network::{DropReason, MessageTag};
-use crate::process::{Context, KernelOf, Payload, Process};
+use crate::process::{Context, KernelOf, Process};
 use crate::pulse::Pulse;
+use crate::queue::Due;
 use crate::step::{Halt, SkipReason, Step, StepKind};
 use crate::time::Time;
 use crate::trace::{Recorder, TraceSink};
@@ -76,6 +77,10 @@ impl<P: Process + Clone, C: ClientOf<P> + Clone> Clone for World<P, C> {
 }
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
+    /// The size of an event in the queue. Each is moved in once and out once.
+    #[doc(hidden)]
+    pub const EVENT_BYTES: usize = size_of::<Option<EventOf<P>>>();
+
     /// Creates a world with one node per entry in `nodes`, boots the nodes in order, and starts all clients.
     ///
     /// # Panics
@@ -180,12 +185,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             };
             self.enter(due.time, due.ticket);
             let step = match self.kernel.queue.get(due) {
-                Event::Message(in_flight) if self.is_unhindered(in_flight) => {
-                    let Event::Message(in_flight) = self.kernel.queue.take(due) else {
-                        unreachable!("it was just seen")
-                    };
-                    Some(self.handle_message(in_flight))
-                }
+                Event::Message(in_flight) if self.is_unhindered(in_flight) => Some(self.deliver_from_queue(due)),
                 _ => {
                     let event = self.kernel.queue.take(due);
                     self.take(event)
@@ -380,31 +380,28 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
     }
 
+    /// Records the arrival of a message while it is still in the queue, so that it is moved only once: to its receiver.
     #[inline(always)]
-    fn handle_message(&mut self, in_flight: InFlightMessageOf<P>) -> Step {
-        let InFlightMessage {
-            message,
-            cause,
-            order,
-            tag,
-        } = in_flight;
-        let (from, to) = message.ends();
-        let kernel = &mut self.kernel;
-        kernel.network.delivered(from, to, order, tag, &mut kernel.exposure);
-        let (entry, kind) = match message {
-            Message::Peer { .. } => (Entry::Deliver, "deliver"),
-            Message::Request { .. } => (Entry::Request, "request"),
-            Message::Response { .. } => (Entry::Response, "response"),
+    fn deliver_from_queue(&mut self, due: Due) -> Step {
+        let (queue, mut arrival) = self.kernel.split_for_arrival();
+        let Event::Message(in_flight) = queue.get(due) else {
+            unreachable!("it was just seen")
         };
-        let mut stamp = kernel
-            .digester
-            .entry(entry, kernel.now.0, kernel.ticket, party(to), party(from));
-        match &message {
-            Message::Peer { message, .. } => message.stamp(&mut stamp),
-            Message::Request { request, .. } => request.stamp(&mut stamp),
-            Message::Response { response, .. } => response.stamp(&mut stamp),
-        }
-        let seq = self.begin(Some(to), kind, Some(cause), || message.fields().of_copy(tag.is_copy()));
+        let seq = arrival.record(in_flight, &self.pulse);
+        let Event::Message(in_flight) = self.kernel.queue.take(due) else {
+            unreachable!("it was just seen")
+        };
+        self.hand_over(in_flight.message, seq)
+    }
+
+    #[inline(never)]
+    fn handle_message(&mut self, in_flight: InFlightMessageOf<P>) -> Step {
+        let seq = self.kernel.split_for_arrival().1.record(&in_flight, &self.pulse);
+        self.hand_over(in_flight.message, seq)
+    }
+
+    #[inline(always)]
+    fn hand_over(&mut self, message: Message<P::Message, P::Request, P::Response>, seq: u64) -> Step {
         match message {
             Message::Peer { from, to, message } => {
                 self.with_process(to, |process, ctx| process.on_message(from, message, ctx));

@@ -240,14 +240,20 @@ impl Ghost {
     }
 
     /// Makes room for a node that is not a founding voter.
+    #[inline(always)]
     pub fn admit(&mut self, node: u32) {
         if node as usize >= self.nodes.len() {
-            assert!(
-                node < NODES_MAX,
-                "node numbers are below {NODES_MAX}, observed node {node}"
-            );
-            self.nodes.resize(node as usize + 1, Node::default());
+            self.grow(node);
         }
+    }
+
+    #[cold]
+    fn grow(&mut self, node: u32) {
+        assert!(
+            node < NODES_MAX,
+            "node numbers are below {NODES_MAX}, observed node {node}"
+        );
+        self.nodes.resize(node as usize + 1, Node::default());
     }
 
     pub fn node(&self, node: u32) -> &Node {

@@ -13,6 +13,7 @@ mod storage;
 mod timing;
 
 use super::*;
+use crate::Payload;
 use crate::client::Client;
 use crate::digest::Stamp;
 use crate::disk::{DiskError, DiskFault, DiskImage, FileId, SyncToken};

@@ -77,3 +77,38 @@ fn the_list_of_properties_marks_the_conformance_checks() {
         .filter(|item| item["conformance"] == true);
     assert_eq!(marked.map(|item| &item["name"]).collect::<Vec<_>>(), ["contract"]);
 }
+
+#[test]
+fn a_sweep_checks_conformance_on_the_sample_that_it_names() {
+    let out = folder("conformance-sample");
+    let sweep = |name: &str, more: &[&str]| {
+        let common = ["--max-fail", "0", "--shrink", "off", "--format", "json", "--out"];
+        let out = out.join(name);
+        let json = squall(&[&["sweep"], more, &common, &[out.to_str().unwrap()]].concat()).json();
+        let failures = json["failures"].as_array().unwrap().iter();
+        let changed = failures.filter(|group| group.to_string().contains("contract/"));
+        let changed: u64 = changed.map(|group| group["count"].as_u64().unwrap()).sum();
+        (changed, json["conformance_every"].as_u64())
+    };
+    let changed = |name, more: &[&str]| sweep(name, &[&CHANGED[..], more].concat());
+    assert_eq!(changed("all", &["--seeds", "0..1"]), (1, None));
+    let (all, _) = changed("eight", &["--seeds", "0..8"]);
+    for (name, more) in [("sample", &[][..]), ("isolated", &["--isolate"])] {
+        let (some, every) = changed(name, &[&["--seeds", "0..8", "--conformance", "1/8"], more].concat());
+        assert!(all > 1 && (some, every) == (1, Some(8)), "{all} {some} {every:?}");
+    }
+    assert_eq!(
+        changed("off", &["--seeds", "0..8", "--conformance", "off"]),
+        (0, Some(0))
+    );
+
+    let sound = |name, more: &[&str]| sweep(name, &[&["gusts", "--set", "time.chaos=100ms"], more].concat()).1;
+    assert_eq!(sound("short", &["--seeds", "0..100"]), None);
+    assert_eq!(sound("long", &["--seeds", "100..201"]), Some(20));
+    assert_eq!(sound("shard", &["--seeds", "0..101", "--shard", "1/50"]), Some(20));
+    let path = |name: &str| out.join(name).to_str().unwrap().to_owned();
+    let merged = squall(&["merge", &path("short"), &path("long"), "--out", &path("merged")]);
+    assert!(merged.out.contains("they ran on 1 seed in 20"), "{merged:?}");
+    let resumed = squall(&["sweep", "--resume", &path("long"), "--conformance", "all"]);
+    assert!(resumed.err.contains("--conformance"), "{resumed:?}");
+}

@@ -26,6 +26,7 @@
 //! data was lost. The discarded part may hold the only trace of a later, misdirected write. So before discarding, all
 //! writes must be durable, as must a record that vouches for them; nothing else is written meanwhile.
 
+mod body;
 pub(super) mod record;
 
 use super::bugs::{Mutation, ServiceBug, mutate};

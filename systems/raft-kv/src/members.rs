@@ -131,12 +131,16 @@ impl Members {
         }
         let woke = std::mem::replace(&mut self.quiet, raft.is_quiet()) && !raft.is_quiet();
         let interval = raft.config().heartbeat_interval;
-        let peers = || raft.peers().iter().map(|peer| peer.id);
-        if !self.known.iter().map(|member| member.id).eq(peers()) {
-            self.known.retain(|member| peers().any(|peer| peer == member.id));
+        let peers = raft.peers();
+        if !self
+            .known
+            .iter()
+            .map(|member| member.id)
+            .eq(peers.iter().map(|peer| peer.id))
+        {
+            self.follow(peers, clock);
         }
-        for peer in raft.peers() {
-            let member = self.member(peer.id, clock);
+        for (peer, member) in peers.iter().zip(&mut self.known) {
             let silence = clock - member.sent;
             if silence > interval && !raft.is_quiet() {
                 tell(Observation::MemberSilent {
@@ -190,18 +194,20 @@ impl Members {
         self.known.iter().filter(lost).map(|member| node_index(member.id))
     }
 
-    fn member(&mut self, id: NodeId, clock: u64) -> &mut Member {
-        let at = self.known.iter().position(|member| member.id == id).unwrap_or_else(|| {
-            self.known.push(Member {
-                id,
+    /// Keeps one member for each of the `peers`, in their order. A new one counts as just sent to and heard from.
+    #[cold]
+    fn follow(&mut self, peers: &[Progress], clock: u64) {
+        let member = |peer: &Progress| {
+            let known = self.known.iter().find(|member| member.id == peer.id);
+            known.copied().unwrap_or(Member {
+                id: peer.id,
                 sent: clock,
                 answered: None,
                 heard: clock,
                 reported: None,
-            });
-            self.known.len() - 1
-        });
-        &mut self.known[at]
+            })
+        };
+        self.known = peers.iter().map(member).collect();
     }
 }
 

@@ -411,6 +411,7 @@ impl KvNode {
         Input::SnapshotTaken { index, data }
     }
 
+    #[inline(always)]
     fn handle(&mut self, input: Input, ctx: &Ctx<'_>) {
         self.contract.given(ctx.now().0, &input, &self.raft);
         self.raft.handle(now(ctx), input);

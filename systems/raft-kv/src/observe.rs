@@ -10,13 +10,13 @@ use super::store::{Applied, Command, code};
 use super::tracker::Transition;
 use checker::properties::{EntryMark, Fact, Observation, Role};
 use raft_core::{
-    Body, Configuration, Content, DurableState, Entry, EntryId, Message, Output, Persist, Raft, Refusal, RequestId,
-    Snapshot, Term,
+    Body, Configuration, Content, DurableState, Entry, EntryId, HardState, Message, Output, Persist, Raft, Refusal,
+    RequestId, Snapshot, Term,
 };
 use squall::operation::{Operation, Reply};
 use squall::situations::{ServiceSignal, Sometimes};
 use squall::system::Reporter;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+use twox_hash::XxHash3_64;
 
 /// The observations of one node since they were last taken.
 #[derive(Clone, Debug)]
@@ -24,6 +24,7 @@ pub struct Observer {
     on: bool,
     pre_vote: bool,
     notes: Vec<Note>,
+    configurations: Vec<Configured>,
     /// Signals about the disk after a restart. They are reported first.
     found: Vec<ServiceSignal>,
     /// Set at a boot; comes before `notes`.
@@ -40,21 +41,46 @@ pub struct Observer {
     proposal: Option<RequestId>,
     /// With leases: how long the node must wait for a leader that it has heard.
     promise: Option<u64>,
+    pub(super) on_disk: OnDisk,
 }
 
-/// One observation, owned.
-#[derive(Clone, Debug)]
+/// What the node's disk holds, by the writes that have completed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct OnDisk {
+    pub hard_state: HardState,
+    /// The index up to which uncommitted entries were missing at boot.
+    pub fence: Option<u64>,
+}
+
+/// One observation. It owns nothing, so that a list of them is cleared at once.
+#[derive(Clone, Copy, Debug)]
 enum Note {
     Plain(Observation<'static>),
     Fact(Fact),
     ServiceSignal(ServiceSignal),
-    Sometimes(Sometimes),
-    Configuration {
-        index: u64,
-        voters: Vec<u32>,
-        outgoing: Vec<u32>,
-        learners: Vec<u32>,
-    },
+    Sometimes(&'static str),
+    /// The configuration at this place in [`Observer::configurations`].
+    Configuration(usize),
+}
+
+/// A configuration in the node's log.
+#[derive(Clone, Debug)]
+struct Configured {
+    index: u64,
+    voters: Vec<u32>,
+    outgoing: Vec<u32>,
+    learners: Vec<u32>,
+}
+
+impl Configured {
+    fn to_observation(&self) -> Observation<'_> {
+        Observation::ConfigurationAppended {
+            index: self.index,
+            voters: &self.voters,
+            outgoing: &self.outgoing,
+            learners: &self.learners,
+        }
+    }
 }
 
 /// The state that a node recovered at boot.
@@ -81,6 +107,7 @@ impl Observer {
             on,
             pre_vote,
             notes: Vec::new(),
+            configurations: Vec::new(),
             found: Vec::new(),
             boot: on.then(boot),
             installed: Vec::new(),
@@ -90,6 +117,10 @@ impl Observer {
             transfer: None,
             proposal: None,
             promise: None,
+            on_disk: OnDisk {
+                hard_state: state.hard_state,
+                fence: state.fence,
+            },
         };
         if let Some(snapshot) = state.snapshot.as_ref().filter(|_| on) {
             observer.configuration(snapshot.last.index, &snapshot.configuration);
@@ -108,6 +139,8 @@ impl Observer {
     /// Observes the core right after it was restored.
     pub(super) fn booted(&mut self, raft: &Raft) {
         self.benefits.booted(raft);
+        self.on_disk.hard_state = raft.hard_state();
+        self.on_disk.fence.take_if(|fence| *fence <= raft.commit_index());
         self.started(raft.config());
         let (index, _) = raft.configuration();
         if index > 0 {
@@ -137,7 +170,12 @@ impl Observer {
     ///
     /// # Errors
     /// The first error of `tell`; the rest is then forgotten too.
+    #[inline]
     pub fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
+        if self.is_empty() { Ok(()) } else { self.tell_all(tell) }
+    }
+
+    fn tell_all<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
         if self.boot.is_some() {
             self.tell_boot(tell)?;
         }
@@ -148,22 +186,13 @@ impl Observer {
                 tell.signal(*signal);
                 Ok(())
             }
-            Note::Sometimes(sometimes) => {
-                tell.sometimes(sometimes.name);
+            Note::Sometimes(name) => {
+                tell.sometimes(name);
                 Ok(())
             }
-            Note::Configuration {
-                index,
-                voters,
-                outgoing,
-                learners,
-            } => tell.observation(&Observation::ConfigurationAppended {
-                index: *index,
-                voters,
-                outgoing,
-                learners,
-            }),
+            Note::Configuration(place) => tell.observation(&self.configurations[*place].to_observation()),
         });
+        self.configurations.clear();
         self.notes.clear();
         told
     }
@@ -210,7 +239,7 @@ impl Observer {
     /// Records that a situation was reached.
     pub(super) fn sometimes(&mut self, sometimes: Sometimes) {
         if self.on {
-            self.notes.push(Note::Sometimes(sometimes));
+            self.notes.push(Note::Sometimes(sometimes.name));
         }
     }
 
@@ -223,7 +252,8 @@ impl Observer {
             let next: Vec<u32> = ids(&configuration.learners_next);
             learners.extend(next.into_iter().filter(|_| !configuration.is_joint()));
             let (voters, outgoing) = (ids(&configuration.voters), ids(&configuration.outgoing));
-            self.notes.push(Note::Configuration {
+            self.notes.push(Note::Configuration(self.configurations.len()));
+            self.configurations.push(Configured {
                 index,
                 voters,
                 outgoing,
@@ -306,10 +336,24 @@ impl Observer {
         if !self.on {
             return;
         }
-        let Transition { before, after } = transition;
+        let Transition { before, after, .. } = transition;
         let notes = &mut self.notes;
-        let gained = |sometimes| notes.push(Note::Sometimes(sometimes));
+        let gained = |sometimes: Sometimes| notes.push(Note::Sometimes(sometimes.name));
         self.benefits.handled(raft, outputs, before.role, gained);
+        // Most turns only send or answer.
+        let orders_transfer = |output: &Output| {
+            matches!(
+                output,
+                Output::Send(Message {
+                    body: Body::TimeoutNow,
+                    ..
+                })
+            )
+        };
+        if !transition.changes_anything(outputs) && !outputs.iter().any(orders_transfer) {
+            self.proposal = None;
+            return self.transfer_answered(outputs);
+        }
         let role_changed = transition.changes_role_or_term();
         // A leader that steps down within its term does so last, so the other effects are still a leader's.
         let acted_as_leader = before.role == raft_core::Role::Leader && !transition.changes_term();
@@ -459,6 +503,7 @@ impl Observer {
 
     /// A write is durable.
     pub(super) fn durable(&mut self, persist: &Persist) {
+        self.on_disk.hard_state = persist.hard_state.unwrap_or(self.on_disk.hard_state);
         if !self.on {
             return;
         }
@@ -541,10 +586,10 @@ impl Observer {
 fn mark(entry: &Entry) -> EntryMark {
     let digest = match &entry.content {
         Content::Noop => 0,
-        Content::Command(bytes) => xxh3_64(bytes),
+        Content::Command(bytes) => XxHash3_64::oneshot(bytes),
         Content::Configuration(configuration) => {
             let bytes = postcard::to_allocvec(configuration).expect("a configuration can be encoded");
-            xxh3_64_with_seed(&bytes, 2)
+            XxHash3_64::oneshot_with_seed(2, &bytes)
         }
     };
     EntryMark {

@@ -302,11 +302,12 @@ impl Store {
     /// Encodes the whole store, including sessions, for a snapshot.
     pub fn encode(&self) -> Arc<[u8]> {
         mutate!(self.bug, SnapshotWithoutSessions, () => return self.mutant_without_sessions().encode());
-        let bytes = match self.sessions.can_expire() {
-            true => postcard::to_allocvec(&(self, &self.executed)),
-            false => postcard::to_allocvec(self),
-        };
-        bytes.expect("a store of texts and numbers can be encoded").into()
+        let mut bytes = Vec::with_capacity(4096);
+        match self.sessions.can_expire() {
+            true => squall::kit::encode_into(&(self, &self.executed), &mut bytes),
+            false => squall::kit::encode_into(self, &mut bytes),
+        }
+        bytes.into()
     }
 
     /// `SnapshotWithoutSessions`: returns a copy of the store without its sessions.

@@ -40,7 +40,7 @@ pub(super) fn handled(transition: &Transition, raft: &Raft, outputs: &[Output], 
 
 #[inline(never)]
 fn changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) {
-    let Transition { before, after } = transition;
+    let Transition { before, after, .. } = transition;
     let HardState { term, voted_for } = after.hard_state;
     if transition.changes_role_or_term() {
         let role = traced_role(after.role);
@@ -68,7 +68,7 @@ fn changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut C
 
 /// Records the changes to the in-memory log. Returns the first entry that was replaced, if any.
 fn log_changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) -> Option<Index> {
-    let Transition { before, after } = transition;
+    let Transition { before, after, .. } = transition;
     let restored = outputs.iter().rev().find_map(|output| match output {
         Output::Restore(snapshot) => Some(snapshot.last),
         _ => None,

@@ -24,6 +24,7 @@ pub(super) struct CoreState {
 pub(super) struct Transition {
     pub before: CoreState,
     pub after: CoreState,
+    differs: bool,
 }
 
 impl CoreState {
@@ -45,17 +46,18 @@ impl CoreState {
     #[inline(always)]
     pub fn advance(&mut self, raft: &Raft) -> Transition {
         let after = Self::of(raft);
+        let differs = *self != after;
         let before = std::mem::replace(self, after);
-        Transition { before, after }
+        Transition { before, after, differs }
     }
 }
 
 impl Transition {
     /// Returns whether there is anything to report. Entries may be replaced without a change of the state.
-    #[inline]
+    #[inline(always)]
     pub fn changes_anything(&self, outputs: &[Output]) -> bool {
         let changes_log = |output: &Output| matches!(output, Output::Persist(_) | Output::Restore(_));
-        self.before != self.after || outputs.iter().any(changes_log)
+        self.differs || outputs.iter().any(changes_log)
     }
 
     pub fn changes_term(&self) -> bool {

@@ -8,14 +8,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::Command;
 
-const WORKLOADS: [Workload; 6] = [
-    Workload::Ping,
-    Workload::Idle3,
-    Workload::Unbatched,
-    Workload::Encoded,
-    Workload::Storm,
-    Workload::Replay,
-];
+/// CI counts in the build that its tests use, where only raft-kv's runs are optimised.
+const WORKLOADS: [Workload; 4] = [Workload::Storm, Workload::Full, Workload::Swarm, Workload::Replay];
 /// How far a count may exceed its baseline. C libraries and processor features differ a little between machines.
 const TOLERANCE_PERCENT: u64 = 3;
 

@@ -4,11 +4,11 @@ use crate::{bare, ping};
 use checker::{linearizability, models::KeyValue};
 use serde::{Deserialize, Serialize};
 use squall::capsule::Capsule;
-use squall::run::{RunOptions, RunReport, run};
-use squall::scenario::{self, Scenario};
+use squall::run::{Conformance, RunOptions, RunReport, run, screen};
+use squall::scenario::{self, Builtin, Scenario};
 use std::collections::BTreeMap;
 
-/// A workload. The first six are unchecked; the others have every check of `squall run`.
+/// A workload. The first six are unchecked. Scenarios run as in a long sweep, but none of their seeds twice.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub enum Workload {
     /// The simulator alone
@@ -25,8 +25,14 @@ pub enum Workload {
     Encoded,
     /// The scenario `storm` with five nodes and 30 s of faults
     Storm,
+    /// The same as `squall run` runs it, with the contract and the online check of the history in every run
+    Full,
     /// The scenario `swarm`
     Swarm,
+    /// The generic scenarios on `abd-register`
+    Register,
+    /// Crashes without snapshots, for ten simulated seconds times the scale
+    Restarts,
     /// Every built-in scenario
     Catalogue,
     /// Replays of a capsule of `storm`, which is what shrinking does
@@ -60,7 +66,22 @@ impl Workload {
             Self::Unbatched => bare::replication(1, false, 2 * scale),
             Self::Encoded => bare::replication(1, true, scale),
             Self::Storm => seeds(&[storm()], 2 * scale),
+            Self::Full => {
+                let storm = storm();
+                runs((0..2 * scale).map(|seed| run(&storm, seed, RunOptions::default())))
+            }
             Self::Swarm => seeds(&[builtin("swarm", &[])], 4 * scale),
+            Self::Register => {
+                let info = abd_register::info();
+                let parse = |one: &Builtin| scenario::parse(one.name, one.text, &[], &info.known);
+                let all: Result<Vec<_>, _> = info.scenarios.iter().map(parse).collect();
+                seeds(&all.expect("valid scenarios"), scale.div_ceil(4))
+            }
+            Self::Restarts => {
+                let chaos = format!("{}s", 10 * scale);
+                let settings = [("cluster.snapshot_threshold", "0"), ("time.chaos", &chaos)];
+                seeds(&[builtin("crash-loop", &settings)], 1)
+            }
             Self::Catalogue => {
                 let all: Vec<_> = raft_kv::builtin().iter().map(|one| builtin(one.name, &[])).collect();
                 seeds(&all, scale.div_ceil(10))
@@ -103,12 +124,17 @@ fn storm() -> Scenario {
     builtin("storm", &[("cluster.nodes", "5"), ("time.chaos", "30s")])
 }
 
+/// Runs the seeds below `count`. As in a sweep, every twentieth has the conformance checks.
 fn seeds(scenarios: &[Scenario], count: u64) -> Sample {
-    runs(
-        scenarios
-            .iter()
-            .flat_map(|scenario| (0..count).map(|seed| run(scenario, seed, RunOptions::default()))),
-    )
+    let run_seed = |scenario, seed: u64| {
+        let conformance = match seed % 20 {
+            0 => Conformance::Checked,
+            _ => Conformance::Skipped,
+        };
+        screen(scenario, seed, RunOptions::default(), conformance)
+    };
+    let all = scenarios.iter();
+    runs(all.flat_map(|scenario| (0..count).map(move |seed| run_seed(scenario, seed))))
 }
 
 fn runs(reports: impl Iterator<Item = RunReport>) -> Sample {

@@ -88,12 +88,15 @@ pub(crate) struct SweepArgs {
     #[arg(
         long,
         visible_alias = "rerun-failed",
-        conflicts_with_all = ["resume", "scenarios", "seeds", "set", "bug", "max_fail", "verify_determinism"]
+        conflicts_with_all = ["resume", "scenarios", "seeds", "set", "bug", "max_fail", "verify_determinism", "conformance"]
     )]
     failed: bool,
     /// Share of seeds to run twice and compare: 1/N, all or off (default: 1/20)
     #[arg(long, value_name = "SAMPLE", value_parser = parse::parse_sample)]
     verify_determinism: Option<u64>,
+    /// Share of seeds that get conformance checks: 1/N, all or off (default: 1/20; all with --bug or up to 100 seeds)
+    #[arg(long, value_name = "SAMPLE", value_parser = parse::parse_sample)]
+    conformance: Option<u64>,
     #[command(flatten)]
     shrink: AutoShrinkArgs,
     /// Stop after this many distinct failure signatures; 0 for no limit (default: 1, or 0 with --shard)
@@ -173,6 +176,7 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         report: &report,
         unfinished,
         shrinks: header.shrinks,
+        conformance_every: header.conformance_every,
         first_seed: match &header.seeds {
             Seeds::Range { first, .. } => Some(*first),
             Seeds::List(seeds) => seeds.first().copied(),
@@ -198,6 +202,7 @@ fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
         report: &report,
         unfinished,
         shrinks: true,
+        conformance_every: None,
         first_seed: None,
         out,
         drafts,
@@ -212,6 +217,7 @@ struct EndedSweep<'a> {
     unfinished: Vec<UnfinishedRow>,
     /// Whether failures are shrunk unless the command line says otherwise.
     shrinks: bool,
+    conformance_every: Option<u64>,
     first_seed: Option<u64>,
     out: &'a Path,
     drafts: Drafts,
@@ -224,6 +230,7 @@ fn finish_sweep(args: &SweepArgs, global: &Global, ended: EndedSweep<'_>) -> u8 
         report,
         unfinished,
         shrinks,
+        conformance_every,
         first_seed,
         out,
         drafts,
@@ -239,6 +246,7 @@ fn finish_sweep(args: &SweepArgs, global: &Global, ended: EndedSweep<'_>) -> u8 
     });
     let result = SweepResult::new(subjects, report, failures, args.jobs())
         .with_figures(subjects, first_seed)
+        .with_conformance(conformance_every)
         .with_unfinished(unfinished)
         .with_signal(signals::exit_code())
         .with_late_signal(signals::ended_early().is_some());
@@ -336,6 +344,8 @@ fn header_from_args(
     let shrinks = args.shrink.is_wanted().or(journal.map(|header| header.shrinks));
     header.shrinks = shrinks.unwrap_or(true);
     header.whole = whole;
+    let conformance = journal.map(|header| header.conformance_every.unwrap_or(1));
+    header.sample_conformance(&subjects, args.conformance.or(conformance));
     // Whoever chooses scenarios or seeds gets the same seeds of each.
     let is_only_timed =
         args.scenarios.is_empty() && args.tag.is_empty() && args.seeds.is_none() && args.shard.is_none();

@@ -31,7 +31,7 @@ mod macros;
 
 use crate::Registered;
 use crate::capsule::Capsule;
-use crate::run::{RunOptions, RunReport, guarded};
+use crate::run::{Conformance, RunOptions, RunReport, screen};
 use crate::scenario::{self, Scenario};
 use crate::shrink::{Options, ShrinkError, Shrunk, shrink};
 use crate::system::{self, PlantedBug};
@@ -303,7 +303,9 @@ impl Check {
 
     fn run(&self, seed: u64) -> Result<RunReport, Box<Failure>> {
         let (scenario, options) = (Arc::clone(&self.scenario), self.options());
-        self.watch(&self.describe_seed(seed), move || guarded(&scenario, seed, options))
+        self.watch(&self.describe_seed(seed), move || {
+            screen(&scenario, seed, options, Conformance::Checked)
+        })
     }
 
     /// Runs the seed of `first` several `times` more, on one new thread. Returns the first difference, as a failure.
@@ -313,7 +315,7 @@ impl Check {
         }
         let (scenario, options, seed) = (Arc::clone(&self.scenario), self.options(), first.seed);
         let difference = self.watch(&self.describe_seed(seed), move || {
-            let mut others = (0..times).map(|_| guarded(&scenario, seed, options));
+            let mut others = (0..times).map(|_| screen(&scenario, seed, options, Conformance::Checked));
             others.find_map(|other| divergence::compare_reports(&scenario, options.bug, &first, &other))
         })?;
         self.memory().unsteady.extend(difference.as_ref().map(|_| seed));

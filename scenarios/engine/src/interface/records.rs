@@ -37,6 +37,8 @@ pub struct Records<T> {
     /// The last sync requested. `done` is the last one completed.
     asked: u64,
     done: u64,
+    /// Reused for the bytes of each record.
+    buffer: Vec<u8>,
     of: PhantomData<fn(&T)>,
 }
 
@@ -71,6 +73,7 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
             is_dirty: false,
             asked: 0,
             done: 0,
+            buffer: Vec::new(),
             of: PhantomData,
         };
         (records, found)
@@ -92,14 +95,16 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
     /// Panics if the record cannot be serialized or exceeds 4 GiB.
     #[track_caller]
     pub fn append<P: Process>(&mut self, record: &T, ctx: &mut Context<'_, P>) {
-        let body = crate::kit::encode(record);
-        self.chain = xxh3_64_with_seed(&body, self.chain);
+        let bytes = &mut self.buffer;
+        bytes.clear();
+        bytes.resize(HEAD, 0);
+        crate::kit::encode_into(record, bytes);
+        let (head, body) = bytes.split_at_mut(HEAD);
+        self.chain = xxh3_64_with_seed(body, self.chain);
         let len = u32::try_from(body.len()).expect("a record takes less than 4 GiB");
-        let mut bytes = Vec::with_capacity(HEAD + body.len());
-        bytes.extend(len.to_le_bytes());
-        bytes.extend(self.chain.to_le_bytes());
-        bytes.extend(&body);
-        ctx.write(self.end, &bytes);
+        head[..4].copy_from_slice(&len.to_le_bytes());
+        head[4..].copy_from_slice(&self.chain.to_le_bytes());
+        ctx.write(self.end, bytes);
         self.end += bytes.len() as u64;
         self.len += 1;
         self.is_dirty = true;

@@ -5,5 +5,7 @@ mod expectation;
 mod fork;
 mod nemesis;
 mod recovery;
+mod screening;
 mod shrink;
 mod tags;
+mod watching;

@@ -63,6 +63,10 @@ pub struct SweepResult {
     #[serde(default, skip_serializing_if = "Unchecked::is_empty")]
     #[schemars(with = "Vec<String>")]
     pub(super) unchecked: Unchecked,
+    /// Present unless every run had the conformance checks: one seed in this many had them, or none if it is 0. The
+    /// situations that only they detect may be missing from the counts of other runs. A merge gives its smallest share.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) conformance_every: Option<u64>,
     /// The totals over all scenarios.
     pub(super) total: ScenarioRow,
     /// How many runs had each feature together with others, with fault classes and with situations.
@@ -215,6 +219,7 @@ impl SweepResult {
             schema: "squall-sweep/1",
             tool: TOOL,
             run_by: None,
+            conformance_every: None,
             figures: Vec::new(),
             has_own_workload: subjects
                 .iter()
@@ -272,6 +277,20 @@ impl SweepResult {
         result.missing = missing;
         result.is_merged = true;
         result
+    }
+
+    /// Records that only one seed in `every` had the conformance checks.
+    pub fn with_conformance(mut self, every: Option<u64>) -> Self {
+        self.conformance_every = every;
+        self
+    }
+
+    /// Names the seeds that had the conformance checks, unless all did.
+    pub(super) fn name_conformance_sample(&self) -> Option<String> {
+        self.conformance_every.map(|every| match every {
+            0 => "no seed".to_owned(),
+            _ => format!("1 seed in {every}"),
+        })
     }
 
     /// Sets the exit code of an interrupted sweep to `code`, which tells the signal.

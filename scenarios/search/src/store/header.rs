@@ -7,6 +7,7 @@ use crate::sweep::rota::look_up_shares;
 use crate::sweep::{Seeds, SweepState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use squall_base::names::is_conformance;
 use squall_base::shell::quote;
 use squall_base::{TOOL, plain, program};
 use squall_engine::scenario::{self, Scenario};
@@ -43,6 +44,9 @@ pub struct Header {
     bug: Option<String>,
     /// One in this many seeds is run twice.
     pub verify_every: u64,
+    /// One in this many seeds gets the conformance checks, or none if it is 0. If absent, all do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conformance_every: Option<u64>,
     /// The sweep stops after this many distinct failure signatures.
     pub max_fail: usize,
     /// The per-run limits, if each run has its own process.
@@ -137,6 +141,7 @@ impl Header {
                 .find_map(|subject| subject.bug)
                 .map(|bug| bug.id.to_owned()),
             verify_every,
+            conformance_every: None,
             max_fail,
             isolated,
             shrinks: true,
@@ -149,9 +154,29 @@ impl Header {
         self.shares = look_up_shares(&scenarios);
     }
 
+    /// Makes the conformance checks of `subjects`, if they have any, on one seed in `every` or in the usual number.
+    pub fn sample_conformance(&mut self, subjects: &[Subject], every: Option<u64>) {
+        let mut properties = subjects.iter().flat_map(|subject| &subject.scenario.expect.properties);
+        let has_any = properties.any(|property| is_conformance(property));
+        let every = every.unwrap_or_else(|| self.choose_conformance());
+        self.conformance_every = Some(every).filter(|every| has_any && *every != 1);
+    }
+
+    /// A short sweep saves little by a sample, and whoever plants a bug asks what all checks make of it.
+    fn choose_conformance(&self) -> u64 {
+        let is_short = self.whole.as_ref().unwrap_or(&self.seeds).count() <= CONFORMANCE_SEEDS_MAX;
+        if is_short || self.bug.is_some() {
+            1
+        } else {
+            CONFORMANCE_DEFAULT
+        }
+    }
+
     /// Returns the state in which the sweep starts.
     pub fn begin(&self) -> SweepState {
-        SweepState::new(self.scenarios.len()).with_shares(&self.shares)
+        SweepState::new(self.scenarios.len())
+            .with_shares(&self.shares)
+            .with_conformance(self.conformance_every.unwrap_or(1))
     }
 
     /// Loads the subjects that the header describes.
@@ -213,11 +238,14 @@ impl Header {
                 .map_or_else(|| "off".to_owned(), |limits| limits.to_string())
         };
         type Said<'a> = &'a dyn Fn(&Header) -> String;
-        let all: [(&str, Said<'_>); 5] = [
+        let all: [(&str, Said<'_>); 6] = [
             ("with the planted bug", &bug),
             ("of the seeds", &seeds),
             ("with --verify-determinism", &|header| {
                 format!("1/{}", header.verify_every)
+            }),
+            ("with --conformance", &|header| {
+                format_sample(header.conformance_every.unwrap_or(1))
             }),
             ("with --max-fail", &|header| header.max_fail.to_string()),
             ("with --isolate", &isolated),
@@ -231,10 +259,12 @@ impl Header {
 }
 
 impl Header {
-    /// Describes the first difference between this sweep and `other`, ignoring seeds.
+    /// Describes the first difference between this sweep and `other`, ignoring seeds. The sample of the conformance checks
+    /// goes with them, since its default depends on their number.
     pub fn apart_from_seeds(&self, other: &Self) -> Option<String> {
         let same_seeds = Self {
             seeds: self.seeds.clone(),
+            conformance_every: self.conformance_every,
             ..other.clone()
         };
         // The build comes first: one with other properties writes the same scenario file out differently.
@@ -286,6 +316,9 @@ impl Header {
             0 => line += " --verify-determinism off",
             every => line += &format!(" --verify-determinism 1/{every}"),
         }
+        if let Some(every) = self.conformance_every.filter(|every| *every != CONFORMANCE_DEFAULT) {
+            line += &format!(" --conformance {}", format_sample(every));
+        }
         line + &format!(" --max-fail {}", self.max_fail) + &self.isolated.map(format_limits).unwrap_or_default()
     }
 }
@@ -336,3 +369,16 @@ impl Header {
 
 /// By default, one in this many seeds is run twice.
 pub const VERIFY_DEFAULT: u64 = 20;
+
+/// By default, one in this many seeds gets the conformance checks, in a sweep of more than [`CONFORMANCE_SEEDS_MAX`].
+const CONFORMANCE_DEFAULT: u64 = 20;
+const CONFORMANCE_SEEDS_MAX: u64 = 100;
+
+/// Formats a share of the seeds as on the command line.
+fn format_sample(every: u64) -> String {
+    match every {
+        0 => "off".to_owned(),
+        1 => "all".to_owned(),
+        _ => format!("1/{every}"),
+    }
+}

@@ -57,6 +57,7 @@ impl<'a> Fold<'a> {
             next,
             early,
             rota,
+            ..
         } = begun;
         let mut fold = Self {
             sweep,

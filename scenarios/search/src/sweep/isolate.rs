@@ -9,7 +9,6 @@
 
 use super::jobs::Jobs;
 use super::journal::Early;
-use super::rota::Rota;
 use super::{JobOutcome, Sweep, SweepState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -111,7 +110,7 @@ pub fn work_from(
     jobs: impl BufRead + Send,
     mut answers: impl Write + Send,
 ) -> io::Result<()> {
-    let all = Arc::new(Jobs::new(sweep, begun.rota.clone()));
+    let all = Arc::new(Jobs::new(sweep, begun));
     let is_unheard = AtomicBool::new(false);
     // The sweep decides when a run is stuck, and kills this process.
     let orders = Orders {
@@ -145,7 +144,7 @@ fn say(answers: &mut impl Write, reply: &WorkerReply) -> io::Result<()> {
 /// Runs the sweep's first job in a worker and returns its failure, if any.
 pub fn one(sweep: &Sweep<'_>) -> Option<Failure> {
     let isolation = sweep.isolation?;
-    let jobs = Jobs::new(sweep, Rota::new(sweep.scenarios.len(), &[]));
+    let jobs = Jobs::new(sweep, &SweepState::new(sweep.scenarios.len()));
     Isolated::new(&jobs, isolation).job(0).failure
 }
 

@@ -6,7 +6,7 @@ use super::{JobOutcome, Seeds, Sweep, SweepState, Tally, divergence};
 use squall_base::clock::WallWatch;
 use squall_engine::expectation;
 use squall_engine::pairs::Pairs;
-use squall_engine::run::{RunOptions, RunReport, guarded};
+use squall_engine::run::{Conformance, RunOptions, RunReport, screen};
 use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::system::PlantedBug;
@@ -23,12 +23,14 @@ pub(super) struct Jobs {
     rota: Rota,
     bug: Option<&'static PlantedBug>,
     verify_every: u64,
+    conformance_every: u64,
 }
 
 impl Jobs {
-    pub(super) fn new(sweep: &Sweep<'_>, rota: Rota) -> Self {
+    pub(super) fn new(sweep: &Sweep<'_>, begun: &SweepState) -> Self {
         Self {
-            rota,
+            rota: begun.rota.clone(),
+            conformance_every: begun.conformance_every,
             scenarios: sweep.scenarios.to_vec(),
             seeds: sweep.seeds.clone(),
             bug: sweep.bug,
@@ -44,8 +46,12 @@ impl Jobs {
 
     /// Returns whether a job is run twice, to check determinism.
     pub(super) fn runs_twice(&self, index: u64) -> bool {
+        self.is_sampled(index, self.verify_every)
+    }
+
+    fn is_sampled(&self, index: u64, every: u64) -> bool {
         let seed_index = self.rota.look_up(index).seed_index;
-        self.verify_every > 0 && self.seeds.number(seed_index).is_multiple_of(self.verify_every)
+        every > 0 && self.seeds.number(seed_index).is_multiple_of(every)
     }
 
     /// Runs a job on the calling thread.
@@ -55,7 +61,11 @@ impl Jobs {
             bug: self.bug,
             ..RunOptions::default()
         };
-        let report = guarded(scenario, seed, options);
+        let conformance = match self.is_sampled(index, self.conformance_every) {
+            true => Conformance::Checked,
+            false => Conformance::Skipped,
+        };
+        let report = screen(scenario, seed, options, conformance);
         let mut tally = Tally::of(&report);
         if report.events > 0 {
             tally.pairs = Pairs::of(scenario, &report);
@@ -67,7 +77,7 @@ impl Jobs {
         let mut failure = expectation::judged(scenario, report.failure.clone());
         if self.runs_twice(index) {
             tally.verified = 1;
-            let again = guarded(scenario, seed, options);
+            let again = screen(scenario, seed, options, conformance);
             // An abandoned run ends early, and nobody would read where it differs.
             if !watchdog::is_abandoned() {
                 failure = divergence::compare_reports(scenario, self.bug, &report, &again).or(failure);
@@ -113,7 +123,7 @@ impl JobQueue {
             .isolation
             .is_some_and(|isolation| isolation.limits != Limits::NONE);
         Self {
-            jobs: Jobs::new(sweep, begun.rota.clone()),
+            jobs: Jobs::new(sweep, begun),
             isolation: sweep.isolation.cloned(),
             is_isolating: AtomicBool::new(has_limits || !watchdog::left_behind().is_empty()),
             total: sweep.seeds.count().saturating_mul(sweep.scenarios.len() as u64),

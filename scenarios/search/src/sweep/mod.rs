@@ -189,6 +189,8 @@ pub struct SweepState {
     /// The known outcomes of later jobs.
     early: BTreeMap<u64, JobOutcome>,
     rota: Rota,
+    /// Seeds divisible by this (or positions, in a list) get the conformance checks. With 0, none does.
+    conformance_every: u64,
 }
 
 impl SweepState {
@@ -200,6 +202,7 @@ impl SweepState {
             next: 0,
             early: BTreeMap::new(),
             rota: Rota::new(scenarios, &[]),
+            conformance_every: 1,
         }
     }
 
@@ -208,6 +211,15 @@ impl SweepState {
     pub(crate) fn with_shares(self, shares: &[u32]) -> Self {
         Self {
             rota: Rota::new(self.tallies.len(), shares),
+            ..self
+        }
+    }
+
+    /// Makes the conformance checks on one seed in `every`, or on none if that is 0.
+    #[cfg(any(test, feature = "cli"))]
+    pub(crate) fn with_conformance(self, every: u64) -> Self {
+        Self {
+            conformance_every: every,
             ..self
         }
     }

@@ -44,18 +44,42 @@ mod writes;
 
 pub(super) use file::FileUse;
 
-use super::benefits;
 use super::log_file::record::Metadata;
 use super::node::{Ctx, KvNode};
 use super::store::{Applied, Command, Store};
+use super::{benefits, limits};
 use driver::Driver;
-use raft_core::{Config, HardState, Index, Input, Message, Outcome, Output, Raft, Status};
+use raft_core::{Config, Index, Input, Message, Outcome, Output, Raft, Status};
 use squall::operation::{Operation, Reply};
 use squall::situations::Sometimes;
 use squall::system::Broken;
 use std::cell::RefCell;
 use std::fmt;
 use turn::{Cause, Turn};
+
+/// The situations that only the contract detects.
+pub(super) const SITUATIONS: [Sometimes; 20] = [
+    benefits::PRIORITY_YIELDED,
+    benefits::DISRUPTION_PREVENTED,
+    benefits::CANDIDATE_IGNORED,
+    benefits::READS_BATCHED,
+    benefits::HEARTBEAT_SAVED,
+    benefits::HEARTBEAT_BACKED_OFF,
+    benefits::SNAPSHOT_RESUMED,
+    benefits::SERVED_FROM_TAIL,
+    benefits::WRITE_RETRIED,
+    benefits::ENTRIES_REGAINED,
+    benefits::VOUCHED,
+    benefits::COMPRESSED,
+    benefits::SNAPSHOT_OVERTAKEN,
+    benefits::AMNESIA,
+    limits::COMMAND_TOO_LARGE,
+    limits::TOO_MANY_UNAPPLIED,
+    limits::MEMBERS_REFUSED,
+    limits::TARGET_REFUSED,
+    limits::SESSION_EXPIRED,
+    limits::RETRY_AFTER_EXPIRY,
+];
 
 type Verdict<T = ()> = Result<T, Box<Broken>>;
 
@@ -140,17 +164,15 @@ impl Contract {
     }
 
     /// Records the input that the core is about to handle.
+    #[inline(always)]
     pub(super) fn given(&mut self, now: u64, input: &Input, raft: &Raft) {
         if let Some(clauses) = &mut self.clauses {
-            clauses.now = clauses.now.max(now);
-            clauses.cause = Cause::of(input);
-            if let Input::ChangeMembership { .. } = input {
-                clauses.changes.asked(raft);
-            }
+            clauses.given(now, input, raft);
         }
     }
 
     /// Checks the core's reaction to that input, and reports the situations that it reached for the first time.
+    #[inline(always)]
     pub(super) fn handled(&mut self, raft: &Raft, outputs: &[Output], report: impl FnMut(Sometimes)) {
         let Some(clauses) = &mut self.clauses else { return };
         let verdict = clauses.check(raft, outputs);
@@ -182,17 +204,23 @@ impl Contract {
 
     /// Records that `message` took a frame of `bytes`.
     pub(super) fn encoded(&self, message: &Message, bytes: usize) {
-        let size = super::frame::size(message);
         if let Some(clauses) = &self.clauses
-            && size >= 1_024.max(2 * bytes as u64)
+            && super::frame::size(message) >= 1_024.max(2 * bytes as u64)
         {
             turn::reach(&clauses.reached, benefits::COMPRESSED);
         }
     }
 
     /// Checks the driver after it has booted, or executed all outputs.
-    #[inline]
+    #[inline(always)]
     pub(super) fn audit(node: &mut KvNode, ctx: &Ctx<'_>) {
+        if node.contract.clauses.is_some() {
+            Self::audit_driver(node, ctx);
+        }
+    }
+
+    #[inline(never)]
+    fn audit_driver(node: &mut KvNode, ctx: &Ctx<'_>) {
         let driver = Driver {
             applied: node.applied(),
             pending: node.pending.len(),
@@ -220,12 +248,6 @@ impl Contract {
         self.breach.as_deref()
     }
 
-    /// Returns the core's status, the term and vote on its disk, and the index up to which it misses lost entries.
-    pub(super) fn durable(&self) -> Option<(&Status, HardState, Option<Index>)> {
-        let clauses = self.clauses.as_ref()?;
-        Some((&clauses.status, clauses.writes.hard_state, clauses.writes.fence))
-    }
-
     #[inline(always)]
     fn conclude(&mut self, verdict: Verdict) {
         if let Err(breach) = verdict {
@@ -241,6 +263,15 @@ impl Contract {
 }
 
 impl Clauses {
+    #[inline(never)]
+    fn given(&mut self, now: u64, input: &Input, raft: &Raft) {
+        self.now = self.now.max(now);
+        self.cause = Cause::of(input);
+        if let Input::ChangeMembership { .. } = input {
+            self.changes.asked(raft);
+        }
+    }
+
     fn check_driver(&mut self, driver: Driver, metadata: &Metadata, file: &FileUse) -> Verdict {
         self.duties
             .check(driver, self.applying.handed_out, self.status.applied)?;
@@ -249,6 +280,7 @@ impl Clauses {
             .check(metadata, &self.status, written.map(|(_, last)| last))
     }
 
+    #[inline(never)]
     fn check(&mut self, raft: &Raft, outputs: &[Output]) -> Verdict {
         let after = raft.status();
         let turn = &Turn {

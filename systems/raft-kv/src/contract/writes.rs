@@ -15,10 +15,10 @@ pub struct Writes {
     in_flight: VecDeque<(WriteId, Index, Option<HardState>)>,
     durable: Index,
     /// The durable term and vote.
-    pub hard_state: HardState,
+    hard_state: HardState,
     failed: Option<WriteId>,
     /// The index up to which lost entries are missing.
-    pub fence: Option<Index>,
+    fence: Option<Index>,
     /// The index up to which a leader has confirmed the log.
     confirmed: Index,
     /// The last completed write, when it completed, and the number of syncs since.

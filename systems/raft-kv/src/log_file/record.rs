@@ -72,7 +72,8 @@ impl<'a> FileBytes<'a> {
 }
 
 /// The body of a record.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize)]
+#[cfg_attr(test, derive(Deserialize, Debug, PartialEq))]
 pub struct Record<'a> {
     pub metadata: Metadata,
     pub snapshot: Option<Arc<Snapshot>>,
@@ -84,7 +85,8 @@ pub struct Record<'a> {
     pub entries: Vec<RecordEntry<'a>>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize)]
+#[cfg_attr(test, derive(Deserialize, Debug, PartialEq))]
 pub struct RecordEntry<'a> {
     pub term: u64,
     #[serde(borrow)]
@@ -92,6 +94,7 @@ pub struct RecordEntry<'a> {
 }
 
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(Debug, PartialEq))]
 pub enum RecordContent<'a> {
     Noop,
     Command(#[serde(serialize_with = "as_bytes")] &'a [u8]),
@@ -153,7 +156,8 @@ impl<'a> Record<'a> {
     pub fn encode(&self, header: &Header, buffer: &mut Vec<u8>) -> u32 {
         buffer.clear();
         buffer.resize(HEADER_BYTES, 0);
-        let mut bytes = postcard::to_extend(self, std::mem::take(buffer)).expect("a record can be encoded");
+        let mut bytes = std::mem::take(buffer);
+        squall::kit::encode_into(self, &mut bytes);
         let body = bytes.len() - HEADER_BYTES;
         assert!(
             body <= BODY_BYTES_MAX,
@@ -242,7 +246,7 @@ impl<'a> Framed<'a> {
                 durable: long(36),
                 whole: header[..4] == MAGIC_WHOLE,
             },
-            record: postcard::from_bytes(body).ok()?,
+            record: super::body::decode(body)?,
             checksum,
             length: (HEADER_BYTES + body.len()) as u64,
         })

@@ -5,6 +5,7 @@
 //! This fails at the restart, whether or not an election follows in which the loss matters.
 
 use super::KvNode;
+use crate::observe::OnDisk;
 use raft_core::{HardState, Index};
 use simulator::StepKind;
 use squall::system::{Broken, Cluster, Moment, Property};
@@ -75,12 +76,11 @@ impl Disk {
 impl Property<KvNode> for LossDetected {
     #[inline]
     fn judge(&mut self, moment: &Moment<'_, KvNode>) -> Result<(), Broken> {
-        let Some((id, (status, hard_state, fence))) = moment
-            .node()
-            .and_then(|(id, node)| Some((id, node.contract.durable()?)))
-        else {
+        let Some((id, node)) = moment.node() else {
             return Ok(());
         };
+        let (status, OnDisk { hard_state, fence }) = (node.raft.status(), node.observer.on_disk);
+        let fence = fence.filter(|_| status.fenced || moment.has_restarted());
         let (is_damageable, promised) = &mut self.nodes[id.index()];
         let found = Disk {
             hard_state,

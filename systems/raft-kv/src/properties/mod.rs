@@ -3,12 +3,12 @@
 mod loss_detected;
 mod no_spinning;
 
+use super::contract;
 use super::node::KvNode;
-use super::system::SITUATIONS;
+use squall::scenario::{Fault, Scenario, When};
 use squall::system::{Broken, Cluster, Moment, OwnProperty, Property};
 
 const CONTRACT: &str = "contract";
-const LOSS_DETECTED: &str = "loss-detected";
 
 pub(super) fn all() -> Vec<OwnProperty<KvNode>> {
     vec![
@@ -18,7 +18,7 @@ pub(super) fn all() -> Vec<OwnProperty<KvNode>> {
         )
         .conformance(),
         OwnProperty::with(
-            LOSS_DETECTED,
+            "loss-detected",
             "a node that restarts without some of its durable state knows it, and one with a sound disk trusts it",
             loss_detected::LossDetected::new,
         )
@@ -30,13 +30,19 @@ pub(super) fn all() -> Vec<OwnProperty<KvNode>> {
     ]
 }
 
-/// Returns whether a run needs its nodes to follow their contract. Some situations are detected there, too.
+/// Returns whether a run needs its nodes to follow their contract: to check it, or for a situation that it detects.
 pub(super) fn needs_contract(cluster: &Cluster<'_>) -> bool {
-    let listed = &cluster.scenario.expect.properties;
-    let is_own = |name: &str| SITUATIONS.iter().any(|own| own.name == name);
-    listed.iter().any(|name| name == CONTRACT || name == LOSS_DETECTED)
-        || cluster.scenario.expect.reach.iter().any(|goal| is_own(&goal.name))
-        || cluster.scenario.expect.never.iter().any(|name| is_own(name))
+    let Scenario { expect, faults, .. } = cluster.scenario;
+    let lists = |property: &str| expect.properties.iter().any(|name| name == property);
+    let is_detected = |name: &str| contract::SITUATIONS.iter().any(|own| own.name == name);
+    let waits = |fault: &Fault| {
+        matches!(fault.when, When::Reached(trigger) if is_detected(trigger.situation))
+            || fault.until.is_some_and(is_detected)
+    };
+    lists(CONTRACT)
+        || expect.reach.iter().any(|goal| is_detected(&goal.name))
+        || expect.never.iter().any(|name| is_detected(name))
+        || faults.iter().any(waits)
 }
 
 /// Passes on what the nodes' contracts have found.

@@ -126,7 +126,45 @@ impl Options {
 /// Panics if `postcard` cannot serialize the value.
 #[track_caller]
 pub fn encode(value: &impl Serialize) -> Vec<u8> {
-    require(postcard::to_allocvec(value), "a value cannot be encoded")
+    // Most values fit, and would otherwise be moved three times as the list grows.
+    let mut bytes = Vec::with_capacity(64);
+    encode_into(value, &mut bytes);
+    bytes
+}
+
+/// Like [`encode`], but appends to `bytes`.
+#[doc(hidden)]
+#[track_caller]
+pub fn encode_into(value: &impl Serialize, bytes: &mut Vec<u8>) {
+    let encoded = postcard::serialize_with_flavor(value, Appender(bytes));
+    require(encoded, "a value cannot be encoded");
+}
+
+/// Where `postcard` writes. Its own lists call `memcpy` for each number, although most take a byte or two.
+struct Appender<'a>(&'a mut Vec<u8>);
+
+impl postcard::ser_flavors::Flavor for Appender<'_> {
+    type Output = ();
+
+    #[inline(always)]
+    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+        self.0.push(byte);
+        Ok(())
+    }
+
+    #[inline(always)]
+    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+        match *bytes {
+            [byte] => self.0.push(byte),
+            [first, second] => self.0.extend_from_slice(&[first, second]),
+            _ => self.0.extend_from_slice(bytes),
+        }
+        Ok(())
+    }
+
+    fn finalize(self) -> postcard::Result<()> {
+        Ok(())
+    }
 }
 
 /// Decodes what [`encode`] returned.

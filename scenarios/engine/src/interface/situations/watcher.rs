@@ -146,6 +146,12 @@ impl Watcher {
         (!self.fresh.is_empty()).then(|| self.fresh.remove(0))
     }
 
+    /// Returns whether [`take`](Self::take) has an occurrence.
+    #[inline]
+    pub(crate) fn has_news(&self) -> bool {
+        !self.fresh.is_empty()
+    }
+
     /// Returns the counts so far.
     pub fn situations(&self) -> &Situations {
         &self.situations

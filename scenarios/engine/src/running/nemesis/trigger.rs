@@ -298,7 +298,7 @@ impl<'a> Triggers<'a> {
     }
 
     /// Returns the time at which the next action is due.
-    #[inline]
+    #[inline(always)]
     pub fn next(&self) -> Option<Time> {
         self.coming.first_key_value().map(|((at, _), _)| *at)
     }

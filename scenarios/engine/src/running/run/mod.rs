@@ -11,7 +11,7 @@
 // - `cues` times faults by any system's messages and roles.
 // - `growth`, `refusals`, `steady` and `spinning` check bounded logs, final refusals, service and commands without
 //   faults, and runaway timers.
-// - `allowance` abandons a run that is too large for the shrinker.
+// - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
 
 mod allowance;
 mod assumed;
@@ -30,6 +30,7 @@ mod prepare;
 mod refusals;
 mod report;
 pub(crate) mod runner;
+mod screening;
 mod spinning;
 mod steady;
 mod watch;
@@ -42,6 +43,8 @@ pub use fork::Fork;
 pub use handlers::{Handler, list_handlers};
 pub use report::RunReport;
 pub use runner::{find_own_workload, register, runs_by_default};
+#[doc(hidden)]
+pub use screening::{Conformance, screen};
 pub use steady::gaps::find_steady_warnings;
 
 use crate::nemesis::{self, CueWatcher, Triggers};

@@ -37,9 +37,9 @@ impl<S: System> Run<'_, S> {
             let (milestone, deadline) = progress.next_deadline();
             let until = deadline.min(progress.next_look());
             let until = self.stop.map_or(until, |stop| stop.min(until));
-            if let Some(step) = self.world.step_until(until) {
-                self.stepped(&step)?;
-                if may_recover(&step) && self.look() {
+            if let Some(step) = &self.world.step_until(until) {
+                self.stepped(step)?;
+                if may_recover(step) && self.look() {
                     return self.finish();
                 }
                 continue;
@@ -175,11 +175,14 @@ impl<S: System> Run<'_, S> {
                 .next()
                 .map_or(self.faults_end, |at| at.min(self.faults_end));
             let next = self.stop.map_or(until, |stop| stop.min(until));
-            if let Some(step) = self.world.step_until(next) {
-                self.stepped(&step)?;
-                self.check_steadiness(&step)?;
-                self.look_for_cues(&step);
-                self.strike(self.world.events_of_instant())?;
+            // Borrowed, because a copy would wait for the stores that have just written the step.
+            if let Some(step) = &self.world.step_until(next) {
+                self.stepped(step)?;
+                self.check_steadiness(step)?;
+                self.look_for_cues(step);
+                if self.watcher.has_news() || self.triggers.next().is_some_and(|at| at <= step.time) {
+                    self.strike(self.world.events_of_instant())?;
+                }
             } else if self.world.halted().is_some() || (next < until && self.is_paused()) {
                 return Ok(());
             } else {
@@ -192,7 +195,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Applies the faults that are due after `events` events at this instant, and any faults that they trigger.
-    #[inline(always)]
+    #[inline(never)]
     fn strike(&mut self, events: u64) -> Checked {
         loop {
             let now = self.world.now();
@@ -202,7 +205,6 @@ impl<S: System> Run<'_, S> {
             let Some(strike) = self.triggers.due(now, events) else {
                 return Ok(());
             };
-            std::hint::cold_path();
             let (when, fault) = (self.triggers.name_cause(&strike), strike.fault);
             self.world
                 .note(None, "trigger", || serde_json::json!({ "fault": fault, "when": when }));

@@ -62,10 +62,7 @@ pub(super) fn prepared<'a, S: System>(
     let never = scenario.expect.never.iter();
     let never = never.filter_map(|name| Situation::from_name(name));
     watcher.forbid(never, scenario.expect.never_from_ns);
-    // The online check cannot take back an operation that turns out to be refused.
     let own_workload = system.own_workload(scenario);
-    let is_refusal_final = scenario.strictness().is_refusal_final || own_workload.is_some();
-    let online = scenario.expect.online && is_listed(scenario, LINEARIZABLE) && !is_refusal_final;
     let cluster = Cluster {
         flips: setup::flips(scenario, run_plan),
         bug,
@@ -95,7 +92,7 @@ pub(super) fn prepared<'a, S: System>(
         allowance: options.limit.map(Allowance::new),
         effects: EffectIndexes::default(),
         own_workload,
-        online: online.then(|| Online::new(scenario.workload.model, draw.clients)),
+        online: checks_online(scenario).then(|| Online::new(scenario.workload.model, draw.clients)),
         probe: None,
         gated,
         broken_promises: vec![0; draw.all_nodes().into()],
@@ -104,6 +101,13 @@ pub(super) fn prepared<'a, S: System>(
         seed,
         faults_end: Time(scenario.time.chaos_ns),
     })
+}
+
+/// Returns whether the history is checked while it grows.
+pub(super) fn checks_online(scenario: &Scenario) -> bool {
+    // The online check cannot take back an operation that turns out to be refused.
+    let is_refusal_final = || scenario.strictness().is_refusal_final || super::find_own_workload(scenario).is_some();
+    scenario.expect.online && is_listed(scenario, LINEARIZABLE) && !is_refusal_final()
 }
 
 /// Returns whether a property is checked. Properties that `[expect] properties` cannot name are always checked.

@@ -279,11 +279,11 @@ impl<S: System> Run<'_, S> {
     /// Traces a node's status if it has changed.
     #[inline(always)]
     fn trace_status(&mut self, at: At, node: NodeId, status: Option<NodeStatus>) {
-        let before = std::mem::replace(&mut self.statuses[node.index()], status);
-        if before == status {
+        if self.statuses[node.index()] == status {
             return;
         }
         std::hint::cold_path();
+        self.statuses[node.index()] = status;
         let stood = || StatusChanged {
             word: status.map(|status| status.word.to_owned()),
             epoch: status.map_or(0, |status| status.epoch),

@@ -1,0 +1,58 @@
+//! A run among many: it leaves out what a passing run does not need, and is made again in full if it fails.
+//!
+//! The online check of the history only ends a failing run sooner, since the check at the end decides the same history.
+//! Conformance checks decide something of their own, so the caller chooses the runs that make them. Neither changes an
+//! event, and so a screened run has the digest of a full one.
+
+use super::{RunOptions, RunReport, Steering, guarded, run_resolved};
+use crate::scenario::{Scenario, Verdict};
+use crate::{panics, swarm, watchdog};
+use squall_base::names::is_conformance;
+use std::borrow::Cow;
+
+/// Whether a screened run makes the system's [conformance](crate::system::OwnProperty::conformance) checks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Conformance {
+    /// The report is that of [`guarded`].
+    Checked,
+    /// The run passes if only they would fail, and the situations that they detect are not counted.
+    Skipped,
+}
+
+/// Like [`guarded`], but faster if the run passes and slower if it fails.
+pub fn screen(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Conformance) -> RunReport {
+    let first = panics::caught(|| run_lean(scenario, seed, options, conformance));
+    match first.ok().flatten() {
+        None => guarded(scenario, seed, options),
+        Some(first) if first.failure.is_none() || watchdog::is_abandoned() => first,
+        Some(first) => {
+            let full = guarded(scenario, seed, options);
+            // A system that is not deterministic may pass this time. What it did before is still a finding.
+            if full.failure.is_some() { full } else { first }
+        }
+    }
+}
+
+/// Runs a seed with fewer checks. Returns `None` without a run if that would save nothing.
+fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Conformance) -> Option<RunReport> {
+    let resolved = swarm::resolve(scenario, seed).ok()?;
+    // A gated bug may wait for a situation that only a conformance check detects.
+    let may_skip = conformance == Conformance::Skipped && options.bug.is_none_or(|bug| !bug.is_gated());
+    let is_skipped = |property: &String| may_skip && is_conformance(property);
+    let expect = &resolved.expect;
+    let saves = super::prepare::checks_online(&resolved) || expect.properties.iter().any(is_skipped);
+    if !saves || expect.verdict != Verdict::Pass {
+        return None;
+    }
+    let mut lean = Scenario::clone(&resolved);
+    lean.expect.online = false;
+    lean.expect.properties.retain(|property| !is_skipped(property));
+    Some(RunReport {
+        resolved: match resolved {
+            Cow::Borrowed(_) => None,
+            Cow::Owned(drawn) => Some(Box::new(drawn)),
+        },
+        ..run_resolved(&lean, seed, options, Steering::default(), None)
+    })
+}

@@ -1,0 +1,95 @@
+//! A screened run ends as the full run of its seed does, unless only a skipped conformance check would fail.
+
+use squall_engine::run::{Conformance, RunOptions, RunReport, guarded, screen};
+use squall_engine::scenario::{self, Scenario};
+
+fn builtin(name: &str, settings: &[(&str, &str)]) -> Scenario {
+    let settings: Vec<_> = settings
+        .iter()
+        .map(|&(key, value)| (key.into(), value.into()))
+        .collect();
+    scenario::parse(name, raft_kv::find(name).unwrap().text, &settings, &raft_kv::known()).unwrap()
+}
+
+fn with_bug(id: &str) -> RunOptions {
+    RunOptions {
+        bug: Some(raft_kv::bug(id).unwrap()),
+        ..RunOptions::default()
+    }
+}
+
+fn name_property(report: &RunReport) -> Option<&str> {
+    report.failure.as_ref().map(|failure| &*failure.property)
+}
+
+#[test]
+fn a_passing_run_has_the_same_report() {
+    for (name, seed) in [("storm", 1), ("swarm", 1), ("pairwise", 2), ("queue-crashes", 0)] {
+        let (scenario, options) = (builtin(name, &[]), RunOptions::default());
+        let full = guarded(&scenario, seed, options);
+        assert_eq!(full.failure, None);
+        let checked = screen(&scenario, seed, options, Conformance::Checked);
+        assert_eq!((checked.digest, checked.situations), (full.digest, full.situations));
+        let skipped = screen(&scenario, seed, options, Conformance::Skipped);
+        assert_eq!((skipped.digest, skipped.failure), (full.digest, None));
+        assert_eq!((&checked.resolved, &skipped.resolved), (&full.resolved, &full.resolved));
+    }
+}
+
+#[test]
+fn an_impossible_reply_still_ends_the_run_at_once() {
+    let only_clients = ("expect.properties", r#"["linearizable"]"#);
+    let scenario = builtin("leader-isolation", &[only_clients]);
+    let late = builtin("leader-isolation", &[only_clients, ("expect.online", "false")]);
+    let failing = |seed: &u64| guarded(&scenario, *seed, with_bug("L2")).failure.is_some();
+    let seed = (0..20).find(failing).unwrap();
+    let full = guarded(&scenario, seed, with_bug("L2"));
+    assert!(guarded(&late, seed, with_bug("L2")).events > full.events);
+    let screened = screen(&scenario, seed, with_bug("L2"), Conformance::Skipped);
+    assert_eq!((screened.failure, screened.digest), (full.failure, full.digest));
+}
+
+#[test]
+fn only_conformance_checks_are_skipped() {
+    let gusts = builtin("gusts", &[("time.chaos", "500ms")]);
+    let changed = |conformance| screen(&gusts, 0, with_bug("F3"), conformance);
+    assert_eq!(name_property(&changed(Conformance::Checked)), Some("contract"));
+    assert_eq!(changed(Conformance::Skipped).failure, None);
+
+    let decay = builtin(
+        "decaying-disks",
+        &[("expect.properties", r#"["contract", "loss-detected"]"#)],
+    );
+    let detects = |seed: &u64| name_property(&guarded(&decay, *seed, with_bug("D10"))) == Some("loss-detected");
+    let seed = (0..40).find(detects).unwrap();
+    let lean = screen(&decay, seed, with_bug("D10"), Conformance::Skipped);
+    assert_eq!(name_property(&lean), Some("loss-detected"));
+}
+
+#[test]
+fn a_situation_that_a_scenario_needs_is_counted_without_the_conformance_checks() {
+    let mut missed = 0;
+    for name in [
+        "storm",
+        "tight-limits",
+        "session-expiry",
+        "disk-full",
+        "wiped-disks",
+        "preferred-leader",
+    ] {
+        let short = [("time.chaos", "6s"), ("expect.reach", "[]")];
+        let skip = |scenario: &Scenario| screen(scenario, 0, RunOptions::default(), Conformance::Skipped).situations;
+        let full = guarded(&builtin(name, &short), 0, RunOptions::default()).situations;
+        let lean = skip(&builtin(name, &short));
+        for (situation, count) in full
+            .iter()
+            .filter(|(situation, count)| lean.count(*situation) != *count)
+        {
+            let reach = format!("[{:?}]", situation.name());
+            let needed = skip(&builtin(name, &[short[0], ("expect.reach", &reach)]));
+            assert_eq!(needed.count(situation), count, "{situation:?} in {name}");
+            missed += 1;
+        }
+    }
+    assert!(missed > 5, "{missed}");
+}
