@@ -205,7 +205,7 @@ impl TraceEvent {
         let line = self.fields.line().filter(|line| has_message && line.len() > WHOLE_MAX);
         let line = line.filter(is_long);
         if let Some(Ok(short)) = line.map(scan::abbreviated) {
-            self.fields = Fields::of_line(&short);
+            self.fields = Fields::of_line(short);
         }
     }
 }

@@ -23,7 +23,8 @@ pub struct Fields {
 
 impl Fields {
     /// Wraps an event's line, which must be a JSON object.
-    pub(super) fn of_line(line: &str) -> Self {
+    #[doc(hidden)]
+    pub fn of_line(line: impl Into<Box<str>>) -> Self {
         Self {
             line: Some(line.into()),
             map: OnceLock::new(),
@@ -155,7 +156,7 @@ impl DerefMut for Fields {
 impl Clone for Fields {
     fn clone(&self) -> Self {
         match &self.line {
-            Some(line) => Self::of_line(line),
+            Some(line) => Self::of_line(&**line),
             None => self.to_map().into(),
         }
     }
