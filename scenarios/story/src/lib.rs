@@ -6,7 +6,8 @@
 //!
 //! | module | owns |
 //! |---|---|
-//! | `timeline` | a trace read as lanes, messages, states and logs of nodes, fault intervals, and operations with their linearization points |
+//! | `chronicle` | a trace in time order, with its lanes and causes, packed into little memory |
+//! | `timeline` | a trace read as messages, states and logs of nodes, fault intervals, and operations with their linearization points |
 //! | `explain` | a failure in prose |
 //! | `view` | the page |
 //! | `export` | the formats of other tools, from the same timeline |
@@ -14,6 +15,7 @@
 
 #![warn(unreachable_pub)]
 
+pub mod chronicle;
 #[cfg(feature = "cli")]
 pub mod diff;
 pub mod explain;

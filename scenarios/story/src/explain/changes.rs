@@ -4,7 +4,8 @@
 //! with the last one before the crash, because what a node forgets is often the cause of a failure.
 
 use super::suspects::{Suspects, has_text};
-use crate::timeline::{Row, Timeline};
+use crate::chronicle::Chronicle;
+use crate::timeline::Row;
 use crate::values;
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -198,14 +199,16 @@ pub(crate) struct Changes {
 }
 
 /// Returns what the step that begins at `root` changed. For a restart, that is the difference from before the crash.
-pub(crate) fn read_changes(timeline: &Timeline<'_>, root: Row) -> Changes {
+pub(crate) fn read_changes(timeline: &Chronicle, root: Row) -> Changes {
     let Some(update) = timeline.events[root].state_update() else {
         return Changes::default();
     };
     let mut list: Vec<Change> = update.changes.into_iter().map(Change::from).collect();
     let before_crash = || {
-        let stopped = timeline.causes[root].filter(|_| timeline.events[root].kind == "restart")?;
-        timeline.state_at(timeline.lane_of(timeline.events[root])?, stopped.checked_sub(1)?)
+        let stopped = timeline
+            .cause(root)
+            .filter(|_| timeline.events[root].kind == "restart")?;
+        timeline.state_at(timeline.lane_of(&timeline.events[root])?, stopped.checked_sub(1)?)
     };
     if let Some(after) = update.whole.filter(|_| update.is_fresh)
         && let Some(before) = before_crash()

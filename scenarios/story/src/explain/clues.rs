@@ -13,7 +13,6 @@ use super::phrases;
 use super::steps::listed;
 use super::suspects::has_text;
 use crate::timeline::Row;
-use serde_json::Value;
 use simulator::trace::events::Violated;
 use std::collections::BTreeSet;
 
@@ -89,7 +88,7 @@ fn repetition(past: Past<'_>, root: Row) -> Option<Evidence> {
         },
         listed(&numbers)
     );
-    let sends = shown.iter().filter_map(|row| past.scene.timeline.causes[*row]);
+    let sends = shown.iter().filter_map(|row| past.scene.timeline.cause(*row));
     Some(Evidence::new(shown.iter().copied().chain(sends), Some(remark)))
 }
 
@@ -98,7 +97,7 @@ fn insistence(past: Past<'_>, root: Row) -> Option<Evidence> {
     let units = &past.scene.units;
     let request = find_request(past, root)?;
     // Two messages count as the same if they read the same: a request may get a new serial number each time.
-    let words = |row: Row| phrases::name_message(past.event(row), &units.ingredients);
+    let words = |row: Row| phrases::name_message(&past.event(row).restore(), &units.ingredients);
     let is_again = |row: &Row| {
         past.event(*row).kind == "send" && past.peer_of(*row) == past.peer_of(root) && words(*row) == words(request)
     };
@@ -204,30 +203,29 @@ fn follow_suspects(past: Past<'_>, node: usize, is_named: bool) -> Vec<Row> {
     let suspects = &past.scene.units.suspects;
     let arrivals = past.latest(node, &["deliver", "request"]).take(SEARCHED_MAX);
     let content = |row: Row| Some((row, past.event(row).fields.value("message")?));
-    let arrivals: Vec<(Row, Value)> = arrivals.filter_map(content).collect();
-    let mut rows = Vec::new();
-    for text in &suspects.texts {
-        let first = arrivals.iter().rfind(|(_, message)| has_text(message, text));
-        if let Some((row, _)) = first {
-            let (chain, _) = past.scene.units.chain(*row, false);
-            rows.extend(last_hops(past.scene, chain, VALUE_HOPS));
+    let (mut firsts, mut numbered) = (vec![None; suspects.texts.len()], Vec::new());
+    for (row, message) in arrivals.filter_map(content) {
+        for (first, text) in firsts.iter_mut().zip(&suspects.texts) {
+            if has_text(&message, text) {
+                *first = Some(row);
+            }
+        }
+        if is_named && numbered.len() < 2 && suspects.has_number(&message) {
+            numbered.push(row);
         }
     }
-    let numbered = arrivals
-        .iter()
-        .filter(|(_, message)| is_named && suspects.has_number(message));
-    rows.extend(numbered.map(|(row, _)| *row).take(2));
-    rows
+    let follow = |row| last_hops(past.scene, past.scene.units.chain(row, false).0, VALUE_HOPS);
+    firsts.into_iter().flatten().flat_map(follow).chain(numbered).collect()
 }
 
 /// If this step handles a reply, returns the node's send of the request.
 fn find_request(past: Past<'_>, root: Row) -> Option<Row> {
-    let (causes, units) = (&past.scene.timeline.causes, &past.scene.units);
-    let sent_for = |step: Row| causes[step].filter(|_| past.event(step).kind == "deliver");
+    let (timeline, units) = (past.scene.timeline, &past.scene.units);
+    let sent_for = |step: Row| timeline.cause(step).filter(|_| past.event(step).kind == "deliver");
     let mut replied = units.root(sent_for(root)?);
     // The peer may have waited for its disk.
     if past.event(replied).kind == "sync" {
-        replied = units.root(causes[replied]?);
+        replied = units.root(timeline.cause(replied)?);
     }
     sent_for(replied).filter(|request| past.node_of(*request) == past.node_of(root))
 }

@@ -3,10 +3,10 @@
 use super::phrases;
 use super::steps::{Steps, listed};
 use super::{Row, Scene};
-use crate::timeline::Timeline;
+use crate::chronicle::{Chronicle, Event};
+use crate::timeline::life::Life;
 use crate::timeline::state::{DisplayStatus, NodeState, ReportedState, RoleName};
 use serde::Serialize;
-use simulator::TraceEvent;
 use simulator::trace::events::TracedRole;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,18 +51,22 @@ pub struct Line {
 }
 
 /// Builds the columns up to `focus` from each node's last state changes and the node steps in the story.
-pub(crate) fn columns(scene: &Scene<'_, '_>, focus: Option<Row>, told: &[Row], last: usize) -> Columns {
+pub(crate) fn columns(scene: &Scene<'_>, focus: Option<Row>, told: &[Row], last: usize) -> Columns {
     let timeline = scene.timeline;
     let nodes = scene.lives.len();
     let mut chosen: BTreeSet<Row> = told
         .iter()
         .copied()
-        .filter(|row| timeline.lane_of(timeline.events[*row]).is_some_and(|lane| lane < nodes))
+        .filter(|row| {
+            timeline
+                .lane_of(&timeline.events[*row])
+                .is_some_and(|lane| lane < nodes)
+        })
         .filter(|root| {
             scene
                 .units
                 .rows(*root)
-                .any(|row| mark(timeline.events[row], scene.tells).is_some())
+                .any(|row| mark(&timeline.events[row], scene.tells).is_some())
         })
         .collect();
     let mut missing = vec![last; nodes];
@@ -72,11 +76,11 @@ pub(crate) fn columns(scene: &Scene<'_, '_>, focus: Option<Row>, told: &[Row], l
         if missing.iter().all(|count| *count == 0) {
             break;
         }
-        let Some(node) = timeline.lane_of(timeline.events[row]).filter(|lane| *lane < nodes) else {
+        let Some(node) = timeline.lane_of(&timeline.events[row]).filter(|lane| *lane < nodes) else {
             continue;
         };
         let root = scene.units.root(row);
-        if missing[node] > 0 && mark(timeline.events[row], scene.tells).is_some() && seen.insert(root) {
+        if missing[node] > 0 && mark(&timeline.events[row], scene.tells).is_some() && seen.insert(root) {
             chosen.insert(root);
             missing[node] -= 1;
         }
@@ -113,10 +117,9 @@ const STATUSES: [(DisplayStatus, &str); 7] = [
 const PAUSED: &str = "z";
 
 impl Letters {
-    fn of(scene: &Scene<'_, '_>) -> Self {
-        let states = scene.lives.iter().flat_map(|life| &life.states);
+    fn of(scene: &Scene<'_>) -> Self {
         let mut words: BTreeMap<RoleName, bool> = BTreeMap::new();
-        for own in states.filter_map(|(_, state)| state.own) {
+        for own in scene.lives.iter().flat_map(Life::own_roles) {
             *words.entry(own.word).or_default() |= own.primary;
         }
         let of = |(word, leads): (&RoleName, &bool)| {
@@ -203,17 +206,17 @@ fn legend(tells: ReportedState, letters: &Letters, used: &BTreeSet<(String, Stri
 }
 
 /// Returns the steps that changed a node, and the faults.
-pub(crate) fn changes(timeline: &Timeline<'_>, units: &Steps<'_, '_>) -> BTreeSet<Row> {
-    let (events, tells) = (timeline.events.iter().enumerate(), ReportedState::of(timeline));
+pub(crate) fn changes(timeline: &Chronicle, units: &Steps<'_>) -> BTreeSet<Row> {
+    let (events, tells) = (timeline.events.iter().enumerate(), ReportedState::detect(timeline));
     let changing = events.filter(|(_, event)| {
         mark(event, tells).is_some() || matches!(&*event.kind, "cut" | "mend" | "impair-links" | "restore")
     });
     changing.map(|(row, _)| units.root(row)).collect()
 }
 
-fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet<(String, String)>) -> Option<Line> {
+fn line(scene: &Scene<'_>, letters: &Letters, root: Row, used: &mut BTreeSet<(String, String)>) -> Option<Line> {
     let timeline = scene.timeline;
-    let node = timeline.lane_of(timeline.events[root])?;
+    let node = timeline.lane_of(&timeline.events[root])?;
     let rows: Vec<Row> = scene.units.rows(root).collect();
     let last = rows.iter().rev().find(|row| timeline.events[**row].kind != "violation");
     let state = scene.state(node, last.copied().unwrap_or(root));
@@ -227,7 +230,7 @@ fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet
     };
     let kinds: BTreeMap<char, ()> = rows
         .iter()
-        .filter_map(|row| Some((mark(timeline.events[*row], scene.tells)?, ())))
+        .filter_map(|row| Some((mark(&timeline.events[*row], scene.tells)?, ())))
         .collect();
     let marks: String = kinds.keys().collect();
     let marks = if marks.is_empty() { "*".to_owned() } else { marks };
@@ -251,7 +254,7 @@ fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet
 }
 
 /// Returns the mark for an event that changes a node.
-fn mark(event: &TraceEvent, tells: ReportedState) -> Option<char> {
+fn mark(event: &Event, tells: ReportedState) -> Option<char> {
     Some(match &*event.kind {
         "role" | "stand" => '^',
         "vote" => 'v',

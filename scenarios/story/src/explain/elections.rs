@@ -4,12 +4,12 @@ use super::phrases::span;
 use super::steps::listed;
 use super::table::membership;
 use super::{Row, Scene};
+use crate::chronicle::Event;
 use crate::timeline::state::{DisplayStatus, term_at};
-use simulator::TraceEvent;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns one sentence per running voter.
-pub(crate) fn elections(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
+pub(crate) fn elections(scene: &Scene<'_>, focus: Row) -> Vec<String> {
     if !scene.tells.roles {
         return Vec::new();
     }
@@ -26,9 +26,9 @@ pub(crate) fn elections(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
     (0..scene.lives.len()).filter_map(of).collect()
 }
 
-fn of_node(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row), since: &str) -> String {
+fn of_node(scene: &Scene<'_>, node: usize, (from, focus): (Row, Row), since: &str) -> String {
     let timeline = scene.timeline;
-    let own = |event: &&&TraceEvent| timeline.lane_of(event) == Some(node);
+    let own = |event: &&Event| timeline.lane_of(event) == Some(node);
     let (mut rounds, mut asked, mut answers) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
     for event in timeline.events[from..=focus].iter().filter(own) {
         let sort = event.fields.text("type").unwrap_or_default();
@@ -38,8 +38,8 @@ fn of_node(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row), since:
                 asked.extend(timeline.peer_of(event));
             }
             ("deliver", "pre-vote-reply" | "vote-reply") => {
-                let body = event.fields.get("message").and_then(|message| message.get("body"));
-                let granted = body.and_then(|body| body.get("granted")?.as_bool());
+                let message = event.fields.get("message");
+                let granted = message.and_then(|message| message["body"]["granted"].as_bool());
                 answers.extend(timeline.peer_of(event).zip(granted));
             }
             _ => {}
@@ -88,19 +88,18 @@ fn of_node(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row), since:
 }
 
 /// Returns the term and index of a node's last entry, which voters use to compare logs.
-pub(crate) fn last(scene: &Scene<'_, '_>, node: usize, focus: Row) -> (u64, u64) {
+pub(crate) fn last(scene: &Scene<'_>, node: usize, focus: Row) -> (u64, u64) {
     let index = scene.state(node, focus).last;
-    let term = scene.lives[node].log_at(focus).and_then(|log| term_at(log, index));
+    let term = scene.lives[node].log_at(focus).and_then(|log| term_at(&log, index));
     (term.unwrap_or(0), index)
 }
 
 /// Describes the longest gap between messages to a node. A node that is never idle for an election timeout does not
 /// campaign.
-fn silence(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row)) -> String {
+fn silence(scene: &Scene<'_>, node: usize, (from, focus): (Row, Row)) -> String {
     let events = &scene.timeline.events[from..=focus];
-    let reaches = |event: &&&TraceEvent| {
-        matches!(&*event.kind, "deliver" | "request") && scene.timeline.lane_of(event) == Some(node)
-    };
+    let reaches =
+        |event: &&Event| matches!(&*event.kind, "deliver" | "request") && scene.timeline.lane_of(event) == Some(node);
     let arrivals: Vec<u64> = events.iter().filter(reaches).map(|event| event.t).collect();
     if arrivals.is_empty() {
         return "no message has reached it".to_owned();

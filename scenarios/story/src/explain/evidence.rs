@@ -7,8 +7,8 @@ use super::past::Past;
 use super::phrases::{MATCH_INDEX, is_message};
 use super::steps::is_from_leader;
 use super::{Scene, origins, progress, reads};
+use crate::chronicle::Event;
 use crate::timeline::Row;
-use simulator::TraceEvent;
 use std::collections::BTreeSet;
 
 /// The maximum number of votes reported.
@@ -108,7 +108,7 @@ pub(crate) fn of_recovery(past: Past<'_>, members: &BTreeSet<usize>) -> Evidence
         return found;
     }
     match past.leader() {
-        Some(_) if past.scene.timeline.trace.footer.verdict.ends_with("request-unanswered") => {
+        Some(_) if past.scene.timeline.footer.verdict.ends_with("request-unanswered") => {
             found.add(progress::unanswered(past, members));
         }
         Some(leader) => {
@@ -165,19 +165,19 @@ fn reconfigurations(past: Past<'_>, node: usize) -> impl Iterator<Item = Row> {
 }
 
 /// Returns the events that decide the verdict of one particular property.
-fn decisive(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
+fn decisive(scene: &Scene<'_>, focus: Row) -> Vec<Row> {
     let events = &scene.timeline.events[..focus];
     let Some(violated) = &scene.violated else {
         return Vec::new();
     };
     let node = scene.timeline.events[focus].node;
-    let last = |fits: &dyn Fn(&TraceEvent) -> bool| events.iter().rposition(|event| fits(event));
+    let last = |fits: &dyn Fn(&Event) -> bool| events.iter().rposition(fits);
     match &*violated.property {
         "no-disruption" => last(&|event| event.node == node && is_from_leader(event))
             .into_iter()
             .collect(),
         "transfer-holds-writes" | "transfer-when-caught-up" => {
-            let is_order = |event: &TraceEvent| event.kind == "request" && is_message(event, &["transfer"]);
+            let is_order = |event: &Event| event.kind == "request" && is_message(event, &["transfer"]);
             last(&|event| event.node == node && is_order(event))
                 .into_iter()
                 .collect()
@@ -192,10 +192,10 @@ fn decisive(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
         }
         "elected-by-quorum" => {
             let stands =
-                |event: &TraceEvent| event.kind == "role" && event.fields.text("role").as_deref() == Some("candidate");
+                |event: &Event| event.kind == "role" && event.fields.text("role").as_deref() == Some("candidate");
             let stood = last(&|event| event.node == node && stands(event));
             let since = stood.unwrap_or(focus);
-            let is_vote = |row: &Row| events[*row].node == node && is_granted_vote(events[*row]);
+            let is_vote = |row: &Row| events[*row].node == node && is_granted_vote(&events[*row]);
             let votes = (since..focus).filter(is_vote).take(VOTES_MAX);
             stood.into_iter().chain(votes).collect()
         }
@@ -204,10 +204,7 @@ fn decisive(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
 }
 
 /// Returns whether the event delivers a granted vote to a candidate.
-fn is_granted_vote(event: &TraceEvent) -> bool {
-    let granted = || {
-        let body = event.fields.get("message")?.get("body")?;
-        body.get("granted")?.as_bool()
-    };
+fn is_granted_vote(event: &Event) -> bool {
+    let granted = || event.fields.get("message")?["body"]["granted"].as_bool();
     event.kind == "deliver" && event.fields.text("type").as_deref() == Some("vote-reply") && granted() == Some(true)
 }

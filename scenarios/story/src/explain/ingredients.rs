@@ -4,7 +4,7 @@
 //! The properties named here are those of `checker` and the engine, which serve any replicated log. The
 //! ingredients of any other are inferred.
 
-use crate::timeline::Timeline;
+use crate::chronicle::Chronicle;
 use crate::timeline::state::ReportedState;
 use simulator::trace::events::Violated;
 
@@ -34,14 +34,14 @@ pub(crate) enum Ingredient {
 }
 
 /// Returns the ingredients of a trace's failure. There are none if the run passed or its nodes have no Raft roles.
-pub(crate) fn of_failure(timeline: &Timeline<'_>) -> Vec<Ingredient> {
-    if !timeline.failed() || !ReportedState::of(timeline).roles {
+pub(crate) fn of_failure(timeline: &Chronicle) -> Vec<Ingredient> {
+    if !timeline.failed() || !ReportedState::detect(timeline).roles {
         return Vec::new();
     }
     match timeline.violated() {
         Some(violated) if of_property(&violated.property).is_empty() => infer(timeline, &violated),
         Some(violated) => of_property(&violated.property).to_vec(),
-        None => of_property(timeline.trace.footer.verdict.split('/').next().unwrap_or_default()).to_vec(),
+        None => of_property(timeline.footer.verdict.split('/').next().unwrap_or_default()).to_vec(),
     }
 }
 
@@ -67,9 +67,9 @@ const STEMS: [(&[&str], &[Ingredient]); 10] = {
 
 /// Infers the ingredients of a system's own property, from the words of its violation and from what the node was
 /// handling. They only decide what is shown, so a wrong one costs a few lines and makes nothing false.
-fn infer(timeline: &Timeline<'_>, violated: &Violated) -> Vec<Ingredient> {
+fn infer(timeline: &Chronicle, violated: &Violated) -> Vec<Ingredient> {
     let handled = timeline.events.iter().rfind(|event| event.seq == violated.event);
-    let trigger = handled.map(|event| event.fields.text("type").unwrap_or(event.kind.clone()));
+    let trigger = handled.map(|event| event.fields.text("type").unwrap_or_else(|| event.kind.to_string()));
     let text = [
         &*violated.property,
         &violated.rule,

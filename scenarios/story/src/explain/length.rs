@@ -39,7 +39,7 @@ pub(crate) fn list_terse(told: &Narrative, lines: usize) -> BTreeSet<Row> {
 }
 
 /// Returns the steps that fit in `lines`, in order. Of equal weights the later step stays.
-pub(crate) fn fit(scene: &Scene<'_, '_>, told: &Narrative, focus: Row, lines: usize) -> Vec<Row> {
+pub(crate) fn fit(scene: &Scene<'_>, told: &Narrative, focus: Row, lines: usize) -> Vec<Row> {
     let mut ranked: Vec<Row> = told.steps.keys().copied().collect();
     ranked.sort_by_key(|root| (told.steps[root], Reverse(*root)));
     let (mut kept, mut used, mut misses) = (BTreeSet::new(), 0, 0);

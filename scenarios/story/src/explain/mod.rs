@@ -3,7 +3,7 @@
 //! This module builds the [`Explanation`] of a trace. `steps` groups related events and follows causes between the
 //! groups, `phrases` and `sentences` describe them, `narrative` selects context beyond the causal chain, `trails`
 //! follows the values at fault, `standstill` finds what repeats without progress, `length` keeps what fits, `folded`
-//! counts what repeats, and `columns` shows each node's last events side by side. All of them read a [`Timeline`], so
+//! counts what repeats, and `columns` shows each node's last events side by side. All of them read a chronicle, so
 //! the explanation agrees with the page and the exports. `ingredients` says what each property adds to its explanation,
 //! and `reported` what the system's own events, state and log records add.
 //!
@@ -47,13 +47,15 @@ pub use reported::{Reported, ReportedEvent, ReportedStep, collect_reported};
 pub use sentences::Sentence;
 pub use table::IngredientColumn;
 
+use crate::chronicle::{Chronicle, Event};
+use crate::timeline::life::Life;
 use crate::timeline::operations::{self, Operations, RefusalRole};
-use crate::timeline::state::{self, NodeLife, NodeState, ReportedState};
-use crate::timeline::{Row, Timeline, place};
+use crate::timeline::state::{self, NodeState, ReportedState};
+use crate::timeline::{Row, Timeline};
 use checker::properties::PROPERTIES;
 use past::Past;
 use serde::Serialize;
-use simulator::TraceEvent;
+use serde_json::Value;
 use simulator::trace::events::Violated;
 use squall_base::names;
 use steps::Steps;
@@ -185,7 +187,7 @@ pub struct LogSummary {
 /// # Errors
 /// Fails if the requested event is not in the trace.
 pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanation, NoSuchEvent> {
-    Ok(tell(timeline, question, LINES)?.0)
+    timeline.chronicle.explain(question)
 }
 
 /// Like [`explain`], with a story of about `lines` lines, and with what the system itself reports.
@@ -197,24 +199,19 @@ pub fn explain_within(
     question: Question,
     lines: usize,
 ) -> Result<(Explanation, Reported), NoSuchEvent> {
-    let (explanation, leads) = tell(timeline, question, lines)?;
-    let reported = Reported {
-        leads,
-        ..collect_reported(timeline, &explanation)
-    };
-    Ok((explanation, reported))
+    timeline.chronicle.explain_within(question, lines)
 }
 
 /// Returns the explanation, and the sentences that point to its most important steps.
-fn tell(timeline: &Timeline<'_>, question: Question, lines: usize) -> Result<(Explanation, Vec<String>), NoSuchEvent> {
-    let mut scene = Scene::new(timeline);
+fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Explanation, Vec<String>), NoSuchEvent> {
+    let timeline = scene.timeline;
     let focus = match question.at {
         // Include the event's immediate effects.
         Some(seq) => Some(scene.units.end(scene.row_of(seq)?)),
         None => scene.focus(),
     };
     scene.units.suspects = focus.map(|row| Suspects::of(scene.past(row))).unwrap_or_default();
-    let (header, footer) = (&timeline.trace.header, &timeline.trace.footer);
+    let (header, footer) = (&timeline.header, &timeline.footer);
     // A trace that is truncated after the violation still shows the verdict.
     let verdict = match &scene.violated {
         Some(violated) if footer.is_missing() => format!("{}/{}", violated.property, violated.rule),
@@ -222,13 +219,13 @@ fn tell(timeline: &Timeline<'_>, question: Question, lines: usize) -> Result<(Ex
     };
     let told = match focus {
         // When a cluster fails to recover, the last event is no more to blame than any other.
-        Some(row) if question.at.is_none() && is_liveness(&verdict) => narrative::select_for_recovery(&scene, row),
-        Some(row) => narrative::select(&scene, row),
+        Some(row) if question.at.is_none() && is_liveness(&verdict) => narrative::select_for_recovery(scene, row),
+        Some(row) => narrative::select(scene, row),
         None => narrative::Narrative::default(),
     };
     scene.units.terse = length::list_terse(&told, lines);
     let kept = focus
-        .map(|row| length::fit(&scene, &told, row, lines))
+        .map(|row| length::fit(scene, &told, row, lines))
         .unwrap_or_default();
     let short = |text: &str| phrases::plain(text);
     let explanation = Explanation {
@@ -245,16 +242,14 @@ fn tell(timeline: &Timeline<'_>, question: Question, lines: usize) -> Result<(Ex
         bug: scene.bug(),
         moment: focus.map(|row| scene.units.sentence(scene.units.root(row))),
         tells: scene.tells,
-        remarks: focus
-            .map(|row| remarks::remarks(&scene, row, &told))
-            .unwrap_or_default(),
+        remarks: focus.map(|row| remarks::remarks(scene, row, &told)).unwrap_or_default(),
         ingredients: focus.map(|row| table::columns(scene.past(row))).unwrap_or_default(),
         nodes: focus.map(|row| scene.nodes(row)).unwrap_or_default(),
         chain: focus
             .filter(|_| told.has_cause)
             .map(|row| scene.chain(row, false).0)
             .unwrap_or_default(),
-        columns: columns::columns(&scene, focus, &kept, question.last),
+        columns: columns::columns(scene, focus, &kept, question.last),
         story: match focus {
             Some(focus) => scene.story(&told, &kept, focus),
             None => Vec::new(),
@@ -269,27 +264,60 @@ fn tell(timeline: &Timeline<'_>, question: Question, lines: usize) -> Result<(Ex
 /// # Errors
 /// Fails if the event is not in the trace.
 pub fn why(timeline: &Timeline<'_>, seq: u64) -> Result<(Vec<Sentence>, bool), NoSuchEvent> {
-    let scene = Scene::new(timeline);
-    Ok(scene.chain(scene.row_of(seq)?, true))
+    timeline.chronicle.why(seq)
 }
 
 /// Returns the true time of the failure in nanoseconds, or `None` if the run passed or has no events.
 pub fn failed_at(timeline: &Timeline<'_>) -> Option<u64> {
-    let focus = Scene::new(timeline).focus().filter(|_| timeline.failed())?;
-    Some(timeline.events[focus].t)
+    timeline.chronicle.failed_at()
 }
 
 /// Describes the state changes and faults in the true-time interval `(after, until]`, in nanoseconds. If there are
 /// none, describes every step in the interval.
 pub fn between(timeline: &Timeline<'_>, after: u64, until: u64) -> Vec<Sentence> {
-    let units = Steps::new(timeline);
-    let inside = |row: &Row| (after.saturating_add(1)..=until).contains(&timeline.events[*row].t);
-    let mut told: Vec<Row> = columns::changes(timeline, &units).into_iter().filter(inside).collect();
-    if told.is_empty() {
-        let begins = |row: &Row| place(timeline.events[*row]).is_some() && units.root(*row) == *row;
-        told = (0..timeline.events.len()).filter(begins).filter(inside).collect();
+    timeline.chronicle.between(after, until)
+}
+
+impl Chronicle {
+    /// Like [`explain`].
+    pub(crate) fn explain(&self, question: Question) -> Result<Explanation, NoSuchEvent> {
+        Ok(tell(&mut Scene::new(self), question, LINES)?.0)
     }
-    units.sentences(&told)
+
+    /// Like [`explain_within`].
+    pub fn explain_within(&self, question: Question, lines: usize) -> Result<(Explanation, Reported), NoSuchEvent> {
+        let mut scene = Scene::new(self);
+        let (explanation, leads) = tell(&mut scene, question, lines)?;
+        let reported = Reported {
+            leads,
+            ..reported::collect(&scene.units, &explanation)
+        };
+        Ok((explanation, reported))
+    }
+
+    /// Like [`why`].
+    pub fn why(&self, seq: u64) -> Result<(Vec<Sentence>, bool), NoSuchEvent> {
+        let scene = Scene::new(self);
+        Ok(scene.chain(scene.row_of(seq)?, true))
+    }
+
+    /// Like [`failed_at`].
+    pub fn failed_at(&self) -> Option<u64> {
+        let focus = Scene::new(self).focus().filter(|_| self.failed())?;
+        Some(self.events[focus].t)
+    }
+
+    /// Like [`between`].
+    pub fn between(&self, after: u64, until: u64) -> Vec<Sentence> {
+        let units = Steps::new(self);
+        let inside = |row: &Row| (after.saturating_add(1)..=until).contains(&self.events[*row].t);
+        let mut told: Vec<Row> = columns::changes(self, &units).into_iter().filter(inside).collect();
+        if told.is_empty() {
+            let begins = |row: &Row| self.events[*row].place().is_some() && units.root(*row) == *row;
+            told = (0..self.events.len()).filter(begins).filter(inside).collect();
+        }
+        units.sentences(&told)
+    }
 }
 
 fn is_liveness(signature: &str) -> bool {
@@ -349,23 +377,23 @@ fn printable(text: &str) -> String {
 
 /// A trace and the data derived from it.
 #[derive(Debug)]
-pub(crate) struct Scene<'t, 'a> {
-    timeline: &'t Timeline<'a>,
-    units: Steps<'t, 'a>,
-    lives: Vec<NodeLife>,
+pub(crate) struct Scene<'t> {
+    timeline: &'t Chronicle,
+    units: Steps<'t>,
+    lives: Vec<Life>,
     tells: ReportedState,
     operations: Operations,
     violated: Option<Violated>,
 }
 
-impl<'t, 'a> Scene<'t, 'a> {
-    fn new(timeline: &'t Timeline<'a>) -> Self {
+impl<'t> Scene<'t> {
+    fn new(timeline: &'t Chronicle) -> Self {
         Self {
             timeline,
             units: Steps::new(timeline),
-            lives: state::lives(timeline),
-            tells: ReportedState::of(timeline),
-            operations: operations::operations(timeline),
+            lives: state::list_lives(timeline),
+            tells: ReportedState::detect(timeline),
+            operations: operations::list_operations(timeline),
             violated: timeline.violated(),
         }
     }
@@ -387,7 +415,7 @@ impl<'t, 'a> Scene<'t, 'a> {
             let stuck = self.operations.list.iter().find(|one| one.part == RefusalRole::Stuck)?;
             stuck.returned
         };
-        let is_told = |event: &&TraceEvent| !matches!(&*event.kind, "verdict" | "history" | "violation");
+        let is_told = |event: &Event| !matches!(&*event.kind, "verdict" | "history" | "violation");
         let last = || self.timeline.events.iter().rposition(is_told);
         self.timeline.failing().or_else(stuck).or_else(last)
     }
@@ -400,9 +428,9 @@ impl<'t, 'a> Scene<'t, 'a> {
             .iter()
             .rev()
             .find(|event| matches!(&*event.kind, "violation" | "verdict"));
-        let message = noted.and_then(|event| event.fields.get("message")?.as_str());
+        let message = noted.and_then(|event| event.fields.get("message"));
         let refusal = || self.operations.refusal.as_ref().map(|(sentence, _)| sentence.as_str());
-        message.or_else(refusal).map(printable)
+        message.as_ref().and_then(Value::as_str).or_else(refusal).map(printable)
     }
 
     /// Returns the run's account of which operations contradict each other.
@@ -416,12 +444,12 @@ impl<'t, 'a> Scene<'t, 'a> {
             .iter()
             .rev()
             .filter(|event| event.kind == "verdict");
-        let noted = verdicts.find_map(|event| event.fields.get("details")?.as_str());
-        noted.filter(|text| !text.is_empty()).map(printable)
+        let noted = verdicts.find_map(|event| Some(event.fields.get("details")?.as_str()?.to_owned()));
+        noted.as_deref().filter(|text| !text.is_empty()).map(printable)
     }
 
     fn bug(&self) -> Option<String> {
-        let id = self.timeline.trace.header.run.as_ref()?.get("bug")?.as_str()?;
+        let id = self.timeline.header.run.as_ref()?.get("bug")?.as_str()?;
         let about = names::describe_bug(id);
         Some(match about {
             Some(about) => format!("{}: {about}", phrases::plain(id)),
@@ -444,7 +472,7 @@ impl<'t, 'a> Scene<'t, 'a> {
         let is_last = Some(focus) == self.focus() && self.timeline.events[focus].node.is_some();
         if let Some(last) = sentences
             .last_mut()
-            .filter(|_| is_last && is_end && self.timeline.trace.footer.verdict.starts_with("panic/"))
+            .filter(|_| is_last && is_end && self.timeline.footer.verdict.starts_with("panic/"))
         {
             last.add_note(", and panics");
         }

@@ -7,13 +7,13 @@ use super::length::Weight;
 use super::past::Past;
 use super::steps::listed;
 use super::{Row, Scene, clues, evidence, ingredients, own_clues, standstill, trails};
-use crate::timeline::Timeline;
+use crate::chronicle::Event;
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{RefusalRole, TracedOperation};
 use crate::timeline::state::DisplayStatus;
 use simulator::trace::LogLevel;
 use simulator::trace::events::{TracedRole, Violated};
-use simulator::{Endpoint, NodeId, TraceEvent};
+use simulator::{Endpoint, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of hops before the explained step that count as its direct causes.
@@ -55,7 +55,7 @@ impl Narrative {
 }
 
 /// Selects the story of a failed recovery: when the faults ended, what has repeated since, and how the nodes got there.
-pub(crate) fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
+pub(crate) fn select_for_recovery(scene: &Scene<'_>, focus: Row) -> Narrative {
     let (past, members) = (scene.past(focus), latest_members(scene, focus));
     let mut told = Narrative::default();
     let healed = (0..=focus).rfind(|row| past.event(*row).kind == "heal");
@@ -79,7 +79,7 @@ pub(crate) fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrativ
 }
 
 /// Returns the nodes in the latest configuration, or all nodes if none was reported.
-fn latest_members(scene: &Scene<'_, '_>, focus: Row) -> BTreeSet<usize> {
+fn latest_members(scene: &Scene<'_>, focus: Row) -> BTreeSet<usize> {
     let all = 0..scene.lives.len();
     let latest = scene
         .lives
@@ -95,7 +95,7 @@ fn latest_members(scene: &Scene<'_, '_>, focus: Row) -> BTreeSet<usize> {
 }
 
 /// Selects the story of an event.
-pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
+pub(crate) fn select(scene: &Scene<'_>, focus: Row) -> Narrative {
     let (units, past) = (&scene.units, scene.past(focus));
     let named = named(scene);
     let (chain, _) = units.chain(focus, false);
@@ -173,7 +173,10 @@ pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
         // A quorum's other replies matter as much as its last one, but must not push out the way of a value.
         for (step, weight) in told.steps.clone() {
             told.add(past, weight.max(Weight::Setting), clues::other_replies(past, step));
-            let stop = scene.timeline.causes[step].filter(|_| past.event(step).kind == "restart");
+            let stop = scene
+                .timeline
+                .cause(step)
+                .filter(|_| past.event(step).kind == "restart");
             told.add(past, weight, stop);
         }
         // What never arrived is in no causal chain. In a shrunk run, every loss and every log line is likely to matter.
@@ -190,10 +193,10 @@ pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
 
 /// Returns the nodes involved: the event's node, those named by the violation, the leaders, and the one that committed
 /// most.
-fn cast(scene: &Scene<'_, '_>, focus: Row) -> BTreeSet<usize> {
+fn cast(scene: &Scene<'_>, focus: Row) -> BTreeSet<usize> {
     let timeline = scene.timeline;
     let mut cast = named(scene).nodes;
-    cast.extend(timeline.lane_of(timeline.events[focus]));
+    cast.extend(timeline.lane_of(&timeline.events[focus]));
     let all = 0..scene.lives.len();
     cast.extend(all.clone().filter(|node| leads(scene, *node, focus)));
     let furthest = all.max_by_key(|node| (scene.state(*node, focus).commit, std::cmp::Reverse(*node)));
@@ -202,7 +205,7 @@ fn cast(scene: &Scene<'_, '_>, focus: Row) -> BTreeSet<usize> {
     cast
 }
 
-fn leads(scene: &Scene<'_, '_>, node: usize, row: Row) -> bool {
+fn leads(scene: &Scene<'_>, node: usize, row: Row) -> bool {
     scene.state(node, row).leads()
 }
 
@@ -218,7 +221,7 @@ pub(crate) struct Involved {
 }
 
 /// Returns what the violation names, in its fields or only in its message.
-fn named(scene: &Scene<'_, '_>) -> Involved {
+fn named(scene: &Scene<'_>) -> Involved {
     let Some(violated) = &scene.violated else {
         return Involved::default();
     };
@@ -235,18 +238,14 @@ fn named(scene: &Scene<'_, '_>) -> Involved {
 }
 
 /// Returns the step in which a node took its current role, and the steps that led to it.
-fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
-    let states = &scene.lives[node].states;
+fn became(scene: &Scene<'_>, node: usize, focus: Row) -> Vec<Row> {
     let now = scene.state(node, focus);
-    let known = &states[..states.partition_point(|(row, _)| *row <= focus)];
-    let other = known
-        .iter()
-        .rposition(|(_, state)| (state.stand, state.own, state.term) != (now.stand, now.own, now.term));
-    let since = other.map_or(0, |other| other + 1);
-    let Some((row, _)) = states.get(since).filter(|(row, _)| *row <= focus) else {
+    let states = scene.lives[node].states_until(focus).rev();
+    let same = states.take_while(|(_, state)| (state.stand, state.own, state.term) == (now.stand, now.own, now.term));
+    let Some((row, _)) = same.last() else {
         return Vec::new();
     };
-    let (chain, _) = scene.units.chain(*row, false);
+    let (chain, _) = scene.units.chain(row, false);
     let is_elected = |violated: &Violated| ingredients::needs_elections(&violated.property, &scene.units.ingredients);
     let hops = match now.stand {
         _ if !scene.violated.as_ref().is_none_or(is_elected) => 1,
@@ -259,22 +258,22 @@ fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
 
 /// Returns the origins of a node's log and state: its last restart, and the last snapshots it took and installed before
 /// and after it.
-fn foundations(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
+fn foundations(scene: &Scene<'_>, node: usize, focus: Row) -> Vec<Row> {
     let timeline = scene.timeline;
     let last = |kind: &str, until: Row| {
-        let is_it = |event: &&TraceEvent| event.kind == kind && timeline.lane_of(event) == Some(node);
+        let is_it = |event: &Event| event.kind == kind && timeline.lane_of(event) == Some(node);
         timeline.events[..=until].iter().rposition(is_it)
     };
     let restart = last("restart", focus);
     let moments = restart.into_iter().chain([focus]);
     let snapshots = moments.flat_map(|until| [last("snapshot", until), last("install", until)]);
-    let stopped = restart.and_then(|row| timeline.causes[row]);
+    let stopped = restart.and_then(|row| timeline.cause(row));
     let rows = snapshots.flatten().chain(restart).chain(stopped);
     rows.map(|row| scene.units.root(row)).collect()
 }
 
 /// Returns the last `hops` hops of a chain. A completed sync does not count as a hop.
-pub(crate) fn last_hops(scene: &Scene<'_, '_>, chain: Vec<Row>, hops: usize) -> Vec<Row> {
+pub(crate) fn last_hops(scene: &Scene<'_>, chain: Vec<Row>, hops: usize) -> Vec<Row> {
     let mut left = hops;
     let wanted = |root: &Row| {
         let is_hop = scene.units.written(*root).is_none();
@@ -295,7 +294,7 @@ fn follow_entry(past: Past<'_>, entry: u64, cast: &BTreeSet<usize>, told: &mut N
         };
         let spans =
             |low: Option<u64>, high: Option<u64>| low.zip(high).is_some_and(|(low, high)| low < entry && entry <= high);
-        let number = |field| Timeline::number(event, field);
+        let number = |field| event.fields.number(field);
         match &*event.kind {
             "commit" if committed.is_none() && spans(number("was"), number("index")) => committed = Some(row),
             "append" if cast.contains(&node) && spans(number("was"), number("last")) => appended[node] = Some(row),
@@ -328,7 +327,7 @@ fn follow_entry(past: Past<'_>, entry: u64, cast: &BTreeSet<usize>, told: &mut N
 }
 
 /// Returns the invocations and responses of the contradictory operations, and the steps that served them.
-fn operations(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
+fn operations(scene: &Scene<'_>, focus: Row) -> Vec<Row> {
     let mut rows = Vec::new();
     let named = named(scene).calls;
     let parts = [RefusalRole::Stuck, RefusalRole::Core, RefusalRole::Context];
@@ -346,17 +345,17 @@ fn operations(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
 
 /// Returns the arrival of the request that a response answers. The response's direct cause may be a different event,
 /// such as an acknowledgement.
-fn request_of(scene: &Scene<'_, '_>, answer: Row) -> Option<Row> {
+fn request_of(scene: &Scene<'_>, answer: Row) -> Option<Row> {
     let events = &scene.timeline.events;
-    let response = events[scene.units.root(answer)];
+    let response = &events[scene.units.root(answer)];
     (response.kind == "response").then_some(())?;
-    let sequence = |event: &TraceEvent| event.fields.get("message")?.get("sequence")?.as_u64();
+    let sequence = |event: &Event| event.fields.get("message")?.get("sequence")?.as_u64();
     let (server, client, asked) = (
         response.fields.text("from")?,
         response.fields.text("to")?,
         sequence(response)?,
     );
-    let is_it = |event: &&TraceEvent| {
+    let is_it = |event: &Event| {
         event.kind == "request"
             && event.fields.text("from").as_deref() == Some(&*client)
             && event.fields.text("to").as_deref() == Some(&*server)
@@ -367,9 +366,9 @@ fn request_of(scene: &Scene<'_, '_>, answer: Row) -> Option<Row> {
 }
 
 /// Returns the start and end events of the latest faults that hit the nodes involved during the story.
-fn relevant_faults(scene: &Scene<'_, '_>, from: u64, focus: Row, cast: &BTreeSet<usize>) -> Vec<Row> {
+fn relevant_faults(scene: &Scene<'_>, from: u64, focus: Row, cast: &BTreeSet<usize>) -> Vec<Row> {
     let until = scene.timeline.events[focus].t;
-    let bands = faults::bands(scene.timeline);
+    let bands = faults::list_bands(scene.timeline);
     let touches = |band: &&Band| band.lanes.iter().any(|lane| cast.contains(lane));
     let inside = |band: &&Band| band.row <= focus && band.from <= until && band.to >= from;
     let changes_something = |band: &&Band| {

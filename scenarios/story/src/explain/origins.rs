@@ -9,7 +9,7 @@ use super::past::Past;
 use super::phrases;
 use super::steps::{Steps, listed};
 use crate::timeline::Row;
-use simulator::trace::events::{Recovered, TypedEvent};
+use simulator::trace::events::Recovered;
 use std::collections::BTreeSet;
 
 /// Says where the state machines of these nodes got their state, unless they all applied every entry themselves.
@@ -25,7 +25,7 @@ pub(crate) fn trace_states(past: Past<'_>, nodes: &[usize]) -> Vec<Evidence> {
             past.name(node)
         );
         // The first schema of traces does not say what a node recovered.
-        let is_known = state.is_up() && !past.scene.timeline.trace.header.is_first_schema();
+        let is_known = state.is_up() && !past.scene.timeline.header.is_first_schema();
         Evidence::new([], (is_known && state.applied > 0).then_some(remark))
     };
     let origins = origins.into_iter().zip(nodes);
@@ -38,7 +38,7 @@ pub(crate) fn trace_states(past: Past<'_>, nodes: &[usize]) -> Vec<Evidence> {
 fn trace_snapshot(past: Past<'_>, node: usize) -> Option<Evidence> {
     let row = past.since_start(node, &["install", "recovered"]).next()?;
     let (event, step) = (past.event(row), past.scene.units.root(row));
-    let (index, holder, how) = match Recovered::read(event) {
+    let (index, holder, how) = match event.read::<Recovered>() {
         Some(recovered) => (recovered.snapshot.index, Some(node), "read from its disk"),
         None => (event.fields.number("index")?, past.peer_of(step), "installed"),
     };
@@ -123,9 +123,9 @@ pub(crate) fn find_volatile_install(past: Past<'_>, node: usize, entries: &BTree
 }
 
 /// Returns whether this event is a compaction, and the node has completed no sync since it took its latest snapshot.
-pub(crate) fn is_compacted_early(steps: &Steps<'_, '_>, row: Row) -> bool {
+pub(crate) fn is_compacted_early(steps: &Steps<'_>, row: Row) -> bool {
     let events = &steps.timeline.events;
-    let compaction = events[row];
+    let compaction = &events[row];
     // A node may report its snapshot only when the disk has it.
     if compaction.kind != "compact" || matches!(&*events[steps.root(row)].kind, "sync" | "worked" | "restart") {
         return false;

@@ -3,16 +3,16 @@
 use super::Scene;
 use super::ingredients::Ingredient;
 use super::phrases::{carried, is_message, span};
+use crate::chronicle::Event;
 use crate::timeline::Row;
 use crate::timeline::state::NodeState;
-use simulator::TraceEvent;
 use std::ops::Range;
 
 /// A trace up to and including one event.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Past<'s> {
     /// The whole trace.
-    pub scene: &'s Scene<'s, 's>,
+    pub scene: &'s Scene<'s>,
     /// The last event that counts.
     pub focus: Row,
 }
@@ -34,8 +34,8 @@ impl<'s> Past<'s> {
         self.scene.timeline.failed() && self.scene.focus().map(root) == Some(root(self.focus))
     }
 
-    pub(crate) fn event(self, row: Row) -> &'s TraceEvent {
-        self.scene.timeline.events[row]
+    pub(crate) fn event(self, row: Row) -> &'s Event {
+        &self.scene.timeline.events[row]
     }
 
     pub(crate) fn nodes(self) -> Range<usize> {
@@ -65,7 +65,11 @@ impl<'s> Past<'s> {
     /// Returns the explained step or, if that is a response's arrival, the step that sent the response.
     pub(crate) fn deciding_step(self) -> Row {
         let (units, root) = (&self.scene.units, self.scene.units.root(self.focus));
-        let sent = self.scene.timeline.causes[root].filter(|_| self.event(root).kind == "response");
+        let sent = self
+            .scene
+            .timeline
+            .cause(root)
+            .filter(|_| self.event(root).kind == "response");
         sent.map_or(root, |sent| units.root(sent))
     }
 
@@ -137,7 +141,11 @@ impl<'s> Past<'s> {
     pub(crate) fn outcomes(self, root: Row) -> impl Iterator<Item = Row> {
         (root..=self.focus).filter(move |row| {
             matches!(&*self.event(*row).kind, "deliver" | "drop")
-                && self.scene.timeline.causes[*row].is_some_and(|sent| self.scene.units.root(sent) == root)
+                && self
+                    .scene
+                    .timeline
+                    .cause(*row)
+                    .is_some_and(|sent| self.scene.units.root(sent) == root)
         })
     }
 

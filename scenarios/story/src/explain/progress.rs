@@ -133,7 +133,7 @@ pub(crate) fn last_contact(past: Past<'_>, node: usize, peer: usize) -> Option<E
 /// Reports the latest messages of a node to a peer, before the explained step, that have not arrived.
 pub(crate) fn find_missing(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
     const SEARCHED_MAX: usize = 8;
-    let (units, causes) = (&past.scene.units, &past.scene.timeline.causes);
+    let (units, timeline) = (&past.scene.units, past.scene.timeline);
     let sends = past.until(units.root(past.focus)).since_start(node, &["send"]);
     let mut sends: Vec<Row> = sends
         .filter(|row| past.peer_of(*row) == Some(peer))
@@ -141,7 +141,7 @@ pub(crate) fn find_missing(past: Past<'_>, node: usize, peer: usize) -> Option<E
         .collect();
     let first = *sends.last()?;
     let arrivals = past.latest(peer, &["deliver"]).take_while(|row| *row > first);
-    let arrived: BTreeSet<Row> = arrivals.filter_map(|row| causes[row]).collect();
+    let arrived: BTreeSet<Row> = arrivals.filter_map(|row| timeline.cause(row)).collect();
     sends.retain(|row| !arrived.contains(row));
     let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for &row in sends.iter().rev() {
@@ -164,7 +164,7 @@ pub(crate) fn find_missing(past: Past<'_>, node: usize, peer: usize) -> Option<E
 /// Reports a leader that has committed none of the entries of its own term.
 pub(crate) fn uncommitted_term(past: Past<'_>, node: usize) -> Option<Evidence> {
     let state = past.state(node);
-    let log = past.scene.lives[node].log_at(past.focus).filter(|_| state.leads())?;
+    let log = &past.scene.lives[node].log_at(past.focus).filter(|_| state.leads())?;
     let own = log.terms.iter().position(|(term, _)| *term == state.term)?;
     let before = own.checked_sub(1).map_or(log.start.index, |span| log.terms[span].1);
     // If the log starts within this term, an entry of the term is in the snapshot, and so is committed.

@@ -45,7 +45,7 @@ pub(crate) fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
         remark +=
             &format!("; by its clock the lease ends {from_start} after the send and {from_reply} after the reply");
     }
-    let events = [start, reply].into_iter().chain(past.scene.timeline.causes[reply]);
+    let events = [start, reply].into_iter().chain(past.scene.timeline.cause(reply));
     Some(Evidence::new(events, Some(remark)))
 }
 
@@ -127,6 +127,6 @@ pub(crate) fn premature_reply(past: Past<'_>, node: usize, peer: usize) -> Optio
         past.event(reply).seq,
         past.name(node)
     );
-    let events = past.scene.timeline.causes[reply].into_iter().chain([reply]);
+    let events = past.scene.timeline.cause(reply).into_iter().chain([reply]);
     Some(Evidence::new(events, Some(remark)))
 }

@@ -7,16 +7,17 @@ use super::narrative::Narrative;
 use super::phrases::{self, span};
 use super::steps::{Steps, listed};
 use super::{Row, Scene};
+use crate::chronicle::Chronicle;
+use crate::timeline::life::Life;
 use crate::timeline::state::{ActiveMembers, DisplayStatus, RoleName, term_at};
-use crate::timeline::{Timeline, faults, first_schema, place};
-use simulator::TraceEvent;
+use crate::timeline::{faults, first_schema};
 use std::collections::BTreeMap;
 
 /// The most names of roles that are compared. A trace is untrusted, and may have any number.
 const WORDS_MAX: usize = 64;
 
 /// Returns notable facts about the cluster at an event.
-pub(crate) fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Vec<String> {
+pub(crate) fn remarks(scene: &Scene<'_>, focus: Row, told: &Narrative) -> Vec<String> {
     let timeline = scene.timeline;
     let name = |node: usize| timeline.lanes[node].to_string();
     let mut remarks = Vec::new();
@@ -35,14 +36,14 @@ pub(crate) fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Ve
         (1, Some(word)) => remarks.push(format!("{word} is {}", leaders[0])),
         (count, Some(word)) => remarks.push(format!("{count} nodes are {word}: {}", listed(&leaders))),
     }
-    let is_first_schema = timeline.trace.header.is_first_schema();
+    let is_first_schema = timeline.header.is_first_schema();
     // The account of the elections rests on who votes and on the recovered logs, and the first schema records neither.
-    if leaders.is_empty() && super::is_liveness(&timeline.trace.footer.verdict) && !is_first_schema {
+    if leaders.is_empty() && super::is_liveness(&timeline.footer.verdict) && !is_first_schema {
         remarks.extend(elections(scene, focus));
     }
     let now = timeline.events[focus].t;
     let mut in_force = Vec::new();
-    for band in faults::bands(timeline) {
+    for band in faults::list_bands(timeline) {
         if band.is_in_force(focus) {
             let label = phrases::plain(&band.label);
             let node = band.lanes.first().map_or_else(String::new, |lane| name(*lane));
@@ -70,7 +71,7 @@ pub(crate) fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Ve
 
 /// Describes the nodes' configurations if they differ, or if the failure is about members and not every node simply
 /// votes.
-fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
+fn configurations(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let sorted = |nodes: &[u64]| {
         let mut nodes = nodes.to_vec();
         nodes.sort_unstable();
@@ -109,10 +110,9 @@ fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> St
 
 /// Returns the system's own name for a leader, if it has one. A node's word may lag behind its leadership, so one that
 /// other nodes have too is no such name.
-fn own_word(scene: &Scene<'_, '_>) -> Option<RoleName> {
-    let states = scene.lives.iter().flat_map(|life| &life.states);
+fn own_word(scene: &Scene<'_>) -> Option<RoleName> {
     let (mut leading, mut others) = (Vec::new(), Vec::new());
-    for own in states.filter_map(|(_, state)| state.own) {
+    for own in scene.lives.iter().flat_map(Life::own_roles) {
         let words = if own.primary { &mut leading } else { &mut others };
         if words.len() < WORDS_MAX && !words.contains(&own.word) {
             words.push(own.word);
@@ -121,15 +121,13 @@ fn own_word(scene: &Scene<'_, '_>) -> Option<RoleName> {
     leading.into_iter().find(|word| !others.contains(word))
 }
 
-fn led(scene: &Scene<'_, '_>, node: usize, focus: Row) -> String {
+fn led(scene: &Scene<'_>, node: usize, focus: Row) -> String {
     let state = scene.state(node, focus);
-    let states = &scene.lives[node].states;
-    let known = states.partition_point(|(row, _)| *row <= focus);
-    let since = states[..known]
-        .iter()
+    let since = scene.lives[node]
+        .states_until(focus)
         .rev()
         .take_while(|(_, then)| then.leads() && then.epoch() == state.epoch())
-        .map(|(row, _)| scene.timeline.events[*row].t)
+        .map(|(row, _)| scene.timeline.events[row].t)
         .last();
     let now = scene.timeline.events[focus].t;
     let mut said = Vec::new();
@@ -152,13 +150,13 @@ const COMPARED_MAX: u64 = 10_000;
 /// Describes nodes whose logs conflict with a committed entry. If both nodes committed the entry, they have diverged.
 /// If only one did, the other's entry is merely waiting to be overwritten, which is not worth mentioning in a passing
 /// run.
-fn differing(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
+fn differing(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let all = 0..scene.lives.len();
     let commit = |node: usize| scene.state(node, focus).commit;
     let Some(best) = all.clone().max_by_key(|node| (commit(*node), std::cmp::Reverse(*node))) else {
         return Vec::new();
     };
-    let term = |node: usize, index: u64| term_at(scene.lives[node].log_at(focus)?, index);
+    let term = |node: usize, index: u64| term_at(&scene.lives[node].log_at(focus)?, index);
     let first = |other: usize, until: u64| {
         let from = until.saturating_sub(COMPARED_MAX).max(1);
         (from..=until)
@@ -188,12 +186,12 @@ fn differing(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String)
 }
 
 /// If the explained event is a response, says which node sent it.
-fn served(timeline: &Timeline<'_>, units: &Steps<'_, '_>, focus: Row) -> Option<String> {
-    let root = timeline.events[units.root(focus)];
+fn served(timeline: &Chronicle, units: &Steps<'_>, focus: Row) -> Option<String> {
+    let root = &timeline.events[units.root(focus)];
     (root.kind == "response").then_some(())?;
-    let sent = timeline.causes[units.root(focus)]?;
-    let server: &TraceEvent = timeline.events[sent];
-    let from = place(server)?;
+    let sent = timeline.cause(units.root(focus))?;
+    let server = &timeline.events[sent];
+    let from = server.place()?;
     Some(format!(
         "{from} sent this response {} earlier",
         span(root.t.saturating_sub(server.t))

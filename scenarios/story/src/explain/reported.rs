@@ -5,6 +5,7 @@ use super::changes::{Change, describe_group, read_changes};
 use super::steps::Steps;
 use super::table::IngredientColumn;
 use super::{Explanation, phrases};
+use crate::chronicle::Chronicle;
 use crate::timeline::{Row, Timeline};
 use crate::values;
 use serde::Serialize;
@@ -64,7 +65,12 @@ pub struct ReportedEvent {
 
 /// Collects what the system reports of the moment and the steps of an explanation of this timeline.
 pub fn collect_reported(timeline: &Timeline<'_>, explanation: &Explanation) -> Reported {
-    let units = Steps::new(timeline);
+    collect(&Steps::new(&timeline.chronicle), explanation)
+}
+
+/// Like [`collect_reported`].
+pub(super) fn collect(units: &Steps<'_>, explanation: &Explanation) -> Reported {
+    let timeline = units.timeline;
     let row_of = |seq: u64| timeline.events.iter().position(|event| event.seq == seq);
     let report = |root: Row| {
         let events = units.rows(root).filter_map(|row| timeline.events[row].to_own());
@@ -90,7 +96,7 @@ pub fn collect_reported(timeline: &Timeline<'_>, explanation: &Explanation) -> R
 }
 
 /// Returns the state of all nodes after a step, with one column per field.
-fn tabulate(timeline: &Timeline<'_>, root: Row) -> Vec<IngredientColumn> {
+fn tabulate(timeline: &Chronicle, root: Row) -> Vec<IngredientColumn> {
     let states: Vec<Option<Value>> = (0..timeline.nodes())
         .map(|node| timeline.state_at(node, root))
         .collect();
@@ -141,7 +147,7 @@ fn add_columns(path: &str, values: &[Option<&Value>], columns: &mut Vec<Ingredie
     });
 }
 
-impl Steps<'_, '_> {
+impl Steps<'_> {
     /// Returns the end of a step's sentence: what it changed in the node's state, and what it logged.
     pub(crate) fn describe_reported(&self, root: Row) -> String {
         let [state, log] = LEADS;

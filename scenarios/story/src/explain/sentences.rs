@@ -6,10 +6,11 @@ use super::origins;
 use super::phrases::{self, MATCH_INDEX, carried};
 use super::reported::LEADS;
 use super::steps::{Steps, is_from_leader, listed};
-use crate::timeline::{Row, Timeline};
+use crate::chronicle::Event;
+use crate::timeline::Row;
 use serde::Serialize;
 use serde_json::Value;
-use simulator::trace::events::{Install, Recovered, TypedEvent};
+use simulator::trace::events::{Install, Recovered};
 use squall_base::text::{counted, grouped};
 use std::collections::BTreeMap;
 
@@ -61,7 +62,7 @@ enum Telling {
     Contents,
 }
 
-impl Steps<'_, '_> {
+impl Steps<'_> {
     /// Describes the effects of a step.
     pub(crate) fn effects(&self, root: Row) -> Vec<String> {
         let clauses = self
@@ -70,7 +71,10 @@ impl Steps<'_, '_> {
                 "apply" => Some((row, self.applied(row)?)),
                 "stand" if self.is_told_as_role(row) => None,
                 "kept" | "lost" | "torn" => Some((row, self.describe_writes(row)?)),
-                _ => Some((row, phrases::effect(self.timeline.events[row], &self.ingredients)?)),
+                _ => Some((
+                    row,
+                    phrases::effect(&self.timeline.events[row].restore(), &self.ingredients)?,
+                )),
             })
             .map(|(row, effect)| effect + &self.votes(row) + &self.dropped(row) + self.haste(row));
         fold_clauses(&clauses.collect::<Vec<_>>())
@@ -78,7 +82,7 @@ impl Steps<'_, '_> {
 
     /// Describes a step in one sentence.
     pub(crate) fn sentence(&self, root: Row) -> Sentence {
-        let event = self.timeline.events[root];
+        let event = &self.timeline.events[root];
         let mut text = phrases::trigger(self.timeline, root, &self.ingredients);
         if let Some(more) = self.since(root) {
             text += &more;
@@ -122,7 +126,7 @@ impl Steps<'_, '_> {
     /// Returns whether a node's own status only repeats the role and term that its step reports too.
     fn is_told_as_role(&self, row: Row) -> bool {
         let fields = &self.timeline.events[row].fields;
-        let roles = self.members(self.root(row)).map(|row| self.timeline.events[row]);
+        let roles = self.members(self.root(row)).map(|row| &self.timeline.events[row]);
         roles.filter(|event| event.kind == "role").last().is_some_and(|role| {
             let (word, role_word) = (fields.text("word"), role.fields.text("role"));
             word.zip(role_word)
@@ -149,7 +153,7 @@ impl Steps<'_, '_> {
                 .filter(|other| events[*other].kind == events[row].kind)
         };
         (alike().next() == Some(row)).then_some(())?;
-        let one = phrases::effect(events[row], &self.ingredients)?;
+        let one = phrases::effect(&events[row].restore(), &self.ingredients)?;
         let sum = |field| {
             let lengths = alike().filter_map(|other| events[other].fields.number(field));
             lengths.fold(0, u64::saturating_add)
@@ -171,15 +175,17 @@ impl Steps<'_, '_> {
         let has_acks = telling != Telling::Acks || self.ingredients.contains(&Ingredient::Acks);
         let mut receivers: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for row in self.members(root) {
-            let event = self.timeline.events[row];
-            if event.kind != "send" || event.node.is_none() || phrases::effect(event, &[]).is_some() {
+            let event = &self.timeline.events[row];
+            if event.kind != "send" || event.node.is_none() || phrases::effect(&event.restore(), &[]).is_some() {
                 continue;
             }
             let text = |field| phrases::plain(&event.fields.text(field).unwrap_or_default());
             let what = match (carried(event, MATCH_INDEX), telling) {
                 (Some(index), _) if has_acks => format!("acknowledges entry {index}"),
                 (_, Telling::Acks) => continue,
-                (_, Telling::Contents) => format!("sends {}", phrases::name_message(event, &self.ingredients)),
+                (_, Telling::Contents) => {
+                    format!("sends {}", phrases::name_message(&event.restore(), &self.ingredients))
+                }
                 _ => match text("type").as_str() {
                     kind @ ("heartbeat" | "message") => format!("sends a {kind}"),
                     kind => format!("sends {kind}"),
@@ -258,7 +264,7 @@ impl Steps<'_, '_> {
             .filter(is_asked)
             .last()
             .filter(|asked| *asked <= end)?;
-        let is_of_this = |row: Row| self.timeline.causes[row].is_none_or(|cause| cause >= asked);
+        let is_of_this = |row: Row| self.timeline.cause(row).is_none_or(|cause| cause >= asked);
         let own = (asked..=end).filter(|row| events[*row].node == events[asked].node);
         let mut settled = own.filter_map(|row| match &*events[row].kind {
             "crash" => Some(None),
@@ -275,21 +281,21 @@ impl Steps<'_, '_> {
 
     /// Describes the entries after a snapshot that the node dropped when installing it.
     fn dropped(&self, row: Row) -> String {
-        let event = self.timeline.events[row];
-        let Some(Install { log, .. }) = (event.kind == "install").then(|| Install::read(event)).flatten() else {
+        let event = &self.timeline.events[row];
+        let Some(Install { log, .. }) = event.read() else {
             return String::new();
         };
-        let last_of = |before: &&simulator::TraceEvent| match &*before.kind {
-            "append" | "truncate" => Timeline::number(before, "last"),
-            "install" => Install::read(before).map(|install| install.log.last()),
-            "recovered" => Recovered::read(before).map(|recovered| recovered.log.last()),
+        let last_of = |before: &Event| match &*before.kind {
+            "append" | "truncate" => before.fields.number("last"),
+            "install" => before.read::<Install>().map(|install| install.log.last()),
+            "recovered" => before.read::<Recovered>().map(|recovered| recovered.log.last()),
             _ => None,
         };
-        let own = self.timeline.events[..row]
+        let mut own = self.timeline.events[..row]
             .iter()
             .rev()
             .filter(|before| before.node == event.node);
-        let was = own.copied().find_map(|before| last_of(&before)).unwrap_or(0);
+        let was = own.find_map(last_of).unwrap_or(0);
         match was.saturating_sub(log.last()) {
             0 => String::new(),
             1 => format!(" and drops its entry {was}"),
@@ -305,14 +311,14 @@ impl Steps<'_, '_> {
         for &root in roots {
             let written = self.written(root).and_then(|written| places.get(&written));
             if let Some(&place) = written {
-                let event = self.timeline.events[root];
+                let event = &self.timeline.events[root];
                 let later = event.t.saturating_sub(told[place].t);
                 let lies = |row: Row| {
                     self.timeline.events[row].kind == "sync-lies"
-                        && self.timeline.causes[row] == self.timeline.causes[root]
+                        && self.timeline.cause(row) == self.timeline.cause(root)
                 };
                 // Of several syncs, the last says when all of the step's writes were durable.
-                if (self.timeline.causes[root].unwrap_or(root)..root).any(lies) {
+                if (self.timeline.cause(root).unwrap_or(root)..root).any(lies) {
                     notes.insert(place, "; its disk falsely reports that as durable".to_owned());
                 } else if later > 0 {
                     notes.insert(place, format!("; durable {} later", phrases::span(later)));
@@ -333,8 +339,8 @@ impl Steps<'_, '_> {
 
     /// Describes the time since a step's cause, such as a message's latency or the silence before a timeout.
     fn since(&self, root: Row) -> Option<String> {
-        let event = self.timeline.events[root];
-        let cause = self.timeline.causes[root]?;
+        let event = &self.timeline.events[root];
+        let cause = self.timeline.cause(root)?;
         let before = phrases::span(event.t.saturating_sub(self.timeline.events[cause].t));
         match &*event.kind {
             "deliver" | "request" | "response" => Some(format!(", sent {before} earlier")),
@@ -349,19 +355,17 @@ impl Steps<'_, '_> {
 
     /// Describes how long a campaigning node has not heard from a leader.
     fn silence(&self, root: Row) -> Option<String> {
-        let event = self.timeline.events[root];
+        let event = &self.timeline.events[root];
         self.members(root)
             .any(|row| self.timeline.events[row].kind == "role")
             .then_some(())?;
-        let from_leader = |before: &&&simulator::TraceEvent| before.node == event.node && is_from_leader(before);
+        let from_leader = |before: &&Event| before.node == event.node && is_from_leader(before);
         let before = &self.timeline.events[..root];
         let at = before.iter().rposition(|event| from_leader(&event))?;
-        let heard = before[at];
+        let heard = &before[at];
         // The message is irrelevant if the node has led or restarted since, or if the sender's term was already over.
-        let is_own = |event: &&&simulator::TraceEvent| event.node == heard.node;
-        let leads = |event: &simulator::TraceEvent| {
-            event.kind == "role" && event.fields.text("role").as_deref() == Some("leader")
-        };
+        let is_own = |event: &&Event| event.node == heard.node;
+        let leads = |event: &Event| event.kind == "role" && event.fields.text("role").as_deref() == Some("leader");
         if before[at..]
             .iter()
             .filter(is_own)
@@ -373,32 +377,33 @@ impl Steps<'_, '_> {
             .fields
             .get("message")
             .and_then(|message| message.get("term")?.as_u64());
-        let later = |event: &&simulator::TraceEvent| event.kind == "role" && Timeline::number(event, "term") > term;
+        let later = |event: &Event| event.kind == "role" && event.fields.number("term") > term;
         if term.is_some() && before[..at].iter().filter(is_own).any(later) {
             return None;
         }
-        let from = heard.fields.get("from").and_then(Value::as_str).unwrap_or("?");
+        let from = heard.fields.get("from").unwrap_or_default();
         let silent = phrases::span(event.t.saturating_sub(heard.t));
         Some(format!(
             ", {silent} after it last heard from a leader ({})",
-            phrases::plain(from)
+            phrases::plain(from.as_str().unwrap_or("?"))
         ))
     }
 
     /// Names the nodes whose votes elected a leader.
     fn votes(&self, row: Row) -> String {
-        let event = self.timeline.events[row];
-        let is_leader = event.kind == "role" && event.fields.get("role").and_then(Value::as_str) == Some("leader");
-        let term = Timeline::number(event, "term");
+        let event = &self.timeline.events[row];
+        let is_leader = event.kind == "role" && event.fields.get("role").is_some_and(|role| role == "leader");
+        let term = event.fields.number("term");
         let (Some(node), true) = (event.node, is_leader) else {
             return String::new();
         };
-        let granted = |before: &&simulator::TraceEvent| {
+        let granted = |before: &Event| {
             let is_reply = before.kind == "deliver"
                 && before.node == Some(node)
                 && before.fields.text("type").as_deref() == Some("vote-reply");
             is_reply && {
                 let message = before.fields.get("message");
+                let message = message.as_ref();
                 let body = message.and_then(|message| message.get("body"));
                 message.and_then(|message| message.get("term")).and_then(Value::as_u64) == term
                     && body.and_then(|body| body.get("granted")) == Some(&Value::Bool(true))
@@ -406,11 +411,10 @@ impl Steps<'_, '_> {
         };
         let mut voters: Vec<String> = Vec::new();
         // The node forgot any votes it received before its last restart.
-        let restarts = |event: &&simulator::TraceEvent| event.kind == "restart" && event.node == Some(node);
+        let restarts = |event: &Event| event.kind == "restart" && event.node == Some(node);
         let since = self.timeline.events[..row].iter().rposition(restarts).unwrap_or(0);
         for vote in self.timeline.events[since..row].iter().filter(|event| granted(event)) {
-            let from = vote.fields.get("from").and_then(Value::as_str).unwrap_or("?");
-            let from = phrases::plain(from);
+            let from = phrases::plain(vote.fields.text("from").as_deref().unwrap_or("?"));
             if !voters.contains(&from) {
                 voters.push(from);
             }

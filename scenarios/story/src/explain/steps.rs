@@ -4,7 +4,8 @@
 
 use super::ingredients::{self, Ingredient};
 use super::suspects::Suspects;
-use crate::timeline::{Row, Timeline, place};
+use crate::chronicle::{Chronicle, Event, narrow};
+use crate::timeline::Row;
 use std::collections::BTreeSet;
 
 /// The maximum length of a causal chain.
@@ -12,13 +13,13 @@ const HOPS_MAX: usize = 60;
 
 /// The events of a trace, grouped into steps.
 #[derive(Debug)]
-pub(crate) struct Steps<'t, 'a> {
+pub(crate) struct Steps<'t> {
     /// The trace.
-    pub timeline: &'t Timeline<'a>,
+    pub timeline: &'t Chronicle,
     /// For each event, the first event of its step.
-    roots: Vec<Row>,
+    roots: Vec<u32>,
     /// For each event, the next event of its step, or itself if it is the last.
-    next: Vec<Row>,
+    next: Vec<u32>,
     /// What the failure is about, which decides how much detail sentences have.
     pub ingredients: Vec<Ingredient>,
     /// The values at fault, which decide which changes of state a sentence keeps.
@@ -27,13 +28,11 @@ pub(crate) struct Steps<'t, 'a> {
     pub terse: BTreeSet<Row>,
 }
 
-impl<'t, 'a> Steps<'t, 'a> {
+impl<'t> Steps<'t> {
     /// Groups a timeline's events.
-    pub(crate) fn new(timeline: &'t Timeline<'a>) -> Self {
+    pub(crate) fn new(timeline: &'t Chronicle) -> Self {
         let count = timeline.events.len();
-        let (mut roots, mut next) = (Vec::with_capacity(count), (0..count).collect::<Vec<Row>>());
-        // For each root, the latest event of its step so far.
-        let mut last = next.clone();
+        let mut roots = Vec::with_capacity(count);
         for (row, event) in timeline.events.iter().enumerate() {
             // A client's immediate next action belongs to the response it received, but a node's timer starts a new
             // step.
@@ -41,17 +40,21 @@ impl<'t, 'a> Steps<'t, 'a> {
                 &*event.kind,
                 "deliver" | "request" | "response" | "drop" | "restart" | "sync" | "worked"
             ) || (event.kind == "timer" && event.node.is_some());
-            let cause = timeline.causes[row].filter(|cause| {
-                let cause = timeline.events[*cause];
+            let cause = timeline.cause(row).filter(|cause| {
+                let cause = &timeline.events[*cause];
                 // A violation belongs to the step that caused it, however late it was detected.
                 let is_verdict = event.kind == "violation";
-                is_verdict || !arrives && cause.t == event.t && place(cause) == place(event)
+                is_verdict || !arrives && cause.t == event.t && cause.place() == event.place()
             });
-            let root = cause.map_or(row, |cause| roots[cause]);
-            if root != row {
-                next[std::mem::replace(&mut last[root], row)] = row;
+            roots.push(cause.map_or(narrow(row), |cause| roots[cause]));
+        }
+        // From the last event back, each goes between its root and the members found so far.
+        let mut next: Vec<u32> = (0..narrow(count)).collect();
+        for (row, &root) in roots.iter().enumerate().rev() {
+            if root != narrow(row) {
+                let second = std::mem::replace(&mut next[root as Row], narrow(row));
+                next[row] = if second == root { narrow(row) } else { second };
             }
-            roots.push(root);
         }
         Self {
             timeline,
@@ -65,13 +68,13 @@ impl<'t, 'a> Steps<'t, 'a> {
 
     /// Returns the first event of this event's step.
     pub(crate) fn root(&self, row: Row) -> Row {
-        self.roots[row]
+        self.roots[row] as Row
     }
 
     /// Returns the events of a step after its root, in order.
     pub(crate) fn members(&self, root: Row) -> impl Iterator<Item = Row> {
-        let after = |row: Row| Some(self.next[row]).filter(|next| *next != row);
-        let first = after(root).filter(|_| self.roots[root] == root);
+        let after = |row: Row| Some(self.next[row] as Row).filter(|next| *next != row);
+        let first = after(root).filter(|_| self.root(root) == root);
         std::iter::successors(first, move |row| after(*row))
     }
 
@@ -82,7 +85,7 @@ impl<'t, 'a> Steps<'t, 'a> {
 
     /// Returns the last event of this event's step.
     pub(crate) fn end(&self, row: Row) -> Row {
-        self.members(self.roots[row]).last().unwrap_or(row).max(row)
+        self.members(self.root(row)).last().unwrap_or(row).max(row)
     }
 
     /// Returns the steps that led to an event, first cause first, and whether the chain was truncated. Unless `whole`
@@ -91,7 +94,7 @@ impl<'t, 'a> Steps<'t, 'a> {
         let mut chain = Vec::new();
         let mut at = Some(row);
         while let Some(row) = at {
-            let root = self.roots[row];
+            let root = self.root(row);
             if chain.len() == HOPS_MAX {
                 chain.reverse();
                 if !whole {
@@ -102,7 +105,10 @@ impl<'t, 'a> Steps<'t, 'a> {
             chain.push(root);
             // A response also starts the client's next operation, but here we want the origin of the response.
             let is_answer = chain.len() == 1 && self.timeline.events[root].kind == "response";
-            at = self.timeline.causes[root].filter(|_| whole || is_answer || !self.begins(root));
+            at = self
+                .timeline
+                .cause(root)
+                .filter(|_| whole || is_answer || !self.begins(root));
         }
         chain.reverse();
         if !whole {
@@ -124,7 +130,7 @@ impl<'t, 'a> Steps<'t, 'a> {
 
     /// Returns whether this step is a client retry.
     pub(crate) fn is_attempt(&self, root: Row) -> bool {
-        let event = self.timeline.events[root];
+        let event = &self.timeline.events[root];
         event.client.is_some() && event.kind == "timer" && !self.begins(root)
     }
 
@@ -133,12 +139,12 @@ impl<'t, 'a> Steps<'t, 'a> {
         let mut count = 1;
         let mut at = Some(root);
         while let Some(row) = at {
-            let root = self.roots[row];
+            let root = self.root(row);
             count += usize::from(self.is_attempt(root));
             if self.begins(root) || count > 1_000 {
                 break;
             }
-            at = self.timeline.causes[root];
+            at = self.timeline.cause(root);
         }
         count
     }
@@ -154,13 +160,13 @@ impl<'t, 'a> Steps<'t, 'a> {
         let is_done = self.timeline.events[root].kind == "sync"
             && self.effects(root).is_empty()
             && self.describe_reported(root).is_empty();
-        let cause = self.timeline.causes[root].filter(|_| is_done)?;
-        Some(self.roots[cause])
+        let cause = self.timeline.cause(root).filter(|_| is_done)?;
+        Some(self.root(cause))
     }
 }
 
 /// Returns whether the event delivers a message that only leaders send.
-pub(crate) fn is_from_leader(event: &simulator::TraceEvent) -> bool {
+pub(crate) fn is_from_leader(event: &Event) -> bool {
     event.kind == "deliver"
         && matches!(
             event.fields.text("type").as_deref(),

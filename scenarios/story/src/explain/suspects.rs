@@ -5,9 +5,9 @@
 //! with its name, as in `slot 3`. Numbers that are joined by "of", as in `command 7 of session 1`, identify a record.
 
 use super::past::Past;
+use crate::chronicle::Event;
 use crate::timeline::operations::RefusalRole;
 use serde_json::Value;
-use simulator::TraceEvent;
 
 /// The maximum number of texts, and of numbers, that are followed.
 const FOLLOWED_MAX: usize = 4;
@@ -54,7 +54,7 @@ impl Suspects {
         found
     }
 
-    fn add_operation(&mut self, event: &TraceEvent) {
+    fn add_operation(&mut self, event: &Event) {
         let pointers: &[&str] = match &*event.kind {
             "invoke" => &["/value", "/to"],
             "return" => &["/value/value"],

@@ -91,7 +91,7 @@ fn awaiting_sync(past: Past<'_>, node: usize) -> Option<String> {
     const SHOWN_MAX: usize = 3;
     let (timeline, units) = (past.scene.timeline, &past.scene.units);
     let ended = past.since_start(node, &["sync", "sync-fails"]).next();
-    let settled = ended.and_then(|row| timeline.causes[row]);
+    let settled = ended.and_then(|row| timeline.cause(row));
     let starts = past.since_start(node, &["sync-start"]);
     let starts = starts.take_while(|row| Some(*row) > settled);
     let mut roots: Vec<_> = starts.map(|row| units.root(row)).collect();

@@ -219,7 +219,7 @@ fn trace_back(past: Past<'_>, moves: &BTreeMap<Row, Move>, mut node: usize) -> V
         };
         let Some((&row, one)) = arrival else { break };
         steps.push(row);
-        let sent = past.scene.timeline.causes[row].filter(|_| one.heard.is_some());
+        let sent = past.scene.timeline.cause(row).filter(|_| one.heard.is_some());
         let Some((sent, sender)) = sent.and_then(|sent| Some((sent, past.node_of(sent)?))) else {
             break;
         };
@@ -238,9 +238,10 @@ fn collect_moves(past: Past<'_>, subjects: &[Subject<'_>]) -> Vec<BTreeMap<Row, 
             continue;
         };
         let mut moves: Vec<Move> = subjects.iter().map(|_| Move::default()).collect();
-        let may_have = |needle: &String| event.fields.line().is_none_or(|line| line.contains(needle.as_str()));
-        if matches!(&*event.kind, "deliver" | "request") && needles.iter().any(may_have) {
-            let message = event.fields.value("message").unwrap_or_default();
+        let arrived = matches!(&*event.kind, "deliver" | "request").then(|| event.restore().fields);
+        let has_needle = |line: &str| needles.iter().any(|needle| line.contains(needle.as_str()));
+        if let Some(fields) = arrived.filter(|fields| fields.line().is_none_or(has_needle)) {
+            let message = fields.value("message").unwrap_or_default();
             moves
                 .iter_mut()
                 .zip(subjects)

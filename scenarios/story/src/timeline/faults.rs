@@ -1,6 +1,7 @@
 //! Faults as intervals, each from its start event to its end event.
 
-use super::{Row, Timeline};
+use super::{Row, Timeline, place};
+use crate::chronicle::Chronicle;
 use serde_json::Value;
 use simulator::{Duration, Endpoint, HoldFilter, Impairment, Latency, TraceEvent};
 use std::collections::BTreeMap;
@@ -37,11 +38,16 @@ type Open = BTreeMap<(&'static str, u64), Vec<usize>>;
 
 /// Returns all faults, ordered by start.
 pub fn bands(timeline: &Timeline<'_>) -> Vec<Band> {
+    list_bands(&timeline.chronicle)
+}
+
+/// Like [`bands`].
+pub(crate) fn list_bands(timeline: &Chronicle) -> Vec<Band> {
     let (mut bands, mut open) = (Vec::new(), Open::new());
     for (row, event) in timeline.events.iter().enumerate() {
         let node = u64::from(event.node.unwrap_or(u16::MAX));
         // Read the id lazily: most events are not faults, and reading a field is slow.
-        let number = |kind| (kind, Timeline::number(event, "id").unwrap_or(u64::MAX));
+        let number = |kind| (kind, event.fields.number("id").unwrap_or(u64::MAX));
         let (ends, begins) = match &*event.kind {
             "crash" => (Some(("pause", node)), Some(("crash", node))),
             "restart" => (Some(("crash", node)), None),
@@ -63,7 +69,7 @@ pub fn bands(timeline: &Timeline<'_>) -> Vec<Band> {
             }
             "skip" => continue,
             // Any other fault action is instantaneous.
-            _ if event.cause.is_none() && event.fields.text("action").is_some() => (None, None),
+            _ if event.cause().is_none() && event.fields.text("action").is_some() => (None, None),
             _ => continue,
         };
         if let Some(key) = ends {
@@ -75,7 +81,7 @@ pub fn bands(timeline: &Timeline<'_>) -> Vec<Band> {
         // The world's initial conditions are not faults.
         if begins.is_some() || (event.kind != "heal" && event.t > 0 && ends.is_none()) {
             let ends = begins.is_none().then_some((row, event.t));
-            bands.push(band(timeline, event, row, ends));
+            bands.push(band(timeline, &event.restore(), row, ends));
         }
     }
     let last = timeline.end();
@@ -93,12 +99,12 @@ fn end(bands: &mut [Band], open: &mut Open, key: (&'static str, u64), (row, at):
 }
 
 /// Returns a short description of a fault.
-pub(crate) fn label(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
+pub(crate) fn label(timeline: &Chronicle, event: &TraceEvent) -> String {
     band(timeline, event, 0, None).label
 }
 
-fn band(timeline: &Timeline<'_>, event: &TraceEvent, row: Row, ends: Option<(Row, u64)>) -> Band {
-    let own = || timeline.lane_of(event).into_iter().collect();
+fn band(timeline: &Chronicle, event: &TraceEvent, row: Row, ends: Option<(Row, u64)>) -> Band {
+    let own = || find_lane(timeline, event).into_iter().collect();
     let (label, lanes) = match &*event.kind {
         "cut" => cut(timeline, event),
         "impair-links" => impaired(timeline, event),
@@ -122,6 +128,10 @@ fn band(timeline: &Timeline<'_>, event: &TraceEvent, row: Row, ends: Option<(Row
     }
 }
 
+fn find_lane(timeline: &Chronicle, event: &TraceEvent) -> Option<usize> {
+    timeline.lane(place(event)?)
+}
+
 fn name(event: &TraceEvent) -> String {
     event.node.map_or_else(String::new, |node| format!("n{node}"))
 }
@@ -143,7 +153,7 @@ fn side(event: &TraceEvent, field: &str) -> Vec<Endpoint> {
 }
 
 /// Describes which messages are held back on which links.
-fn held(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
+fn held(timeline: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
     let chosen = event
         .fields
         .get("chosen")
@@ -186,16 +196,16 @@ fn link(event: &TraceEvent) -> String {
 }
 
 /// Returns the lane of the event's node, or else the lanes at the ends of its links.
-fn affected_lanes(timeline: &Timeline<'_>, event: &TraceEvent) -> Vec<usize> {
+fn affected_lanes(timeline: &Chronicle, event: &TraceEvent) -> Vec<usize> {
     let ends = [side(event, "from"), side(event, "to")].concat();
-    match timeline.lane_of(event) {
+    match find_lane(timeline, event) {
         Some(lane) => vec![lane],
         None => ends.iter().filter_map(|end| timeline.lane(*end)).collect(),
     }
 }
 
 /// Describes which links are impaired and how.
-fn impaired(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
+fn impaired(timeline: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
     let one_way = event.fields.get("one_way");
     let links = match (event.node, one_way.and_then(Value::as_str)) {
         (Some(node), Some("in")) => format!("links to n{node}"),
@@ -226,7 +236,7 @@ fn impaired(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>)
 }
 
 /// Describes a cut and returns the lanes of its smaller side.
-fn cut(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
+fn cut(timeline: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
     let (from, to) = (side(event, "from"), side(event, "to"));
     let nodes = |side: &[Endpoint]| side.iter().filter(|end| end.node().is_some()).count();
     let one_way = event.fields.get("one_way") == Some(&Value::Bool(true));

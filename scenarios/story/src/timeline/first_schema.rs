@@ -4,10 +4,11 @@
 //! whose rule is in the footer; the terms of a log, which follow from the entries delivered; and the length of a
 //! recovered log, which its next change tells. `caveats` tells the user where the trace is silent.
 
-use super::state::{self, DisplayStatus, Node, NodeLife, NodeState, ReportedState, term_at};
-use super::{Row, Timeline, place};
+use super::Row;
+use super::life::Life;
+use super::state::{self, DisplayStatus, Node, NodeState, ReportedState, term_at};
+use crate::chronicle::{Chronicle, Event};
 use serde_json::Value;
-use simulator::TraceEvent;
 use simulator::trace::events::{LogMark, RetainedLog, TracedRole, Violated};
 use simulator::trace::format::NO_VOTE;
 
@@ -17,10 +18,10 @@ pub const CAVEAT: &str = "this trace has the schema squall-trace/1, which record
     restarted node may be shown as it last reported; replay it with --trace for a full one";
 
 /// Returns [`CAVEAT`], and a sentence for each node whose term and vote at `focus` date from before its restart.
-pub(crate) fn caveats(timeline: &Timeline<'_>, focus: Row) -> Vec<String> {
+pub(crate) fn caveats(timeline: &Chronicle, focus: Row) -> Vec<String> {
     let stale = |lane: usize| {
         let mut events = timeline.events[..=focus].iter().rev();
-        let tells = |event: &&&TraceEvent| matches!(&*event.kind, "role" | "restart" | "crash");
+        let tells = |event: &&Event| matches!(&*event.kind, "role" | "restart" | "crash");
         let last = events.find(|event| tells(event) && timeline.lane_of(event) == Some(lane))?;
         (last.kind == "restart").then(|| {
             format!(
@@ -35,29 +36,30 @@ pub(crate) fn caveats(timeline: &Timeline<'_>, focus: Row) -> Vec<String> {
 }
 
 /// Returns whether the trace has the first schema and a node has reported nothing between its restart and `focus`.
-pub(crate) fn is_unknown(timeline: &Timeline<'_>, lane: usize, focus: Row) -> bool {
+pub(crate) fn is_unknown(timeline: &Chronicle, lane: usize, focus: Row) -> bool {
     const REPORTS: [&str; 8] = [
         "restart", "role", "vote", "append", "truncate", "install", "commit", "apply",
     ];
-    let is_report = |event: &&&TraceEvent| REPORTS.contains(&&*event.kind) && timeline.lane_of(event) == Some(lane);
+    let is_report = |event: &&Event| REPORTS.contains(&&*event.kind) && timeline.lane_of(event) == Some(lane);
     let last = || timeline.events[..=focus].iter().rev().find(is_report);
-    timeline.trace.header.is_first_schema() && last().is_some_and(|event| event.kind == "restart")
+    timeline.header.is_first_schema() && last().is_some_and(|event| event.kind == "restart")
 }
 
 /// Returns the first event of the step that a violation judged. It was noted right after that step, without a cause.
-pub(super) fn find_judged(events: &[&TraceEvent], causes: &[Option<Row>], violation: Row) -> Option<Row> {
+pub(crate) fn find_judged(timeline: &Chronicle, violation: Row) -> Option<Row> {
+    let events = &timeline.events;
     let node = events[violation].node;
     // The violation of a client's view has no place, and follows the response that showed it.
     let mut row = events[..violation]
         .iter()
         .rposition(|event| node.is_none() || event.node == node)?;
-    while let Some(cause) = causes[row] {
-        let event = events[row];
+    while let Some(cause) = timeline.cause(row) {
+        let event = &events[row];
         let starts_step = matches!(
             &*event.kind,
             "deliver" | "request" | "response" | "restart" | "sync" | "sync-failed" | "worked"
         ) || (event.kind == "timer" && event.node.is_some());
-        if starts_step || events[cause].t != event.t || place(events[cause]) != place(event) {
+        if starts_step || events[cause].t != event.t || events[cause].place() != event.place() {
             break;
         }
         row = cause;
@@ -66,17 +68,17 @@ pub(super) fn find_judged(events: &[&TraceEvent], causes: &[Option<Row>], violat
 }
 
 /// Returns the violation. It names no entries, no operations and no node but the one that was judged.
-pub(super) fn read_violation(timeline: &Timeline<'_>) -> Option<Violated> {
+pub(crate) fn read_violation(timeline: &Chronicle) -> Option<Violated> {
     let row = timeline.events.iter().rposition(|event| event.kind == "violation")?;
-    let event = timeline.events[row];
-    let property = event.fields.text("property")?.into_owned();
-    let rule = timeline.trace.footer.verdict.strip_prefix(&format!("{property}/"));
+    let event = &timeline.events[row];
+    let property = event.fields.text("property")?;
+    let rule = timeline.footer.verdict.strip_prefix(&format!("{property}/"));
     Some(Violated {
         // A trace that is cut short has no footer.
         rule: rule.unwrap_or("?").to_owned(),
         property,
-        message: event.fields.text("message")?.into_owned(),
-        event: timeline.events[timeline.causes[row].unwrap_or(row)].seq,
+        message: event.fields.text("message")?,
+        event: timeline.events[timeline.cause(row).unwrap_or(row)].seq,
         at: event.t,
         nodes: event.node.map(u64::from).into_iter().collect(),
         entries: Vec::new(),
@@ -85,13 +87,13 @@ pub(super) fn read_violation(timeline: &Timeline<'_>) -> Option<Violated> {
 }
 
 /// Returns the state changes of all nodes, indexed by lane.
-pub(super) fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
+pub(super) fn lives(timeline: &Chronicle) -> Vec<Life> {
     // Nodes did not report that they start as followers.
-    let started = match ReportedState::of(timeline).roles {
+    let started = match ReportedState::detect(timeline).roles {
         true => DisplayStatus::Role(TracedRole::Follower),
         false => DisplayStatus::Up,
     };
-    let mut lives = vec![NodeLife::default(); timeline.nodes()];
+    let mut lives = vec![Life::default(); timeline.nodes()];
     let mut nodes = vec![Node::default(); lives.len()];
     for (row, event) in timeline.events.iter().enumerate() {
         let Some(lane) = timeline.lane_of(event).filter(|lane| *lane < lives.len()) else {
@@ -104,7 +106,7 @@ pub(super) fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
                 restart(node, &lives[lane], &timeline.events[row..]);
                 node.state.stand = started;
             }
-            _ => take(node, event, timeline.causes[row].map(|cause| timeline.events[cause])),
+            _ => take(node, event, timeline.cause(row).map(|cause| &timeline.events[cause])),
         }
         node.state.last = node.log.last();
         lives[lane].note(row, node);
@@ -113,13 +115,13 @@ pub(super) fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
 }
 
 /// Applies an event of a node other than its start.
-fn take(node: &mut Node, event: &TraceEvent, cause: Option<&TraceEvent>) {
+fn take(node: &mut Node, event: &Event, cause: Option<&Event>) {
     let number = |name| event.fields.number(name);
     match &*event.kind {
         "role" => {
             // A vote was reported when its candidate changed, so the same candidate in the next term has no event.
             let vote = node.state.vote;
-            node.take(event);
+            node.take(&event.restore());
             node.state.vote = vote;
         }
         NO_VOTE => node.state.vote = None,
@@ -164,12 +166,13 @@ fn take(node: &mut Node, event: &TraceEvent, cause: Option<&TraceEvent>) {
             }
             state::truncate(&mut node.log, last);
         }
-        _ => node.take(event),
+        _ if state::is_traffic(event) => {}
+        _ => node.take(&event.restore()),
     }
 }
 
 /// Restarts a node with what it last reported, corrected by what it reports next. `events` starts with the restart.
-fn restart(node: &mut Node, life: &NodeLife, events: &[&TraceEvent]) {
+fn restart(node: &mut Node, life: &Life, events: &[Event]) {
     let own = events.iter().filter(|event| event.node == events[0].node);
     let until_crash = || own.clone().take_while(|event| event.kind != "crash");
     // The first change of a number says what it was before, unless a snapshot was installed first.
@@ -181,11 +184,9 @@ fn restart(node: &mut Node, life: &NodeLife, events: &[&TraceEvent]) {
     (node.state.snapshot, node.state.commit, node.state.applied) = (snapshot, snapshot, snapshot);
     if let Some(last) = recovered(&["append", "truncate"]) {
         // The log may be longer than before the crash, if its truncation was not durable.
-        let mut logs = life.logs.iter().rev().map(|(_, log)| log);
+        let mut logs = life.logs_until(Row::MAX).rev().map(|(_, log)| log);
         let fitting = logs.find(|log| (log.start.index..=log.last()).contains(&last));
-        node.log = fitting
-            .cloned()
-            .unwrap_or_else(|| end_at(LogMark { index: last, term: 0 }));
+        node.log = fitting.unwrap_or_else(|| end_at(LogMark { index: last, term: 0 }));
         state::truncate(&mut node.log, last);
     }
 }
@@ -218,7 +219,7 @@ struct Delivered {
 }
 
 impl Delivered {
-    fn read(event: &TraceEvent) -> Option<Self> {
+    fn read(event: &Event) -> Option<Self> {
         let message = (event.kind == "deliver").then(|| event.fields.value("message"))??;
         let mark = |value: &Value| {
             Some(LogMark {

@@ -5,11 +5,12 @@
 //! trace's history has the same operations as the run's, in the same order.
 
 use super::{Row, Timeline};
+use crate::chronicle::{Chronicle, Event};
 use crate::values;
 use checker::history::{self, History, Op, Output};
 use serde_json::Value;
 use simulator::TraceEvent;
-use simulator::trace::events::{HistoryChecked, HistoryVerdict, TypedEvent};
+use simulator::trace::events::{HistoryChecked, HistoryVerdict};
 use std::collections::BTreeMap;
 
 /// The maximum displayed length of a value, in characters.
@@ -76,6 +77,11 @@ pub struct Operations {
 
 /// Extracts all operations from a trace.
 pub fn operations(timeline: &Timeline<'_>) -> Operations {
+    list_operations(&timeline.chronicle)
+}
+
+/// Like [`operations`].
+pub(crate) fn list_operations(timeline: &Chronicle) -> Operations {
     let mut list = paired(timeline);
     list.sort_by_key(|operation| (timeline.events[operation.call].t, operation.process, operation.call));
     let mut found = Operations {
@@ -88,7 +94,7 @@ pub fn operations(timeline: &Timeline<'_>) -> Operations {
 
 /// Returns the trace's history, or `None` if it has no operation that a history can represent.
 pub fn history(timeline: &Timeline<'_>) -> Option<History> {
-    let mut list = paired(timeline);
+    let mut list = paired(&timeline.chronicle);
     list.sort_by_key(|operation| (timeline.events[operation.call].t, operation.process, operation.call));
     let mut history = History::new();
     for operation in &list {
@@ -112,7 +118,7 @@ pub fn history(timeline: &Timeline<'_>) -> Option<History> {
     (!history.is_empty()).then_some(history)
 }
 
-fn paired(timeline: &Timeline<'_>) -> Vec<TracedOperation> {
+fn paired(timeline: &Chronicle) -> Vec<TracedOperation> {
     let mut list: Vec<TracedOperation> = Vec::new();
     let mut open: BTreeMap<usize, usize> = BTreeMap::new();
     for (row, event) in timeline.events.iter().enumerate() {
@@ -123,13 +129,16 @@ fn paired(timeline: &Timeline<'_>) -> Vec<TracedOperation> {
                     let given_up: &mut TracedOperation = &mut list[given_up];
                     (given_up.returned, given_up.outcome) = (Some(row), OperationStatus::Unknown);
                 }
-                let process = Timeline::number(event, "process").and_then(|process| u32::try_from(process).ok());
+                let process = event
+                    .fields
+                    .number("process")
+                    .and_then(|process| u32::try_from(process).ok());
                 list.push(TracedOperation {
                     lane,
                     process: process.unwrap_or(u32::MAX),
                     call: row,
                     returned: None,
-                    asked: event.fields.get("operation").map_or_else(String::new, asked),
+                    asked: event.fields.get("operation").as_ref().map_or_else(String::new, asked),
                     answer: String::new(),
                     outcome: OperationStatus::Open,
                     point: None,
@@ -140,7 +149,7 @@ fn paired(timeline: &Timeline<'_>) -> Vec<TracedOperation> {
                 let Some(operation) = open.remove(&lane).map(|index| &mut list[index]) else {
                     continue;
                 };
-                let reply = event.fields.get("reply").unwrap_or(&Value::Null);
+                let reply = &event.fields.get("reply").unwrap_or_default();
                 operation.returned = Some(row);
                 operation.answer = answered(reply);
                 operation.outcome = match reply {
@@ -329,13 +338,8 @@ fn fits(op: &Op<history::Value<'_>>, output: &Output<history::Value<'_>>) -> boo
 }
 
 /// Annotates the operations with the run's verdict.
-fn place(timeline: &Timeline<'_>, found: &mut Operations) {
-    let Some(judged) = timeline
-        .events
-        .iter()
-        .rev()
-        .find_map(|event| HistoryChecked::read(event))
-    else {
+fn place(timeline: &Chronicle, found: &mut Operations) {
+    let Some(judged) = timeline.events.iter().rev().find_map(Event::read::<HistoryChecked>) else {
         return;
     };
     let calls = found.list.iter().enumerate();
@@ -375,7 +379,7 @@ fn place(timeline: &Timeline<'_>, found: &mut Operations) {
 }
 
 /// Numbers the operations of a linearization and gives each the earliest possible time.
-fn number(timeline: &Timeline<'_>, list: &mut [TracedOperation], order: impl Iterator<Item = usize>) {
+fn number(timeline: &Chronicle, list: &mut [TracedOperation], order: impl Iterator<Item = usize>) {
     let mut latest = 0;
     for (number, index) in (1..).zip(order) {
         latest = latest.max(timeline.events[list[index].call].t);

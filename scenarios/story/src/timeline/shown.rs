@@ -2,12 +2,20 @@
 //! understands: roles, terms and logs.
 
 use super::{Row, Timeline};
+use crate::chronicle::Chronicle;
 use serde_json::Value;
 
 impl Timeline<'_> {
     /// Returns the whole state that the node in `lane` shows after the step that `row` belongs to. Returns `None` if
     /// the node is down or shows none, or if the trace does not tell.
     pub fn state_at(&self, lane: usize, row: Row) -> Option<Value> {
+        self.chronicle.state_at(lane, row)
+    }
+}
+
+impl Chronicle {
+    /// Like [`Timeline::state_at`].
+    pub(crate) fn state_at(&self, lane: usize, row: Row) -> Option<Value> {
         let node = self.lanes.get(lane)?.node()?.0;
         let mut updates = Vec::new();
         for event in self.events.get(..=row)?.iter().rev() {

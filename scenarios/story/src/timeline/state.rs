@@ -4,7 +4,9 @@
 //! This takes one pass over the events. [`Node::take`] uses only the node's own reports and the faults applied to it.
 //! Unreported state stays unknown, and a message's arrival is never taken to mean that it was accepted.
 
+use super::life::Life;
 use super::{Row, Timeline, first_schema};
+use crate::chronicle::{Chronicle, Event};
 use serde::Serialize;
 use simulator::TraceEvent;
 use simulator::trace::events::{
@@ -166,15 +168,20 @@ pub struct ReportedState {
 impl ReportedState {
     /// Detects which kinds of state a trace reports.
     pub fn of(timeline: &Timeline<'_>) -> Self {
+        Self::detect(&timeline.chronicle)
+    }
+
+    /// Like [`of`](Self::of).
+    pub(crate) fn detect(timeline: &Chronicle) -> Self {
         timeline.events.iter().fold(Self::default(), |mut tells, event| {
             match &*event.kind {
                 // Such a trace has no `recovered`, and its nodes report their logs even if none has an entry yet.
-                "role" if timeline.trace.header.is_first_schema() => (tells.roles, tells.log) = (true, true),
+                "role" if timeline.header.is_first_schema() => (tells.roles, tells.log) = (true, true),
                 "role" | "vote" => tells.roles = true,
                 "recovered" => (tells.roles, tells.log) = (true, true),
                 "append" | "truncate" | "compact" | "snapshot" | "install" | "commit" | "apply" => tells.log = true,
                 "stand" => {
-                    if let Some(stood) = StatusChanged::read(event) {
+                    if let Some(stood) = event.read::<StatusChanged>() {
                         tells.words |= stood.word.is_some();
                         tells.epochs |= stood.epoch > 0;
                         tells.primaries |= stood.primary;
@@ -318,6 +325,15 @@ impl Node {
     }
 }
 
+/// Returns whether an event is of one of the common kinds that never change a [`Node`], and so need not be unpacked.
+pub(super) fn is_traffic(event: &Event) -> bool {
+    event.is_own()
+        || matches!(
+            &*event.kind,
+            "send" | "deliver" | "request" | "response" | "drop" | "timer" | "write" | "sync-start" | "sync"
+        )
+}
+
 /// The state changes of one node over a run.
 #[derive(Clone, Debug, Default)]
 pub struct NodeLife {
@@ -330,12 +346,6 @@ pub struct NodeLife {
 }
 
 impl NodeLife {
-    pub(super) fn note(&mut self, row: Row, node: &Node) {
-        note(&mut self.states, row, &node.state);
-        note(&mut self.logs, row, &node.log);
-        note(&mut self.members, row, &node.members);
-    }
-
     /// Returns the node's state just after an event.
     pub fn state_at(&self, row: Row) -> NodeState {
         at(&self.states, row).copied().unwrap_or_default()
@@ -352,7 +362,7 @@ impl NodeLife {
     }
 }
 
-fn note<T: Clone + PartialEq + Default>(noted: &mut Vec<(Row, T)>, row: Row, now: &T) {
+pub(super) fn note<T: Clone + PartialEq + Default>(noted: &mut Vec<(Row, T)>, row: Row, now: &T) {
     match noted.last() {
         Some((_, last)) if last == now => {}
         None if *now == T::default() => {}
@@ -360,7 +370,7 @@ fn note<T: Clone + PartialEq + Default>(noted: &mut Vec<(Row, T)>, row: Row, now
     }
 }
 
-fn at<T>(noted: &[(Row, T)], row: Row) -> Option<&T> {
+pub(super) fn at<T>(noted: &[(Row, T)], row: Row) -> Option<&T> {
     let after = noted.partition_point(|(from, _)| *from <= row);
     after.checked_sub(1).map(|at| &noted[at].1)
 }
@@ -430,16 +440,29 @@ fn bounded(told: RetainedLog) -> RetainedLog {
 
 /// Returns the state changes of all nodes, indexed by lane.
 pub fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
-    if timeline.trace.header.is_first_schema() {
+    list_lives(&timeline.chronicle)
+        .into_iter()
+        .map(Life::write_out)
+        .collect()
+}
+
+/// Like [`lives`].
+pub(crate) fn list_lives(timeline: &Chronicle) -> Vec<Life> {
+    if timeline.header.is_first_schema() {
         return first_schema::lives(timeline);
     }
-    let mut lives = vec![NodeLife::default(); timeline.nodes()];
+    let mut lives = vec![Life::default(); timeline.nodes()];
     let mut nodes = vec![Node::default(); lives.len()];
-    for (row, event) in timeline.events.iter().enumerate() {
+    for (row, event) in timeline
+        .events
+        .iter()
+        .enumerate()
+        .filter(|(_, event)| !is_traffic(event))
+    {
         let Some(lane) = timeline.lane_of(event).filter(|lane| *lane < lives.len()) else {
             continue;
         };
-        nodes[lane].take(event);
+        nodes[lane].take(&event.restore());
         lives[lane].note(row, &nodes[lane]);
     }
     lives

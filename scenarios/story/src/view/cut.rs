@@ -3,13 +3,14 @@
 //! As long as they fit, the page keeps role and vote changes, faults, client operations, and the causes of the event
 //! that it opens at. The remaining space holds the longest possible stretch of events leading up to the failure.
 
-use super::columns::Contents;
+use super::columns::Data;
+use super::contents::Contents;
 use crate::timeline::Row;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use std::io::Write as _;
+use std::io::{BufWriter, IntoInnerError};
 
 /// The number of events sampled to estimate the total size.
 const SAMPLE: usize = 20_000;
@@ -23,7 +24,7 @@ pub(crate) fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
     let mut size = guessed(contents, end);
     if size <= room.saturating_mul(2) {
         let all = vec![true; total];
-        let whole = packed(&contents.data(&all));
+        let whole = packed(&Data::new(contents, &all));
         if whole.len() <= room {
             return (whole, all);
         }
@@ -39,7 +40,7 @@ pub(crate) fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
             stretch = total / 2;
         }
         let keep = kept(&important, end, stretch);
-        let data = packed(&contents.data(&keep));
+        let data = packed(&Data::new(contents, &keep));
         if data.len() <= room || stretch == 0 {
             return (data, keep);
         }
@@ -54,7 +55,7 @@ fn guessed(contents: &Contents<'_>, end: Row) -> usize {
         return 0;
     }
     let sample = kept(&vec![false; total], end.max(SAMPLE), SAMPLE);
-    let size = packed(&contents.data(&sample)).len() as u128;
+    let size = packed(&Data::new(contents, &sample)).len() as u128;
     usize::try_from(size * total as u128 / SAMPLE as u128).unwrap_or(usize::MAX)
 }
 
@@ -95,15 +96,18 @@ fn important(contents: &Contents<'_>) -> Vec<bool> {
         operation.returned.into_iter().for_each(|row| keep[row] = true);
     }
     contents.bands.iter().for_each(|band| keep[band.row] = true);
-    let chain = std::iter::successors(contents.focus(), |row| contents.timeline.causes[*row]);
+    let chain = std::iter::successors(contents.focus(), |row| contents.timeline.cause(*row));
     chain.take(CHAIN_MAX).for_each(|row| keep[row] = true);
     keep
 }
 
 /// Compresses the data and encodes it as base64.
-pub(crate) fn packed(data: &serde_json::Value) -> String {
-    let json = serde_json::to_vec(data).expect("numbers and texts are JSON");
+pub(crate) fn packed(data: &Data<'_>) -> String {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
-    let compressed = encoder.write_all(&json).and_then(|()| encoder.finish());
+    let mut out = BufWriter::with_capacity(64 << 10, &mut encoder);
+    serde_json::to_writer(&mut out, data).expect("numbers and texts are JSON");
+    // Flushing would end a block of the compressed stream, and make it longer.
+    let written = out.into_inner().map_err(IntoInnerError::into_error).map(drop);
+    let compressed = written.and_then(|()| encoder.finish());
     STANDARD.encode(compressed.expect("a vector takes all that is written"))
 }

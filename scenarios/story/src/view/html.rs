@@ -1,8 +1,7 @@
 //! Assembles the page's HTML: the content security policy, a no-script summary, the data, the style and the scripts.
 
-use super::columns::{Contents, shortened};
-use crate::explain::{self, Question, Sentence};
-use crate::timeline::place;
+use super::contents::{Contents, shortened};
+use crate::explain::{Question, Sentence};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
@@ -52,7 +51,7 @@ pub(crate) struct Frame {
 impl Frame {
     /// Builds the frame for one trace.
     pub(crate) fn new(contents: &Contents<'_>) -> Self {
-        let (header, footer) = (&contents.timeline.trace.header, &contents.timeline.trace.footer);
+        let (header, footer) = (&contents.timeline.header, &contents.timeline.footer);
         let short = |text: &str| shortened(text.to_owned(), 2_000);
         let cut_short = contents.timeline.cut_short();
         let verdict = match (contents.timeline.passed(), &cut_short) {
@@ -128,7 +127,7 @@ fn story(contents: &Contents<'_>) -> Vec<Value> {
     if contents.timeline.passed() {
         return Vec::new();
     }
-    let told = explain::explain(contents.timeline, Question { at: None, last: 0 });
+    let told = contents.timeline.explain(Question { at: None, last: 0 });
     let steps = told.map(|told| told.story).unwrap_or_default();
     let step = |step: &Sentence| {
         let text = shortened(step.text.clone(), STEP_MAX);
@@ -206,7 +205,7 @@ impl Contents<'_> {
             .find_map(|event| Some(event.fields.get("message")?.as_str()?.to_owned()));
         let refusal = self.operations.refusal.as_ref().map(|(sentence, _)| sentence.clone());
         let message = refusal.or(noted);
-        if !self.timeline.trace.header.is_first_schema() {
+        if !self.timeline.header.is_first_schema() {
             return message;
         }
         let before = message.map_or_else(String::new, |message| message + " ");
@@ -215,7 +214,7 @@ impl Contents<'_> {
 
     /// Returns the command that reproduces the run, if the header has enough information.
     fn replay(&self) -> Option<String> {
-        let header = &self.timeline.trace.header;
+        let header = &self.timeline.header;
         let run = header.run.as_ref()?;
         let quoted = |text: &str| {
             let plain = |c: char| c.is_ascii_alphanumeric() || "._/:=-".contains(c);
@@ -253,7 +252,7 @@ impl Contents<'_> {
 
     /// Returns the summary that is shown when scripts are disabled.
     fn summary(&self) -> String {
-        let (header, footer) = (&self.timeline.trace.header, &self.timeline.trace.footer);
+        let (header, footer) = (&self.timeline.header, &self.timeline.footer);
         let mut lines = vec![
             format!(
                 "verdict   {}",
@@ -266,13 +265,14 @@ impl Contents<'_> {
         ];
         lines.extend(self.replay().map(|line| format!("replay    {line}")));
         lines.extend(self.message().map(|message| format!("\n{message}")));
-        let chain = std::iter::successors(self.focus(), |row| self.timeline.causes[*row]);
+        let chain = std::iter::successors(self.focus(), |row| self.timeline.cause(*row));
         let chain: Vec<String> = chain
             .take(40)
             .map(|row| {
-                let event = self.timeline.events[row];
-                let sort = event.fields.get("type").and_then(Value::as_str).unwrap_or("");
-                let at = place(event).map_or_else(String::new, |place| place.to_string());
+                let event = &self.timeline.events[row];
+                let sort = event.fields.get("type").unwrap_or_default();
+                let sort = sort.as_str().unwrap_or("");
+                let at = event.place().map_or_else(String::new, |place| place.to_string());
                 format!("{:>10}  {:>16} ns  {at:<4}  {} {sort}", event.seq, event.t, event.kind)
             })
             .collect();

@@ -1,7 +1,7 @@
 //! The trace viewer: one self-contained HTML page that needs no network and no installation.
 //!
-//! This module turns a [`Timeline`] into HTML. `columns` encodes the events, `cut` trims them to the size limit, and
-//! `html` assembles the file. The viewer itself is plain JavaScript in `page/`.
+//! This module turns a trace into HTML. `contents` derives what can be shown, `columns` encodes it, `cut` trims it to
+//! the size limit, and `html` assembles the file. The viewer itself is plain JavaScript in `page/`.
 //!
 //! `compare` makes one page of two traces. The script has no dependencies: `axis` places events by time or by number,
 //! `diagram` draws with `lives`, `messages`, `density`, `faults`, `tracks` and `clients`, and `link` keeps the state of
@@ -13,14 +13,18 @@
 
 mod columns;
 mod compare;
+mod contents;
 mod cut;
+mod details;
 mod html;
+mod lives;
 mod remarks;
 
 #[doc(hidden)]
 pub use html::{escaped, hash_of};
 
-use crate::timeline::Timeline;
+use crate::chronicle::Chronicle;
+use contents::Contents;
 use simulator::trace::format::Trace;
 
 /// The default size limit of a page, in bytes.
@@ -41,50 +45,55 @@ pub struct Page {
 
 /// Renders a trace as a page of at most `size_max` bytes. A limit below [`SIZE_LEAST`] is raised to it.
 pub fn page(trace: &Trace, size_max: usize) -> Page {
-    let timeline = Timeline::new(trace);
-    let contents = columns::Contents::new(&timeline);
-    let around = html::Frame::new(&contents);
-    let room = size_max.max(SIZE_LEAST).saturating_sub(around.size());
-    let (data, keep) = cut::fit(&contents, room);
-    let shown = kept(&keep);
-    Page {
-        html: around.page(&data, shown),
-        events: timeline.events.len(),
-        shown,
+    Chronicle::new(trace).render_page(size_max)
+}
+
+/// Renders two traces on one page that opens where they diverge. The size limit works as in [`page`].
+pub fn comparison(a: &Trace, b: &Trace, size_max: usize) -> Page {
+    Chronicle::new(a).render_comparison(&Chronicle::new(b), size_max)
+}
+
+impl Chronicle {
+    /// Like [`page`].
+    pub fn render_page(&self, size_max: usize) -> Page {
+        let contents = Contents::new(self);
+        let around = html::Frame::new(&contents);
+        let room = size_max.max(SIZE_LEAST).saturating_sub(around.size());
+        let (data, keep) = cut::fit(&contents, room);
+        let shown = kept(&keep);
+        Page {
+            html: around.page(&data, shown),
+            events: self.events.len(),
+            shown,
+        }
+    }
+
+    /// Like [`comparison`].
+    pub fn render_comparison(&self, other: &Self, size_max: usize) -> Page {
+        let contents = [self, other].map(Contents::new);
+        let divergence = compare::divergence(self, other);
+        let around = html::Frame::comparing(&contents[0], compare::head(self, other, divergence));
+        let room = size_max.max(SIZE_LEAST).saturating_sub(around.size());
+        let mut each = room / 2;
+        loop {
+            let [keep_a, keep_b] = [0, 1].map(|side: usize| cut::fit(&contents[side], each).1);
+            let data = cut::packed(&compare::data(&contents, [&keep_a, &keep_b], divergence));
+            let shown = kept(&keep_a) + kept(&keep_b);
+            // Each trace fits in half of the space, but merging adds some overhead.
+            if data.len() <= room || shown == 0 || each < 1_000 {
+                return Page {
+                    html: around.page(&data, shown),
+                    events: self.events.len() + other.events.len(),
+                    shown,
+                };
+            }
+            each = each / 10 * 8;
+        }
     }
 }
 
 fn kept(keep: &[bool]) -> usize {
     keep.iter().filter(|keep| **keep).count()
-}
-
-/// Renders two traces on one page that opens where they diverge. The size limit works as in [`page`].
-pub fn comparison(a: &Trace, b: &Trace, size_max: usize) -> Page {
-    let (one, other) = (Timeline::new(a), Timeline::new(b));
-    let contents = [&one, &other].map(columns::Contents::new);
-    let divergence = compare::divergence(a, b);
-    let around = html::Frame::comparing(&contents[0], compare::head(a, b, divergence));
-    let room = size_max.max(SIZE_LEAST).saturating_sub(around.size());
-    let mut each = room / 2;
-    loop {
-        let [keep_a, keep_b] = [0, 1].map(|side: usize| cut::fit(&contents[side], each).1);
-        let data = cut::packed(&compare::data(
-            &contents[0],
-            &contents[1],
-            [&keep_a, &keep_b],
-            divergence,
-        ));
-        let shown = kept(&keep_a) + kept(&keep_b);
-        // Each trace fits in half of the space, but merging adds some overhead.
-        if data.len() <= room || shown == 0 || each < 1_000 {
-            return Page {
-                html: around.page(&data, shown),
-                events: one.events.len() + other.events.len(),
-                shown,
-            };
-        }
-        each = each / 10 * 8;
-    }
 }
 
 #[cfg(test)]

@@ -4,11 +4,10 @@
 //! after it. Scalars are JSON text, because a script would round 64-bit numbers, and each key follows a dot, so that
 //! none is special to the script.
 
-use super::columns::Rows;
-use crate::timeline::Timeline;
+use super::contents::Rows;
+use crate::chronicle::{Chronicle, Event};
 use serde::Serialize;
 use serde_json::{Value, json};
-use simulator::TraceEvent;
 use simulator::trace::{StateChange, StateUpdate, format_value};
 use std::collections::BTreeMap;
 
@@ -18,16 +17,16 @@ const SCALAR_MAX: usize = 300;
 /// What the page shows of one event, apart from its fields.
 #[derive(Debug, Default, PartialEq, Serialize)]
 pub(crate) struct Remarks {
-    /// The event in words, if the system named it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    own: Option<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    log: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     changes: Vec<String>,
     /// Each is `[path, whether there was a value, the new value or null]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     edits: Vec<Value>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    log: Vec<String>,
+    /// The event in words, if the system named it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    own: Option<String>,
     /// The node's state after the event, or null if it is not known from here on.
     #[serde(skip_serializing_if = "Option::is_none")]
     whole: Option<Value>,
@@ -43,7 +42,7 @@ struct Followed {
 
 impl Followed {
     /// Takes an event of the node, and returns its update.
-    fn take(&mut self, event: &TraceEvent) -> Option<StateUpdate> {
+    fn take(&mut self, event: &Event) -> Option<StateUpdate> {
         if matches!(&*event.kind, "crash" | "exit") {
             self.is_stale |= self.state.take().is_some();
         }
@@ -55,18 +54,17 @@ impl Followed {
 }
 
 /// Returns the remarks of each kept event.
-pub(crate) fn list_remarks(timeline: &Timeline<'_>, rows: &Rows) -> Vec<Option<Remarks>> {
+pub(crate) fn list_remarks(timeline: &Chronicle, rows: &Rows) -> impl Iterator<Item = Option<Remarks>> {
     let mut nodes: BTreeMap<u16, Followed> = BTreeMap::new();
     let mut kept = rows.kept.iter().peekable();
-    let mut all = Vec::with_capacity(rows.kept.len());
-    for (row, event) in timeline.events.iter().enumerate() {
+    timeline.events.iter().enumerate().filter_map(move |(row, event)| {
         let mut node = event.node.map(|node| nodes.entry(node).or_default());
         let update = node.as_mut().and_then(|node| node.take(event));
         if kept.next_if_eq(&&row).is_none() {
             if let Some(node) = node {
                 node.is_stale |= update.is_some();
             }
-            continue;
+            return None;
         }
         let update = update.unwrap_or_default();
         let records = event.log_records().into_iter();
@@ -88,9 +86,8 @@ pub(crate) fn list_remarks(timeline: &Timeline<'_>, rows: &Rows) -> Vec<Option<R
             }
             _ => remarks.edits = update.changes.iter().map(encode_edit).collect(),
         }
-        all.push((remarks != Remarks::default()).then_some(remarks));
-    }
-    all
+        Some((remarks != Remarks::default()).then_some(remarks))
+    })
 }
 
 fn encode(value: &Value) -> Value {

@@ -399,8 +399,10 @@ fn two_traces_of_which_one_is_cut_short_are_not_said_to_be_the_same_or_to_differ
 #[test]
 fn a_page_that_leaves_out_a_change_has_the_whole_state_after_it() {
     let trace = written(&REMARKED, "pass");
-    let timeline = Timeline::new(&trace);
-    let remarks = |keep: &[bool]| columns::Contents::new(&timeline).data(keep)["events"]["remarks"].take();
+    let timeline = Chronicle::new(&trace);
+    let remarks = |keep: &[bool]| {
+        serde_json::json!(columns::Data::new(&Contents::new(&timeline), keep))["events"]["remarks"].take()
+    };
     let all = remarks(&[true; 6]);
     let timer = r#"{"changes":["view: 0 → 1"],"edits":[[["view"],true,"1"]],"log":["WARN vr: late"]}"#;
     assert_eq!(all[1].to_string(), timer);

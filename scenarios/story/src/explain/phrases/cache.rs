@@ -1,11 +1,10 @@
 //! Describes what a node's page cache keeps, shows and loses.
 
-use crate::timeline::Timeline;
 use simulator::TraceEvent;
 
 /// Describes an event of the page cache, or returns `None` for any other event and for one that changes nothing.
 pub(super) fn describe(event: &TraceEvent) -> Option<String> {
-    let number = |field| Timeline::number(event, field).unwrap_or(0);
+    let number = |field| event.fields.number(field).unwrap_or(0);
     let count = |field, one: &str, many: &str| match number(field) {
         0 => None,
         1 => Some(format!("1 {one}")),

@@ -1,17 +1,17 @@
 //! Describes the faults that are injected into the network, the disks and the clocks.
 
 use super::{FOREVER, span, text};
-use crate::timeline::Timeline;
+use crate::chronicle::{Chronicle, Event};
 use crate::timeline::faults::label;
 use serde_json::Value;
 use simulator::TraceEvent;
 
 /// Describes the start or the end of a fault, or returns `None` for any other event.
-pub(super) fn describe(timeline: &Timeline<'_>, event: &TraceEvent) -> Option<String> {
+pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<String> {
     Some(match &*event.kind {
         "cut" => format!("the network is cut: {}", label(timeline, event)),
         "mend" => match begun(timeline, event, "cut") {
-            Some(cut) => format!("the cut {} ends", label(timeline, cut)),
+            Some(cut) => format!("the cut {} ends", label(timeline, &cut)),
             None => "a cut of the network ends".to_owned(),
         },
         "disk" if text(event, "action") == "crash-at-disk" => "is set to lose power during a disk operation".to_owned(),
@@ -20,7 +20,7 @@ pub(super) fn describe(timeline: &Timeline<'_>, event: &TraceEvent) -> Option<St
         "heal" => "all faults end".to_owned(),
         "skip" => skipped(text(event, "reason")).to_owned(),
         "release" => match begun(timeline, event, "hold-links") {
-            Some(hold) => add_verb(&label(timeline, hold), " held back", " no longer"),
+            Some(hold) => add_verb(&label(timeline, &hold), " held back", " no longer"),
             None => "held messages are released".to_owned(),
         },
         "clock" => clock_fault(event),
@@ -41,11 +41,10 @@ fn add_verb(label: &str, participle: &str, adverb: &str) -> String {
 }
 
 /// Returns the event that started the fault which `event` ends: the latest earlier one of this kind with the same id.
-fn begun<'t>(timeline: &'t Timeline<'_>, event: &TraceEvent, kind: &str) -> Option<&'t TraceEvent> {
-    let id = Timeline::number(event, "id")?;
-    let is_it =
-        |begun: &&&TraceEvent| begun.kind == kind && begun.seq < event.seq && Timeline::number(begun, "id") == Some(id);
-    timeline.events.iter().rev().find(is_it).copied()
+fn begun(timeline: &Chronicle, event: &TraceEvent, kind: &str) -> Option<TraceEvent> {
+    let id = event.fields.number("id")?;
+    let is_it = |begun: &&Event| begun.kind == kind && begun.seq < event.seq && begun.fields.number("id") == Some(id);
+    timeline.events.iter().rev().find(is_it).map(Event::restore)
 }
 
 /// Describes why a planned fault had no effect.
@@ -85,7 +84,7 @@ fn clock_fault(event: &TraceEvent) -> String {
 
 /// Describes the file and the region that a disk fault is aimed at, as the end of a sentence.
 fn describe_aim(event: &TraceEvent) -> String {
-    let file = Timeline::number(event, "file").map(|file| match file {
+    let file = event.fields.number("file").map(|file| match file {
         0 => "its main file".to_owned(),
         file => format!("its file {file}"),
     });

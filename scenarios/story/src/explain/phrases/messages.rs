@@ -1,8 +1,9 @@
 //! Describes messages: those of Raft by the fields that matter to the failure, and any other by its content.
 
 use super::{indices, number, operation, plain, text};
+use crate::chronicle::Chronicle;
 use crate::explain::ingredients::Ingredient;
-use crate::timeline::{Row, Timeline, operations};
+use crate::timeline::{Row, operations};
 use crate::values;
 use serde_json::Value;
 use simulator::TraceEvent;
@@ -31,13 +32,13 @@ pub(super) fn answer(event: &TraceEvent) -> String {
 }
 
 /// Describes a client's request. If its fields have no names, the operation that it asks for comes first.
-pub(super) fn request(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -> String {
-    let event = timeline.events[row];
+pub(super) fn request(timeline: &Chronicle, row: Row, about: &[Ingredient]) -> String {
+    let event = &timeline.events[row].restore();
     let content = describe_message(event, about);
     let has_names = |message: &Value| unwrap_variant(text(event, "type"), message).1.is_object();
     let sent = match &*event.kind {
         "send" => Some(row),
-        _ => timeline.causes[row],
+        _ => timeline.cause(row),
     };
     let invoked = || {
         let client = timeline.events[sent?].client?;
@@ -47,7 +48,7 @@ pub(super) fn request(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -
     if event.fields.get("message").is_some_and(has_names) {
         return content;
     }
-    match invoked().map(|invoked| operation(invoked)) {
+    match invoked().map(|invoked| operation(&invoked.restore())) {
         Some(asked) if content.is_empty() => asked,
         Some(asked) => format!("{asked}, as {content}"),
         None => content,

@@ -10,8 +10,9 @@ pub(crate) use faults::rate;
 pub(crate) use messages::name_message;
 
 use super::ingredients::Ingredient;
+use crate::chronicle::{Chronicle, Event};
 use crate::timeline::state::ActiveMembers;
-use crate::timeline::{Row, Timeline, operations, place};
+use crate::timeline::{Row, operations};
 use crate::values;
 use messages::{answer, reply, request};
 use serde_json::{Map, Value};
@@ -29,13 +30,13 @@ pub(crate) const ROUND: &str = "/body/stamp/round";
 /// Where an acknowledgement carries the last entry that it covers.
 pub(crate) const MATCH_INDEX: &str = "/body/match_index";
 
-/// Returns the number at a JSON pointer in an event's message, without keeping the parsed message in memory.
-pub(crate) fn carried(event: &TraceEvent, pointer: &str) -> Option<u64> {
+/// Returns the number at a JSON pointer in an event's message.
+pub(crate) fn carried(event: &Event, pointer: &str) -> Option<u64> {
     event.fields.value("message")?.pointer(pointer)?.as_u64()
 }
 
 /// Returns whether an event's message has one of these types.
-pub(crate) fn is_message(event: &TraceEvent, types: &[&str]) -> bool {
+pub(crate) fn is_message(event: &Event, types: &[&str]) -> bool {
     event.fields.text("type").is_some_and(|name| types.contains(&&*name))
 }
 
@@ -102,7 +103,7 @@ pub(crate) fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String>
             }
         }
         "vote" => {
-            let candidate = Timeline::number(event, "candidate");
+            let candidate = event.fields.number("candidate");
             let whom = match candidate {
                 Some(candidate) if event.node.map(u64::from) == Some(candidate) => "itself".to_owned(),
                 Some(candidate) => format!("n{candidate}"),
@@ -124,13 +125,13 @@ pub(crate) fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String>
         ),
         "recovered" => recovers(&Recovered::read(event)?, about)?,
         "configuration" => acts_under(Configured::read(event)?)?,
-        "commit" => match (Timeline::number(event, "was"), Timeline::number(event, "index")) {
+        "commit" => match (event.fields.number("was"), event.fields.number("index")) {
             (Some(was), Some(index)) if was > index => {
                 format!("moves its commit index back from entry {was} to entry {index}")
             }
             _ => format!("commits up to entry {}", field("index")),
         },
-        "lease" => match Timeline::number(event, "until") {
+        "lease" => match event.fields.number("until") {
             Some(FOREVER..) => "has a lease without end".to_owned(),
             Some(until) => format!("has a lease until {} by its own clock", clock(until)),
             None => "gives up its lease".to_owned(),
@@ -199,19 +200,19 @@ pub(crate) fn clock(nanoseconds: u64) -> String {
 }
 
 /// Returns whether the node of an event has written to a file other than its main one before.
-fn has_written_files(timeline: &Timeline<'_>, row: Row) -> bool {
+fn has_written_files(timeline: &Chronicle, row: Row) -> bool {
     let mut before = timeline.events[..row].iter().rev();
     before.any(|it| it.node == timeline.events[row].node && it.kind == "write" && it.fields.get("file").is_some())
 }
 
 /// Describes the event that starts a step.
-pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -> String {
-    let event = timeline.events[row];
+pub(crate) fn trigger(timeline: &Chronicle, row: Row, about: &[Ingredient]) -> String {
+    let event = &timeline.events[row].restore();
     let from = || text(event, "from");
     let words = match &*event.kind {
         "boot" => "starts with an empty disk".to_owned(),
         // The event counts only the main file, which a node with other files need not use.
-        "restart" if Timeline::number(event, "bytes") == Some(0) && has_written_files(timeline, row) => {
+        "restart" if event.fields.number("bytes") == Some(0) && has_written_files(timeline, row) => {
             "restarts from its files".to_owned()
         }
         "restart" => format!("restarts from the {} on its disk", bytes(event, "bytes")),
@@ -385,10 +386,12 @@ pub(crate) fn indices(marks: &[u64]) -> String {
 }
 
 /// Where an event happened: a node, a client, or the world.
-pub(crate) fn at(event: &TraceEvent) -> String {
+pub(crate) fn at(event: &Event) -> String {
     match &*event.kind {
         "cut" | "mend" | "hold-links" | "release" | "impair-links" | "restore" | "heal" | "network" | "skip"
         | "verdict" | "history" => "world".to_owned(),
-        _ => place(event).map_or_else(|| "world".to_owned(), |place| place.to_string()),
+        _ => event
+            .place()
+            .map_or_else(|| "world".to_owned(), |place| place.to_string()),
     }
 }

@@ -59,7 +59,7 @@ fn the_story_leads_to_what_the_node_did_wrong() {
 fn a_correct_node_is_not_said_to_compact_early() {
     let (trace, _) = traced("stale-node", 0, None);
     let timeline = Timeline::new(&trace);
-    let steps = Steps::new(&timeline);
+    let steps = Steps::new(&timeline.chronicle);
     let compactions: Vec<Row> = (0..timeline.events.len())
         .filter(|row| timeline.events[*row].kind == "compact")
         .collect();

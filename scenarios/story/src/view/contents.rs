@@ -1,0 +1,99 @@
+//! What a page can show of one trace, and which of its events it keeps.
+
+use crate::chronicle::{Chronicle, Event};
+use crate::timeline::Row;
+use crate::timeline::faults::{self, Band};
+use crate::timeline::life::Life;
+use crate::timeline::operations::{self, Operations, RefusalRole};
+use crate::timeline::state::{self, ReportedState};
+
+/// Everything that a page can show about a trace.
+#[derive(Debug)]
+pub(crate) struct Contents<'a> {
+    pub timeline: &'a Chronicle,
+    /// Each node's state changes, indexed by lane.
+    pub lives: Vec<Life>,
+    /// The kinds of state that the nodes report.
+    pub tells: ReportedState,
+    /// The fault intervals.
+    pub bands: Vec<Band>,
+    /// The client operations.
+    pub operations: Operations,
+}
+
+impl<'a> Contents<'a> {
+    /// Derives the contents from a timeline.
+    pub(crate) fn new(timeline: &'a Chronicle) -> Self {
+        Self {
+            timeline,
+            lives: state::list_lives(timeline),
+            tells: ReportedState::detect(timeline),
+            bands: faults::list_bands(timeline),
+            operations: operations::list_operations(timeline),
+        }
+    }
+
+    /// Returns the event that the page opens at: the violation, the operation that cannot be linearized, or else the
+    /// end.
+    pub(crate) fn focus(&self) -> Option<Row> {
+        let stuck = || {
+            let stuck = self
+                .operations
+                .list
+                .iter()
+                .find(|operation| operation.part == RefusalRole::Stuck)?;
+            stuck.returned
+        };
+        let is_told = |event: &Event| !matches!(&*event.kind, "verdict" | "history" | "violation");
+        let last = || self.timeline.events.iter().rposition(is_told);
+        let failed = || (!self.timeline.passed()).then(last).flatten();
+        // Prefer a node's violation event if it directly follows the violating step or has the same time.
+        let judged = self.timeline.failing().map(|row| {
+            let events = &self.timeline.events;
+            (row..events.len())
+                .take_while(|next| *next == row + 1 || events[*next].t == events[row].t)
+                .find(|next| events[*next].kind == "violation" && events[*next].node.is_some())
+                .unwrap_or(row)
+        });
+        judged.or_else(stuck).or_else(failed)
+    }
+}
+
+/// Truncates text to `limit` bytes and appends the number of bytes omitted.
+pub(crate) fn shortened(mut text: String, limit: usize) -> String {
+    if text.len() > limit {
+        let more = text.len() - limit;
+        text.truncate(text.floor_char_boundary(limit));
+        text.push_str(&format!("… ({more} bytes more)"));
+    }
+    text
+}
+
+/// Maps timeline rows to their positions among the kept events.
+#[derive(Debug)]
+pub(crate) struct Rows {
+    /// The rows that are kept, ascending.
+    pub kept: Vec<Row>,
+}
+
+impl Rows {
+    /// Keeps the rows flagged in `keep`.
+    pub(crate) fn new(keep: &[bool]) -> Self {
+        let kept = keep.iter().enumerate().filter(|(_, keep)| **keep);
+        Self {
+            kept: kept.map(|(row, _)| row).collect(),
+        }
+    }
+
+    /// Returns an event's position, if it is kept.
+    pub(crate) fn exactly(&self, row: Row) -> Option<usize> {
+        self.kept.binary_search(&row).ok()
+    }
+
+    /// Returns the position of an event, or of the next kept one.
+    pub(crate) fn at(&self, row: Row) -> usize {
+        self.kept
+            .binary_search(&row)
+            .unwrap_or_else(|next| next.min(self.kept.len().saturating_sub(1)))
+    }
+}
