@@ -2,6 +2,7 @@
 
 use crate::error::{CliError, Done};
 use crate::shared::args::{self, processors};
+use crate::shared::chronicle::read_chronicle;
 use crate::shared::parse;
 use crate::terminal::options::Global;
 use crate::terminal::output::{self, layout};
@@ -16,8 +17,8 @@ use squall_report::explanation::{LAST, render_columns, render_story, sentences};
 use squall_report::when::WhenResult;
 use squall_search::forks::{self, ForkBudget, ForkObserver, ForkSource};
 use squall_search::store::rerun;
+use squall_story::chronicle::Chronicle;
 use squall_story::explain::{self, Explanation, NoSuchEvent, Question, Reported, Sentence};
-use squall_story::timeline::Timeline;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -77,13 +78,12 @@ pub(crate) struct ExplainArgs {
 
 /// Runs `squall explain`.
 pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
-    let trace = rerun::trace_of(&args.trace)?;
-    let timeline = Timeline::new(&trace);
+    let chronicle = read_chronicle(&args.trace)?;
     if args.when {
-        return explain_when(args, &timeline, global);
+        return explain_when(args, &chronicle, global);
     }
     if let Some(seq) = args.why {
-        let (chain, more) = explain::why(&timeline, seq).map_err(|error| refuse_event("--why", &error))?;
+        let (chain, more) = chronicle.why(seq).map_err(|error| refuse_event("--why", &error))?;
         let why = WhyResult {
             schema: "squall-why/1",
             chain,
@@ -96,7 +96,7 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
         at: args.at,
         last: args.last.into(),
     };
-    let told = explain::explain_within(&timeline, question, args.lines.into());
+    let told = chronicle.explain_within(question, args.lines.into());
     let (explanation, reported) = told.map_err(|error| refuse_event("--at", &error))?;
     let document = ExplainResult {
         explanation: &explanation,
@@ -107,18 +107,18 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
         if args.columns {
             columns
         } else {
-            render_story(&explanation, &reported, &trace.header, layout()) + &columns
+            render_story(&explanation, &reported, &chronicle.header, layout()) + &columns
         }
     })?;
     Ok(exit::PASSED)
 }
 
-fn explain_when(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) -> Done {
-    let Some(failed_at) = explain::failed_at(timeline) else {
-        let why = timeline.cut_short().unwrap_or_else(|| "this run passed".to_owned());
+fn explain_when(args: &ExplainArgs, chronicle: &Chronicle, global: &Global) -> Done {
+    let Some(failed_at) = chronicle.failed_at() else {
+        let why = chronicle.cut_short().unwrap_or_else(|| "this run passed".to_owned());
         return Err(CliError::Usage(format!("--when needs a failure, but {why}")));
     };
-    let header = &timeline.trace.header;
+    let header = &chronicle.header;
     let fork_source = match rerun::read_embedded_capsule(&args.trace, header)? {
         Some(capsule) => ForkSource::Capsule(Box::new(capsule)),
         None => {
@@ -142,7 +142,7 @@ fn explain_when(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) ->
         global,
         "{wide_bar} {human_pos}/{human_len} futures  ETA {eta}",
     ));
-    let signature = &timeline.trace.footer.verdict;
+    let signature = &chronicle.footer.verdict;
     let forks = forks::search_forks(&fork_source, signature, failed_at, effort, &interruption(), &bar);
     bar.0.iter().for_each(ProgressBar::finish_and_clear);
     if forks.incomplete {
@@ -151,7 +151,7 @@ fn explain_when(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) ->
             &"the time was up before all futures had been followed: increase --time",
         );
     }
-    let when = WhenResult::new(forks, timeline, failed_at);
+    let when = WhenResult::new(forks, chronicle, failed_at);
     output::result(global, &when, || when.text(layout()))?;
     Ok(signals::ended_early().unwrap_or(exit::PASSED))
 }

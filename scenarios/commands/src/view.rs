@@ -1,6 +1,7 @@
 //! `squall view`: a trace as one HTML page.
 
 use crate::error::{CliError, Done};
+use crate::shared::chronicle::read_chronicle;
 use crate::shared::{args, parse};
 use crate::terminal::options::Global;
 use crate::terminal::output;
@@ -9,9 +10,8 @@ use serde::Serialize;
 use squall_base::exit;
 use squall_base::text::grouped;
 use squall_search::store::draft::Draft;
-use squall_search::store::rerun;
 use squall_story::timeline;
-use squall_story::view::{self, SIZE_LEAST, SIZE_MAX};
+use squall_story::view::{SIZE_LEAST, SIZE_MAX};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -55,8 +55,8 @@ fn parse_size(text: &str) -> Result<u64, String> {
 
 /// Runs `squall view`.
 pub(crate) fn view(args: &ViewArgs, global: &Global) -> Done {
-    let trace = rerun::trace_of(&args.trace)?;
-    let other = args.compare.as_deref().map(rerun::trace_of).transpose()?;
+    let trace = read_chronicle(&args.trace)?;
+    let other = args.compare.as_deref().map(read_chronicle).transpose()?;
     let output = args.output.clone().unwrap_or_else(|| beside(&args.trace));
     let draft = (output != Path::new("-")).then(|| Draft::create(&output)).transpose()?;
     if draft.is_none() && args.open {
@@ -64,8 +64,8 @@ pub(crate) fn view(args: &ViewArgs, global: &Global) -> Done {
     }
     let size_max = usize::try_from(args.max_size).unwrap_or(usize::MAX);
     let page = match &other {
-        None => view::page(&trace, size_max),
-        Some(other) => view::comparison(&trace, other, size_max),
+        None => trace.render_page(size_max),
+        Some(other) => trace.render_comparison(other, size_max),
     };
     let Some(draft) = draft else {
         output::raw(page.html.as_bytes())?;
@@ -81,7 +81,7 @@ pub(crate) fn view(args: &ViewArgs, global: &Global) -> Done {
         cut_short: [Some(&trace), other.as_ref()]
             .into_iter()
             .flatten()
-            .find_map(|trace| timeline::cut_short(&trace.footer, trace.events.iter().map(|event| event.seq).max())),
+            .find_map(|trace| timeline::cut_short(&trace.footer, trace.seq_max())),
     };
     output::result(global, &result, || result.text())?;
     if args.open {

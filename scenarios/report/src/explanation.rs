@@ -7,8 +7,9 @@ use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped, hanging, indented, wrapped};
 use squall_engine::capsule::Capsule;
+use squall_story::chronicle::Chronicle;
 use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Reported, Sentence};
-use squall_story::timeline::{Timeline, seconds};
+use squall_story::timeline::seconds;
 use std::fmt::Write as _;
 use std::iter::once;
 
@@ -24,9 +25,10 @@ pub(crate) const SHRUNK: &str = "shrunk";
 /// Renders the explanation of a trace as plain text for a file.
 pub fn plain_text(trace: &Trace, layout: Layout) -> String {
     let question = Question { at: None, last: LAST };
-    let timeline = Timeline::new(trace);
-    let (explanation, reported) =
-        explain::explain_within(&timeline, question, explain::LINES).expect("no event was asked for");
+    let chronicle = Chronicle::new(trace);
+    let (explanation, reported) = chronicle
+        .explain_within(question, explain::LINES)
+        .expect("no event was asked for");
     let whole = render_story(&explanation, &reported, &trace.header, layout)
         + &render_columns(&explanation.columns, true, layout);
     strip_str(&whole).to_string()

@@ -6,8 +6,8 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::DIM;
 use squall_base::text::table::Table;
 use squall_search::forks::{Checkpoint, Forks};
-use squall_story::explain::{Sentence, between, fold_repeats, span};
-use squall_story::timeline::Timeline;
+use squall_story::chronicle::Chronicle;
+use squall_story::explain::{Sentence, fold_repeats, span};
 use std::fmt::Write as _;
 
 /// The maximum number of events shown between those two moments.
@@ -36,18 +36,18 @@ pub struct WhenResult {
 }
 
 impl WhenResult {
-    /// Builds the result of a search in the run that `timeline` shows.
-    pub fn new(forks: Forks, timeline: &Timeline<'_>, failed_at: u64) -> Self {
+    /// Builds the result of a search in the run that `chronicle` shows.
+    pub fn new(forks: Forks, chronicle: &Chronicle, failed_at: u64) -> Self {
         Self {
             schema: "squall-when/1",
-            signature: timeline.trace.footer.verdict.clone(),
+            signature: chronicle.footer.verdict.clone(),
             failed_at,
             until: forks.until,
             checkpoints: forks.checkpoints,
             inevitable_from: forks.inevitable,
             avoidable_until: forks.avoidable,
             between: match (forks.avoidable, forks.inevitable) {
-                (Some(low), Some(high)) => between(timeline, low, high),
+                (Some(low), Some(high)) => chronicle.between(low, high),
                 _ => Vec::new(),
             },
             incomplete: forks.incomplete,
