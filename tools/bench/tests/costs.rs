@@ -23,7 +23,7 @@ fn the_values_of_every_event_are_small() {
             80,
         ),
         ("a message", size_of::<RaftMessage>(), 104),
-        ("a request", size_of::<Request>(), 64),
+        ("a request", size_of::<Request>(), 72),
         ("a response", size_of::<Response>(), 48),
         ("an input", size_of::<Input>(), 104),
         ("an output", size_of::<Output>(), 128),

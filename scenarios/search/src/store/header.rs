@@ -259,8 +259,8 @@ impl Header {
 }
 
 impl Header {
-    /// Describes the first difference between this sweep and `other`, ignoring seeds. The sample of the conformance checks
-    /// goes with them, since its default depends on their number.
+    /// Describes the first difference between this sweep and `other`, ignoring seeds, and the sample of the conformance
+    /// checks, whose default depends on their number.
     pub fn apart_from_seeds(&self, other: &Self) -> Option<String> {
         let same_seeds = Self {
             seeds: self.seeds.clone(),

@@ -1,8 +1,8 @@
 //! Encodes the data of a page, and its events as columns of small numbers, which compress well and load quickly.
 //!
 //! Lanes, kinds and types are table indices. Times and sequence numbers are deltas from the previous row, and a cause
-//! is a row offset. `details` has the remaining fields, `remarks` what the system says itself, and `lives` the states of
-//! the nodes.
+//! is a row offset. `details` has the remaining fields, `remarks` what the system says itself, and `lives` the states
+//! of the nodes.
 
 use super::compare::DivergencePoint;
 use super::contents::{Contents, Rows, shortened};

@@ -24,7 +24,6 @@ fn one_seed_is_one_run() {
     }
 }
 
-/// The system's README lists how quickly each bug is found, and in which scenario.
 #[test]
 fn every_mistake_of_the_driver_is_found() {
     let names = ["members", "crashes", "bad-network", "snapshots", "storm", "power-loss"];

@@ -218,10 +218,11 @@ impl<P: Process> OwnProperty<P> {
     /// may break it.
     ///
     /// A breach is [deferred](Self::deferred), and reported as "behaviour changed" instead of as a safety violation.
-    /// The run still fails, with the exit code 100. A long sweep makes the check on a sample of its seeds (`--conformance`).
+    /// The run still fails, with the exit code 100. A sweep of more than 100 seeds makes the check on one seed in 20,
+    /// unless `--conformance` says otherwise.
     ///
-    /// Reports know a property only by its name, so the mark has no effect
-    /// if another system of the program has an unmarked property of that name.
+    /// Reports know a property only by its name, so the mark has no effect if another system of the program has an
+    /// unmarked property of that name.
     #[must_use]
     pub fn conformance(mut self) -> Self {
         self.is_conformance = true;

@@ -201,6 +201,10 @@ mod tests {
     use super::*;
 
     #[test]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "a copy of a run may continue on another thread"
+    )]
     fn only_an_untouched_value_or_its_copy_keeps_a_revision() {
         let mut value = Watched::new(vec![1]);
         let (first, older) = (value.revision(), value.clone());

@@ -34,7 +34,7 @@ pub fn screen(scenario: &Scenario, seed: u64, options: RunOptions, conformance: 
     }
 }
 
-/// Runs a seed with fewer checks. Returns `None` without a run if that would save nothing.
+/// Runs a seed with fewer checks. Returns `None` without a run if that is unlikely to save anything.
 fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Conformance) -> Option<RunReport> {
     let resolved = swarm::resolve(scenario, seed).ok()?;
     // A gated bug may wait for a situation that only a conformance check detects.
@@ -42,7 +42,8 @@ fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Co
     let is_skipped = |property: &String| may_skip && is_conformance(property);
     let expect = &resolved.expect;
     let saves = super::prepare::checks_online(&resolved) || expect.properties.iter().any(is_skipped);
-    if !saves || expect.verdict != Verdict::Pass {
+    let is_meant_to_fail = expect.verdict != Verdict::Pass || options.bug.is_some() && !may_skip;
+    if !saves || is_meant_to_fail {
         return None;
     }
     let mut lean = Scenario::clone(&resolved);
