@@ -80,11 +80,9 @@ pub(crate) fn merge(args: &MergeArgs, global: &Global) -> Done {
             output::notice(global, &format_args!("missing: {gap}"));
         }
     }
-    // The report says how few of the seeds may have been checked, and 0 stands for none.
-    let samples = shards.iter().filter_map(|shard| shard.kept.header.conformance_every);
-    let sparsest = samples.max_by_key(|every| every.wrapping_sub(1));
+    let samples = shards.iter().map(|shard| shard.kept.header.conformance_every);
     let mut result =
-        SweepResult::of_parts(&subjects, &report, failures, shards.len(), missing).with_conformance(sparsest);
+        SweepResult::of_parts(&subjects, &report, failures, shards.len(), missing).with_conformance(samples);
     result.run_by = run_by;
     Ok(publish_sweep(global, drafts, &args.out, &subjects, &result))
 }

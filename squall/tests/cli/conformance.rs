@@ -102,13 +102,20 @@ fn a_sweep_checks_conformance_on_the_sample_that_it_names() {
         (0, Some(0))
     );
 
+    let (seven, _) = changed("seven", &["--seeds", "1..8"]);
+    let (first, _) = changed("first", &["--seeds", "1..8", "--conformance", "1/8"]);
+    assert!(seven > 1 && first == 1, "the first seed is checked: {seven} {first}");
+
     let sound = |name, more: &[&str]| sweep(name, &[&["gusts", "--set", "time.chaos=100ms"], more].concat()).1;
     assert_eq!(sound("short", &["--seeds", "0..100"]), None);
     assert_eq!(sound("long", &["--seeds", "100..201"]), Some(20));
     assert_eq!(sound("shard", &["--seeds", "0..101", "--shard", "1/50"]), Some(20));
     let path = |name: &str| out.join(name).to_str().unwrap().to_owned();
     let merged = squall(&["merge", &path("short"), &path("long"), "--out", &path("merged")]);
-    assert!(merged.out.contains("they ran on 1 seed in 20"), "{merged:?}");
+    assert!(
+        merged.out.contains("conformance checked on some seeds only"),
+        "{merged:?}"
+    );
     let resumed = squall(&["sweep", "--resume", &path("long"), "--conformance", "all"]);
     assert!(resumed.err.contains("--conformance"), "{resumed:?}");
 }

@@ -10,7 +10,7 @@ use squall_base::json_log::line_of;
 use squall_base::shell::quote;
 use squall_base::text::counted;
 use squall_search::shard::count_shards;
-use squall_search::store::header::{Header, SweepRules, VERIFY_DEFAULT};
+use squall_search::store::header::{Header, SweepRules, VERIFY_DEFAULT, format_sample};
 use squall_search::subject::{self, Subject, format_limits};
 use squall_search::sweep::Seeds;
 use squall_search::sweep::isolate::Limits;
@@ -38,6 +38,9 @@ pub(super) struct ShardingArgs {
     /// Target duration of a job on one thread (default: 10s in the queue, 60s elsewhere)
     #[arg(long, value_name = "TIME", value_parser = parse::parse_time, conflicts_with = "shards")]
     shard_time: Option<Duration>,
+    /// Share of seeds that get conformance checks: 1/N, all or off (default: 1/20; all with --bug or up to 100 seeds)
+    #[arg(long, value_name = "SAMPLE", value_parser = parse::parse_sample)]
+    conformance: Option<u64>,
     #[command(flatten)]
     isolate: IsolateArgs,
     #[command(flatten)]
@@ -101,13 +104,15 @@ impl ShardingArgs {
         }
         let names = self.scenarios.iter().map(|name| quote(name) + " ");
         let tags = self.tag.iter().map(|tag| format!("--tag {} ", quote(tag)));
+        let sample = |every| format!(" --conformance {}", format_sample(every));
         let options = format!(
-            "--seeds {first}+{count}{}{}",
+            "--seeds {first}+{count}{}{}{}",
             subjects[0].changes_line() + &subject::system_option(&subjects[0].scenario),
+            self.conformance.map(sample).unwrap_or_default(),
             limits.map(format_limits).unwrap_or_default()
         );
         let arguments = names.chain(tags).collect::<String>() + &options;
-        let header = Header::new(
+        let mut header = Header::new(
             &subjects,
             &self.seeds,
             SweepRules {
@@ -116,6 +121,7 @@ impl ShardingArgs {
                 isolated: limits,
             },
         );
+        header.sample_conformance(&subjects, self.conformance);
         let id = short_hash(&(line_of(&header) + &arguments));
         Ok(FleetSweep {
             subjects,

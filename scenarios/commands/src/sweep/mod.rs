@@ -246,7 +246,7 @@ fn finish_sweep(args: &SweepArgs, global: &Global, ended: EndedSweep<'_>) -> u8 
     });
     let result = SweepResult::new(subjects, report, failures, args.jobs())
         .with_figures(subjects, first_seed)
-        .with_conformance(conformance_every)
+        .with_conformance([conformance_every])
         .with_unfinished(unfinished)
         .with_signal(signals::exit_code())
         .with_late_signal(signals::ended_early().is_some());

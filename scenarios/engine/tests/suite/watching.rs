@@ -58,14 +58,9 @@ impl Property<Counter> for Look {
             .node()
             .map(|(_, node)| (moment.has_restarted(), *node.reads, *node.writes));
         SIGHTS.with_borrow_mut(|sights| sights[self.0].extend(sight));
-        Ok(())
-    }
-
-    fn at_rest(&mut self, _: &Moment<'_, Counter>) -> Result<(), Broken> {
-        if self.0 == 1 {
-            Err(Broken::new("end", "the run is over"))
-        } else {
-            Ok(())
+        match moment.step() {
+            Some(_) => Ok(()),
+            None => Err(Broken::new("end", "the run is over")),
         }
     }
 }

@@ -66,7 +66,10 @@ pub struct SweepResult {
     /// Present unless every run had the conformance checks: one seed in this many had them, or none if it is 0. The
     /// situations that only they detect may be missing from the counts of other runs. A merge gives its smallest share.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) conformance_every: Option<u64>,
+    conformance_every: Option<u64>,
+    /// Whether the parts of a merge had different samples.
+    #[serde(skip)]
+    is_conformance_mixed: bool,
     /// The totals over all scenarios.
     pub(super) total: ScenarioRow,
     /// How many runs had each feature together with others, with fault classes and with situations.
@@ -220,6 +223,7 @@ impl SweepResult {
             tool: TOOL,
             run_by: None,
             conformance_every: None,
+            is_conformance_mixed: false,
             figures: Vec::new(),
             has_own_workload: subjects
                 .iter()
@@ -279,17 +283,25 @@ impl SweepResult {
         result
     }
 
-    /// Records that only one seed in `every` had the conformance checks.
-    pub fn with_conformance(mut self, every: Option<u64>) -> Self {
-        self.conformance_every = every;
+    /// Records the sample of the conformance checks in each part of the sweep. `None` stands for all seeds.
+    pub fn with_conformance(mut self, parts: impl IntoIterator<Item = Option<u64>>) -> Self {
+        let samples: BTreeSet<Option<u64>> = parts.into_iter().collect();
+        // 0 stands for no seed, and so is the smallest share.
+        self.conformance_every = samples
+            .iter()
+            .flatten()
+            .copied()
+            .max_by_key(|every| every.wrapping_sub(1));
+        self.is_conformance_mixed = samples.len() > 1;
         self
     }
 
-    /// Names the seeds that had the conformance checks, unless all did.
-    pub(super) fn name_conformance_sample(&self) -> Option<String> {
+    /// Says how often conformance was checked, unless it always was.
+    pub(super) fn describe_conformance(&self) -> Option<String> {
         self.conformance_every.map(|every| match every {
-            0 => "no seed".to_owned(),
-            _ => format!("1 seed in {every}"),
+            _ if self.is_conformance_mixed => "conformance checked on some seeds only".to_owned(),
+            0 => "conformance not checked".to_owned(),
+            _ => format!("conformance sampled at 1 seed in {every}"),
         })
     }
 

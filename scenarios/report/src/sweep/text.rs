@@ -80,8 +80,9 @@ impl SweepResult {
                     0 => String::new(),
                     left => format!("; --time was up before {} more", grouped(left)),
                 };
-                let sample = self.name_conformance_sample();
-                let sample = sample.map_or_else(String::new, |seeds| format!("; conformance checked on {seeds}"));
+                let sample = self
+                    .describe_conformance()
+                    .map_or_else(String::new, |sample| format!("; {sample}"));
                 format!("{GOOD}PASS{GOOD:#} {runs} of {of}{twice}{sample}{left}")
             }
             "interrupted" => {
@@ -148,9 +149,11 @@ impl SweepResult {
         if !self.has_own_workload {
             text += &layout.label("situations", &coverage_summary(reached, &situations));
         }
-        if let Some(seeds) = self.name_conformance_sample() {
-            let note = format!("situations that only conformance checks detect may be missed; they ran on {seeds}");
-            text += &layout.label("sampled", &[note]);
+        if let Some(sample) = self.describe_conformance() {
+            text += &layout.label(
+                "sampled",
+                &[format!("{sample}; situations that those checks detect may be missed")],
+            );
         }
         if let Some(note) = thin::note(&self.thin_coverage).filter(|_| self.failures.is_empty()) {
             text += &layout.label("coverage", &[note]);

@@ -176,7 +176,10 @@ impl Header {
     pub fn begin(&self) -> SweepState {
         SweepState::new(self.scenarios.len())
             .with_shares(&self.shares)
-            .with_conformance(self.conformance_every.unwrap_or(1))
+            .with_conformance(
+                self.conformance_every.unwrap_or(1),
+                self.whole.as_ref().unwrap_or(&self.seeds),
+            )
     }
 
     /// Loads the subjects that the header describes.
@@ -375,7 +378,7 @@ const CONFORMANCE_DEFAULT: u64 = 20;
 const CONFORMANCE_SEEDS_MAX: u64 = 100;
 
 /// Formats a share of the seeds as on the command line.
-fn format_sample(every: u64) -> String {
+pub fn format_sample(every: u64) -> String {
     match every {
         0 => "off".to_owned(),
         1 => "all".to_owned(),

@@ -2,7 +2,7 @@
 
 use super::isolate::{Isolated, Isolation, Limits};
 use super::rota::{Job, Rota};
-use super::{JobOutcome, Seeds, Sweep, SweepState, Tally, divergence};
+use super::{JobOutcome, Sample, Seeds, Sweep, SweepState, Tally, divergence};
 use squall_base::clock::WallWatch;
 use squall_engine::expectation;
 use squall_engine::pairs::Pairs;
@@ -22,19 +22,22 @@ pub(super) struct Jobs {
     seeds: Seeds,
     rota: Rota,
     bug: Option<&'static PlantedBug>,
-    verify_every: u64,
-    conformance_every: u64,
+    twice: Sample,
+    conformance: Sample,
 }
 
 impl Jobs {
     pub(super) fn new(sweep: &Sweep<'_>, begun: &SweepState) -> Self {
         Self {
             rota: begun.rota.clone(),
-            conformance_every: begun.conformance_every,
+            conformance: begun.conformance,
             scenarios: sweep.scenarios.to_vec(),
             seeds: sweep.seeds.clone(),
             bug: sweep.bug,
-            verify_every: sweep.verify_every,
+            twice: Sample {
+                every: sweep.verify_every,
+                first: 0,
+            },
         }
     }
 
@@ -46,12 +49,12 @@ impl Jobs {
 
     /// Returns whether a job is run twice, to check determinism.
     pub(super) fn runs_twice(&self, index: u64) -> bool {
-        self.is_sampled(index, self.verify_every)
+        self.is_sampled(index, self.twice)
     }
 
-    fn is_sampled(&self, index: u64, every: u64) -> bool {
+    fn is_sampled(&self, index: u64, sample: Sample) -> bool {
         let seed_index = self.rota.look_up(index).seed_index;
-        every > 0 && self.seeds.number(seed_index).is_multiple_of(every)
+        sample.has(self.seeds.number(seed_index))
     }
 
     /// Runs a job on the calling thread.
@@ -61,7 +64,7 @@ impl Jobs {
             bug: self.bug,
             ..RunOptions::default()
         };
-        let conformance = match self.is_sampled(index, self.conformance_every) {
+        let conformance = match self.is_sampled(index, self.conformance) {
             true => Conformance::Checked,
             false => Conformance::Skipped,
         };

@@ -88,6 +88,20 @@ impl Seeds {
     }
 }
 
+/// A share of a sweep's seeds, by their [numbers](Seeds::number).
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    /// The distance between two of them, or 0 if there are none.
+    every: u64,
+    first: u64,
+}
+
+impl Sample {
+    fn has(self, number: u64) -> bool {
+        self.every > 0 && number.wrapping_sub(self.first).is_multiple_of(self.every)
+    }
+}
+
 /// What to sweep, and when to stop.
 #[derive(Clone, Debug)]
 pub struct Sweep<'a> {
@@ -189,8 +203,8 @@ pub struct SweepState {
     /// The known outcomes of later jobs.
     early: BTreeMap<u64, JobOutcome>,
     rota: Rota,
-    /// Seeds divisible by this (or positions, in a list) get the conformance checks. With 0, none does.
-    conformance_every: u64,
+    /// The seeds that get the conformance checks.
+    conformance: Sample,
 }
 
 impl SweepState {
@@ -202,7 +216,7 @@ impl SweepState {
             next: 0,
             early: BTreeMap::new(),
             rota: Rota::new(scenarios, &[]),
-            conformance_every: 1,
+            conformance: Sample { every: 1, first: 0 },
         }
     }
 
@@ -215,11 +229,13 @@ impl SweepState {
         }
     }
 
-    /// Makes the conformance checks on one seed in `every`, or on none if that is 0.
+    /// Makes the conformance checks on the first seed of the `whole` sweep and then on one in `every`, or on none if
+    /// that is 0.
     #[cfg(any(test, feature = "cli"))]
-    pub(crate) fn with_conformance(self, every: u64) -> Self {
+    pub(crate) fn with_conformance(self, every: u64, whole: &Seeds) -> Self {
+        let first = whole.number(0);
         Self {
-            conformance_every: every,
+            conformance: Sample { every, first },
             ..self
         }
     }

@@ -77,7 +77,8 @@ pub(crate) fn report(args: &ReportArgs, global: &Global) -> Done {
         }
         saver.save(subject, group, seed)
     });
-    let mut result = SweepResult::of_parts(&subjects, &report, failures, parts, missing);
+    let mut result = SweepResult::of_parts(&subjects, &report, failures, parts, missing)
+        .with_conformance([header.conformance_every]);
     result.run_by = run_by;
     Ok(publish_sweep(global, drafts, &args.out, &subjects, &result))
 }

@@ -28,7 +28,7 @@ use squall_search::store::header::{Header, build};
 use squall_search::subject::Subject;
 use squall_search::sweep::isolate::{NOT_STARTED, PROCESS};
 use squall_search::sweep::journal::Record;
-use squall_search::sweep::{Group, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, sweep};
+use squall_search::sweep::{Group, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, resume};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -300,8 +300,8 @@ impl WorkerSession<'_> {
         let mut header = loaded.header.clone();
         let seeds = Shard::new(job.shard, job.shards).and_then(|shard| shard.part(&header.seeds).ok());
         let no_such = || CliError::BadDatabase(format!("sweep {} has no shard {}", job.sweep, job.shard));
-        header.seeds = seeds.ok_or_else(no_such)?;
-        let isolation = header.isolation()?;
+        header.whole = Some(std::mem::replace(&mut header.seeds, seeds.ok_or_else(no_such)?));
+        let (isolation, begun) = (header.isolation()?, header.begin());
         let plan = Sweep {
             scenarios: &loaded.scenarios,
             seeds: header.seeds,
@@ -321,7 +321,7 @@ impl WorkerSession<'_> {
             so_far: SweepState::new(loaded.scenarios.len()),
             display: SweepDisplay::new(self.global, &loaded.subjects, None, None),
         };
-        let report = sweep(&plan, &self.interrupted, &mut observer);
+        let report = resume(&plan, begun, &self.interrupted, &mut observer);
         observer.display.finish();
         Ok(report)
     }

@@ -233,7 +233,10 @@ impl<P: Process> OwnProperty<P> {
 impl<P: Process + 'static> OwnProperty<P> {
     /// Judges the property only after an event in which a node has started, or has borrowed this `part` mutably. Call
     /// it once for each part that the property reads. Other events, crashes among them, are not shown to it, and do not
-    /// count toward the limit of a [deferred](Self::deferred) violation. [`Property::at_rest`] is called as before.
+    /// count toward the limit of a [deferred](Self::deferred) violation.
+    ///
+    /// At the end of the run it is judged once more, without a [node](Moment::node), and then [`Property::at_rest`] is
+    /// called.
     ///
     /// ```
     /// # extern crate squall_engine as squall;

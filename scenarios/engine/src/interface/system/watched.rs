@@ -4,6 +4,7 @@ use super::{Broken, Judge, Moment};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use simulator::Process;
 use std::cell::Cell;
+use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::ops::{Deref, DerefMut};
@@ -15,8 +16,8 @@ const UNSEEN: u64 = 0;
 
 /// A value that notices every mutable borrow. See [`OwnProperty::watching`](super::OwnProperty::watching).
 ///
-/// Use it like the value itself: it derefs to it, and compares, hashes, prints and serializes as it does. A change
-/// through a `Cell`, a `RefCell` or a lock inside the value is not noticed.
+/// It derefs to the value, so the value's methods work on it, and `*` gives the value itself. The usual derives of a
+/// node treat it as they do the value. A change through a `Cell`, a `RefCell` or a lock inside it is not noticed.
 ///
 /// ```
 /// # extern crate squall_engine as squall;
@@ -107,6 +108,8 @@ impl<P: Process + 'static> Judge<P> for Watching<P> {
     }
 
     fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Box<Broken>> {
+        // A property that looks at all nodes then still notices a lasting change of a part that it does not watch.
+        self.judge.judge(moment)?;
         self.judge.at_rest(moment)
     }
 
@@ -143,18 +146,6 @@ impl<T: FromIterator<I>, I> FromIterator<I> for Watched<T> {
     }
 }
 
-impl<'a, T> IntoIterator for &'a Watched<T>
-where
-    &'a T: IntoIterator,
-{
-    type Item = <&'a T as IntoIterator>::Item;
-    type IntoIter = <&'a T as IntoIterator>::IntoIter;
-
-    fn into_iter(self) -> Self::IntoIter {
-        (&self.value).into_iter()
-    }
-}
-
 impl<T: Clone> Clone for Watched<T> {
     fn clone(&self) -> Self {
         Self {
@@ -171,6 +162,18 @@ impl<T: PartialEq> PartialEq for Watched<T> {
 }
 
 impl<T: Eq> Eq for Watched<T> {}
+
+impl<T: PartialOrd> PartialOrd for Watched<T> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        self.value.partial_cmp(&other.value)
+    }
+}
+
+impl<T: Ord> Ord for Watched<T> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.value.cmp(&other.value)
+    }
+}
 
 impl<T: Hash> Hash for Watched<T> {
     fn hash<H: Hasher>(&self, state: &mut H) {
