@@ -79,7 +79,11 @@ impl Workload {
             }
             Self::Restarts => {
                 let chaos = format!("{}s", 10 * scale);
-                let settings = [("cluster.snapshot_threshold", "0"), ("time.chaos", &chaos)];
+                let settings = [
+                    ("cluster.snapshot_threshold", "0"),
+                    ("workload.operations", "100000"),
+                    ("time.chaos", &chaos),
+                ];
                 seeds(&[builtin("crash-loop", &settings)], 1)
             }
             Self::Catalogue => {
