@@ -109,6 +109,7 @@ impl Server {
 
     /// Hands out committed entries once and in order, each followed by the answer to its proposal. Returns the size in
     /// bytes of the current term's entries, which a leader had counted as uncommitted.
+    #[inline]
     fn hand_out(&mut self) -> usize {
         let mut bytes = 0;
         while let Some(entry) = self.committed.next(self.storage.log(), self.config.max_unapplied) {

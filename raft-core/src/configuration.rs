@@ -122,14 +122,14 @@ impl Configuration {
     /// Returns the largest value reached by a majority of each set of voters, given each node's `value`. Returns 0 if
     /// there are no voters.
     #[must_use]
+    #[inline(always)]
     pub fn reached(&self, value: impl Fn(NodeId) -> u64) -> u64 {
-        let reached_in = |voters: &[NodeId]| {
-            let mut values = [0; Self::MAX_VOTERS];
-            let values = &mut values[..voters.len()];
-            values.iter_mut().zip(voters).for_each(|(slot, id)| *slot = value(*id));
-            quorum::reached(values, quorum::majority(voters.len()))
-        };
-        self.voter_sets().map(reached_in).min().unwrap_or(0)
+        let reached = reached_in(&self.voters, &value);
+        if self.is_joint() {
+            core::hint::cold_path();
+            return reached.min(reached_in(&self.outgoing, &value));
+        }
+        reached
     }
 
     /// Returns the state of an election, given the nodes that have `granted` and `refused` their votes. Winning takes a
@@ -142,6 +142,23 @@ impl Configuration {
             quorum::tally(voters.len(), quorum, count(granted), count(refused))
         };
         self.voter_sets().map(tally_in).fold(Vote::Won, Vote::and)
+    }
+}
+
+/// Returns the largest `value` that a majority of `voters` reaches.
+#[inline]
+fn reached_in(voters: &[NodeId], value: &impl Fn(NodeId) -> u64) -> u64 {
+    let quorum = quorum::majority(voters.len());
+    // With a known length the sort is unrolled and stays in registers. A leader does this for nearly every reply.
+    match *voters {
+        [a, b, c] => quorum::reached(&mut [value(a), value(b), value(c)], quorum),
+        [a, b, c, d, e] => quorum::reached(&mut [value(a), value(b), value(c), value(d), value(e)], quorum),
+        _ => {
+            let mut values = [0; Configuration::MAX_VOTERS];
+            let values = &mut values[..voters.len()];
+            values.iter_mut().zip(voters).for_each(|(slot, id)| *slot = value(*id));
+            quorum::reached(values, quorum)
+        }
     }
 }
 
@@ -190,11 +207,16 @@ impl Configurations {
     }
 
     /// Whether the node votes in a configuration that may still decide: the one active as of `commit`, or any after it.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn may_be_voter(&self, id: NodeId, commit: Index) -> bool {
         if self.active_index() <= commit {
             return self.active().is_voter(id);
         }
+        self.may_be_voter_in_change(id, commit)
+    }
+
+    #[cold]
+    fn may_be_voter_in_change(&self, id: NodeId, commit: Index) -> bool {
         let at = self.history.partition_point(|(from, _)| *from <= commit);
         self.history[at.saturating_sub(1)..]
             .iter()

@@ -102,6 +102,7 @@ impl Leader {
     }
 
     /// Returns the largest value reached by a quorum, given `own` for this node and `of_peer` for each peer.
+    #[inline(always)]
     pub(crate) fn reached_by_quorum(&self, server: &Server, own: u64, of_peer: impl Fn(&Progress) -> u64) -> u64 {
         let value = |id| match self.peer(id) {
             Some(peer) => of_peer(peer),

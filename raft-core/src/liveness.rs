@@ -53,7 +53,7 @@ impl Server {
     /// removes may campaign until it knows that configuration to be committed, because it may be the only node whose
     /// log is good enough to win and commit the removal (thesis, section 4.2.2). It does not count its own vote in that
     /// case.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn may_campaign(&self) -> bool {
         let is_voter = self.storage.may_be_voter(self.config.id, self.committed.index);
         mutate!(self, LearnerCampaigns, is_voter => true) && self.storage.promises().are_known()
@@ -71,7 +71,7 @@ impl Raft {
     /// Returns when the driver should pass [`Input::Timeout`], unless another input comes first. Returns `None` if no
     /// timer is running.
     #[must_use]
-    #[inline]
+    #[inline(always)]
     pub fn next_deadline(&self) -> Option<Time> {
         let server = &self.server;
         if server.storage.has_failed() {
@@ -103,12 +103,16 @@ impl Raft {
     }
 
     /// Records a message from the leader of the current term.
+    #[inline(always)]
     pub(crate) fn hear_leader(&mut self, leader: NodeId) {
         assert!(
             !matches!(self.role, RoleState::Leader(_)),
             "there is one leader in a term"
         );
-        self.become_follower(self.term(), Some(leader));
+        let is_known = matches!(self.role, RoleState::Follower { leader: known } if known == Some(leader));
+        if mutate!(self.server, VoteClearedSameTerm, !is_known => true) {
+            self.become_follower(self.term(), Some(leader));
+        }
         self.server.timer.failed_elections = 0;
         self.server.reset_election_timer();
         self.server.timer.leader_heard = Some(self.server.now);
@@ -183,7 +187,7 @@ impl Leader {
         earlier(tick, transfer)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn on_timer(&mut self, server: &mut Server) -> Tenure {
         self.give_up_transfer_if_due(server);
         if server.now < self.tick_deadline {
@@ -223,6 +227,7 @@ impl Leader {
     /// Section 5.2: heartbeats keep the others from starting elections. A follower that was recently sent another
     /// message needs none. A heartbeat due within a quarter of the interval is sent now; the rest wait for the next
     /// tick.
+    #[inline(never)]
     fn send_due_heartbeats(&mut self, server: &mut Server) {
         let (interval, max) = (server.config.heartbeat_interval, server.config.max_heartbeat_interval());
         let soon = server.now.after(interval / 4);

@@ -145,6 +145,7 @@ impl Log {
     /// Merges a leader's `entries`, which follow `prev_index`; the logs must agree up to there. Entries already present
     /// are left alone. A conflicting entry is removed along with all that follow it (paper, section 5.3; figure 2,
     /// AppendEntries 3 and 4).
+    #[inline(always)]
     pub(crate) fn merge(&mut self, prev_index: Index, entries: Vec<Entry>) -> Merged {
         assert!(
             entries.first().is_none_or(|first| first.index == prev_index + 1),

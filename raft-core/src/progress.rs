@@ -168,6 +168,7 @@ impl Progress {
     }
 
     /// Records that the follower has the leader's log up to `match_index`. Returns whether the match index advanced.
+    #[inline(always)]
     pub(crate) fn accepted(&mut self, match_index: Index) -> bool {
         let progressed = match_index > self.match_index;
         self.match_index = mutate!(self, MatchRegress, self.match_index.max(match_index) => match_index);

@@ -17,7 +17,7 @@ pub fn majority(voters: usize) -> usize {
 /// assert_eq!(reached(&mut [7, 3, 5, 1], majority(4)), 3);
 /// ```
 #[must_use]
-#[inline]
+#[inline(always)]
 pub fn reached(acknowledged: &mut [Index], quorum: usize) -> Index {
     assert!(quorum > 0, "a quorum has at least one member");
     // A selection sort without branches. For a handful of voters it beats the library's sort.

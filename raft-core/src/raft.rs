@@ -142,13 +142,14 @@ impl Raft {
     }
 
     /// Builds the write and the appends for everything that has changed since the last call.
+    #[inline]
     fn flush(&mut self) {
         let server = &mut self.server;
         if server.storage.has_failed() {
             return;
         }
-        while let Some(persist) = server.storage.next_write() {
-            server.outbox.push_back(Output::Persist(persist));
+        while server.storage.is_write_due() {
+            server.write();
         }
         if let RoleState::Leader(leader) = &mut self.role {
             leader.send_appends(server);
@@ -225,6 +226,7 @@ impl Raft {
     }
 
     /// Becomes a follower in `term`, which is the current term or a later one. Drops the state of the previous role.
+    #[cold]
     pub(crate) fn become_follower(&mut self, term: Term, leader: Option<NodeId>) {
         let is_deposed = term > self.term();
         self.server.storage.adopt_term(term);

@@ -110,6 +110,7 @@ impl Leader {
 }
 
 impl Server {
+    #[inline(never)]
     fn send_next_entries(&mut self, peer: &mut Progress) {
         let (next, config) = (peer.next_index(), &self.config);
         let limits = (config.max_entries_per_append, config.max_bytes_per_append);
@@ -133,6 +134,7 @@ impl Server {
 
     /// Sends a heartbeat. It starts where the logs are known to agree, so that the follower does not refuse it, or
     /// where the leader's log starts, if that is later.
+    #[inline]
     pub(crate) fn send_heartbeat(&mut self, peer: &mut Progress, quiesce: bool) {
         let prev_index = peer.match_index().max(self.storage.log().start().index);
         self.send_append_entries(peer, prev_index, Vec::new(), quiesce);
@@ -174,10 +176,11 @@ impl Server {
 
     /// Merges `entries`, which follow `prev_index`; the logs must agree up to there. Returns the index up to which they
     /// now agree.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn take_over(&mut self, prev_index: Index, entries: Vec<Entry>) -> Index {
         let verified = prev_index + entries.len() as Index;
         if let Some(from) = self.storage.merge(prev_index, entries).truncated {
+            core::hint::cold_path();
             self.forget_proposals(from);
         }
         self.storage.confirm(verified);

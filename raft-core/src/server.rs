@@ -60,6 +60,12 @@ impl Server {
         self.storage.term()
     }
 
+    /// Hands the next write to the driver.
+    #[inline(never)]
+    pub(crate) fn write(&mut self) {
+        self.outbox.push_back(Output::Persist(self.storage.next_write()));
+    }
+
     #[inline(always)]
     pub(crate) fn answer(&mut self, id: RequestId, outcome: Outcome) {
         self.outbox.push_back(Output::Answer(Answer { id, outcome }));
@@ -88,6 +94,7 @@ impl Server {
     }
 
     /// Acknowledges the leader's log up to `match_index`, once those entries and the current term are durable.
+    #[inline(always)]
     pub(crate) fn acknowledge(&mut self, to: NodeId, match_index: Index, stamp: RequestStamp) {
         let match_index = mutate!(self, AckLastIndex, match_index => self.storage.log().last_index());
         let is_durable = mutate!(self, AckBeforePersist,

@@ -178,6 +178,7 @@ impl Storage {
     }
 
     /// Merges a leader's `entries`; see [`Log::merge`]. The result includes the index of the first removed entry.
+    #[inline(always)]
     pub(crate) fn merge(&mut self, prev_index: Index, entries: Vec<Entry>) -> Merged {
         let merged = self.log.merge(prev_index, entries);
         if let Some(from) = merged.truncated {
@@ -282,9 +283,15 @@ impl Storage {
         term.map_or(EntryId::default(), |term| EntryId { term, index })
     }
 
-    /// The next write, if there is anything to write.
+    /// Whether there is anything to write, or a message that waits for a write.
     #[inline(always)]
-    pub(crate) fn next_write(&mut self) -> Option<Persist> {
+    pub(crate) fn is_write_due(&self) -> bool {
+        self.writes.is_due(&self.log)
+    }
+
+    /// Returns a write of everything that has changed since the last one.
+    #[inline(always)]
+    pub(crate) fn next_write(&mut self) -> Persist {
         self.writes.next(&self.log, self.hard_state)
     }
 

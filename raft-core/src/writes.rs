@@ -141,34 +141,37 @@ impl Writes {
         (failed.map(place), awaited.map(place)).hash(state);
     }
 
-    /// The next write, if there is anything to write or a message that waits for one.
+    /// Whether there is anything to write, or a message that waits for a write.
     #[inline(always)]
-    pub(crate) fn next(&mut self, log: &Log, hard_state: HardState) -> Option<Persist> {
+    pub(crate) fn is_due(&self, log: &Log) -> bool {
+        let is_log_written = self.written == log.last_index() && self.truncate.is_none() && self.start.is_none();
+        !is_log_written || self.hard_state_changed || self.snapshot.is_some() || !self.then.is_empty()
+    }
+
+    /// Returns a write of everything that has changed since the last one.
+    #[inline(always)]
+    pub(crate) fn next(&mut self, log: &Log, hard_state: HardState) -> Persist {
         let last_index = log.last_index();
-        let is_log_written = self.written == last_index && self.truncate.is_none() && self.start.is_none();
-        if is_log_written && !self.hard_state_changed && self.snapshot.is_none() && self.then.is_empty() {
-            return None;
-        }
         self.last_id = self.next_id();
         let hard_state = core::mem::take(&mut self.hard_state_changed).then_some(hard_state);
         self.hard_states_in_flight += usize::from(hard_state.is_some());
-        let persist = Persist {
+        let entries = log.from(self.written + 1).cloned().collect();
+        self.written = last_index;
+        self.in_flight.push_back(InFlight {
+            id: self.last_id,
+            last_index,
+            has_hard_state: hard_state.is_some(),
+        });
+        Persist {
             id: self.last_id,
             hard_state,
             snapshot: mutate!(self, CompactBeforeSnapshotDurable,
                 self.snapshot.take() => self.snapshot.take_if(|_| self.start.is_none())),
             truncate: self.truncate.take(),
             start: self.start.take(),
-            entries: log.from(self.written + 1).cloned().collect(),
+            entries,
             then: core::mem::take(&mut self.then),
-        };
-        self.written = last_index;
-        self.in_flight.push_back(InFlight {
-            id: persist.id,
-            last_index,
-            has_hard_state: hard_state.is_some(),
-        });
-        Some(persist)
+        }
     }
 
     /// Records that write `id` and all earlier writes are durable. An unknown or duplicate completion changes nothing.
@@ -203,7 +206,7 @@ mod tests {
         let mut writes = Writes::default();
         log.append(1, Content::Noop);
         log.append(1, Content::Noop);
-        let first = writes.next(&log, HardState::default()).expect("two entries to write");
+        let first = writes.next(&log, HardState::default());
         let replaced = crate::types::Entry {
             index: 2,
             term: 2,
@@ -211,7 +214,7 @@ mod tests {
         };
         let merged = log.merge(1, vec![replaced]);
         writes.truncated(merged.truncated.expect("the second entry conflicts"));
-        let second = writes.next(&log, HardState::default()).expect("one entry to replace");
+        let second = writes.next(&log, HardState::default());
         assert_eq!((second.truncate, second.entries.len()), (Some(2), 1));
         writes.completed(first.id);
         assert_eq!(
@@ -229,10 +232,7 @@ mod tests {
         let mut writes = Writes::default();
         let write = |writes: &mut Writes| {
             writes.hard_state_changed();
-            writes
-                .next(&log, HardState::default())
-                .expect("a hard state to write")
-                .id
+            writes.next(&log, HardState::default()).id
         };
         let (first, second) = (write(&mut writes), write(&mut writes));
         writes.completed(first);
@@ -250,7 +250,7 @@ mod tests {
             log.append(1, Content::Noop);
         }
         let mut writes = Writes::default();
-        writes.next(&log, HardState::default()).expect("five entries to write");
+        writes.next(&log, HardState::default());
         for (term, index) in [(2, 4), (3, 2)] {
             let replaced = crate::types::Entry {
                 index,
@@ -260,7 +260,7 @@ mod tests {
             let merged = log.merge(index - 1, vec![replaced]);
             writes.truncated(merged.truncated.expect("it conflicts"));
         }
-        let write = writes.next(&log, HardState::default()).expect("the new tail");
+        let write = writes.next(&log, HardState::default());
         assert_eq!((write.truncate, write.entries.len()), (Some(2), 1));
     }
 
