@@ -275,7 +275,7 @@ impl Network {
 
     /// Decides the fate of a message of `size()` bytes. The draws from `stream` do not depend on the link's profile or
     /// on whether it is cut.
-    #[inline]
+    #[inline(always)]
     pub fn send(
         &mut self,
         now: Time,

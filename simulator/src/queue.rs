@@ -88,6 +88,13 @@ impl<T> Queue<T> {
             .expect("queue: a due event is in its slot")
     }
 
+    /// Like [`take`](Self::take), for an event that owns nothing. It is not read, and so not copied.
+    #[inline(always)]
+    pub fn release(&mut self, due: Due) {
+        self.free.push(due.slot);
+        std::mem::forget(self.slots[due.slot as usize].take());
+    }
+
     #[cold]
     fn grow(&mut self) -> Option<u32> {
         let slot = u32::try_from(self.slots.len()).ok().filter(|slot| *slot < self.bound)?;

@@ -186,6 +186,14 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             self.enter(due.time, due.ticket);
             let step = match self.kernel.queue.get(due) {
                 Event::Message(in_flight) if self.is_unhindered(in_flight) => Some(self.deliver_from_queue(due)),
+                &Event::Timer { node, generation } if self.is_ready(node) => {
+                    self.kernel.queue.release(due);
+                    self.handle_timer(node, generation)
+                }
+                &Event::ClientTimer { client, generation } => {
+                    self.kernel.queue.release(due);
+                    self.handle_client_timer(client, generation)
+                }
                 _ => {
                     let event = self.kernel.queue.take(due);
                     self.take(event)
@@ -248,7 +256,6 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 let in_flight = self.kernel.late.take(link, number)?;
                 self.take_message(in_flight)
             }
-            Event::Timer { node, generation } if self.is_ready(node) => self.handle_timer(node, generation),
             Event::Timer { node, generation } => self.admit(node, NodeEvent::Timer { generation }),
             Event::SyncDone {
                 node,

@@ -50,8 +50,13 @@ impl Pages {
         if bytes.is_empty() {
             return;
         }
-        self.each_page(offset, bytes.len(), |page, place, source| {
-            page[place].copy_from_slice(&bytes[source]);
+        each_part(offset, bytes.len(), |number, place, source| {
+            let part = &bytes[source];
+            // A whole page need not be zeroed or unshared first.
+            match (part.len() == PAGE_BYTES).then(|| Arc::<[u8]>::from(part).try_into()) {
+                Some(Ok(page)) => _ = self.pages.insert(number, page),
+                _ => self.change(number, |page| page[place].copy_from_slice(part)),
+            }
         });
         self.start = self.start.min(offset);
         self.len = self.len.max(offset + bytes.len() as u64);
@@ -78,14 +83,18 @@ impl Pages {
 
     /// Flips one bit.
     pub fn flip(&mut self, offset: u64, bit: u8) {
-        self.each_page(offset, 1, |page, place, _| page[place.start] ^= 1 << (bit % 8));
+        each_part(offset, 1, |number, place, _| {
+            self.change(number, |page| page[place.start] ^= 1 << (bit % 8));
+        });
     }
 
     /// Marks a sector unreadable and zeroes it. The mark stays until the sector is rewritten.
     pub fn lose_sector(&mut self, sector: u64) {
         let start = sector * SECTOR_BYTES;
         let end = self.len.min(start + SECTOR_BYTES);
-        self.each_page(start, (end - start) as usize, |page, place, _| page[place].fill(0));
+        each_part(start, (end - start) as usize, |number, place, _| {
+            self.change(number, |page| page[place].fill(0));
+        });
         self.unreadable.insert(sector);
     }
 
@@ -99,15 +108,15 @@ impl Pages {
         out
     }
 
-    fn each_page(&mut self, offset: u64, len: usize, mut act: impl FnMut(&mut [u8], Range<usize>, Range<usize>)) {
-        each_part(offset, len, |number, place, part| {
-            // Most writes append, and the last page needs no search.
-            let page = match self.pages.last_entry() {
-                Some(last) if *last.key() == number => last.into_mut(),
-                _ => self.pages.entry(number).or_insert_with(|| Arc::new([0; PAGE_BYTES])),
-            };
-            act(&mut Arc::make_mut(page)[..], place, part);
-        });
+    /// Calls `act` with a page, which is created or unshared if necessary.
+    #[inline(always)]
+    fn change(&mut self, number: u64, act: impl FnOnce(&mut [u8; PAGE_BYTES])) {
+        // Most writes append, and the last page needs no search.
+        let page = match self.pages.last_entry() {
+            Some(last) if *last.key() == number => last.into_mut(),
+            _ => self.pages.entry(number).or_insert_with(|| Arc::new([0; PAGE_BYTES])),
+        };
+        act(Arc::make_mut(page));
     }
 }
 

@@ -28,7 +28,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             to.index() < self.nodes.len(),
             "client: {from} sends to {to}, which does not exist"
         );
-        self.transmit(Message::Request { from, to, request });
+        self.transmit_with_client(Message::Request { from, to, request });
     }
 
     #[inline]
@@ -37,10 +37,16 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             to.index() < self.clients.len(),
             "process: {from} responds to {to}, which does not exist"
         );
-        self.transmit(Message::Response { from, to, response });
+        self.transmit_with_client(Message::Response { from, to, response });
     }
 
-    #[inline]
+    /// Requests and responses share one copy of `transmit`, to spare the instruction cache.
+    #[inline(never)]
+    fn transmit_with_client(&mut self, message: Message<M, Q, R>) {
+        self.transmit(message);
+    }
+
+    #[inline(always)]
     fn transmit(&mut self, message: Message<M, Q, R>) {
         if self.fired_crash.is_some() {
             return;
