@@ -22,6 +22,7 @@ mod disk_effects;
 mod fork;
 mod growth;
 mod handlers;
+mod heap;
 mod judgement;
 mod node_report;
 mod own_history;

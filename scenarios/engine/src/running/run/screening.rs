@@ -22,6 +22,7 @@ pub enum Conformance {
 
 /// Like [`guarded`], but faster if the run passes and slower if it fails.
 pub fn screen(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Conformance) -> RunReport {
+    super::heap::keep_freed_memory();
     let first = panics::caught(|| run_lean(scenario, seed, options, conformance));
     match first.ok().flatten() {
         None => guarded(scenario, seed, options),
