@@ -27,9 +27,11 @@
 //! writes must be durable, as must a record that vouches for them; nothing else is written meanwhile.
 
 mod body;
+mod prefix;
 pub(super) mod record;
 
 use super::bugs::{Mutation, ServiceBug, mutate};
+pub(super) use prefix::Prefix;
 use raft_core::{Content, DurableState, Entry, Log, Persist, Snapshot};
 use record::{DecodedRecord, FileBytes, Header, Metadata, Record, RecordContent};
 use simulator::DiskImage;
@@ -221,18 +223,19 @@ impl LogFile {
 
     /// Reads a file back. All of `image` must be durable: see [`DiskImage::synced`].
     pub fn recover(image: &DiskImage<'_>) -> Recovered {
-        Self::recover_with(image, None)
+        Self::recover_with(image, None, &mut None)
     }
 
-    /// Like [`recover`](Self::recover), with a planted bug in the reader and the writer.
-    pub(super) fn recover_with(image: &DiskImage<'_>, bug: Option<Mutation>) -> Recovered {
-        let bytes = image.to_vec();
+    /// Like [`recover`](Self::recover), with a planted bug in the reader and the writer. Records that are in the
+    /// `known` prefix are not read again, and what was read becomes the known prefix.
+    pub(super) fn recover_with(image: &DiskImage<'_>, bug: Option<Mutation>, known: &mut Option<Prefix>) -> Recovered {
+        let contents = image.to_vec();
         let bytes = FileBytes {
             start: image.start(),
-            bytes: &bytes,
+            bytes: &contents,
         };
-        let mut reader = Reader::new(bytes, bug);
-        let (mut state, mut rewritten) = (DurableState::default(), Rewritten::Never);
+        let (mut reader, mut state, mut rewritten) = Prefix::resume(known.take(), bytes, bug);
+        let mut follows_on = true;
         loop {
             let position = reader.position;
             let Some(read) = reader.next() else { break };
@@ -244,10 +247,11 @@ impl LogFile {
                 state = DurableState::default();
             }
             if replay(&mut state, read.record).is_none() {
-                reader.position = position;
+                (reader.position, follows_on) = (position, false);
                 break;
             }
         }
+        let prefix = Prefix::new(&reader, &state, rewritten, follows_on);
         let position = reader.position;
         let torn = bytes
             .from(position.end)
@@ -271,6 +275,7 @@ impl LogFile {
             (state.hard_state, state.fence, state.amnesia) = (loss.hard_state, loss.fence, loss.amnesia);
         }
         file.durable = file.position;
+        Prefix::keep(prefix, contents, known);
         Recovered {
             file,
             state,

@@ -6,7 +6,7 @@ use super::config::{Codec, Driving, NodeConfig};
 use super::contract::{Contract, FileUse};
 use super::footprint::Sizes;
 use super::frame;
-use super::log_file::{LogFile, Rewritten};
+use super::log_file::{LogFile, Prefix, Rewritten};
 use super::mutant::{Mutant, restore_core};
 use super::observe::Observer;
 use super::protocol::{RaftMessage, Request, Response};
@@ -83,8 +83,8 @@ impl Process for KvNode {
         // A killed predecessor may have left records in the page cache, which the core would take for durable.
         let disk = &mutate!(bug, CacheTakenForDurable | FailedWriteReadBack | DirectoryNotSynced,
             disk.synced() => super::mutant::disk::open_log(bug, disk, ctx));
-        let mut recovered = mutate!(bug, AmnesiacRejoin,
-            LogFile::recover_with(disk, bug) => LogFile::recover_with(&DiskImage::new(&[]), bug));
+        let image = mutate!(bug, AmnesiacRejoin, *disk => DiskImage::new(&[]));
+        let mut recovered = Prefix::with_known(ctx.id(), |known| LogFile::recover_with(&image, bug, known));
         let is_distrusted = config.distrust && ctx.boots() > 1 || ctx.wiped() || ctx.has_silent_loss();
         let file_use = FileUse::new(disk.start()..disk.len(), &recovered, is_distrusted, ctx.now());
         if is_distrusted {

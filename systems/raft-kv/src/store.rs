@@ -11,6 +11,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
+use twox_hash::XxHash3_64;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// A command as stored in the replicated log.
@@ -64,9 +65,10 @@ impl<'a> Command<'a> {
         if let Ok(bytes) = postcard::to_slice(self, &mut [0; 128]) {
             return Arc::from(&*bytes);
         }
-        postcard::to_extend(self, Vec::with_capacity(1024))
-            .expect("a command of texts and numbers can be encoded")
-            .into()
+        let size = postcard::serialize_with_flavor(self, postcard::ser_flavors::Size::default());
+        let mut bytes = Vec::with_capacity(size.unwrap_or_default());
+        squall::kit::encode_into(self, &mut bytes);
+        bytes.into()
     }
 
     /// Decodes a command from a log entry.
@@ -405,7 +407,7 @@ fn object_seed(key: Key) -> u64 {
 
 /// A known weakness: XXH3 hardly mixes its seed into short inputs, so two keys with similar values may have one hash.
 fn hash_value(key: Key, value: &str) -> u64 {
-    xxh3_64_with_seed(value.as_bytes(), u64::from(key) + 1)
+    XxHash3_64::oneshot_with_seed(u64::from(key) + 1, value.as_bytes())
 }
 
 fn hash_session(id: u32, sequence: u64, reply: &Reply) -> u64 {

@@ -17,7 +17,7 @@ const MUTATED: [&str; 5] = [
 ];
 
 /// The packages in a run's inner loop. No others are optimised.
-const HOT: [&str; 19] = [
+const HOT: [&str; 21] = [
     "paxos",
     "primary-backup",
     "abd-register",
@@ -32,10 +32,12 @@ const HOT: [&str; 19] = [
     "bytes",
     "crc32c",
     "lz4_flex",
+    "memchr",
     "postcard",
     "ppv-lite86",
     "prost",
     "rand_chacha",
+    "twox-hash",
     "xxhash-rust",
 ];
 

@@ -272,8 +272,11 @@ pub fn claimed_epochs(file: FileBytes<'_>, start: u64) -> impl Iterator<Item = u
 }
 
 fn magics(file: FileBytes<'_>, range: Range<u64>) -> impl Iterator<Item = u64> {
-    (range.start..file.end().min(range.end)).filter(move |position| {
-        file.from(*position)
-            .is_some_and(|bytes| bytes.starts_with(&MAGIC) || bytes.starts_with(&MAGIC_WHOLE))
-    })
+    let range = range.start.max(file.start)..range.end;
+    let bytes = file.from(range.start).unwrap_or_default();
+    let count =
+        usize::try_from(range.end.saturating_sub(range.start)).map_or(bytes.len(), |count| count.min(bytes.len()));
+    memchr::memchr_iter(MAGIC[0], &bytes[..count])
+        .filter(move |at| bytes[*at..].starts_with(&MAGIC) || bytes[*at..].starts_with(&MAGIC_WHOLE))
+        .map(move |at| range.start + at as u64)
 }

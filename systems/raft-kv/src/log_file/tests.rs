@@ -96,7 +96,55 @@ fn a_record_left_behind_by_an_earlier_incarnation_is_not_taken_for_a_new_one() {
     );
 }
 
+#[test]
+fn a_boot_does_not_decode_again_what_the_last_one_read() {
+    let (writes, mut known) = (three_writes(), None);
+    let mut first_command = |count: usize| {
+        let recovered = LogFile::recover_with(&DiskImage::new(&file_of(&writes[..count])), None, &mut known);
+        match &recovered.state.entries[0].content {
+            Content::Command(bytes) => Arc::clone(bytes),
+            other => panic!("{other:?}"),
+        }
+    };
+    let (before, grown, shrunk) = (first_command(2), first_command(3), first_command(1));
+    assert!(Arc::ptr_eq(&before, &grown));
+    assert!(!Arc::ptr_eq(&before, &shrunk));
+}
+
 proptest! {
+    /// Between two boots the file grows, and may lose its end or a bit. Some records do not follow on.
+    #[test]
+    fn the_known_prefix_changes_no_recovery(
+        boots in prop::collection::vec(
+            (
+                prop::collection::vec(prop::bool::weighted(0.9), 0..4),
+                prop::option::weighted(0.2, any::<prop::sample::Index>()),
+                prop::option::weighted(0.3, any::<prop::sample::Index>()),
+            ),
+            1..10,
+        ),
+    ) {
+        let (mut bytes, mut known) = (Vec::new(), None);
+        let show = |of: &Recovered| format!("{:?}", (&of.file, &of.state, of.torn, of.damaged, of.rewritten));
+        for (writes, cut, flip) in boots {
+            let mut recovered = LogFile::recover_with(&DiskImage::new(&bytes), None, &mut known);
+            prop_assert_eq!(show(&recovered), show(&LogFile::recover(&DiskImage::new(&bytes))));
+            let (term, last) = (recovered.state.hard_state.term + 1, recovered.state.entries.len() as u64);
+            for (follows_on, index) in writes.into_iter().zip(last + 1..) {
+                let persist = write(term, None, &[(index + u64::from(!follows_on), term, b"a")]);
+                let (offset, record) = recovered.file.append(&persist).expect("not a barrier");
+                let place = offset as usize..offset as usize + record.len();
+                bytes.resize(bytes.len().max(place.end), 0);
+                bytes[place].copy_from_slice(record);
+                recovered.file.synced(recovered.file.position());
+            }
+            bytes.truncate(cut.map_or(usize::MAX, |cut| cut.index(bytes.len() + 1)));
+            if let Some(flip) = flip.filter(|_| !bytes.is_empty()) {
+                *flip.get_mut(&mut bytes) ^= 1;
+            }
+        }
+    }
+
     #[test]
     fn a_cut_file_recovers_a_prefix_of_its_writes(cut in 0usize..1_200) {
         let writes = three_writes();

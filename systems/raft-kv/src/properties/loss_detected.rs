@@ -74,7 +74,7 @@ impl Disk {
 }
 
 impl Property<KvNode> for LossDetected {
-    #[inline]
+    #[inline(always)]
     fn judge(&mut self, moment: &Moment<'_, KvNode>) -> Result<(), Broken> {
         let Some((id, node)) = moment.node() else {
             return Ok(());
