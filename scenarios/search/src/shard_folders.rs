@@ -135,6 +135,7 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
         .flat_map(|shard| shard.kept.begun.groups())
         .cloned()
         .collect();
+    check_attempts(&shards)?;
     shards.dedup_by_key(|shard| (shard.first, shard.count));
     let mut missing = list_gaps(&shards, system)?;
     // Shards record the full seed range. Without it, an empty directory might stand for missing seeds.
@@ -191,6 +192,21 @@ fn check_one_sweep(shards: &[ShardOutput]) -> Result<(), LoadError> {
                 "{} and {} are not parts of one sweep: the second is a sweep {difference}",
                 first.folder.display(),
                 shard.folder.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Checks that sorted shards with the same seeds made the same checks, since only one of them counts.
+fn check_attempts(shards: &[ShardOutput]) -> Result<(), LoadError> {
+    for (one, next) in shards.iter().zip(&shards[1..]) {
+        let is_same_job = (one.first, one.count) == (next.first, next.count);
+        if is_same_job && one.kept.header.conformance_every != next.kept.header.conformance_every {
+            return Err(LoadError::Usage(format!(
+                "{} and {} have the same seeds but another --conformance: leave out the one that checked fewer",
+                one.folder.display(),
+                next.folder.display()
             )));
         }
     }

@@ -116,6 +116,19 @@ fn a_sweep_checks_conformance_on_the_sample_that_it_names() {
         merged.out.contains("conformance checked on some seeds only"),
         "{merged:?}"
     );
+    let twice = squall(&["merge", &path("off"), &path("eight"), "--out", &path("merged")]);
+    assert!(twice.err.contains("another --conformance"), "{twice:?}");
+    let failed = squall(&[
+        "merge",
+        &path("sample"),
+        "--out",
+        &path("merged"),
+        "--format",
+        "markdown",
+    ]);
+    assert!(failed.out.contains("sampled at 1 seed in 8"), "{failed:?}");
+    let only = ["--seeds", "0..101", "--set", "expect.properties=['contract']"];
+    assert_eq!(sound("only", &only), None);
     let resumed = squall(&["sweep", "--resume", &path("long"), "--conformance", "all"]);
     assert!(resumed.err.contains("--conformance"), "{resumed:?}");
 }

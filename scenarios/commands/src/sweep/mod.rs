@@ -81,7 +81,7 @@ pub(crate) struct SweepArgs {
     /// (default: target/squall, without a journal)
     #[arg(long, value_name = "DIR", env = "SQUALL_OUT")]
     out: Option<PathBuf>,
-    /// Resume the sweep recorded in the journal of this --out directory; --time starts over
+    /// Resume the sweep recorded in the journal of this --out directory; a time limit must be given again
     #[arg(long, value_name = "DIR")]
     resume: Option<PathBuf>,
     /// Rerun only the last sweep's failures: the first seed of each signature in results.json in the --out directory
@@ -292,6 +292,12 @@ fn resume_sweep(args: &SweepArgs, folder: &Path, global: &Global) -> Result<Prep
             grouped(begun.failed())
         ),
     );
+    if header.runs().is_none() && args.time.is_none() {
+        output::notice(
+            global,
+            &"this sweep has no last seed: without --time it goes on until it fails or is stopped",
+        );
+    }
     // The process may have been killed after recording a failure but before printing it.
     announce(global, &subjects, begun.groups());
     Ok(PreparedSweep {

@@ -69,6 +69,9 @@ impl SweepResult {
             ""
         };
         let runs = counted(self.total.runs, "run");
+        let sample = self
+            .describe_conformance()
+            .map_or_else(String::new, |sample| format!("; {sample}"));
         match self.verdict {
             "pass" => {
                 let of = counted(self.scenarios.len() as u64, "scenario");
@@ -80,17 +83,14 @@ impl SweepResult {
                     0 => String::new(),
                     left => format!("; --time was up before {} more", grouped(left)),
                 };
-                let sample = self
-                    .describe_conformance()
-                    .map_or_else(String::new, |sample| format!("; {sample}"));
                 format!("{GOOD}PASS{GOOD:#} {runs} of {of}{twice}{sample}{left}")
             }
             "interrupted" => {
                 let failed = grouped(self.total.failed);
-                format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed")
+                format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed{sample}")
             }
-            "incomplete" => format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed; the rest is missing"),
-            _ => format!("{BAD}FAIL{BAD:#} {}{more}", self.reasons()),
+            "incomplete" => format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed; the rest is missing{sample}"),
+            _ => format!("{BAD}FAIL{BAD:#} {}{more}{sample}", self.reasons()),
         }
     }
 

@@ -156,9 +156,10 @@ impl Header {
 
     /// Makes the conformance checks of `subjects`, if they have any, on one seed in `every` or in the usual number.
     pub fn sample_conformance(&mut self, subjects: &[Subject], every: Option<u64>) {
-        let mut properties = subjects.iter().flat_map(|subject| &subject.scenario.expect.properties);
-        let has_any = properties.any(|property| is_conformance(property));
-        let every = every.unwrap_or_else(|| self.choose_conformance());
+        let properties = || subjects.iter().flat_map(|subject| &subject.scenario.expect.properties);
+        let has_any = properties().any(|property| is_conformance(property));
+        let has_only = properties().all(|property| is_conformance(property));
+        let every = every.unwrap_or_else(|| if has_only { 1 } else { self.choose_conformance() });
         self.conformance_every = Some(every).filter(|every| has_any && *every != 1);
     }
 
