@@ -196,8 +196,8 @@ shares: ## measure how a sweep that is given only a time should divide it, and w
 	target/debug/squall-generators shares --events 150000 --weight 2 >systems/raft-kv/src/shares.in
 	target/debug/squall-generators shares --events 60000 --weight 4 --generic >scenarios/engine/src/interface/system/shares.in
 
-bugs-table: ## measure how soon the planted bugs are found and write docs/measurements/bugs.md (about an hour on two cores)
-	cargo build --release -p squall-cli
+bugs-table: ## measure how soon the planted bugs are found and write docs/measurements/bugs.md (about a quarter of an hour)
+	cargo build -p squall-cli
 	bash docs/measure-bugs
 
 MUTANTS = cargo run --manifest-path tools/mutants/Cargo.toml --target-dir target/apart --

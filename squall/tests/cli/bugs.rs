@@ -94,6 +94,7 @@ fn a_canary_that_is_not_found_fails() {
     let called = run(&missed);
     assert_eq!(called.code, Some(98), "{called:?}");
     assert!(called.out.contains("not found: M3"), "{}", called.out);
+    assert!(called.out.contains("CPU or 3 runs"), "{}", called.out);
 }
 
 #[test]

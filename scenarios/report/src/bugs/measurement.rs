@@ -62,6 +62,9 @@ pub struct BugsResult {
     budget_us: u64,
     /// The budget per blind trial; null if there were none.
     blind_budget_us: Option<u64>,
+    /// The limit of runs, if it ended a trial that had found nothing.
+    #[serde(skip)]
+    reached_runs: Option<u64>,
     ranges: u64,
     /// The strategy that chose the runs; null if they were chosen by scenario share.
     strategy: Option<Strategy>,
@@ -97,6 +100,10 @@ impl BugsResult {
         let bugs: Vec<BugRow> = reports.into_iter().map(BugRow::new).collect();
         let fooled = |row: &BugRow| !row.report.bug.is_harmful() && row.found + row.found_blind > 0;
         let missed = |row: &BugRow| must_find && row.report.bug.is_harmful() && row.found == 0;
+        let mut trials = bugs
+            .iter()
+            .flat_map(|row| row.report.trials.iter().chain(&row.report.blind));
+        let ran_out = trials.any(|trial| trial.found.is_none() && trial.runs >= plan.runs);
         Self {
             schema: "squall-bugs/1",
             tool: TOOL,
@@ -109,6 +116,7 @@ impl BugsResult {
             interrupted: signal.is_some(),
             budget_us: micros(plan.budget),
             blind_budget_us: plan.blind.then(|| micros(plan.blind_budget)),
+            reached_runs: ran_out.then_some(plan.runs),
             ranges: plan.ranges,
             strategy: plan.strategy,
             cpu_us_median: median_of_medians(
@@ -166,6 +174,9 @@ impl BugsResult {
             counted(self.ranges, "trial"),
             span(u128::from(self.budget_us) * 1000),
         );
+        if let Some(runs) = self.reached_runs {
+            let _ = write!(text, " or {}", counted(runs, "run"));
+        }
         if self.ranges > 1 {
             let _ = write!(text, ", {} in most trials", within(self.budget_us.saturating_mul(2)));
         }
