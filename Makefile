@@ -153,7 +153,7 @@ drills: ## check that no finding is lost to kills, signals, full disks or a fail
 
 bench: ## throughput per CPU-second, in turns with raft-rs (needs protoc) and with AGAINST=another/squall-bench; the codec; the checker
 	cargo build --release --manifest-path tools/bench/peer/Cargo.toml --target-dir target/apart
-	cargo run --profile dist -p squall-bench -- time --against target/apart/release/raft-rs-peer $(addprefix --against ,$(AGAINST))
+	cargo run --profile dist -p squall-bench -- time --against target/apart/release/raft-rs-peer $(addprefix --against ,$(AGAINST)) $(ARGS)
 	cargo bench -p raft-core --bench wire --features serde,wire-lz4,wire-zstd
 	cargo bench -p checker --bench linearizability -- smoke
 

@@ -80,7 +80,9 @@ pub(crate) fn merge(args: &MergeArgs, global: &Global) -> Done {
             output::notice(global, &format_args!("missing: {gap}"));
         }
     }
-    let samples = shards.iter().map(|shard| shard.kept.header.conformance_every);
+    let headers = || shards.iter().map(|shard| &shard.kept.header);
+    let has_none = headers().all(|header| header.own_sample() == Some(0));
+    let samples = headers().map(|header| if has_none { Some(0) } else { header.conformance_every });
     let mut result =
         SweepResult::of_parts(&subjects, &report, failures, shards.len(), missing).with_conformance(samples);
     result.run_by = run_by;

@@ -204,9 +204,12 @@ fn check_attempts(shards: &[ShardOutput]) -> Result<(), LoadError> {
         let is_same_job = (one.first, one.count) == (next.first, next.count);
         if is_same_job && one.kept.header.conformance_every != next.kept.header.conformance_every {
             return Err(LoadError::Usage(format!(
-                "{} and {} have the same seeds but another --conformance: leave out the one that checked fewer",
+                "{} ({}) and {} ({}) have the same seeds but another --conformance: leave out the one that checked \
+                 fewer",
                 one.folder.display(),
-                next.folder.display()
+                one.kept.header.format_conformance(),
+                next.folder.display(),
+                next.kept.header.format_conformance()
             )));
         }
     }

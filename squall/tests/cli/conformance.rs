@@ -117,7 +117,15 @@ fn a_sweep_checks_conformance_on_the_sample_that_it_names() {
         "{merged:?}"
     );
     let twice = squall(&["merge", &path("off"), &path("eight"), "--out", &path("merged")]);
-    assert!(twice.err.contains("another --conformance"), "{twice:?}");
+    assert!(
+        twice.err.contains("off (off) and") && twice.err.contains("eight (all) have"),
+        "{twice:?}"
+    );
+    assert_eq!(sound("between", &["--seeds", "0..120", "--shard", "10/60"]), Some(0));
+    assert_eq!(sound("across", &["--seeds", "0..120", "--shard", "7/40"]), Some(20));
+    let gap = squall(&["merge", &path("between"), "--out", &path("merged")]);
+    let said = ["conformance not checked", "1/20"];
+    assert!(said.iter().all(|words| gap.out.contains(words)), "{gap:?}");
     let failed = squall(&[
         "merge",
         &path("sample"),
@@ -129,6 +137,11 @@ fn a_sweep_checks_conformance_on_the_sample_that_it_names() {
     assert!(failed.out.contains("sampled at 1 seed in 8"), "{failed:?}");
     let only = ["--seeds", "0..101", "--set", "expect.properties=['contract']"];
     assert_eq!(sound("only", &only), None);
+    let nothing = squall(&[&["sweep", "gusts", "--conformance", "off"], &only[..]].concat());
+    assert!(
+        nothing.code == Some(2) && nothing.err.contains("check no property"),
+        "{nothing:?}"
+    );
     let resumed = squall(&["sweep", "--resume", &path("long"), "--conformance", "all"]);
     assert!(resumed.err.contains("--conformance"), "{resumed:?}");
 }

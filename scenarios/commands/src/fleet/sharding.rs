@@ -121,7 +121,7 @@ impl ShardingArgs {
                 isolated: limits,
             },
         );
-        header.sample_conformance(&subjects, self.conformance);
+        header.sample_conformance(&subjects, self.conformance)?;
         let id = short_hash(&(line_of(&header) + &arguments));
         Ok(FleetSweep {
             subjects,

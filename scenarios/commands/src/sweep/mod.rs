@@ -176,7 +176,7 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         report: &report,
         unfinished,
         shrinks: header.shrinks,
-        conformance_every: header.conformance_every,
+        conformance_every: header.own_sample(),
         first_seed: match &header.seeds {
             Seeds::Range { first, .. } => Some(*first),
             Seeds::List(seeds) => seeds.first().copied(),
@@ -351,7 +351,7 @@ fn header_from_args(
     header.shrinks = shrinks.unwrap_or(true);
     header.whole = whole;
     let conformance = journal.map(|header| header.conformance_every.unwrap_or(1));
-    header.sample_conformance(&subjects, args.conformance.or(conformance));
+    header.sample_conformance(&subjects, args.conformance.or(conformance))?;
     // Whoever chooses scenarios or seeds gets the same seeds of each.
     let is_only_timed =
         args.scenarios.is_empty() && args.tag.is_empty() && args.seeds.is_none() && args.shard.is_none();

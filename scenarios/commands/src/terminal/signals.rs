@@ -22,6 +22,9 @@ static FIRST: AtomicU8 = AtomicU8::new(0);
 /// Runs from the first signal.
 static SINCE: OnceLock<WallWatch> = OnceLock::new();
 
+/// A Ctrl-C this soon after the first signal is no second one: `timeout` signals the process, and then its group.
+const ECHO: Duration = Duration::from_millis(100);
+
 /// Whether a signal leaves the runs under way unnamed.
 static IS_SILENT: AtomicBool = AtomicBool::new(false);
 
@@ -67,7 +70,7 @@ pub(crate) fn keep_silent() {
 /// Handles a signal.
 fn handle_signal(signal: i32) {
     let number = u8::try_from(signal).unwrap_or(2);
-    SINCE.get_or_init(WallWatch::start);
+    let is_echo = SINCE.get_or_init(WallWatch::start).elapsed() < ECHO;
     let is_first = FIRST
         .compare_exchange(0, number, Ordering::Relaxed, Ordering::Relaxed)
         .is_ok();
@@ -78,8 +81,9 @@ fn handle_signal(signal: i32) {
         watchdog::say(runs.iter().map(line).collect::<Vec<_>>().join("\n"));
     }
     match FLAG.get() {
-        // `timeout` sends SIGTERM twice: to the process, and to its group.
-        Some(flag) if is_first || signal != signal_hook::consts::SIGINT => flag.store(true, Ordering::Relaxed),
+        Some(flag) if is_first || is_echo || signal != signal_hook::consts::SIGINT => {
+            flag.store(true, Ordering::Relaxed);
+        }
         _ => watchdog::exit_now(128 + number),
     }
 }

@@ -155,12 +155,38 @@ impl Header {
     }
 
     /// Makes the conformance checks of `subjects`, if they have any, on one seed in `every` or in the usual number.
-    pub fn sample_conformance(&mut self, subjects: &[Subject], every: Option<u64>) {
-        let properties = || subjects.iter().flat_map(|subject| &subject.scenario.expect.properties);
-        let has_any = properties().any(|property| is_conformance(property));
-        let has_only = properties().all(|property| is_conformance(property));
+    ///
+    /// # Errors
+    /// Fails if that leaves out the only properties that were asked for.
+    pub fn sample_conformance(&mut self, subjects: &[Subject], every: Option<u64>) -> Result<(), LoadError> {
+        let has_any = list_properties(subjects).any(is_conformance);
+        let has_only = has_any && list_properties(subjects).all(is_conformance);
         let every = every.unwrap_or_else(|| if has_only { 1 } else { self.choose_conformance() });
+        if has_only && every == 0 {
+            return Err(LoadError::Usage(
+                "with --conformance off, this sweep would check no property: leave the option out, or add other \
+                 properties to expect.properties"
+                    .to_owned(),
+            ));
+        }
         self.conformance_every = Some(every).filter(|every| has_any && *every != 1);
+        Ok(())
+    }
+
+    /// Returns [`Self::conformance_every`] as it holds for these seeds: 0 in a shard that has none of the sample.
+    pub fn own_sample(&self) -> Option<u64> {
+        let every = self.conformance_every?;
+        let (Some(Seeds::Range { first: origin, .. }), Seeds::Range { first, count }) = (&self.whole, &self.seeds)
+        else {
+            return Some(every);
+        };
+        let past = first.wrapping_sub(*origin).checked_rem(every).unwrap_or(0);
+        Some(if past == 0 || every - past < *count { every } else { 0 })
+    }
+
+    /// Formats the argument of `--conformance`.
+    pub(crate) fn format_conformance(&self) -> String {
+        format_sample(self.conformance_every.unwrap_or(1))
     }
 
     /// A short sweep saves little by a sample, and whoever plants a bug asks what all checks make of it.
@@ -248,9 +274,7 @@ impl Header {
             ("with --verify-determinism", &|header| {
                 format!("1/{}", header.verify_every)
             }),
-            ("with --conformance", &|header| {
-                format_sample(header.conformance_every.unwrap_or(1))
-            }),
+            ("with --conformance", &Self::format_conformance),
             ("with --max-fail", &|header| header.max_fail.to_string()),
             ("with --isolate", &isolated),
         ];
@@ -312,7 +336,8 @@ impl Header {
         if let Some(bug) = &self.bug {
             line += &format!(" --bug {bug}");
         }
-        if let Some(subject) = self.subjects(system).unwrap_or_default().first() {
+        let subjects = self.subjects(system).unwrap_or_default();
+        if let Some(subject) = subjects.first() {
             line += &subject::system_option(&subject.scenario);
         }
         match self.verify_every {
@@ -320,8 +345,9 @@ impl Header {
             0 => line += " --verify-determinism off",
             every => line += &format!(" --verify-determinism 1/{every}"),
         }
-        if let Some(every) = self.conformance_every.filter(|every| *every != CONFORMANCE_DEFAULT) {
-            line += &format!(" --conformance {}", format_sample(every));
+        // The default depends on the number of seeds, which the caller chooses.
+        if list_properties(&subjects).any(is_conformance) {
+            line += &format!(" --conformance {}", self.format_conformance());
         }
         line + &format!(" --max-fail {}", self.max_fail) + &self.isolated.map(format_limits).unwrap_or_default()
     }
@@ -373,6 +399,11 @@ impl Header {
 
 /// By default, one in this many seeds is run twice.
 pub const VERIFY_DEFAULT: u64 = 20;
+
+fn list_properties(subjects: &[Subject]) -> impl Iterator<Item = &str> {
+    let lists = subjects.iter().map(|subject| &subject.scenario.expect.properties);
+    lists.flatten().map(String::as_str)
+}
 
 /// By default, one in this many seeds gets the conformance checks, in a sweep of more than [`CONFORMANCE_SEEDS_MAX`].
 const CONFORMANCE_DEFAULT: u64 = 20;
