@@ -29,7 +29,8 @@ pub struct Config {
     pub check_quorum: bool,
     /// The largest difference in rate between any two clocks, in parts per million. If it is set, leaders answer reads
     /// from a lease (thesis, section 6.4.1), for which all nodes need `check_quorum`. Otherwise a quorum confirms every
-    /// read. Order no campaign on a node without it while others have it: that node does not wait for a lease to end.
+    /// read. Set it on all nodes: one without it does not wait for a lease to end if it is ordered to campaign, or has
+    /// learned of a later term from a reply.
     pub lease_drift_ppm: Option<u32>,
     /// The priority of this node in elections. For each step below [`Config::MAX_PRIORITY`] its election timeout is
     /// longer by `election_timeout_max`. This delay halves with each election in a row that the node has started and

@@ -42,12 +42,10 @@ impl Raft {
         }
     }
 
-    /// Campaigns at an operator's command. With leases, a leader may be serving reads locally because this node has
-    /// just acknowledged its heartbeat. This node has then promised not to vote, even for itself (section 6.4.1).
+    /// Campaigns at an operator's command, unless that could break a lease.
     pub(crate) fn campaign_by_order(&mut self) {
-        let is_promised = self.server.config.lease_duration().is_some() && self.is_leader_alive();
         let leads = matches!(self.role, RoleState::Leader(_));
-        if !leads && self.server.may_campaign() && !is_promised {
+        if !leads && self.server.may_campaign() && !self.may_support_lease() {
             self.election_timeout();
         }
     }
@@ -170,18 +168,37 @@ impl Raft {
             self.server.reply_after_hard_state(from, refusal);
         }
     }
+
+    /// Answers a candidate of the current term. This node may have learned that term from a reply, which
+    /// [`Raft::ignores`] lets through, while the leader of an earlier one still holds a lease on its promise.
+    pub(crate) fn on_request_vote(&mut self, from: NodeId, last: EntryId, transfer: bool) {
+        let is_open = self.leader().is_none() && self.server.storage.hard_state().voted_for.is_none();
+        let must_wait = is_open && !transfer && !self.votes_early && self.may_support_lease();
+        let server = &mut self.server;
+        let granted = !must_wait && server.storage.may_vote_for(from) && server.may_elect(last);
+        if granted {
+            server.storage.vote_for(from);
+            server.reset_election_timer();
+        }
+        server.reply_after_hard_state(from, Body::VoteReply { granted });
+    }
+
+    /// Lets this node vote in a term that it learned from a reply although a lease may rest on its promise. **That
+    /// allows stale reads.** It is only for simulations whose stored seeds must stay the runs that they were.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_early_votes(self, votes_early: bool) -> Self {
+        Self { votes_early, ..self }
+    }
+
+    /// Returns whether a leader may be serving reads locally because this node has just acknowledged its heartbeat.
+    /// This node has then promised not to vote, even for itself (section 6.4.1).
+    fn may_support_lease(&self) -> bool {
+        self.server.config.lease_duration().is_some() && self.is_leader_alive()
+    }
 }
 
 impl Server {
-    pub(crate) fn on_request_vote(&mut self, from: NodeId, last: EntryId) {
-        let granted = self.storage.may_vote_for(from) && self.may_elect(last);
-        if granted {
-            self.storage.vote_for(from);
-            self.reset_election_timer();
-        }
-        self.reply_after_hard_state(from, Body::VoteReply { granted });
-    }
-
     /// Returns whether this node may vote for a candidate whose log ends with `last`. It ignores its own view of its
     /// membership, which may be stale.
     fn may_elect(&self, last: EntryId) -> bool {

@@ -53,6 +53,8 @@ pub(crate) enum RoleState {
 pub struct Raft {
     pub(crate) role: RoleState,
     pub(crate) server: Server,
+    /// See [`Raft::with_early_votes`].
+    pub(crate) votes_early: bool,
     #[cfg(feature = "bugs")]
     pub(crate) memory: Memory,
 }
@@ -81,6 +83,7 @@ impl Raft {
         Ok(Self {
             role: RoleState::Follower { leader: None },
             server: Server::restore(config, durable, now, planted),
+            votes_early: false,
             #[cfg(feature = "bugs")]
             memory: Memory::default(),
         })
@@ -178,7 +181,7 @@ impl Raft {
         match body {
             Body::PreVote { last } => self.on_pre_vote(from, term, last),
             Body::PreVoteReply { granted } => self.on_pre_vote_reply(from, term, granted),
-            Body::RequestVote { last, .. } => self.server.on_request_vote(from, last),
+            Body::RequestVote { last, transfer } => self.on_request_vote(from, last, transfer),
             Body::VoteReply { granted } => self.on_vote_reply(from, granted),
             Body::AppendEntries {
                 prev,

@@ -319,6 +319,38 @@ fn thesis_6_4_1_a_restarted_voter_keeps_the_promise_that_leases_rest_on() {
 }
 
 #[test]
+fn thesis_6_4_1_a_term_learned_from_a_reply_does_not_end_the_promise() {
+    for (restarts, transfer) in [(false, false), (true, false), (false, true)] {
+        let mut cluster = Cluster::new(3, 1, with_lease);
+        cluster.elect(1);
+        cluster.beat(2);
+        let from_3 = |body| {
+            let (from, to) = (NodeId(3), NodeId(2));
+            Input::Message(Message {
+                from,
+                to,
+                term: 5,
+                body,
+            })
+        };
+        let last = EntryId { term: 4, index: 9 };
+        let ask = from_3(Body::RequestVote { last, transfer });
+        cluster.input(2, from_3(Body::VoteReply { granted: false })).unwrap();
+        cluster.settle_between(|_, _| false);
+        if restarts {
+            cluster.crash(2, 9);
+        }
+        assert_eq!(cluster.raft(2).term(), 5);
+        cluster.input(2, ask.clone()).unwrap();
+        assert_eq!(cluster.raft(2).status().voted_for, transfer.then_some(NodeId(3)));
+        let before = Time(cluster.raft(2).next_deadline().unwrap().0 - 1);
+        cluster.nodes.get_mut(&NodeId(2)).unwrap().now = before;
+        cluster.input(2, ask).unwrap();
+        assert_eq!(cluster.raft(2).status().voted_for, Some(NodeId(3)));
+    }
+}
+
+#[test]
 fn heartbeats_are_left_out_where_replication_serves_as_one() {
     let mut cluster = three_of_five();
     cluster.beat(2);

@@ -80,7 +80,7 @@ fn what_is_missing_is_named_with_the_line_that_makes_it() {
     );
     let missing = json["missing"][0].as_str().unwrap();
     assert!(
-        missing.contains("`squall sweep calm --max-fail 0 --seeds 0x0000000000000002+2 --out DIR`"),
+        missing.contains("`squall sweep calm --conformance all --max-fail 0 --seeds 0x0000000000000002+2 --out DIR`"),
         "{missing}"
     );
     // The first and last shards are missing and known only by number.

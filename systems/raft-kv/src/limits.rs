@@ -102,7 +102,17 @@ pub(super) const DRIVER: Setting = Setting::word(
     "`background` takes snapshots while the node goes on, in `cluster.apply`, and fetches outputs one by one",
 );
 
-const LIMITS: [Setting; 8] = [
+/// Whether a node keeps its promise to a leader with a lease once it has learned of a later term. The default does
+/// not, because a scenario without this key must keep its runs.
+pub(super) const LEASE_VOTES: Setting = Setting::word(
+    "lease_votes",
+    &["early", "wait"],
+    "with leases, when a node votes in a term that it learned from a reply: `wait` is what raft-core does; `early` \
+     keeps stored seeds, and may break `lease-promise`",
+)
+.cluster_wide();
+
+const LIMITS: [Setting; 9] = [
     MAX_INFLIGHT_BYTES,
     MAX_UNCOMMITTED_BYTES,
     MAX_UNAPPLIED,
@@ -111,6 +121,7 @@ const LIMITS: [Setting; 8] = [
     MAX_ENTRY_BYTES,
     SESSION_LIFETIME,
     DRIVER,
+    LEASE_VOTES,
 ];
 
 /// The settings common to all replicated logs, followed by these limits.

@@ -148,6 +148,7 @@ impl System for RaftKv {
             session_lifetime: Some(number(&limits::SESSION_LIFETIME)).filter(|lifetime| *lifetime > 0),
             observe: true,
             contract: properties::needs_contract(cluster),
+            votes_early: cluster.word(limits::LEASE_VOTES.name) == "early",
             bug: cluster.bug.map(bugs::mutation),
         }
     }
