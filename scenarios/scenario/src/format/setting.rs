@@ -29,6 +29,7 @@ pub struct Setting {
     in_cluster: Option<u32>,
     cluster_wide: bool,
     is_fixed: bool,
+    is_late: bool,
     /// The name of the value in `--NAME VALUE`, if the setting has an option of its own.
     option: Option<&'static str>,
 }
@@ -89,6 +90,7 @@ impl Setting {
             in_cluster: None,
             cluster_wide: false,
             is_fixed: false,
+            is_late: false,
             option: None,
         }
     }
@@ -191,6 +193,18 @@ impl Setting {
             cluster_wide: true,
             ..self
         }
+    }
+
+    /// Declares that the setting is newer than stored results. A scenario's text leaves it out at its default, so that
+    /// the hashes in those results still fit.
+    #[must_use]
+    pub const fn added_later(self) -> Self {
+        Self { is_late: true, ..self }
+    }
+
+    /// Returns whether a scenario's text leaves out the setting with this `value`.
+    pub(crate) fn is_implied(&self, value: SettingValue) -> bool {
+        self.is_late && value == self.default
     }
 
     /// Declares that the setting says what is tested, or by which rule: it is the same on all nodes, the shrinker

@@ -112,7 +112,8 @@ impl Scenario {
 
     fn write_settings(&self, out: &mut Writer<'_>, in_cluster: bool) {
         for (_, setting, value) in self.settings.each(&self.known) {
-            if setting.is_in_cluster() == in_cluster {
+            let has_list = || self.alternatives.iter().any(|list| list.path.ends_with(setting.name));
+            if setting.is_in_cluster() == in_cluster && (!setting.is_implied(value) || has_list()) {
                 out.raw(setting.name, setting.written(value));
             }
         }
