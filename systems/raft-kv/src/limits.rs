@@ -110,7 +110,7 @@ pub(super) const LEASE_VOTES: Setting = Setting::word(
     "with leases, when a node votes in a term that it learned from a reply: `wait` is what raft-core does; `early` \
      keeps stored seeds, and may break `lease-promise`",
 )
-.cluster_wide()
+.fixed()
 .added_later();
 
 const LIMITS: [Setting; 9] = [

@@ -6,6 +6,7 @@ mod cluster;
 mod contradictions;
 mod errors;
 mod faults;
+mod later_settings;
 mod node_overrides;
 mod removals;
 
