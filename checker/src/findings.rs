@@ -1,6 +1,7 @@
 //! The report of the checks that count anomalies by kind and search for no order: [`eventual`](crate::eventual) and
 //! [`kafka`](crate::kafka).
 
+use crate::sort;
 use serde::Serialize;
 
 use crate::history::{History, Operation, OperationId, Output};
@@ -174,7 +175,7 @@ impl Tally {
     pub(crate) fn finish(self) -> Report {
         let mut report = self.0;
         report.findings.retain(|finding| finding.count > 0);
-        report.findings.sort_by_key(|finding| !finding.is_forbidden);
+        sort::by_any_key(&mut report.findings, |finding| !finding.is_forbidden);
         if report.findings.iter().any(|finding| finding.is_forbidden) {
             report.verdict = Verdict::Inconsistent;
         }

@@ -93,7 +93,8 @@ pub mod properties;
 #[cfg(feature = "recorded")]
 #[doc(hidden)]
 pub mod recorded;
-mod sort;
+#[doc(hidden)]
+pub mod sort;
 mod text;
 pub mod transactions;
 

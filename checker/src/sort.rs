@@ -3,6 +3,8 @@
 //! The standard library's sorts are compiled anew, thousands of lines each, for every type of item and every closure.
 //! These sort a list of keys or places instead, with code that all callers share, and then move the items. A plain
 //! `sort_unstable` of integers, IDs, atoms or `(u64, u32)` is shared in the same way, and needs no help.
+//!
+//! The other crates of Squall use them too. They are no stable interface.
 
 use std::cmp::Ordering;
 
@@ -10,7 +12,7 @@ use std::cmp::Ordering;
 const INSERTED_MAX: usize = 32;
 
 /// Sorts `items` by `key`. The sort is compiled once for each type of key, so use `u64` or `(u64, u64)`.
-pub(crate) fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
+pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
     // Inserting also skips what is in order, as most lists of times are.
     let mut sorted = 1;
     while sorted < items.len() {
@@ -30,8 +32,26 @@ pub(crate) fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
     }
 }
 
+/// Sorts `items` by a key of any type, at the price of [`by`]. For lists that are short, or sorted once for a report.
+pub fn by_any_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
+    by(items, &|one, other| key(one).cmp(&key(other)));
+}
+
+/// Sorts `items` in their own order, at the price of [`by`].
+pub fn ascending<T: Ord>(items: &mut [T]) {
+    by(items, &T::cmp);
+}
+
+/// Returns the different `items` in their order. Collecting them in a `BTreeSet` would compile a sort and a tree.
+pub fn distinct<T: Ord>(items: impl Iterator<Item = T>) -> Vec<T> {
+    let mut items: Vec<T> = items.collect();
+    ascending(&mut items);
+    items.dedup();
+    items
+}
+
 /// Sorts `items` by `compare`, at the price of two indirect calls for each comparison.
-pub(crate) fn by<T>(items: &mut [T], compare: &dyn Fn(&T, &T) -> Ordering) {
+pub fn by<T>(items: &mut [T], compare: &dyn Fn(&T, &T) -> Ordering) {
     let order = order_places(items.len(), &|one, other| compare(&items[one], &items[other]));
     arrange(items, order);
 }
@@ -72,20 +92,24 @@ mod tests {
 
     proptest! {
         #[test]
-        fn both_sorts_agree_with_the_standard_stable_sort(
+        fn the_sorts_agree_with_the_standard_stable_sort(
             keys in prop::collection::vec(0..12u64, 0..3 * super::INSERTED_MAX),
             in_order in 0..3 * super::INSERTED_MAX,
         ) {
             let mut keys = keys;
             let in_order = in_order.min(keys.len());
             keys[..in_order].sort_unstable();
+            let set = std::collections::BTreeSet::from_iter(&keys);
+            prop_assert_eq!(super::distinct(keys.iter()), Vec::from_iter(set));
             let items: Vec<(u64, u32)> = keys.into_iter().zip(0..).collect();
-            let (mut expected, mut by_key, mut by) = (items.clone(), items.clone(), items);
+            let [mut expected, mut by_key, mut by, mut any] = [(); 4].map(|()| items.clone());
             expected.sort_by_key(|item| item.0);
             super::by_key(&mut by_key, |item| item.0);
-            super::by(&mut by, &|one, other| one.0.cmp(&other.0));
+            super::by_any_key(&mut by, |item| item.0);
+            super::ascending(&mut any);
             prop_assert_eq!(&by_key, &expected);
             prop_assert_eq!(&by, &expected);
+            prop_assert_eq!(&any, &expected);
         }
     }
 }

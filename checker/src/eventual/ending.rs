@@ -4,6 +4,7 @@
 //! write of unknown outcome was called. A read is *marked* if the test calls it final. The *closing* reads are the
 //! quiet ones that are marked or that no other read follows; they are what can show convergence.
 
+use crate::sort;
 use std::cmp::Reverse;
 
 use crate::findings::{Tally, cite};
@@ -76,7 +77,7 @@ impl Ending {
             })
         };
         let mut reads: Vec<_> = ids.iter().copied().filter(is_read).filter_map(completed).collect();
-        reads.sort_unstable_by_key(|read| Reverse((read.call, read.id)));
+        sort::by_any_key(&mut reads, |read| Reverse((read.call, read.id)));
         let last_call = reads.first().map_or(0, |last| last.call);
         for read in &mut reads {
             read.is_closing = read.is_quiet && (read.is_marked || read.returned >= last_call);

@@ -48,7 +48,7 @@ pub use by_name::{CheckError, check_history, check_history_guided, check_history
 pub use metered::{Metered, check_within};
 pub use methods::portfolio::Method;
 pub use online::in_order::{InOrder, OutOfOrder};
-pub use online::{CallId, OnlineCheck, OnlineVerdict};
+pub use online::{CallId, OnlineCheck, OnlineVerdict, Steps};
 #[cfg(feature = "pictures")]
 pub use report::page::{PAGE_OPERATIONS_MAX, page};
 #[cfg(feature = "pictures")]

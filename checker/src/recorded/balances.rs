@@ -4,6 +4,7 @@
 use crate::history::{History, Op, Operation, Output, OwnedValue, Value};
 use crate::linearizability::{Guide, Options, check_history_within};
 use crate::models::other_name;
+use crate::sort;
 use std::collections::BTreeMap;
 
 /// The maximum number of subsets of in-flight transfers to try as seen by the first read, smallest first.
@@ -25,7 +26,7 @@ fn first_read(history: &History) -> Option<(Operation, BTreeMap<OwnedValue, i64>
         )
     };
     let mut reads: Vec<Operation> = history.operations().filter(is_read).collect();
-    reads.sort_by_key(|read| read.returned);
+    sort::by_any_key(&mut reads, |read| read.returned);
     let shown = |read: Operation| match read.output {
         Some(Output::Value(shown)) => Some((read, balances(history.value(shown))?)),
         _ => None,
@@ -160,7 +161,7 @@ fn ways(count: usize) -> Vec<Vec<usize>> {
 /// Returns the first operations of the history as they stood just before the next one was invoked.
 fn beginning(history: &History) -> History {
     let mut first: Vec<Operation> = history.operations().collect();
-    first.sort_by_key(|operation| operation.call);
+    sort::by_any_key(&mut first, |operation| operation.call);
     // Later responses may depend on operations that are cut off here.
     let end = first
         .get(PREFIX_OPERATIONS)

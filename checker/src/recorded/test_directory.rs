@@ -5,6 +5,7 @@
 //! `store/NAME/TIME/` and links to the latest test. etcd's robustness tests write `client-N/operations.json`.
 
 use crate::history::{OwnedValue, jepsen};
+use crate::sort;
 use std::fs;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -53,7 +54,7 @@ pub fn find_history(folder: &Path) -> Option<FoundHistory> {
 fn list(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten();
     let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    paths.sort();
+    sort::ascending(&mut paths);
     paths
 }
 

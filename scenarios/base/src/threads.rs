@@ -10,6 +10,11 @@ const STACK: usize = 8 << 20;
 /// # Errors
 /// Fails if the OS refuses another thread.
 pub fn start(number: usize, work: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>> {
+    start_boxed(number, Box::new(work))
+}
+
+/// Not generic, so that the start of a thread is compiled once.
+fn start_boxed(number: usize, work: Box<dyn FnOnce() + Send>) -> std::io::Result<JoinHandle<()>> {
     Builder::new()
         .name(format!("sweep-{number}"))
         .stack_size(STACK)

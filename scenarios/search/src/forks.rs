@@ -8,6 +8,7 @@ use serde::Serialize;
 use simulator::Time;
 use squall_base::clock::Stopwatch;
 use squall_engine::capsule::Capsule;
+use squall_engine::checker::sort;
 use squall_engine::run::{Fork, LINEARIZABLE};
 use squall_engine::scenario::ScenarioError;
 use squall_engine::setup::Parameters;
@@ -112,7 +113,7 @@ pub fn search_forks(
             .filter(|at| (low + 1..high).contains(at))
             .collect();
         checkpoints.extend(search.try_checkpoints(&finer));
-        checkpoints.sort_by_key(|checkpoint| checkpoint.t);
+        sort::by_any_key(&mut checkpoints, |checkpoint| checkpoint.t);
         (avoidable, inevitable) = find_turn(&checkpoints);
     }
     let incomplete = checkpoints

@@ -10,6 +10,7 @@ use squall_base::notices::Notices;
 use squall_base::program;
 use squall_base::seed::format_seed;
 use squall_base::shell::quote;
+use squall_engine::checker::sort;
 use squall_engine::system::Info;
 use std::path::{Path, PathBuf};
 
@@ -129,7 +130,7 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
     check_one_sweep(&shards)?;
     // If a job ran twice, keep the attempt that got furthest.
     let farthest = |shard: &ShardOutput| std::cmp::Reverse((shard.kept.begun.runs(), shard.kept.took.is_some()));
-    shards.sort_by_key(|shard| (shard.first, shard.count, farthest(shard)));
+    sort::by_any_key(&mut shards, |shard| (shard.first, shard.count, farthest(shard)));
     let found: Vec<Group> = shards
         .iter()
         .flat_map(|shard| shard.kept.begun.groups())
@@ -142,7 +143,7 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
     if shards.iter().any(|shard| shard.kept.header.whole.is_some()) {
         empty.iter().for_each(|line| notices.notice(line));
     } else {
-        empty.sort();
+        sort::ascending(&mut empty);
         missing.extend(empty);
     }
     let subjects = shards[0].kept.header.subjects(system)?;

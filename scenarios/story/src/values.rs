@@ -4,6 +4,7 @@
 //! "c1.4")`. A value that is too long loses the middle of its lists and its innermost parts first, so that every field
 //! at the top is still named.
 
+use checker::sort;
 use serde_json::{Map, Value};
 use squall_base::text::counted;
 
@@ -188,14 +189,14 @@ fn render_fields(fields: &Map<String, Value>, detail: Detail) -> String {
         .collect();
     if let Some(mut entries) = numbered {
         // The keys of a map are strings in JSON, where 10 sorts before 9.
-        entries.sort_by_key(|(key, _)| *key);
+        sort::by_any_key(&mut entries, |(key, _)| *key);
         return abridge(&entries, detail.items, |(key, value)| {
             format!("{key} = {}", render(value, detail))
         });
     }
     let mut told: Vec<_> = fields.iter().filter(|(_, value)| !value.is_null()).collect();
     // Put nested values last, since the text may be truncated.
-    told.sort_by_key(|(_, value)| value.is_object() || value.is_array());
+    sort::by_any_key(&mut told, |(_, value)| value.is_object() || value.is_array());
     let told = told
         .into_iter()
         .map(|(name, value)| match (name.as_str(), value.as_u64()) {

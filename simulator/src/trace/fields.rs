@@ -91,9 +91,14 @@ impl Fields {
 
     /// Deserializes the fields as `T`, ignoring unknown ones. Returns `None` if they do not match.
     pub fn read<T: DeserializeOwned>(&self) -> Option<T> {
+        serde_json::from_str(&self.to_text()).ok()
+    }
+
+    /// Returns JSON that has the fields. Reading a tree instead would compile each `T` of `read` a second time.
+    fn to_text(&self) -> Cow<'_, str> {
         match &self.line {
-            Some(line) => serde_json::from_str(line).ok(),
-            None => T::deserialize(Value::Object(self.to_map())).ok(),
+            Some(line) => Cow::Borrowed(line),
+            None => Cow::Owned(Value::Object(self.to_map()).to_string()),
         }
     }
 

@@ -141,9 +141,15 @@ impl Recorder {
             kind,
             cause,
         };
-        let fields = fields();
+        self.write_line(head, at, &fields());
+    }
+
+    /// Apart from `push`, which is compiled once for each place that records.
+    #[inline(never)]
+    fn write_line<F: Serialize>(&mut self, head: Head, at: Option<Endpoint>, fields: &F) {
         if self.make_room() {
-            self.writer.line(&head, &fields);
+            let kind = head.kind;
+            self.writer.line(&head, fields);
             self.pass_on(head);
             self.attach_early(at, kind);
         }

@@ -332,6 +332,8 @@ impl FieldType {
 
 /// Returns the JSON Schema for a trace line: the header, an event or the footer. Kinds that it does not list are
 /// system-specific, and the tools do not interpret them.
+// Inline, with its helpers, so that only a program that prints the schema compiles this code.
+#[inline]
 pub fn json_schema() -> Value {
     let world = WORLD.iter().flat_map(|sort| {
         let fields = sort
@@ -411,6 +413,7 @@ pub fn json_schema() -> Value {
     })
 }
 
+#[inline]
 fn state_form() -> Value {
     let change = json!({
         "type": "object",
@@ -434,6 +437,7 @@ fn state_form() -> Value {
     })
 }
 
+#[inline]
 fn log_form() -> Value {
     let level = json!({ "enum": ["error", "warn", "info", "debug", "trace"] });
     json!({
@@ -447,6 +451,7 @@ fn log_form() -> Value {
     })
 }
 
+#[inline]
 fn described(mut form: Value, about: &str) -> Value {
     if let Some(form) = form.as_object_mut() {
         form.insert("description".to_owned(), about.into());
@@ -455,6 +460,7 @@ fn described(mut form: Value, about: &str) -> Value {
 }
 
 /// Returns the schema for one kind of event. If `whole` is set, all fields are required.
+#[inline]
 fn of_kind(kind: &str, about: &str, fields: &[(&str, Value)], whole: bool) -> Value {
     let properties: Map<String, Value> = fields
         .iter()

@@ -11,9 +11,9 @@
 
 use std::collections::VecDeque;
 
+use super::Steps;
 use super::per_key::PerKey;
 use crate::history::{History, Op, OperationId, Output, Value};
-use crate::models::Model;
 
 /// A position in the order: a log index, and `true` for a read of the state after the command at that index.
 type OrderPosition = (u64, bool);
@@ -56,16 +56,16 @@ struct OpPosition {
     index: u64,
 }
 
-/// Checks a history incrementally, in the order in which its operations take effect.
+/// Checks a history against a [`Model`](crate::models::Model) incrementally, in the order in which its operations take effect.
 #[derive(Clone, Debug)]
-pub struct InOrder<M: Model> {
+pub struct InOrder<M: Steps> {
     model: M,
     history: History,
     known: Vec<OpPosition>,
-    keys: PerKey<Versions<M::State>>,
+    keys: PerKey<Versions<M::Reached>>,
 }
 
-impl<M: Model> InOrder<M> {
+impl<M: Steps> InOrder<M> {
     /// Creates a checker with an empty history.
     pub fn new(model: M) -> Self {
         InOrder {
@@ -100,7 +100,7 @@ impl<M: Model> InOrder<M> {
         let id = self.history.invoke(client, time, op);
         let key = self.history.operation(id).op.key();
         let initial = || Versions {
-            states: VecDeque::from([(0, self.model.initial())]),
+            states: VecDeque::from([(0, self.model.begin())]),
             floor: (0, false),
             latest: (0, (0, false)),
             open: Vec::new(),
@@ -139,7 +139,7 @@ impl<M: Model> InOrder<M> {
             output: None,
             ..operation
         };
-        if !self.model.apply(&mut state, &self.history, &unanswered) {
+        if !self.model.step(&mut state, &self.history, &unanswered) {
             return Err(OutOfOrder::Refused(id));
         }
         versions.states.push_back((index, state));
@@ -181,7 +181,7 @@ impl<M: Model> InOrder<M> {
             .checked_sub(1)
             .and_then(|before| versions.states.get(before))
             .ok_or(OutOfOrder::Early(id))?;
-        if !self.model.apply(&mut state.clone(), &self.history, &operation) {
+        if !self.model.step(&mut state.clone(), &self.history, &operation) {
             return Err(OutOfOrder::Refused(id));
         }
         versions.latest.1 = versions.latest.1.max(place);

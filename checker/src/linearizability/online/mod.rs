@@ -18,6 +18,32 @@ use crate::history::{Atom, History, Op, Operation, Output, Value};
 use crate::models::Model;
 use per_key::PerKey;
 
+/// What the online checks need of a model. Every [`Model`] has it, so implement that.
+// The engine implements it for one type that stands for many models, and so compiles these checks only twice.
+#[doc(hidden)]
+pub trait Steps {
+    /// See [`Model::State`].
+    type Reached: Clone + Eq;
+
+    /// See [`Model::initial`].
+    fn begin(&self) -> Self::Reached;
+
+    /// See [`Model::apply`].
+    fn step(&self, state: &mut Self::Reached, history: &History, operation: &Operation) -> bool;
+}
+
+impl<M: Model> Steps for M {
+    type Reached = M::State;
+
+    fn begin(&self) -> M::State {
+        self.initial()
+    }
+
+    fn step(&self, state: &mut M::State, history: &History, operation: &Operation) -> bool {
+        self.apply(state, history, operation)
+    }
+}
+
 /// Identifies an in-flight operation of an [`OnlineCheck`]. An ID is reused once its operation has returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId(u32);
@@ -100,7 +126,7 @@ struct Object<S> {
     open: Vec<CallId>,
 }
 
-/// Checks a history against a model while it is being recorded.
+/// Checks a history against a [`Model`] while it is being recorded.
 ///
 /// ```
 /// use checker::history::{Op, Output};
@@ -115,14 +141,14 @@ struct Object<S> {
 /// assert!(matches!(check.settle(50), OnlineVerdict::Impossible { call, event: 4 } if call == read));
 /// ```
 #[derive(Clone, Debug)]
-pub struct OnlineCheck<M: Model> {
+pub struct OnlineCheck<M: Steps> {
     model: M,
     configurations_max: usize,
     /// Holds only interned values, no operations.
     values: History,
     calls: Vec<Option<Open>>,
     vacant: Vec<CallId>,
-    objects: PerKey<Object<M::State>>,
+    objects: PerKey<Object<M::Reached>>,
     /// Returns at the current time. They are deferred because calls at the same time are concurrent with them.
     returning: Vec<(CallId, Output<Atom>)>,
     now: u64,
@@ -130,7 +156,7 @@ pub struct OnlineCheck<M: Model> {
     verdict: OnlineVerdict,
 }
 
-impl<M: Model> OnlineCheck<M> {
+impl<M: Steps> OnlineCheck<M> {
     /// Creates a checker that keeps at most 1,024 configurations per key.
     pub fn new(model: M) -> Self {
         Self::with_configurations(model, 1 << 10)
@@ -182,7 +208,7 @@ impl<M: Model> OnlineCheck<M> {
         self.calls[call.0 as usize] = Some(open);
         let initial = || Object {
             configurations: vec![OnlineConfig {
-                state: self.model.initial(),
+                state: self.model.begin(),
                 placed: Vec::new(),
                 used: Vec::new(),
             }],
@@ -259,14 +285,14 @@ impl<M: Model> OnlineCheck<M> {
         let Object { configurations, open } = self.objects.get_mut(key);
         let (configurations, mut open) = (std::mem::take(configurations), std::mem::take(open));
         let was_given_up = configurations.is_empty();
-        let mut kept: Vec<OnlineConfig<M::State>> = Vec::new();
+        let mut kept: Vec<OnlineConfig<M::Reached>> = Vec::new();
         let mut steps = 64 * self.configurations_max;
         let mut is_overfull = false;
         for mut configuration in configurations {
             match configuration.placed.iter().position(|&(placed, _)| placed == call) {
                 Some(place) => {
                     let (_, mut found) = configuration.placed.remove(place);
-                    if self.model.apply(&mut found, &self.values, &due) {
+                    if self.model.step(&mut found, &self.values, &due) {
                         keep(&mut kept, configuration);
                     }
                 }
@@ -298,10 +324,10 @@ impl<M: Model> OnlineCheck<M> {
     /// the steps run out.
     fn place(
         &self,
-        from: OnlineConfig<M::State>,
+        from: OnlineConfig<M::Reached>,
         (call, due): (CallId, &Operation),
         open: &[CallId],
-        kept: &mut Vec<OnlineConfig<M::State>>,
+        kept: &mut Vec<OnlineConfig<M::Reached>>,
         steps: &mut usize,
     ) -> bool {
         let mut tried = vec![(from.sketch(), from)];
@@ -323,7 +349,7 @@ impl<M: Model> OnlineCheck<M> {
                 }
             }
             let mut after = here;
-            if self.model.apply(&mut after.state, &self.values, due) {
+            if self.model.step(&mut after.state, &self.values, due) {
                 keep(kept, after);
             }
         }
@@ -333,10 +359,10 @@ impl<M: Model> OnlineCheck<M> {
     /// Returns `here` after `other` takes effect, if that can matter.
     fn before_due(
         &self,
-        here: &OnlineConfig<M::State>,
+        here: &OnlineConfig<M::Reached>,
         other: CallId,
         open: &[CallId],
-    ) -> Option<OnlineConfig<M::State>> {
+    ) -> Option<OnlineConfig<M::Reached>> {
         let Open { operation, is_lost } = self.calls[other.0 as usize].expect("it is in flight");
         // A generated identifier is known only from the response. Identifiers are unordered, so placing the operation
         // at its return is early enough.
@@ -356,7 +382,7 @@ impl<M: Model> OnlineCheck<M> {
             return None;
         }
         let mut after = here.clone();
-        if !self.model.apply(&mut after.state, &self.values, &operation) {
+        if !self.model.step(&mut after.state, &self.values, &operation) {
             return None;
         }
         if is_lost {
@@ -380,7 +406,7 @@ impl<M: Model> OnlineCheck<M> {
     fn forget_used(&mut self, call: CallId) {
         let open = self.calls[call.0 as usize].expect("what is lost is open");
         let object = self.objects.get_mut(open.operation.op.key());
-        let is_used = |configuration: &OnlineConfig<M::State>| configuration.used.binary_search(&call).is_ok();
+        let is_used = |configuration: &OnlineConfig<M::Reached>| configuration.used.binary_search(&call).is_ok();
         if object.configurations.is_empty() || object.configurations.iter().all(is_used) {
             for configuration in &mut object.configurations {
                 configuration.used.retain(|&used| used != call);

@@ -7,6 +7,7 @@ use crate::fleet::sharding::{JOB_TIME, ShardingArgs, short_hash};
 use crate::shared::args::MEMORY_LEAST;
 use crate::terminal::options::Global;
 use crate::terminal::output;
+use checker::sort;
 use clap::Args;
 use serde_json::{Value, json};
 use squall_base::shell::quote;
@@ -171,7 +172,7 @@ fn write_merge_script(program: &str, folder: &str) -> String {
 fn fail_job_on(codes: impl Iterator<Item = u8>) -> Value {
     let mut codes: Vec<u8> = codes.chain([exit::USAGE]).chain(NO_PROGRAM).collect();
     // The API refuses them in any other order.
-    codes.sort_unstable();
+    sort::ascending(&mut codes);
     json!({
         "rules": [
             // An eviction does not count as a failure. The first rule that matches decides.

@@ -9,6 +9,7 @@ use crate::terminal::options::{Global, OutputFormat};
 use crate::terminal::output::{self, layout};
 use checker::models::MODELS;
 use checker::properties::{PROPERTIES, PropertyInfo};
+use checker::sort;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 use simulator::FaultClass;
@@ -198,7 +199,9 @@ fn list_settings(global: &Global, fold: bool) -> Vec<Item> {
     let item = |key: &SchemaKey| Item::new(&key.path, key.described());
     let mut items: Vec<Item> = others.into_iter().map(item).collect();
     // Keep each section together, with the keys outside any section first.
-    items.sort_by_key(|item| item.name.rsplit_once('.').map(|(section, _)| section.to_owned()));
+    sort::by_any_key(&mut items, |item| {
+        item.name.rsplit_once('.').map(|(section, _)| section.to_owned())
+    });
     let is_shared = |key: &&SchemaKey| fold && faults.iter().filter(|other| other.about == key.about).count() == kinds;
     let (shared, own): (Vec<_>, Vec<_>) = faults.iter().copied().partition(is_shared);
     let first_kind = shared.iter().take(shared.len() / kinds);

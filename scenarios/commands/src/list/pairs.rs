@@ -6,6 +6,7 @@
 use crate::error::{CliError, Done};
 use crate::terminal::options::Global;
 use crate::terminal::output::{self, layout};
+use checker::sort;
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use squall_base::exit;
@@ -222,7 +223,7 @@ impl<'a> Listing<'a> {
     fn text(&self, shown: usize) -> String {
         let all = self.groups.iter().flat_map(|group| &group.combinations);
         let mut pairs: Vec<&Combination<'_>> = all.filter(|one| one.names.len() == 2).collect();
-        pairs.sort_by_key(|pair| pair.runs);
+        sort::by_any_key(&mut pairs, |pair| pair.runs);
         if self.runs == 0 {
             let features: Vec<String> = self.features.iter().map(|name| joined(&[name])).collect();
             let excluded = section(["excluded", "because"], &pairs, usize::MAX, |pair| {

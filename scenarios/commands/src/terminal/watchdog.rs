@@ -3,6 +3,7 @@
 //! Commands with a verdict leave such runs behind and write their reports, well before this module would act.
 
 use crate::terminal::signals;
+use checker::sort;
 use squall_base::seed::format_seed;
 use squall_base::text::style::BAD;
 use squall_base::{atomic_file, plain};
@@ -55,7 +56,7 @@ fn look() {
 /// Returns a line for each run under way.
 pub(super) fn list_runs() -> Vec<String> {
     let mut runs = watchdog::under_way();
-    runs.sort_by_key(|run| run.seed);
+    sort::by_any_key(&mut runs, |run| run.seed);
     let describe = |run: &RunUnderWay| format!("{}, {}", name(run), run.position);
     runs.iter().map(describe).collect()
 }

@@ -38,6 +38,7 @@ use crate::system::{self, PlantedBug};
 use crate::verdict::Failure;
 use crate::watchdog::{self, Cut, Orders};
 use crate::{divergence, expectation, optimisation};
+use checker::sort;
 use squall_base::atomic_file;
 use squall_base::counts::{counted, grouped};
 use squall_base::{program, quantity};
@@ -195,7 +196,7 @@ impl Check {
             return Ok(());
         };
         let mut paths: Vec<PathBuf> = folder.flatten().map(|entry| entry.path()).collect();
-        paths.sort();
+        sort::ascending(&mut paths);
         let is_json = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "json");
         for path in paths.into_iter().filter(is_json) {
             let shown = path.display();

@@ -4,6 +4,7 @@ use crate::run::{RunOptions, RunReport, guarded_with_sink};
 use crate::scenario::Scenario;
 use crate::system::PlantedBug;
 use crate::verdict::{Failure, FailureKind};
+use checker::sort;
 use serde_json::Value;
 use simulator::{EventLine, TraceEvent, TraceSink};
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -73,7 +74,7 @@ fn suggest_cause(place: &str) -> Option<&'static str> {
     }
     let spell = |event: &Value, keeps: fn(&char) -> bool| {
         let mut letters: Vec<char> = event.to_string().chars().filter(keeps).collect();
-        letters.sort_unstable();
+        sort::ascending(&mut letters);
         letters
     };
     let is_spelt_alike = |keeps| spell(&one, keeps) == spell(&other, keeps);

@@ -8,6 +8,7 @@ use crate::workloads::client::ClientConfig;
 use crate::workloads::operator::OperatorConfig;
 use crate::workloads::script::{Script, ScriptConfig};
 use crate::workloads::{Actor, WorldOf};
+use checker::sort;
 use simulator::{
     ClientId, ClockConfig, ConfigError, DecisionSource, DigestAlgorithm, DiskConfig, Duration, FaultAction, Latency,
     LinkConfig, NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
@@ -186,7 +187,7 @@ fn replaced(plan: &[PlannedFault]) -> Vec<(Time, NodeId)> {
         _ => None,
     };
     let mut replaced: Vec<_> = plan.iter().filter_map(gone).collect();
-    replaced.sort_unstable();
+    sort::ascending(&mut replaced);
     replaced
 }
 

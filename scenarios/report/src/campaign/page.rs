@@ -3,6 +3,7 @@
 use crate::campaign;
 use crate::campaign::night::describe_status;
 use crate::html::{STYLE, escape, pair_map};
+use checker::sort;
 use serde::Serialize;
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
@@ -240,7 +241,9 @@ impl CampaignReport {
             .to_owned();
         // Open failures come first, newest first.
         let mut failures: Vec<&FailureRow> = self.failures.iter().collect();
-        failures.sort_by_key(|failed| (failed.now == FailureStatus::Passes, std::cmp::Reverse(failed.found)));
+        sort::by_any_key(&mut failures, |failed| {
+            (failed.now == FailureStatus::Passes, std::cmp::Reverse(failed.found))
+        });
         for failed in failures {
             let mood = if failed.now == FailureStatus::Passes {
                 "good"

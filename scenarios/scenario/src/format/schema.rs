@@ -105,6 +105,7 @@ impl Form {
         }
     }
 
+    #[inline]
     fn schema(&self) -> Value {
         match self {
             Self::Text => json!({ "type": "string" }),
@@ -144,6 +145,7 @@ impl Form {
     }
 }
 
+#[inline]
 fn rate_schema(otherwise: &str) -> Value {
     json!({ "type": "string", "pattern": format!("^( *[0-9]+ */ *[0-9]+ *| *[0-9]+(\\.[0-9]+)? *(ppm|%) *{otherwise})$") })
 }
@@ -289,6 +291,8 @@ fn watch_node(node: &mut TomlNode, record: &KeyRecorder) {
 }
 
 /// The format as a JSON Schema.
+// Inline, with its helpers, so that only a program that prints the schema compiles this code.
+#[inline]
 pub fn json_schema(known: &KnownNames) -> Value {
     let keys = keys(known);
     let mut top = object(&keys, "");
@@ -328,6 +332,7 @@ pub fn json_schema(known: &KnownNames) -> Value {
     top
 }
 
+#[inline]
 fn section_schema(keys: &[SchemaKey], section: &str) -> Value {
     let prefix = format!("{section}.");
     let mut schema = object(keys, &prefix);
@@ -344,6 +349,7 @@ fn section_schema(keys: &[SchemaKey], section: &str) -> Value {
 }
 
 /// Builds an object schema from the keys directly under `prefix`.
+#[inline]
 fn object(keys: &[SchemaKey], prefix: &str) -> Value {
     let own = keys.iter().filter_map(|key| {
         let name = key.path.strip_prefix(prefix)?;

@@ -2,6 +2,7 @@
 
 use super::{Finding, Trial};
 use serde::Serialize;
+use squall_engine::checker::sort;
 use squall_engine::recovery::RECOVERS;
 use squall_engine::run::LINEARIZABLE;
 use squall_engine::system::PlantedBug;
@@ -110,7 +111,7 @@ pub fn median_of_medians<'a>(reports: impl IntoIterator<Item = &'a BugReport>) -
         Quantile::MoreThan(value) => (true, value),
     };
     let mut medians: Vec<Quantile> = reports.into_iter().filter_map(|report| report.cpu_us(50)).collect();
-    medians.sort_by_key(place);
+    sort::by_any_key(&mut medians, place);
     medians.get(medians.len().div_ceil(2).checked_sub(1)?).copied()
 }
 
@@ -121,7 +122,7 @@ fn found(trials: &[Trial]) -> impl DoubleEndedIterator<Item = &Finding> {
 /// Computes a nearest-rank quantile, ranking censored trials after all others.
 fn quantile(trials: &[Trial], percent: usize, of: impl Fn(&Trial) -> u64) -> Option<Quantile> {
     let mut values: Vec<(bool, u64)> = trials.iter().map(|trial| (trial.found.is_none(), of(trial))).collect();
-    values.sort_unstable();
+    sort::ascending(&mut values);
     let rank = (values.len() * percent).div_ceil(100).max(1);
     values.get(rank - 1).map(|(censored, value)| match censored {
         true => Quantile::MoreThan(*value),

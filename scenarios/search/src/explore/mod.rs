@@ -23,6 +23,7 @@ pub use search::{Search, Strategy};
 use crate::stuck::replace_thread;
 use simulator::Stream;
 use squall_base::clock::Stopwatch;
+use squall_engine::checker::sort;
 use squall_engine::run::RunOptions;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::PlantedBug;
@@ -237,7 +238,7 @@ impl Generation {
         // These came after a batch that was cut off, which must not hide their failures.
         ended.into_values().all(goes_on);
         let mut unfinished = crew.into_unfinished();
-        unfinished.sort_by_key(|left| left.job);
+        sort::by_any_key(&mut unfinished, |left| left.job);
         Remainder {
             unfinished: unfinished.into_iter().map(|left| left.map(first)).collect(),
             is_crippled,

@@ -6,6 +6,7 @@ use crate::subject::Subject;
 use crate::sweep::SweepReport;
 use crate::sweep::merge::in_turn;
 use squall_base::exit;
+use squall_engine::checker::sort;
 use squall_engine::scenario::Scenario;
 use squall_engine::verdict::FailureKind;
 
@@ -29,7 +30,7 @@ pub fn merge_batches(
 ) -> (Vec<Subject>, SweepReport) {
     let has_run = |(_, report): &&(usize, SweepReport)| report.scenarios[0].runs > 0;
     let mut ran: Vec<usize> = reports.iter().filter(has_run).map(|(place, _)| *place).collect();
-    ran.sort_unstable();
+    sort::ascending(&mut ran);
     ran.dedup();
     let subjects: Vec<Subject> = ran.iter().map(|place| subjects[*place].clone()).collect();
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();

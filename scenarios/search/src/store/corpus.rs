@@ -7,6 +7,7 @@ use crate::store::{failures, files};
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
 use squall_engine::capsule::{Capsule, Expectation, Outcome, compare};
+use squall_engine::checker::sort;
 use squall_engine::run::RunOptions;
 use std::fmt::Write as _;
 use std::fs;
@@ -52,7 +53,7 @@ pub fn read_entries(dir: &Path) -> Result<Vec<CorpusEntry>, LoadError> {
             paths.push(path);
         }
     }
-    paths.sort();
+    sort::ascending(&mut paths);
     let read = |path: PathBuf| {
         let capsule = files::read_capsule(&path)?;
         Ok(CorpusEntry { path, capsule })

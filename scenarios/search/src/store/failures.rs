@@ -5,6 +5,7 @@ use crate::store::draft::Draft;
 use crate::store::files;
 use squall_base::file_error::FileError;
 use squall_engine::capsule::Capsule;
+use squall_engine::checker::sort;
 use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -104,7 +105,7 @@ pub fn file_of(path: PathBuf) -> Result<PathBuf, String> {
 fn failures_in(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut files: Vec<PathBuf> = entries.filter_map(|entry| find_best_file(&entry.path())).collect();
-    files.sort_unstable();
+    sort::ascending(&mut files);
     files
 }
 

@@ -10,6 +10,7 @@ use crate::store::trace::{Length, TraceReader};
 use simulator::TraceEvent;
 use simulator::trace::events::{Append, TypedEvent as _};
 use simulator::trace::format::Trace;
+use squall_engine::checker::sort;
 use squall_engine::run::RunOptions;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
@@ -101,7 +102,7 @@ impl TracePart {
         header.scenario += &format!(" (the last part, from event {first})");
         let mut events = window.into_events();
         events.extend(verdicts);
-        events.sort_by_key(|event| event.seq);
+        sort::by_any_key(&mut events, |event| event.seq);
         Ok(Self {
             trace: Trace { header, events, footer },
             whole_from: Some(first),

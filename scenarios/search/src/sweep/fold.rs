@@ -7,6 +7,7 @@ use super::{Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport,
 use super::{concluded, is_enough};
 use crate::stuck::replace_thread;
 use squall_base::clock::Stopwatch;
+use squall_engine::checker::sort;
 use squall_engine::verdict::Failure;
 use squall_engine::watchdog::{Crew, News, Orders, Unfinished};
 use std::collections::{BTreeMap, BTreeSet};
@@ -275,7 +276,7 @@ impl<'a> Fold<'a> {
 
     /// Names the runs of unfinished jobs, in job order.
     fn name_runs(&self, mut jobs: Vec<Unfinished<u64>>) -> Vec<UnfinishedRun> {
-        jobs.sort_by_key(|unfinished| unfinished.job);
+        sort::by_any_key(&mut jobs, |unfinished| unfinished.job);
         let name = |unfinished: Unfinished<u64>| {
             let Job { scenario, seed_index } = self.rota.look_up(unfinished.job);
             UnfinishedRun {

@@ -3,6 +3,7 @@
 //! Jobs come in *rounds*. In each, a scenario has as many consecutive seeds as its share says, spread evenly over the
 //! round. With equal shares that is seed by seed through all scenarios.
 
+use squall_engine::checker::sort;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::{self, SHARE_MAX};
 use std::sync::Arc;
@@ -48,7 +49,7 @@ impl Rota {
         }
         // Each scenario is late by another fraction of its interval, or those with one turn would all come together.
         let place = |turn: &Turn| (turn.before * scenarios as u64 + turn.scenario as u64) * (1 << 20) / turn.share;
-        turns.sort_by_key(place);
+        sort::by_any_key(&mut turns, place);
         Self(turns.into())
     }
 

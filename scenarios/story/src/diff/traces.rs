@@ -4,6 +4,7 @@ use crate::diff::states::StateDifference;
 use crate::diff::{DETAIL, DiffResult, LISTED, cut};
 use crate::timeline::{cut_short, place};
 use serde_json::{Map, Value, json};
+use similar::algorithms::{Capture, Compact, Replace, myers};
 use simulator::trace::format::{Reader, TraceError, TraceFooter, TraceHeader};
 use simulator::{DigestAlgorithm, TraceEvent};
 use squall_base::text::style::Style;
@@ -312,7 +313,10 @@ fn compare_lines(name: &str, one: &[String], other: &[String]) -> Vec<(String, V
     let mut changed = Vec::new();
     for start in (0..one.len().max(other.len())).step_by(BLOCK) {
         let block = |lines: &[String]| start.min(lines.len())..(start + BLOCK).min(lines.len());
-        for edit in similar::capture_diff(similar::Algorithm::Myers, one, block(one), other, block(other)) {
+        // `similar::capture_diff` does the same, but compiles all six of its algorithms.
+        let mut edits = Compact::new(Replace::new(Capture::new()), one, other);
+        let Ok(()) = myers::diff(&mut edits, one, block(one), other, block(other));
+        for edit in edits.into_inner().into_inner().into_ops() {
             let (tag, mut old, mut new) = edit.as_tag_tuple();
             while tag != similar::DiffTag::Equal
                 && let (old, new) = (old.next(), new.next())

@@ -7,6 +7,7 @@ use super::suspects::{Suspects, has_text};
 use crate::chronicle::Chronicle;
 use crate::timeline::Row;
 use crate::values;
+use checker::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use simulator::trace::StateChange;
@@ -151,7 +152,7 @@ pub(crate) fn describe_group(changes: &[&Change]) -> String {
     };
     let mut keys: Vec<&str> = rests.iter().map(|rest| rest.trim_matches(['[', ']'])).collect();
     // A list loses its items from the end.
-    keys.sort_by_key(|key| key.parse::<u64>().ok());
+    sort::by_any_key(&mut keys, |key| key.parse::<u64>().ok());
     let verb = if is_added { "added" } else { "removed" };
     match keys[..] {
         [first, .., last] if keys.len() > NAMED_MAX => {

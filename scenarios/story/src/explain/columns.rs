@@ -6,6 +6,7 @@ use super::{Row, Scene};
 use crate::chronicle::{Chronicle, Event};
 use crate::timeline::life::Life;
 use crate::timeline::state::{DisplayStatus, NodeState, ReportedState, RoleName};
+use checker::sort;
 use serde::Serialize;
 use simulator::trace::events::TracedRole;
 use std::collections::{BTreeMap, BTreeSet};
@@ -176,7 +177,9 @@ impl Letters {
 /// Returns a two-line legend of the letters and marks in use.
 fn legend(tells: ReportedState, letters: &Letters, used: &BTreeSet<(String, String)>) -> Vec<String> {
     let mut stands: Vec<&(String, String)> = used.iter().filter(|(_, about)| !about.is_empty()).collect();
-    stands.sort_by_key(|(letter, _)| (letters.place(letter), letter.to_lowercase()));
+    sort::by_any_key(&mut stands, |(letter, _)| {
+        (letters.place(letter), letter.to_lowercase())
+    });
     let number = match tells {
         ReportedState {
             roles: true,

@@ -3,6 +3,7 @@
 use super::narrative::Narrative;
 use super::sentences::Sentence;
 use super::{Row, Scene};
+use checker::sort;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -41,7 +42,7 @@ pub(crate) fn list_terse(told: &Narrative, lines: usize) -> BTreeSet<Row> {
 /// Returns the steps that fit in `lines`, in order. Of equal weights the later step stays.
 pub(crate) fn fit(scene: &Scene<'_>, told: &Narrative, focus: Row, lines: usize) -> Vec<Row> {
     let mut ranked: Vec<Row> = told.steps.keys().copied().collect();
-    ranked.sort_by_key(|root| (told.steps[root], Reverse(*root)));
+    sort::by_any_key(&mut ranked, |root| (told.steps[root], Reverse(*root)));
     let (mut kept, mut used, mut misses) = (BTreeSet::new(), 0, 0);
     let mut syncs = Vec::new();
     for root in ranked {

@@ -9,6 +9,7 @@ use super::past::Past;
 use super::phrases;
 use super::steps::{Steps, listed};
 use crate::timeline::Row;
+use checker::sort;
 use simulator::trace::events::Recovered;
 use std::collections::BTreeSet;
 
@@ -77,7 +78,7 @@ fn compare_restored(past: Past<'_>, taken: Row, restored: Row) -> Option<String>
     let ((applied, before), (its_applied, after)) = (read(taken)?, read(restored)?);
     let mut changes = compare_states(&before, &after);
     (applied == its_applied && !changes.is_empty()).then_some(())?;
-    changes.sort_by_key(|change| !change.is_backward());
+    sort::by_any_key(&mut changes, |change| !change.is_backward());
     let mut told: Vec<String> = changes
         .iter()
         .take(DIFFERENCES_MAX)

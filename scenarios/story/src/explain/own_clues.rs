@@ -8,6 +8,7 @@ use super::evidence::Evidence;
 use super::past::Past;
 use super::suspects::has_text;
 use crate::timeline::Row;
+use checker::sort;
 use serde_json::Value;
 use simulator::trace::{LogLevel, LogRecord, OwnEvent};
 use std::collections::{BTreeMap, BTreeSet};
@@ -122,7 +123,7 @@ fn find_rare_events(reports: &[Report]) -> Vec<Row> {
         }
     }
     let mut names: Vec<(usize, Row)> = names.into_values().collect();
-    names.sort_by_key(|(count, root)| (*count, std::cmp::Reverse(*root)));
+    sort::by_any_key(&mut names, |(count, root)| (*count, std::cmp::Reverse(*root)));
     names.into_iter().take(NAMES_MAX).map(|(_, root)| root).collect()
 }
 

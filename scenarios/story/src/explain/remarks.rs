@@ -11,6 +11,7 @@ use crate::chronicle::Chronicle;
 use crate::timeline::life::Life;
 use crate::timeline::state::{ActiveMembers, DisplayStatus, RoleName, term_at};
 use crate::timeline::{faults, first_schema};
+use checker::sort;
 use std::collections::BTreeMap;
 
 /// The most names of roles that are compared. A trace is untrusted, and may have any number.
@@ -74,7 +75,7 @@ pub(crate) fn remarks(scene: &Scene<'_>, focus: Row, told: &Narrative) -> Vec<St
 fn configurations(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let sorted = |nodes: &[u64]| {
         let mut nodes = nodes.to_vec();
-        nodes.sort_unstable();
+        sort::ascending(&mut nodes);
         nodes
     };
     let mut of_nodes: BTreeMap<[Vec<u64>; 3], (&ActiveMembers, Vec<usize>)> = BTreeMap::new();

@@ -8,6 +8,7 @@ use super::{Explanation, phrases};
 use crate::chronicle::Chronicle;
 use crate::timeline::{Row, Timeline};
 use crate::values;
+use checker::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use simulator::trace::LogRecord;
@@ -105,7 +106,7 @@ fn tabulate(timeline: &Chronicle, root: Row) -> Vec<IngredientColumn> {
     columns.retain(|column| column.cells.iter().flatten().any(|cell| cell != "empty"));
     if columns.len() > FIELDS_MAX {
         // What all nodes agree on is the least likely to explain a failure.
-        columns.sort_by_key(|column| {
+        sort::by_any_key(&mut columns, |column| {
             let mut cells = column.cells.iter().flatten();
             let first = cells.next();
             cells.all(|cell| Some(cell) == first)
@@ -241,8 +242,8 @@ fn count_equal<R>(items: impl Iterator<Item = (R, String)>) -> Vec<(R, String)> 
 fn keep_first_by<R: Ord>(items: Vec<(R, String)>, most: usize) -> (Vec<String>, usize) {
     let more = items.len().saturating_sub(most);
     let mut items: Vec<_> = items.into_iter().enumerate().collect();
-    items.sort_by(|(_, (one, _)), (_, (other, _))| one.cmp(other));
+    sort::by(&mut items, &|(_, (one, _)), (_, (other, _))| one.cmp(other));
     items.truncate(most);
-    items.sort_by_key(|(place, _)| *place);
+    sort::by_any_key(&mut items, |(place, _)| *place);
     (items.into_iter().map(|(_, (_, text))| text).collect(), more)
 }

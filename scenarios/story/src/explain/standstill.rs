@@ -8,6 +8,7 @@ use super::past::Past;
 use super::phrases;
 use super::steps::listed;
 use crate::timeline::Row;
+use checker::sort;
 use squall_base::text::grouped;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,7 +33,7 @@ pub(crate) fn find(past: Past<'_>, healed: Option<Row>, told: &mut Narrative) ->
     }
     let since = healed.map_or("in the run", |_| "since the faults ended");
     let mut kinds: Vec<(String, Vec<Row>)> = kinds.into_iter().map(|((_, shape), steps)| (shape, steps)).collect();
-    kinds.sort_by_key(|(_, steps)| Reverse(steps.len()));
+    sort::by_any_key(&mut kinds, |(_, steps)| Reverse(steps.len()));
     let (mut repeated, mut shapes) = (BTreeSet::new(), BTreeSet::new());
     for (shape, steps) in kinds {
         let last = steps[steps.len() - 1];
@@ -87,7 +88,7 @@ fn compare_fields(past: Past<'_>, middle: u64, told: &mut Narrative) {
         }
     }
     let mut fields: Vec<(String, (usize, Row))> = fields.into_iter().collect();
-    fields.sort_by_key(|(_, (count, _))| Reverse(*count));
+    sort::by_any_key(&mut fields, |(_, (count, _))| Reverse(*count));
     let (still, moving): (Vec<_>, Vec<_>) = fields
         .into_iter()
         .partition(|(_, (_, last))| past.event(*last).t < middle);

@@ -8,6 +8,7 @@
 use super::ExportError;
 use crate::timeline::{Timeline, operations};
 use checker::history::{Atom, History, Operation, Output, Value};
+use checker::sort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 
@@ -26,7 +27,7 @@ pub(crate) fn write(timeline: &Timeline<'_>, key: Option<&str>, out: &mut dyn Wr
             lines.push((end.0, end.1, completed(&history, &operation)));
         }
     }
-    lines.sort_by_key(|(time, phase, _)| (*time, *phase));
+    sort::by_any_key(&mut lines, |(time, phase, _)| (*time, *phase));
     writeln!(out, "[")?;
     for (index, (time, _, line)) in lines.into_iter().enumerate() {
         writeln!(out, " {{{line}, :time {time}, :index {index}}}")?;
@@ -53,7 +54,7 @@ fn chosen(history: &History, key: Option<&str>) -> Result<Atom, ExportError> {
     };
     let names = || {
         let mut names: Vec<String> = keys.iter().map(name).collect();
-        names.sort();
+        sort::ascending(&mut names);
         names
     };
     match (key, keys.first()) {

@@ -8,6 +8,7 @@ use super::{Row, Timeline};
 use crate::chronicle::{Chronicle, Event};
 use crate::values;
 use checker::history::{self, History, Op, Output};
+use checker::sort;
 use serde_json::Value;
 use simulator::TraceEvent;
 use simulator::trace::events::{HistoryChecked, HistoryVerdict};
@@ -83,7 +84,9 @@ pub fn operations(timeline: &Timeline<'_>) -> Operations {
 /// Like [`operations`].
 pub(crate) fn list_operations(timeline: &Chronicle) -> Operations {
     let mut list = paired(timeline);
-    list.sort_by_key(|operation| (timeline.events[operation.call].t, operation.process, operation.call));
+    sort::by_any_key(&mut list, |operation| {
+        (timeline.events[operation.call].t, operation.process, operation.call)
+    });
     let mut found = Operations {
         list,
         ..Operations::default()
@@ -95,7 +98,9 @@ pub(crate) fn list_operations(timeline: &Chronicle) -> Operations {
 /// Returns the trace's history, or `None` if it has no operation that a history can represent.
 pub fn history(timeline: &Timeline<'_>) -> Option<History> {
     let mut list = paired(&timeline.chronicle);
-    list.sort_by_key(|operation| (timeline.events[operation.call].t, operation.process, operation.call));
+    sort::by_any_key(&mut list, |operation| {
+        (timeline.events[operation.call].t, operation.process, operation.call)
+    });
     let mut history = History::new();
     for operation in &list {
         let event = timeline.events[operation.call];

@@ -12,6 +12,7 @@ use super::remarks::list_remarks;
 use crate::chronicle::{Chronicle, Event};
 use crate::timeline::Row;
 use crate::timeline::operations::OperationStatus;
+use checker::sort;
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 use serde_json::{Value, json};
 use std::cell::Cell;
@@ -199,7 +200,7 @@ impl<'a> Data<'a> {
             let all = side.contents.bands.iter();
             bands.extend(all.filter_map(|band| Some((side.place(side.rows.exactly(band.row)?), number, band))));
         }
-        bands.sort_by_key(|(place, ..)| *place);
+        sort::by_any_key(&mut bands, |(place, ..)| *place);
         bands.into_iter().map(|(place, side, band)| {
             let label = shortened(band.label.clone(), LABEL_MAX);
             let label = if side == 0 { label } else { format!("{label} {PRIME}") };
@@ -218,7 +219,7 @@ impl<'a> Data<'a> {
             let seen = all.filter(|operation| inside(operation.call) || operation.returned.is_some_and(inside));
             operations.extend(seen.map(|operation| (number, operation)));
         }
-        operations.sort_by_key(|(side, operation)| time(*side, operation.call));
+        sort::by_any_key(&mut operations, |(side, operation)| time(*side, operation.call));
         operations.into_iter().map(move |(side, operation)| {
             let outcome = match operation.outcome {
                 OperationStatus::Answered => 0,

@@ -10,6 +10,7 @@ mod tests;
 use crate::features::Feature;
 use crate::run::RunReport;
 use crate::scenario::Scenario;
+use checker::sort;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
@@ -78,7 +79,7 @@ impl PairCounts {
     /// Counts `runs` runs that each had all of `names`.
     fn uniform(mut names: [Vec<Name>; 3], runs: u64) -> Self {
         for names in &mut names {
-            names.sort_unstable();
+            sort::ascending(names);
             names.dedup();
         }
         let features = names[0].len();

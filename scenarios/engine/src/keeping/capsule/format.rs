@@ -273,6 +273,8 @@ fn is_of(call: &Call, model: Model) -> bool {
 
 /// Returns the format's JSON Schema (draft 2020-12). It describes only the kind of each action and operation; the
 /// parser is stricter.
+// Inline, so that only a program that prints the schema compiles this code.
+#[inline]
 pub fn json_schema() -> Value {
     let count = json!({ "type": "integer", "minimum": 0 });
     let topics: Vec<&str> = Topic::ALL.iter().map(|(name, _)| *name).collect();

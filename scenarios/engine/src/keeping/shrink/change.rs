@@ -5,6 +5,7 @@ use crate::operation::Operation;
 use crate::scenario::{Choice, Damage};
 use crate::setup::Parameters;
 use crate::workloads::tasks::{Task, Tasks};
+use checker::sort;
 use simulator::{ClientId, CutId, DecisionScope, DiskFault, Duration, Endpoint, FaultAction, NodeId, Subject, Target};
 use std::sync::Arc;
 
@@ -158,7 +159,7 @@ fn interleaved(one: &Tasks, other: &Tasks) -> Tasks {
     };
     let mut all = begun(one);
     all.extend(begun(other));
-    all.sort_by_key(|(time, _)| *time);
+    sort::by_any_key(&mut all, |(time, _)| *time);
     let mut before = Duration::ZERO;
     let tasks = all.into_iter().map(|(time, operation)| {
         let pause = Duration(time.0 - before.0);

@@ -8,8 +8,8 @@ use super::effort::Effort::{self, Coarse, Fine, Medium};
 use super::settings::{plainer, quieter, sooner_snapshots};
 use crate::capsule::{Capsule, ScheduledFault};
 use crate::setup::Parameters;
+use checker::sort;
 use simulator::{Duration, FaultAction, Subject, Time};
-use std::collections::BTreeSet;
 
 /// How a pass generates candidates.
 #[derive(Clone, Copy)]
@@ -171,7 +171,7 @@ fn much_shorter(capsule: &Capsule) -> Vec<Capsule> {
 /// Drops all decisions, or all decisions of one topic.
 fn fewer_topics(capsule: &Capsule) -> Vec<Capsule> {
     let decisions = capsule.run_plan.decisions.iter();
-    let topics: BTreeSet<_> = decisions.map(|(subject, ..)| subject.topic).collect();
+    let topics = sort::distinct(decisions.map(|(subject, ..)| subject.topic));
     let all = (!topics.is_empty()).then(|| with_decisions(capsule, |_| false));
     let of = |topic| with_decisions(capsule, |subject| subject.topic != topic);
     all.into_iter().chain(topics.into_iter().map(of)).collect()
@@ -179,7 +179,9 @@ fn fewer_topics(capsule: &Capsule) -> Vec<Capsule> {
 
 /// Drops all decisions of one subject: a topic on one link or endpoint.
 fn fewer_subjects(capsule: &Capsule) -> Vec<Capsule> {
-    let subjects: BTreeSet<Subject> = capsule.run_plan.decisions.iter().map(|(subject, ..)| subject).collect();
+    // Decisions are in the order of their subjects.
+    let mut subjects: Vec<Subject> = capsule.run_plan.decisions.iter().map(|(subject, ..)| subject).collect();
+    subjects.dedup();
     let of = |gone| with_decisions(capsule, |subject| subject != gone);
     subjects.into_iter().take(64).map(of).collect()
 }
@@ -196,7 +198,7 @@ fn fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
 fn fewer_clients(capsule: &Capsule) -> Vec<Capsule> {
     let clients = Parameters::new(&capsule.scenario, 0).clients;
     let mut order: Vec<u16> = (0..clients).collect();
-    order.sort_by_key(|client| capsule.run_plan.tasks_of(*client).tasks.len());
+    sort::by_any_key(&mut order, |client| capsule.run_plan.tasks_of(*client).tasks.len());
     order
         .into_iter()
         .filter_map(|client| without_client(capsule, client))
@@ -226,7 +228,7 @@ fn sooner(capsule: &Capsule) -> Vec<Capsule> {
     };
     let mut candidates: Vec<Capsule> = [(1, 4), (1, 2), (3, 4), (7, 8)].map(scaled).into();
     let mut before = 0;
-    let times: BTreeSet<u64> = capsule.run_plan.faults.iter().map(|strike| strike.at.0).collect();
+    let times = sort::distinct(capsule.run_plan.faults.iter().map(|strike| strike.at.0));
     for at in times.into_iter().take(64) {
         for by in [(1, 1), (1, 2), (1, 4)] {
             let less = part(at - before, by);
@@ -312,7 +314,7 @@ fn crashes_at_disk(capsule: &Capsule) -> Vec<Capsule> {
                         };
                         *strike = ScheduledFault { at, after: 0, action };
                     }
-                    capsule.run_plan.faults.sort_by_key(|strike| strike.at);
+                    sort::by_any_key(&mut capsule.run_plan.faults, |strike| strike.at);
                 }));
             }
         }

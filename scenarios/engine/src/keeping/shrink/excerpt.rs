@@ -7,7 +7,7 @@
 use super::change::without_client;
 use super::cuts::{CHAOS_MIN, changed};
 use crate::capsule::{Capsule, ends_a_fault};
-use std::collections::BTreeSet;
+use checker::sort;
 
 /// An excerpt begins with one of this many last faults.
 const LAST_FAULTS: usize = 5;
@@ -24,7 +24,7 @@ pub(super) fn excerpts(capsule: &Capsule) -> Vec<Excerpt> {
     let (size, end) = (capsule.size(), capsule.outcome.end.max(1));
     let faults = capsule.run_plan.faults.iter();
     let onsets = faults.filter(|fault| !ends_a_fault(&fault.action));
-    let onsets: BTreeSet<u64> = onsets.map(|fault| fault.at.0).collect();
+    let onsets = sort::distinct(onsets.map(|fault| fault.at.0));
     let timeouts = |quarters: u64| (timeout / 4).saturating_mul(quarters);
     let mut excerpts = Vec::new();
     for from in onsets.into_iter().rev().take(LAST_FAULTS) {
@@ -45,7 +45,7 @@ pub(super) fn excerpts(capsule: &Capsule) -> Vec<Excerpt> {
             }));
         }
     }
-    excerpts.sort_by_key(|excerpt| excerpt.events);
+    sort::by_any_key(&mut excerpts, |excerpt| excerpt.events);
     excerpts
 }
 
@@ -53,10 +53,10 @@ pub(super) fn excerpts(capsule: &Capsule) -> Vec<Excerpt> {
 /// apart. The operator speeds up too. Times are in nanoseconds.
 pub fn excerpt(capsule: &Capsule, from: u64, lead: u64, gap: u64) -> Capsule {
     let times = capsule.run_plan.faults.iter().map(|fault| fault.at.0);
-    let times: BTreeSet<u64> = times.filter(|at| *at >= from).collect();
+    let times = sort::distinct(times.filter(|at| *at >= from));
     let moved = |time: u64| {
         let (mut old, mut new) = (from.min(time), from.min(time).min(lead));
-        for &next in times.range(..time).chain([&time]) {
+        for &next in times.iter().take_while(|at| **at < time).chain([&time]) {
             (old, new) = (next, new + (next - old).min(gap));
         }
         new

@@ -8,6 +8,7 @@ use crate::run_plan::RunPlan;
 use crate::scenario;
 use crate::verdict::Failure;
 use crate::watchdog::{Crew, Hand, News, Orders};
+use checker::sort;
 use simulator::{DecisionSource, Decisions};
 use squall_base::clock::Stopwatch;
 use std::collections::BTreeMap;
@@ -78,7 +79,8 @@ impl Variant {
         } = &self.capsule.run_plan;
         let mut bytes = self.capsule.scenario.to_toml().into_bytes();
         let inputs = (faults, losses, clients, orders, damageable, flips);
-        serde_json::to_writer(&mut bytes, &inputs).expect("a run plan can be written");
+        // As a capsule is written, so that the serializers are compiled once.
+        serde_json::to_writer_pretty(&mut bytes, &inputs).expect("a run plan can be written");
         let mut hasher = Xxh3Default::new();
         hasher.update(&bytes);
         (self.seed, std::mem::discriminant(&self.chance)).hash(&mut hasher);
@@ -148,7 +150,7 @@ impl Pool<'_> {
     /// Finds the first candidate that fails with the signature and costs less than `than`.
     pub(crate) fn first(&mut self, variants: &[Variant], than: u64, most: u64) -> BatchResult {
         let mut counting = self.all(variants, than, most, true);
-        counting.sort_by_key(|(index, _)| *index);
+        sort::by_any_key(&mut counting, |(index, _)| *index);
         let taken = counting.into_iter().next();
         let attempts = taken.as_ref().map_or(variants.len(), |(index, _)| index + 1) as u64;
         BatchResult {

@@ -8,6 +8,7 @@
 use super::change::{name_mut, rename_action, span_of, without_client, without_node};
 use super::cuts::{CHAOS_MIN, changed};
 use crate::capsule::{Capsule, ScheduledFault, ends_a_fault};
+use checker::sort;
 use simulator::{CutId, Duration, Endpoint, FaultAction, NodeId, Stream, Target, Time};
 use std::sync::Arc;
 
@@ -126,7 +127,7 @@ impl Mixer {
                 action,
             }));
         }
-        faults.sort_by_key(|fault| fault.at);
+        sort::by_any_key(&mut faults, |fault| fault.at);
         faults
     }
 }

@@ -23,6 +23,7 @@ pub use trigger::{PendingAction, Triggers};
 
 use crate::scenario::{DurationRange, Fault, FaultExtras, FaultKind, Scenario, Target, When};
 use crate::setup::Parameters;
+use checker::sort;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
 
 /// Draws the fault plan of one run, sorted by time. Only actions that end a fault can fall after the fault phase.
@@ -45,7 +46,7 @@ pub fn attributed(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<(Pla
     {
         planner.numbered(number, fault, seed, Time(scenario.time.chaos_ns));
     }
-    planner.plan.sort_by_key(|(planned, _)| planned.at);
+    sort::by_any_key(&mut planner.plan, |(planned, _)| planned.at);
     planner.plan
 }
 

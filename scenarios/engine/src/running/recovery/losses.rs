@@ -6,6 +6,7 @@ use crate::scenario::{Assumptions, PermanentLoss};
 use crate::system::{Survivors, System};
 use crate::workloads::WorldOf;
 use crate::workloads::operator::RandomOperator;
+use checker::sort;
 use simulator::{CutId, FaultAction, NodeId, OneWay, Stream, Target};
 use std::collections::BTreeSet;
 
@@ -69,7 +70,7 @@ impl<'a, S: System> LossChooser<'a, S> {
         let mut stream = Stream::new(seed, "lasting", 0);
         let mut order: Vec<NodeId> = self.world.nodes().collect();
         stream.shuffle(&mut order);
-        order.sort_by_key(|node| !fallen.contains(node));
+        sort::by_any_key(&mut order, |node| !fallen.contains(node));
         let most = stream.range(0, order.len() as u64 - 1) as usize;
         let mut lost: Vec<NodeId> = Vec::new();
         for node in order {

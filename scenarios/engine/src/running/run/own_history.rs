@@ -6,6 +6,7 @@ use crate::system::own_workload::{OperationRecord, OwnWorkload};
 use crate::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use crate::workloads::client::Client;
 use crate::workloads::history::ClientHistory;
+use checker::sort;
 use simulator::{ClientId, Step};
 
 impl<S: System> Run<'_, S> {
@@ -31,7 +32,7 @@ impl<S: System> Run<'_, S> {
         let clients = self.world.clients().filter_map(|id| self.world.client(id).client());
         let records = clients.flat_map(Client::history).filter(|record| !record.is_refused());
         let mut records: Vec<OperationRecord> = records.collect();
-        records.sort_by_key(|record| record.event);
+        sort::by_any_key(&mut records, |record| record.event);
         records
     }
 

@@ -4,6 +4,8 @@ use super::Position;
 use super::post::{Post, left_behind, lock};
 use squall_base::clock::WallWatch;
 use squall_base::threads;
+use std::any::Any;
+use std::marker::PhantomData;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
@@ -85,10 +87,37 @@ pub enum News<J, T> {
     Nothing,
 }
 
-enum Message<T> {
-    Done(T),
+/// Results travel without their type, so that the channel is compiled once and not for each kind of crew.
+enum Message {
+    Done(Box<dyn Any + Send>),
     /// The thread with this number has returned or panicked.
     Ended(usize),
+}
+
+// Not generic, and not inlined into what is: the channel's code stays in this crate.
+#[inline(never)]
+fn open_channel() -> (Outbox, Inbox) {
+    let (sender, receiver) = sync_channel(BACKLOG);
+    (Outbox(sender), Inbox(receiver))
+}
+
+#[derive(Clone)]
+struct Outbox(SyncSender<Message>);
+
+impl Outbox {
+    #[inline(never)]
+    fn send(&self, message: Message) {
+        let _ = self.0.send(message);
+    }
+}
+
+struct Inbox(Receiver<Message>);
+
+impl Inbox {
+    #[inline(never)]
+    fn receive(&self, patience: Duration) -> Option<Message> {
+        self.0.recv_timeout(patience).ok()
+    }
 }
 
 /// What a thread and its watcher share. Either the thread ends a job or the watcher takes it, never both.
@@ -110,10 +139,11 @@ pub struct Hand<J, T> {
     number: usize,
     desk: Arc<Mutex<Desk<J>>>,
     gate: Arc<Gate>,
-    sender: SyncSender<Message<T>>,
+    sender: Outbox,
+    results: PhantomData<fn(T)>,
 }
 
-impl<J, T> Hand<J, T> {
+impl<J, T: Send + 'static> Hand<J, T> {
     /// Returns whether the thread should take another job.
     pub fn is_wanted(&self) -> bool {
         let Gate { watch, time, is_closed } = &*self.gate;
@@ -133,13 +163,13 @@ impl<J, T> Hand<J, T> {
 
     /// Sends a result to the crew's caller, if it still listens.
     pub fn send(&self, result: T) {
-        let _ = self.sender.send(Message::Done(result));
+        self.sender.send(Message::Done(Box::new(result)));
     }
 }
 
 impl<J, T> Drop for Hand<J, T> {
     fn drop(&mut self) {
-        let _ = self.sender.send(Message::Ended(self.number));
+        self.sender.send(Message::Ended(self.number));
     }
 }
 
@@ -171,8 +201,8 @@ pub struct Crew<'a, J, T> {
     orders: Orders<'a>,
     work: Work<J, T>,
     gate: Arc<Gate>,
-    sender: SyncSender<Message<T>>,
-    receiver: Receiver<Message<T>>,
+    sender: Outbox,
+    receiver: Inbox,
     members: Vec<Member<J>>,
     hired: usize,
     /// When to look at the threads next, and when to leave them all, by the gate's watch.
@@ -187,7 +217,7 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> Crew<'a, J, T> {
     /// # Panics
     /// Panics if not even one can be started.
     pub fn start(orders: Orders<'a>, work: impl Fn(&Hand<J, T>) + Send + Sync + 'static) -> Self {
-        let (sender, receiver) = sync_channel(BACKLOG);
+        let (sender, receiver) = open_channel();
         let gate = Gate {
             watch: WallWatch::start(),
             time: orders.time,
@@ -226,6 +256,7 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> Crew<'a, J, T> {
                 desk: shared,
                 gate,
                 sender,
+                results: PhantomData,
             };
             lock(&hand.desk).post = Some(Post::enlist());
             work(&hand);
@@ -323,18 +354,20 @@ impl<J: Clone + Send + 'static, T: Send + 'static> Iterator for Crew<'_, J, T> {
             }
             let message = match self.members.is_empty() {
                 // A thread that was left may have sent results before.
-                true => Ok(self.receiver.try_recv().ok()?),
-                false => self.receiver.recv_timeout(TICK),
+                true => Some(self.receiver.receive(Duration::ZERO)?),
+                false => self.receiver.receive(TICK),
             };
             match message {
-                Ok(Message::Done(result)) => return Some(News::Done(result)),
-                Ok(Message::Ended(number)) => {
+                Some(Message::Done(result)) => {
+                    return Some(News::Done(*result.downcast().expect("a hand sends its crew's type")));
+                }
+                Some(Message::Ended(number)) => {
                     let index = self.members.iter().position(|member| member.number == number);
                     if let Some(Err(panic)) = index.map(|index| self.members.remove(index).thread.join()) {
                         std::panic::resume_unwind(panic);
                     }
                 }
-                Err(_) => return Some(News::Nothing),
+                None => return Some(News::Nothing),
             }
         }
     }

@@ -14,6 +14,7 @@ use checker::models::{
     AppendList, Bank, Collection, Counter, EventLog, KeyValue, Lock, ModelMismatch, Orders, Set, Transactions,
 };
 use checker::properties::Observation;
+use checker::sort;
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
@@ -91,7 +92,7 @@ impl ClientHistory {
 /// Builds a history from recorded operations, which may be in any order. Those that were refused are left out.
 pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> ClientHistory {
     recorded.retain(|operation| !operation.is_refused());
-    recorded.sort_by_key(|operation| (operation.call, operation.process));
+    sort::by_any_key(&mut recorded, |operation| (operation.call, operation.process));
     let mut history = History::new();
     history.set_clock(Clock::Nanoseconds);
     let mut order = Vec::with_capacity(recorded.len());
@@ -110,7 +111,7 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
         let place = by_offsets.as_ref().and_then(|places| places[number]).or(place);
         order.extend(place.map(|place| (place, id)));
     }
-    order.sort();
+    sort::ascending(&mut order);
     let order = order.into_iter().map(|(_, id)| id).collect();
     let events = recorded.iter().map(|operation| (operation.event, operation.end));
     ClientHistory {

@@ -7,6 +7,7 @@
 //! builds the checker's input, with the log order or that of an event log's `offsets`. `online` stops a run at the
 //! first impossible response.
 
+mod boxed_model;
 pub mod client;
 pub mod history;
 mod offsets;

@@ -28,10 +28,8 @@ pub(super) fn find_places(recorded: &[&OperationRecord]) -> Vec<Option<Place>> {
             logs.entry(key).or_default().add(call, answer, time);
         }
     }
-    let mut gaps: BTreeMap<Key, _> = logs
-        .iter()
-        .map(|(key, log)| (*key, log.list_gaps().into_iter()))
-        .collect();
+    let mut gaps = BTreeMap::new();
+    gaps.extend(logs.iter().map(|(key, log)| (*key, log.list_gaps().into_iter())));
     let find = |record: &&OperationRecord| {
         let (key, call) = as_call(record)?;
         let log = logs.get(&key)?;

@@ -5,13 +5,15 @@
 //! online checking continues without the log order, as long as it needs few configurations. Anything undecided is
 //! checked at the end of the run.
 
+use super::boxed_model::BoxedModel;
 use super::client::{Client, OperationRecord};
 use super::history::{CheckerOp, bank, is_query, output, owned_value};
 use crate::scenario;
 use checker::history::{History, Op, Output, Value};
-use checker::linearizability::{CallId, InOrder, OnlineCheck, OnlineVerdict};
+use checker::linearizability::{CallId, InOrder, OnlineCheck, OnlineVerdict, Steps};
 use checker::models::{AppendList, Collection, Counter, EventLog, KeyValue, Lock, Model, Orders, Set, Transactions};
 use checker::properties::Observation;
+use checker::sort;
 
 /// The maximum number of configurations kept per key when checking without the log order.
 const CONFIGURATIONS_MAX: usize = 256;
@@ -44,7 +46,7 @@ trait Follow {
     fn without_order(&self) -> Option<Box<dyn Follow>>;
 }
 
-impl<M: Model + Clone + 'static> Follow for InOrder<M> {
+impl<M: Steps + Clone + 'static> Follow for InOrder<M> {
     fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> usize {
         InOrder::invoke(self, client, time, op).index()
     }
@@ -70,12 +72,12 @@ impl<M: Model + Clone + 'static> Follow for InOrder<M> {
 }
 
 /// Checks a history by tracking all possible configurations.
-struct WithoutOrder<M: Model> {
+struct WithoutOrder<M: Steps> {
     check: OnlineCheck<M>,
     calls: Vec<CallId>,
 }
 
-impl<M: Model> WithoutOrder<M> {
+impl<M: Steps> WithoutOrder<M> {
     /// Creates the check and replays `history` into it.
     fn new(model: M, history: &History) -> Self {
         let mut follows = Self {
@@ -88,7 +90,7 @@ impl<M: Model> WithoutOrder<M> {
             events.push((operation.call, false, id));
             events.extend(operation.returned.map(|returned| (returned, true, id)));
         }
-        events.sort_unstable();
+        sort::ascending(&mut events);
         for (time, is_return, id) in events {
             let operation = history.operation(id);
             if is_return {
@@ -105,7 +107,7 @@ impl<M: Model> WithoutOrder<M> {
     }
 }
 
-impl<M: Model> Follow for WithoutOrder<M> {
+impl<M: Steps> Follow for WithoutOrder<M> {
     fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> usize {
         self.calls.push(self.check.invoke(client, time, op));
         self.calls.len() - 1
@@ -133,11 +135,12 @@ impl<M: Model> Follow for WithoutOrder<M> {
 impl Online {
     /// Creates a check for `clients` clients with an empty history.
     pub fn new(model: scenario::Model, clients: u16) -> Self {
-        fn follow<M: Model + Clone + 'static>(model: M) -> Box<dyn Follow> {
-            Box::new(InOrder::new(model))
+        fn follow(model: impl Model + 'static) -> Box<dyn Follow> {
+            Box::new(InOrder::new(BoxedModel::new(model)))
         }
-        let follows = match model {
-            scenario::Model::Kv | scenario::Model::Register => follow(KeyValue),
+        let follows: Box<dyn Follow> = match model {
+            // Most runs have this model, so it alone gets a check of its own.
+            scenario::Model::Kv | scenario::Model::Register => Box::new(InOrder::new(KeyValue)),
             scenario::Model::Counter => follow(Counter),
             scenario::Model::Set => follow(Set),
             scenario::Model::Queue => follow(Collection::Queue),

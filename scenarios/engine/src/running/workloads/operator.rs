@@ -7,6 +7,7 @@ use super::{ActorContext, Redirects};
 use crate::operation::{Operation, Reply};
 use crate::scenario::OrderMix;
 use crate::system::{Answer, Attempt, System};
+use checker::sort;
 use simulator::trace::events::{Order, Ordered};
 use simulator::{Duration, NodeId, Time, Topic};
 use std::collections::BTreeSet;
@@ -235,7 +236,7 @@ impl RandomOperator {
         voters.retain(|voter| there.contains(voter));
         let missing = self.voters.len() - voters.len();
         let mut others: Vec<u16> = there.into_iter().filter(|node| !voters.contains(node)).collect();
-        others.sort_by_key(|node| self.known.contains(node));
+        sort::by_any_key(&mut others, |node| self.known.contains(node));
         voters.extend(others.into_iter().take(missing));
         (missing > 0 && !voters.is_empty()).then_some(Operation::Change {
             voters,
@@ -283,7 +284,7 @@ impl RandomOperator {
     fn other_members<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut nodes = self.there(ctx);
         ctx.stream().shuffle(&mut nodes);
-        nodes.sort_by_key(|id| self.voters.contains(id));
+        sort::by_any_key(&mut nodes, |id| self.voters.contains(id));
         nodes.truncate(self.voters.len().max(usize::from(self.orders.min_voters)));
         Operation::Change {
             voters: nodes,

@@ -207,31 +207,28 @@ impl<'d> Section<'d> {
         example: &'static str,
         other: impl Fn(&TomlNode, &str, &str) -> Option<Result<T>>,
     ) -> Result<T> {
-        self.note(key, || {
-            let usual = known.iter().find(|(_, meaning)| *meaning == default);
-            let names = known.iter().map(|(name, _)| *name).collect();
-            let form = if example.is_empty() {
-                Form::Word(names)
-            } else {
-                Form::WordOr(names, example)
-            };
-            (form, usual.map_or_else(String::new, |(name, _)| (*name).to_owned()))
-        });
         let names: Vec<&str> = known.iter().map(|(name, _)| *name).collect();
+        let usual = known.iter().find(|(_, meaning)| *meaning == default);
+        self.note_word(key, &names, usual.map_or("", |(name, _)| name), example);
         self.one(key, default, |node, path| {
-            let word = text(node, path, &format!("\"{}\"", known[0].0))?;
-            if let Some((_, meaning)) = known.iter().find(|(name, _)| *name == word) {
-                return Ok(*meaning);
+            let word = text(node, path, &format!("\"{}\"", names[0]))?;
+            match names.iter().position(|name| *name == word) {
+                Some(place) => Ok(known[place].1),
+                None => {
+                    other(node, path, word).unwrap_or_else(|| Err(unknown_word_or(node, path, word, &names, example)))
+                }
             }
-            let listed = || {
-                names
-                    .iter()
-                    .copied()
-                    .chain(Some(example).filter(|example| !example.is_empty()))
-            };
-            other(node, path, word)
-                .unwrap_or_else(|| Err(unknown_word(node.mark, path, word, &listed().collect::<Vec<_>>())))
         })
+    }
+
+    fn note_word(&self, key: &str, names: &[&'static str], usual: &str, example: &'static str) {
+        self.note(key, || {
+            let form = match example {
+                "" => Form::Word(names.to_vec()),
+                _ => Form::WordOr(names.to_vec(), example),
+            };
+            (form, usual.to_owned())
+        });
     }
 
     /// Reads a boolean.
@@ -370,7 +367,7 @@ impl<'d> Section<'d> {
         let TomlValue::List(items) = &node.value else {
             return Ok(Choice::one(read(node, &path)?));
         };
-        let options = options(node, items, &path, read)?;
+        let options = options(node, items, &path, &read)?;
         Ok(Choice::among(options).expect("an empty list is refused"))
     }
 
@@ -384,7 +381,7 @@ impl<'d> Section<'d> {
         let lists = self.table.and_then(|table| table.lists.as_ref());
         match (&node.value, lists) {
             (TomlValue::List(items), Some(lists)) if self.may_be_list() => {
-                let first = options(node, items, &path, read)?.swap_remove(0);
+                let first = options(node, items, &path, &read)?.swap_remove(0);
                 lists.borrow_mut().push(path);
                 Ok(first)
             }
@@ -398,13 +395,28 @@ impl<'d> Section<'d> {
     }
 }
 
+fn unknown_word_or(node: &TomlNode, path: &str, word: &str, names: &[&str], example: &str) -> ReadError {
+    let mut listed = names.to_vec();
+    listed.extend(Some(example).filter(|example| !example.is_empty()));
+    unknown_word(node.mark, path, word, &listed)
+}
+
 /// Reads a list of values for seeds to draw from.
 fn options<T>(
     node: &TomlNode,
     items: &[TomlNode],
     path: &str,
-    read: impl Fn(&TomlNode, &str) -> Result<T>,
+    read: &dyn Fn(&TomlNode, &str) -> Result<T>,
 ) -> Result<Vec<T>> {
+    check_options(node, items, path)?;
+    let mut values = Vec::with_capacity(items.len());
+    for item in items {
+        values.push(read(item, path)?);
+    }
+    Ok(values)
+}
+
+fn check_options(node: &TomlNode, items: &[TomlNode], path: &str) -> Result<()> {
     if items.is_empty() {
         return Err(ReadError::unfit(
             node.mark,
@@ -416,7 +428,7 @@ fn options<T>(
         let what = format!("`{path}` lists {} values", items.len());
         return Err(ReadError::unfit(node.mark, what, format!("list at most {MAX_CHOICES}")));
     }
-    items.iter().map(|item| read(item, path)).collect()
+    Ok(())
 }
 
 fn of_count(bounds: &RangeInclusive<u32>) -> Form {

@@ -14,6 +14,7 @@ use crate::chronicle::{Chronicle, Event};
 use crate::timeline::state::ActiveMembers;
 use crate::timeline::{Row, operations};
 use crate::values;
+use checker::sort;
 use messages::{answer, reply, request};
 use serde_json::{Map, Value};
 use simulator::TraceEvent;
@@ -330,7 +331,7 @@ fn acts_under(configured: Configured) -> Option<String> {
 pub(crate) fn members(members: &ActiveMembers) -> String {
     let names = |nodes: &[u64]| {
         let mut nodes = nodes.to_vec();
-        nodes.sort_unstable();
+        sort::ascending(&mut nodes);
         let names: Vec<String> = nodes.iter().map(|node| format!("n{node}")).collect();
         names.join(" ")
     };
