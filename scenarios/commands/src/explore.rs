@@ -9,27 +9,21 @@ use crate::terminal::signals::{self, interruption};
 use crate::terminal::{output, progress};
 use clap::Args;
 use indicatif::ProgressBar;
-use serde::Serialize;
 use squall_base::notices::attempt;
+use squall_base::program;
 use squall_base::seed::{format_seed, parse_seed};
-use squall_base::shell::{quote, quote_argument};
-use squall_base::text::style::{BAD, GOOD};
-use squall_base::text::{counted, grouped, span};
-use squall_base::{TOOL, exit, program};
+use squall_base::shell::quote_argument;
+use squall_base::text::grouped;
 use squall_engine::capsule::{Capsule, CaptureError};
 use squall_engine::run::RunOptions;
 use squall_engine::scenario::Scenario;
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog::{self, Orders, PROCESS, Unfinished};
 use squall_report::cut::UnfinishedRow;
-use squall_report::unchecked::Unchecked;
+use squall_report::explore::{ExploreFailure, ExploreResult, format_command};
 use squall_search::error::LoadError;
-use squall_search::explore::{
-    Candidate, Exploration, ExplorationFailure, ExplorationProgress, ExplorationReport, Strategy,
-};
+use squall_search::explore::{Candidate, Exploration, ExplorationFailure, ExplorationProgress, Strategy};
 use squall_search::store::failures;
 use squall_search::subject::Subject;
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -110,7 +104,7 @@ pub(crate) fn explore(args: &ExploreArgs, global: &Global) -> Done {
     let ended = squall_search::explore::explore_in_full(&exploration, &interrupted, |progress, found| {
         // Save each failure right away, so that the file in its replay command cannot be lost.
         for found in &found[failures.len()..] {
-            let failed = ExploreFailure::new(found, &subjects, out, global);
+            let failed = save_failure(found, &subjects, out, global);
             let tell = || {
                 output::found_in(
                     global,
@@ -147,7 +141,7 @@ pub(crate) fn explore(args: &ExploreArgs, global: &Global) -> Done {
     for (failed, found) in failures.iter_mut().zip(&report.found) {
         failed.count = found.count;
     }
-    let mut result = ExploreResult::new(&exploration, &report, failures, unfinished);
+    let mut result = ExploreResult::new(&exploration, &report, failures, unfinished, signals::exit_code());
     result.warnings = subjects.iter().flat_map(|subject| subject.warnings.clone()).collect();
     output::verdict(global, &result, &result.verdict_line(), || result.text());
     Ok(result.exit_code)
@@ -200,177 +194,46 @@ fn counts(progress: ExplorationProgress) -> String {
     )
 }
 
-/// The JSON output of `squall explore`.
-#[derive(Debug, Serialize)]
-struct ExploreResult {
-    /// `squall-explore/2`.
-    schema: &'static str,
-    tool: &'static str,
-    exit_code: u8,
-    interrupted: bool,
-    strategy: Strategy,
-    seed: String,
-    runs: u64,
-    /// The number of runs that a seed alone does not reproduce.
-    steered: u64,
-    /// The number of distinct situations, orders of two situations, and shapes of the cluster.
-    states: usize,
-    events: u64,
-    failed: u64,
-    wall_ns: u128,
-    cpu_ns: Option<u128>,
-    failures: Vec<ExploreFailure>,
-    /// The runs that a signal or `--time` cut off.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    unfinished: Vec<UnfinishedRow>,
-    /// The warnings that were printed before the first run.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
-    /// The properties that at least one scenario left out.
-    #[serde(skip_serializing_if = "Unchecked::is_empty")]
-    unchecked: Unchecked,
-}
-
-/// All failures of one signature.
-#[derive(Debug, Serialize)]
-struct ExploreFailure {
-    failure: Failure,
-    count: u64,
-    /// The number of the first run that failed so, from 1.
-    run: u64,
-    scenario: String,
-    seed: String,
-    /// The capsule of the run, unless it could not be written.
-    capsule: Option<PathBuf>,
-    replay: String,
-}
-
-impl ExploreFailure {
-    fn new(found: &ExplorationFailure, subjects: &[Subject], out: &Path, global: &Global) -> Self {
-        let Candidate { scenario, seed, .. } = found.candidate;
-        let subject = &subjects[scenario];
-        let (mut failure, is_plain) = (found.failure.clone(), found.candidate.is_plain());
-        let (theirs, candidate) = (subject.clone(), found.candidate.clone());
-        let capture = move || {
-            let capsule = Capsule::of_candidate(&theirs.name, &theirs.scenario, &candidate, theirs.bug)?;
-            // The capsule leaves out faults that had no effect, so it numbers its events differently.
-            let replayed = (!is_plain).then(|| capsule.run(RunOptions::default()).failure);
-            Ok::<_, CaptureError>((capsule, replayed.flatten()))
-        };
-        let write = || -> Result<PathBuf, Box<dyn std::error::Error>> {
-            let captured = watchdog::watch(Orders::new(&interruption()), capture, |_| {});
-            let captured = captured.map_err(|cut| format!("no capsule was made: {}", to_failure(&cut).message))?;
-            let (capsule, replayed) = captured.map_err(|error| LoadError::NoCapsule {
-                seed: format_seed(seed),
-                error: Box::new(error),
-            })?;
-            if let Some(replayed) = replayed {
-                failure = replayed;
-            }
-            Ok(failures::write_capsule(out, &found.failure.signature, &capsule)?)
-        };
-        // A run that does not end cannot be recorded.
-        let capsule = (found.failure.property != PROCESS)
-            .then(|| attempt(global, write))
-            .flatten();
-        let replay = match &capsule {
-            _ if is_plain => subject.replay_line(seed),
-            Some(path) => format!("{} --expect fail", command("replay", path)),
-            None => repeat_command(),
-        };
-        Self {
-            failure,
-            count: found.count,
-            run: found.run,
-            scenario: subject.scenario.name.clone(),
+/// Writes the capsule of a failure, and returns its row of the result.
+fn save_failure(found: &ExplorationFailure, subjects: &[Subject], out: &Path, global: &Global) -> ExploreFailure {
+    let Candidate { scenario, seed, .. } = found.candidate;
+    let subject = &subjects[scenario];
+    let (mut failure, is_plain) = (found.failure.clone(), found.candidate.is_plain());
+    let (theirs, candidate) = (subject.clone(), found.candidate.clone());
+    let capture = move || {
+        let capsule = Capsule::of_candidate(&theirs.name, &theirs.scenario, &candidate, theirs.bug)?;
+        // The capsule leaves out faults that had no effect, so it numbers its events differently.
+        let replayed = (!is_plain).then(|| capsule.run(RunOptions::default()).failure);
+        Ok::<_, CaptureError>((capsule, replayed.flatten()))
+    };
+    let write = || -> Result<PathBuf, Box<dyn std::error::Error>> {
+        let captured = watchdog::watch(Orders::new(&interruption()), capture, |_| {});
+        let captured = captured.map_err(|cut| format!("no capsule was made: {}", to_failure(&cut).message))?;
+        let (capsule, replayed) = captured.map_err(|error| LoadError::NoCapsule {
             seed: format_seed(seed),
-            capsule,
-            replay,
+            error: Box::new(error),
+        })?;
+        if let Some(replayed) = replayed {
+            failure = replayed;
         }
-    }
-}
-
-/// Returns the command line that applies `verb` to a capsule.
-fn command(verb: &str, capsule: &Path) -> String {
-    format!("{} {verb} {}", program::name(), quote(&capsule.to_string_lossy()))
-}
-
-impl ExploreResult {
-    fn new(
-        exploration: &Exploration<'_>,
-        report: &ExplorationReport,
-        failures: Vec<ExploreFailure>,
-        unfinished: Vec<UnfinishedRow>,
-    ) -> Self {
-        let gravest = failures.iter().map(|failed| failed.failure.kind).max();
-        Self {
-            schema: "squall-explore/2",
-            warnings: Vec::new(),
-            unchecked: Unchecked::new(exploration.scenarios),
-            tool: TOOL,
-            exit_code: match gravest {
-                _ if report.interrupted => signals::exit_code(),
-                Some(kind) => kind.exit_code(),
-                None if UnfinishedRow::spoil_pass(&unfinished, report.runs) => FailureKind::Inconclusive.exit_code(),
-                None => exit::PASSED,
-            },
-            interrupted: report.interrupted,
-            strategy: exploration.strategy,
-            seed: format_seed(exploration.seed),
-            runs: report.runs,
-            steered: report.steered,
-            states: report.states,
-            events: report.events,
-            failed: report.failed,
-            wall_ns: report.wall.as_nanos(),
-            cpu_ns: report.cpu.map(|cpu| cpu.as_nanos()),
-            failures,
-            unfinished,
-        }
-    }
-
-    fn text(&self) -> String {
-        let mut text = String::new();
-        for failed in &self.failures {
-            let _ = writeln!(text, "{BAD}FAIL{BAD:#} {}  {}", failed.scenario, failed.failure);
-            let _ = writeln!(text, "     {}: {}", failed.failure.label(), failed.failure.message);
-            let _ = writeln!(text, "     runs:   {} with this signature", grouped(failed.count));
-            if let Some(capsule) = &failed.capsule {
-                let _ = writeln!(text, "     shrink: {}", command("shrink", capsule));
-                let _ = writeln!(text, "     show:   {}", command("explain", capsule));
-            }
-            let _ = writeln!(text, "     replay: {}\n", failed.replay);
-        }
-        text.extend(self.unfinished.iter().map(UnfinishedRow::text));
-        let _ = write!(
-            text,
-            "{}: {} abstract states",
-            self.strategy.name(),
-            grouped(self.states as u64)
-        );
-        let cpu = self
-            .cpu_ns
-            .map_or_else(String::new, |cpu| format!(", {} CPU", span(cpu)));
-        let _ = writeln!(
-            text,
-            "; {} of {} runs steered by the search\n{} wall{cpu}, {} events",
-            grouped(self.steered),
-            grouped(self.runs),
-            span(self.wall_ns),
-            grouped(self.events)
-        );
-        let _ = writeln!(text, "{}", self.verdict_line());
-        text
-    }
-
-    fn verdict_line(&self) -> String {
-        let (failed, runs) = (grouped(self.failed), counted(self.runs, "run"));
-        let verdict = match self.exit_code {
-            _ if self.interrupted => format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed"),
-            exit::PASSED => format!("{GOOD}PASS{GOOD:#} {failed} of {runs} failed"),
-            _ if self.failed == 0 => format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed"),
-            _ => format!("{BAD}FAIL{BAD:#} {failed} of {runs} failed"),
-        };
-        verdict + &self.unchecked.clause() + &UnfinishedRow::summarize(&self.unfinished)
+        Ok(failures::write_capsule(out, &found.failure.signature, &capsule)?)
+    };
+    // A run that does not end cannot be recorded.
+    let capsule = (found.failure.property != PROCESS)
+        .then(|| attempt(global, write))
+        .flatten();
+    let replay = match &capsule {
+        _ if is_plain => subject.replay_line(seed),
+        Some(path) => format!("{} --expect fail", format_command("replay", path)),
+        None => repeat_command(),
+    };
+    ExploreFailure {
+        failure,
+        count: found.count,
+        run: found.run,
+        scenario: subject.scenario.name.clone(),
+        seed: format_seed(seed),
+        capsule,
+        replay,
     }
 }
