@@ -13,16 +13,17 @@ demo: ## from a fresh clone: check five seeds of every built-in scenario, then f
 
 NO_TOKIO = --exclude squall-tokio --exclude kv-server --exclude kv-server-simulated --exclude notes
 WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
-TEST = cargo test $(WITH_TOKIO) $(NO_TOKIO)
+CARGO_TEST = INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" cargo test
+TEST = $(CARGO_TEST) $(WITH_TOKIO) $(NO_TOKIO)
 
 test: ## the tests of all crates but those of the queue, of programs and of Tokio (ARGS are passed to cargo)
 	$(TEST) $(ARGS)
 
 test-queue: ## the tests of the queue and its commands, which compile SQLite and a client of PostgreSQL
-	cargo test --workspace $(NO_TOKIO) --features squall-cli/queue --test queue
-	cargo test --workspace $(NO_TOKIO) --features squall-cli/queue --test cli --test guide -- queue fleets
+	$(CARGO_TEST) --workspace $(NO_TOKIO) --features squall-cli/queue --test queue
+	$(CARGO_TEST) --workspace $(NO_TOKIO) --features squall-cli/queue --test cli --test guide -- queue fleets
 
-PROGRAMS = cargo test --workspace --exclude squall-queue $(NO_TOKIO) --features squall-cli/programs
+PROGRAMS = $(CARGO_TEST) --workspace --exclude squall-queue $(NO_TOKIO) --features squall-cli/programs
 # A copy, because the next `make test` puts a binary without the feature in its place.
 PROGRAMS_SQUALL = $(CURDIR)/target/programs/squall
 
@@ -47,9 +48,9 @@ lint-programs: ## lint the Go and Python of the examples (needs Go, ruff and myp
 	mypy --strict --cache-dir target/programs/mypy examples/programs/python
 
 test-tokio: ## the tests of Tokio nodes and of the server, real and simulated, which compile Tokio and hyper
-	cargo test $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite
+	$(CARGO_TEST) $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite
 	cargo build $(WITH_TOKIO) --example simulate
-	cargo test $(WITH_TOKIO) --test guide -- --ignored tokio
+	$(CARGO_TEST) $(WITH_TOKIO) --test guide -- --ignored tokio
 
 cluster: ## run three servers on the loopback interface until Ctrl-C, with their data in target/cluster
 	cargo build -p kv-server
@@ -138,7 +139,7 @@ lint-tools: ## lint the tools outside the workspace, and their scripts (needs sh
 	    cargo clippy --manifest-path $$tool/Cargo.toml --target-dir target/apart --all-targets -- -D warnings || exit; \
 	done
 	cargo fmt --manifest-path tools/fuzz/Cargo.toml --check
-	shellcheck -x .ci/run .ci/rustc fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
+	shellcheck -x .ci/run .ci/rustc tools/rustc-for-tests fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
 	shellcheck examples/server/bench examples/server/cluster examples/server/drill tools/bench/tokio/run
 	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check
 

@@ -56,7 +56,8 @@ struct OpPosition {
     index: u64,
 }
 
-/// Checks a history against a [`Model`](crate::models::Model) incrementally, in the order in which its operations take effect.
+/// Checks a history against a [`Model`](crate::models::Model) incrementally, in the order in which its operations take
+/// effect.
 #[derive(Clone, Debug)]
 pub struct InOrder<M: Steps> {
     model: M,
