@@ -217,5 +217,5 @@ package: ## write the .crate files and an archive of the fastest binary to targe
 test-install: ## install from those packages and from git, outside the checkout, and try both (needs jq)
 	tools/package/test-install
 
-ci: ## what CI runs; ARGS=--all adds the slow tests, test-queue, programs, lint, lint-more, two sweeps, outside, test-install, mutants-slice, foreign and a campaign over commits
+ci: ## what CI runs; ARGS=--all adds the slow tests, test-queue, programs, lint, lint-more, two sweeps, outside, mutants-slice, foreign and a campaign over commits
 	bash .ci/run $(ARGS)

@@ -42,7 +42,7 @@ jobs:
           if-no-files-found: ignore
           overwrite: true
 
-  # A job of its own, because it needs a release build.
+  # A job of its own, because it needs the compiler that the baseline was counted with.
   instructions:
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -80,7 +80,7 @@ fn read(path: &Path) -> Result<Pairs, CliError> {
     };
     let saved: Saved = serde_json::from_str(&files::read_results(&path)?).map_err(|error| FileError::BadFile {
         path,
-        what: format!("it has no counts of pairs ({error}): give the --out directory of a sweep, and run one again that is older than these counts"),
+        what: format!("it has no counts of pairs ({error}): give the --out directory of a sweep; one made by a release without these counts must be run again"),
     })?;
     Ok(saved.pairs)
 }

@@ -262,7 +262,8 @@ impl ScenarioError {
             SourceMark::Whole => Place::Whole,
         };
         Self(Box::new(Report {
-            source_name: shown(source_name),
+            // A path is needed whole, to find the file.
+            source_name: shown_within(source_name, PATH_MAX),
             place,
             problem: *error.problem,
         }))
@@ -320,6 +321,9 @@ impl Report {
     }
 }
 
+/// The maximum number of characters shown of a file's name.
+const PATH_MAX: usize = 4096;
+
 /// The maximum number of characters shown from a line.
 const EXCERPT: usize = 120;
 
@@ -362,13 +366,16 @@ fn floor_boundary(text: &str, mut index: usize) -> usize {
 
 /// Sanitizes user input for a message: replaces control characters and truncates it to fit a line.
 pub(crate) fn shown(word: &str) -> String {
-    const LONGEST: usize = 60;
+    shown_within(word, 60)
+}
+
+fn shown_within(word: &str, longest: usize) -> String {
     let mut shown: String = word
         .chars()
-        .take(LONGEST)
+        .take(longest)
         .map(|c| if c.is_control() { ' ' } else { c })
         .collect();
-    if word.chars().nth(LONGEST).is_some() {
+    if word.chars().nth(longest).is_some() {
         shown.push_str("...");
     }
     shown
@@ -421,6 +428,14 @@ mod tests {
         assert_eq!(place(0, 3), (1, 1, 0, 2));
         assert_eq!(place(9, 12), (2, 1, 4, 1));
         assert_eq!(place(2, 0), (1, 2, 2, 1));
+    }
+
+    #[test]
+    fn an_error_names_a_file_with_a_long_path_whole() {
+        let path = format!("{}my.toml", "folder/".repeat(20));
+        let error = ReadError::unfit(SourceMark::Whole, "wrong", "mend it");
+        let told = ScenarioError::new(&path, "", &[], error).to_string();
+        assert!(told.starts_with(&format!("{path}: wrong")), "{told}");
     }
 
     #[test]

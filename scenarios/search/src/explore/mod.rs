@@ -46,7 +46,8 @@ pub struct Exploration<'a> {
     pub strategy: Strategy,
     /// The seed of the first run. It also seeds the search's own choices.
     pub seed: u64,
-    /// The number of plain seeds that come first. With `None`, they go on while they reach new states.
+    /// The number of plain seeds that come first, in whole rounds of 32. With `None`, they go on while they reach new
+    /// states.
     pub plain: Option<u64>,
     /// The planted bug to enable.
     pub bug: Option<&'static PlantedBug>,
