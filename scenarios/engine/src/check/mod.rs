@@ -417,8 +417,9 @@ fn describe(failure: &Failure) -> String {
 fn advise_replay(capsule: &Path) -> String {
     let name = program::name();
     format!(
-        "replay: {name} replay {}\n(for `{name}`, use a binary of yours that passes this system to `squall::main`; the \
-         next `cargo test` also replays it)",
+        "replay: {name} replay {}\n(for `{name}`, use a binary of yours that passes this system to `squall::main`, such as \
+         `cargo run --` with the features that it needs; `explain` and `view` take the same file, and the next \
+         `cargo test` also replays it)",
         capsule.display()
     )
 }
