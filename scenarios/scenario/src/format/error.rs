@@ -391,7 +391,7 @@ fn list<T: fmt::Display>(words: &[T]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{EXCERPT, Place, locate, shown};
+    use super::{EXCERPT, Place, ReadError, ScenarioError, SourceMark, locate, shown};
 
     #[test]
     fn a_place_in_a_long_line_is_shown_with_what_surrounds_it() {
