@@ -214,8 +214,8 @@ package: ## write the .crate files and an archive of the fastest binary to targe
 	bash tools/bench/pgo --locked --features squall-cli/programs
 	tools/package/archive target/pgo/squall target/package
 
-test-install: ## install from those packages and from git, outside the checkout, and try both (needs jq)
-	tools/package/test-install
+test-install: ## install from those packages and from git, outside the checkout, and try both; LIGHT=1 tries only the packages' binary (needs jq)
+	tools/package/test-install $(if $(LIGHT),--light)
 
-ci: ## what CI runs; ARGS=--all adds the slow tests, test-queue, programs, lint, lint-more, two sweeps, outside, mutants-slice, foreign and a campaign over commits
+ci: ## what CI runs; ARGS=--all adds the slow tests, test-queue, programs, lint, lint-more, two sweeps, outside, all of test-install, mutants-slice, foreign and a campaign over commits
 	bash .ci/run $(ARGS)

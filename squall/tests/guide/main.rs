@@ -165,9 +165,10 @@ fn renewed(page: &str, text: &str) -> String {
     now
 }
 
-/// The scenarios that a page shows, whole or in part.
+/// The scenarios that a page shows, whole or in part. A part of a Cargo manifest is none.
 fn scenarios(page: &str) -> impl Iterator<Item = &str> {
     let blocks = page.split("\n```toml\n").skip(1);
+    let blocks = blocks.filter(|block| !block.starts_with("[dependencies]"));
     blocks.map(|block| block.split("```\n").next().unwrap_or_default())
 }
 
