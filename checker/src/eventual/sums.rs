@@ -3,7 +3,6 @@
 //! Small amounts soon fill one range. Large and unrelated ones double the number of ranges each, so the work is
 //! bounded, and past the bound a question may have no answer.
 
-use crate::sort;
 use std::collections::BTreeMap;
 
 /// The number of ranges that all keys of a history may visit together, besides [`STEPS_PER_AMOUNT`].
@@ -63,7 +62,7 @@ impl Sums {
             range.last += size;
         }
         // The stable sort merges two sorted runs in linear time.
-        sort::by_any_key(&mut self.ranges, |range| range.first);
+        self.ranges.sort_by_key(|range| range.first);
         self.ranges.dedup_by(|next, kept| {
             let touches = next.first <= kept.last + 1;
             if touches {

@@ -5,7 +5,7 @@
 //!
 //! `script` generates operations, with one file for each kind of model, and `client` sends them to nodes. `history`
 //! builds the checker's input, with the log order or that of an event log's `offsets`. `online` stops a run at the
-//! first impossible response.
+//! first impossible response, and `boxed_model` lets most models share one copy of it.
 
 mod boxed_model;
 pub mod client;
