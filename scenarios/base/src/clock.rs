@@ -9,11 +9,17 @@
     reason = "the command line measures itself"
 )]
 
+#[cfg(target_os = "linux")]
+use rustix::time::{ClockId, clock_gettime};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// Ticks per second of the CPU times in `/proc`. Linux fixes this at 100 for user space.
 const TICKS_PER_SECOND: u64 = 100;
+
+/// The fields of a `stat` file with the user time of the task, and of its exited children, as proc(5) numbers them.
+const OWN_TIME: usize = 14;
+const CHILDREN_TIME: usize = 16;
 
 /// The time that a run sleeps counts this many times less than the processor time that it uses.
 pub const SLEEP_DISCOUNT: u32 = 10;
@@ -56,7 +62,7 @@ impl ThreadHandle {
 
     /// Returns the CPU time that the thread has used, if the OS tells.
     pub fn cpu(&self) -> Option<Duration> {
-        ticks(&std::fs::read_to_string(self.0.as_ref()?.join("stat")).ok()?, 2)
+        read_ticks(&std::fs::read_to_string(self.0.as_ref()?.join("stat")).ok()?, OWN_TIME)
     }
 }
 
@@ -119,8 +125,8 @@ impl Stopwatch {
         self.started.elapsed()
     }
 
-    /// Returns the CPU time used by all threads since the start, with 10 ms resolution, or `None` if the OS does not
-    /// report it.
+    /// Returns the CPU time used by all threads since the start, or `None` if the OS does not report it. Child
+    /// processes count once they have exited, in steps of 10 ms.
     pub fn cpu(&self) -> Option<Duration> {
         cpu_time()?.checked_sub(self.cpu_at_start?)
     }
@@ -149,31 +155,38 @@ impl ThreadStopwatch {
     }
 }
 
-/// Returns this thread's CPU time: the first field of `/proc/thread-self/schedstat`, in nanoseconds.
+/// Returns this thread's CPU time.
 fn thread_cpu_time() -> Option<Duration> {
-    let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
-    let nanoseconds: u64 = text.split(' ').next()?.parse().ok()?;
-    Some(Duration::from_nanos(nanoseconds))
+    cfg_select! {
+        target_os = "linux" => clock_gettime(ClockId::ThreadCPUTime).try_into().ok(),
+        _ => None,
+    }
 }
 
-/// Returns the user and system CPU time of this process and its exited children, from `/proc/self/stat`.
+/// Returns the CPU time of this process and its exited children.
 fn cpu_time() -> Option<Duration> {
-    ticks(&std::fs::read_to_string("/proc/self/stat").ok()?, 4)
+    // `/proc` has this too, but in ticks, and a short sweep begins and ends within one.
+    let own: Option<Duration> = cfg_select! {
+        target_os = "linux" => clock_gettime(ClockId::ProcessCPUTime).try_into().ok(),
+        _ => None,
+    };
+    Some(own? + read_ticks(&std::fs::read_to_string("/proc/self/stat").ok()?, CHILDREN_TIME)?)
 }
 
 /// Returns the CPU time used by the process with this ID, or `None` if the OS does not report it.
 pub fn cpu_time_of(process: u32) -> Option<Duration> {
-    ticks(&std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?, 2)
+    read_ticks(
+        &std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?,
+        OWN_TIME,
+    )
 }
 
-/// Sums `fields` fields of `stat` (proc(5)), starting at the 14th: user time, system time, and the same for reaped
-/// children. Fields are counted from the end of the command name, which may contain spaces and parentheses.
-fn ticks(stat: &str, fields: usize) -> Option<Duration> {
-    let after_name = stat.rsplit_once(") ")?.1;
-    let counted = after_name.split(' ').skip(11).take(fields).map(str::parse);
-    let counted: Vec<u64> = counted.collect::<Result<_, _>>().ok()?;
-    let all = counted.iter().sum::<u64>();
-    (counted.len() == fields).then_some(Duration::from_millis(all * (1000 / TICKS_PER_SECOND)))
+/// Sums the user time in `field` of `stat` and the system time after it.
+fn read_ticks(stat: &str, field: usize) -> Option<Duration> {
+    // The second field is the command's name, which may contain spaces and parentheses.
+    let mut fields = stat.rsplit_once(") ")?.1.split(' ').skip(field - 3);
+    let mut next = || fields.next()?.parse::<u64>().ok();
+    Some(Duration::from_millis((next()? + next()?) * (1000 / TICKS_PER_SECOND)))
 }
 
 #[cfg(test)]
@@ -183,19 +196,20 @@ mod tests {
     #[test]
     fn processor_time_is_read_past_a_name_with_spaces_and_parentheses() {
         let stat = "7 (a ) b) R 1 7 7 0 -1 4194304 100 0 0 0 250 50 100 20 20 0 1 0 100";
-        assert_eq!(ticks(stat, 2), Some(Duration::from_secs(3)));
-        assert_eq!(ticks(stat, 4), Some(Duration::from_millis(4200)));
-        assert_eq!(ticks("7 (a) R 1", 2), None);
-        assert_eq!(ticks("", 2), None);
+        assert_eq!(read_ticks(stat, OWN_TIME), Some(Duration::from_secs(3)));
+        assert_eq!(read_ticks(stat, CHILDREN_TIME), Some(Duration::from_millis(1200)));
+        assert_eq!(read_ticks("7 (a) R 1", OWN_TIME), None);
+        assert_eq!(read_ticks("", OWN_TIME), None);
     }
 
+    #[cfg(target_os = "linux")]
     #[test]
-    fn a_threads_time_passes_while_it_works_and_not_while_it_waits() {
-        let watch = ThreadStopwatch::start();
-        let mut number = 1_u64;
-        for step in 0..5_000_000_u64 {
-            number = std::hint::black_box(number.wrapping_mul(step | 1));
+    fn work_far_shorter_than_a_tick_has_a_time() {
+        for _ in 0..20 {
+            let (process, thread) = (Stopwatch::start(), ThreadStopwatch::start());
+            let work = (0..100_000_u64).map(std::hint::black_box).sum::<u64>();
+            assert!(thread.cpu() > Duration::ZERO, "{work}");
+            assert!(process.cpu() > Some(Duration::ZERO));
         }
-        assert!(watch.cpu() > Duration::ZERO, "{number}");
     }
 }

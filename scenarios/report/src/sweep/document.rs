@@ -474,9 +474,9 @@ impl Beyond {
 
 impl Cost {
     fn new(total: &Tally, report: &SweepReport, jobs: usize) -> Self {
-        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-        let wall_ms = millis(report.wall);
-        let cpu_ms = report.cpu.map_or(wall_ms.saturating_mul(jobs as u64), millis);
+        let took = report.took();
+        let wall_ms = took.wall_ms;
+        let cpu_ms = took.cpu_ms.unwrap_or(wall_ms.saturating_mul(jobs as u64));
         Self {
             jobs,
             wall_ms,

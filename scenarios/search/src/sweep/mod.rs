@@ -282,7 +282,8 @@ impl SweepReport {
 
     /// Returns the sweep's timings in journal form.
     pub fn took(&self) -> Took {
-        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        // Rounded up, so that the shortest sweep has a rate too.
+        let millis = |time: Duration| u64::try_from(time.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX);
         Took {
             wall_ms: millis(self.wall),
             cpu_ms: self.cpu.map(millis),
