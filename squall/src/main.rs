@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 #[cfg(feature = "programs")]
 fn main() -> ExitCode {
-    squall::main_with([raft_kv::RaftKv.into(), squall_program::register()], [exhaust::COMMAND])
+    squall::main_with([raft_kv::info().into(), squall_program::register()], [exhaust::COMMAND])
 }
 
 #[cfg(not(feature = "programs"))]
@@ -22,5 +22,5 @@ fn main() -> ExitCode {
         );
         return ExitCode::from(2);
     }
-    squall::main_with([raft_kv::RaftKv.into()], [exhaust::COMMAND])
+    squall::main_with([raft_kv::info().into()], [exhaust::COMMAND])
 }
