@@ -197,6 +197,18 @@ fn the_tests_build_no_database_and_no_compiler() {
     }
 }
 
+/// `cargo install` warns of any other, in whichever profile it stands.
+#[test]
+fn the_profiles_name_only_crates_of_the_installed_binary() {
+    let installed = compiled_for("-p squall-cli -e normal,build");
+    let manifest: toml::Table = include_str!("../../../Cargo.toml").parse().unwrap();
+    let profiles = manifest["profile"].as_table().unwrap().values();
+    let packages = profiles.filter_map(|profile| profile.get("package")?.as_table());
+    let named: BTreeSet<String> = packages.flat_map(toml::Table::keys).cloned().collect();
+    let others: Vec<_> = named.difference(&installed).collect();
+    assert_eq!(others, ["*"], "move the others to .cargo/config.toml");
+}
+
 #[test]
 fn a_real_server_compiles_nothing_of_the_simulation() {
     let crates = compiled_for("-p kv-server -e normal");
