@@ -217,5 +217,5 @@ package: ## write the .crate files and an archive of the fastest binary to targe
 test-install: ## install from those packages and from git, outside the checkout, and try both; LIGHT=1 tries only the packages' binary (needs jq)
 	tools/package/test-install $(if $(LIGHT),--light)
 
-ci: ## what CI runs; ARGS=--all adds the slow tests, test-queue, programs, lint, lint-more, two sweeps, outside, all of test-install, mutants-slice, foreign and a campaign over commits
+ci: ## what CI runs; ARGS=--all adds the slow tests, the queue's drills, programs, lint, lint-more, two sweeps, outside, all of test-install, mutants-slice, foreign and a campaign over commits
 	bash .ci/run $(ARGS)
