@@ -16,10 +16,7 @@ fn main() -> ExitCode {
         |word: &std::ffi::OsString| word == "--program" || word.as_encoded_bytes().starts_with(b"--program=");
     // `fleet` and `campaign` have options of the same name.
     if words.iter().any(is_option) && !words.iter().any(|word| word == "fleet" || word == "campaign") {
-        eprintln!(
-            "error: this build cannot run programs: install it with the feature `programs`, as in `cargo install --path \
-             squall --features programs`"
-        );
+        eprintln!("error: this build cannot run programs: add `--features programs` to your `cargo install`");
         return ExitCode::from(2);
     }
     squall::main_with([raft_kv::info().into()], [exhaust::COMMAND])

@@ -6,21 +6,18 @@ use clap::builder::StyledStr;
 use squall_base::program;
 use squall_engine::system::Info;
 
-/// Where `squall` in a help text is not the program's name: defaults that every program shares, a database, and the
-/// harness as opposed to the code under test. Everywhere else it is replaced.
-const KEPT: [&str; 5] = [
-    "target/squall",
-    "job/squall-",
-    "job squall-",
-    "db/squall",
-    "squall itself panicked",
-];
+/// Where `squall` in a help text is not the program's name: defaults that every program shares, and a database.
+/// Everywhere else it is replaced.
+const KEPT: [&str; 4] = ["target/squall", "job/squall-", "job squall-", "db/squall"];
 
 /// The planted bugs that the examples name.
 const BUGS: [&str; 5] = ["L2", "E7", "D1", "G29", "R1"];
 
 /// What the examples say of this repository's files and failures, and what stands for it in any other program.
-const GENERAL: [(&str, &str); 5] = [
+const GENERAL: [(&str, &str); 8] = [
+    ("squall itself panicked", "Squall itself panicked"),
+    ("stale.jsonl.zst", "trace.jsonl.zst"),
+    ("a planted bug that plain seeds seldom find", "with a planted bug"),
     ("squall/tests/digests.txt", "digests.txt"),
     ("linearizable--kv", "SIGNATURE"),
     ("linearizable/kv", "SIGNATURE"),
@@ -77,7 +74,11 @@ fn replace_subjects(text: &str, system: &Info) -> String {
         .fold(text.to_owned(), |text, (ours, general)| text.replace(ours, general));
     let scenarios = || system.scenarios.iter().map(|builtin| builtin.name);
     let mut bugs = system.bugs.iter().map(|bug| bug.id);
-    let replace = |word: &str| match word {
+    let is_foreign_bug = |word: &str| BUGS.contains(&word) && system.bug(word).is_err();
+    let has_foreign_bug = text.split(' ').any(is_foreign_bug);
+    let mut replace = |previous: &str, word: &str| match word {
+        // Only a sweep can tell which seeds find another system's bug.
+        _ if has_foreign_bug && previous == "--seed" => "FAILING_SEED".to_owned(),
         "leader-isolation" | "storm" | "calm" if scenarios().all(|name| name != word) => {
             // Scenarios are ordered from the gentlest to the harshest.
             let like = if word == "calm" {
@@ -88,10 +89,12 @@ fn replace_subjects(text: &str, system: &Info) -> String {
             like.unwrap_or("my.toml").to_owned()
         }
         "'disk-*'" if !scenarios().any(|name| name.starts_with("disk-")) => "'*-disks'".to_owned(),
-        _ if BUGS.contains(&word) && system.bug(word).is_err() => bugs.next().unwrap_or("NAME").to_owned(),
+        _ if is_foreign_bug(word) => bugs.next().unwrap_or("NAME").to_owned(),
         _ => word.to_owned(),
     };
-    text.split(' ').map(replace).collect::<Vec<_>>().join(" ")
+    let pairs = std::iter::once("").chain(text.split(' ')).zip(text.split(' '));
+    let words: Vec<String> = pairs.map(|(previous, word)| replace(previous, word)).collect();
+    words.join(" ")
 }
 
 /// Applies `change` to every help text of a command and of its subcommands.
@@ -120,9 +123,9 @@ fn rewrite(mut command: Command, change: &dyn Fn(&str) -> String) -> Command {
 
 /// Moves the descriptions of examples below their commands wherever the two columns do not fit the width, and
 /// continues the commands that still do not fit as a shell does.
-pub(crate) fn fit_examples(mut command: Command, width: usize) -> Command {
+pub(crate) fn fit_examples(mut command: Command, name: &str, width: usize) -> Command {
     let text = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-    let start = format!("  {} ", program::name());
+    let start = format!("  {name} ");
     if text
         .lines()
         .any(|line| line.starts_with(&start) && line.chars().count() > width)
@@ -138,7 +141,7 @@ pub(crate) fn fit_examples(mut command: Command, width: usize) -> Command {
         };
         command = command.after_help(text.lines().map(stacked).collect::<Vec<_>>().join("\n"));
     }
-    command.mut_subcommands(|command| fit_examples(command, width))
+    command.mut_subcommands(|command| fit_examples(command, name, width))
 }
 
 /// Indents a command and breaks it with `\` between its words, so that clap has no line left to wrap.
@@ -185,7 +188,7 @@ mod tests {
             let command = Command::new("squall")
                 .term_width(width)
                 .after_help(format!("Examples:\n  {example}"));
-            let help = fit_examples(command, width).render_help().to_string();
+            let help = fit_examples(command, "squall", width).render_help().to_string();
             let pasted = help.split_once("Examples:\n").unwrap().1.replace("\\\n", "");
             let words: Vec<&str> = pasted.trim_end().split(' ').filter(|word| !word.is_empty()).collect();
             assert_eq!(words.join(" "), example, "{help}");

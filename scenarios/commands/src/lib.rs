@@ -166,7 +166,7 @@ fn command(system: &Info) -> clap::Command {
     };
     let command = system_options::add(command);
     let width = layout().width.min(HELP_WIDTH);
-    groups::group_commands(help::fit_examples(command, width), width)
+    groups::group_commands(help::fit_examples(command, program::name(), width), width)
 }
 
 /// Rejects `--resume` together with `--out`, since a sweep resumes in its own directory. An output directory from the

@@ -52,14 +52,13 @@ fn build(system: &Info) -> clap::Command {
 
 #[test]
 fn no_help_or_page_or_completion_of_another_program_calls_it_squall() {
-    /// The output directory, the names of Kubernetes Jobs, a database, and the harness.
-    const OTHER_THINGS: [&str; 6] = [
+    /// The output directory, the names of Kubernetes Jobs, and a database.
+    const OTHER_THINGS: [&str; 5] = [
         "target/squall",
         "[default: squall]",
         "job/squall",
         "job squall",
         "db/squall",
-        "squall itself panicked",
     ];
     let system = become_another_program();
     let whole = build(system);
@@ -111,6 +110,9 @@ fn the_help_of_another_program_names_nothing_that_only_our_system_has() {
         .filter_map(|line| line.strip_prefix("  abd ")?.split("  ").next());
     let mut patterns = 0;
     for example in examples {
+        if example.contains("--bug ") && example.contains("--seed ") {
+            assert!(example.contains("--seed FAILING_SEED"), "{example}");
+        }
         for word in example.split([' ', '=']) {
             let is_command = example.starts_with(word);
             let is_of_check = example.starts_with("check ") || example.contains("| abd check ");

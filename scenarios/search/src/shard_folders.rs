@@ -226,9 +226,13 @@ fn list_gaps(shards: &[ShardOutput], system: &Info) -> Result<Vec<String>, LoadE
     let mut gap = |from: u128, to: u128| {
         let first = u64::try_from(from).unwrap_or(u64::MAX);
         let seeds = format!("{}+{}", format_seed(first), to - from);
-        let line = shards[0].kept.header.line(system);
+        let header = &shards[0].kept.header;
+        let line = header.line(system);
+        let with = header
+            .other_writer()
+            .map_or_else(String::new, |writer| format!(", with the binary {writer}"));
         all.push(format!(
-            "no directory has the seeds {seeds}: `{line} --seeds {seeds} --out DIR` runs them"
+            "no directory has the seeds {seeds}: `{line} --seeds {seeds} --out DIR` runs them{with}"
         ));
     };
     // The whole sweep may start before the first shard and end after the last.

@@ -18,7 +18,7 @@ Examples:
   squall bugs list                                 the planted bugs, and why others are not planted
   squall bugs run                                  every bug, 120 s of CPU time per trial
   squall bugs run E7 R1 --budget 10s --ranges 5    two bugs
-  squall bugs run --format markdown --svg bugs.svg a table for a README, and a chart
+  squall bugs run --format markdown --svg all.svg  a table for a README, and a chart
   squall bugs run --list canaries.txt --must-find  fails if one of these is not found
   squall bugs run --out trials.jsonl               records each trial as it ends
   squall bugs run --resume trials.jsonl            resumes after a kill or an interruption

@@ -9,7 +9,7 @@ use crate::terminal::progress;
 use crate::terminal::signals::{self, interruption};
 use clap::Args;
 use squall_base::notices::attempt;
-use squall_base::text::grouped;
+use squall_base::text::counted;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_report::bugs::chart;
 use squall_report::bugs::measurement::{BugsResult, describe_trial};
@@ -109,7 +109,7 @@ pub(crate) fn run(args: &BugsRunArgs, global: &Global) -> Done {
             let (trials, known) = Trials::resume(path, &plan, global)?;
             output::notice(
                 global,
-                &format_args!("resumed after {} trials", grouped(known.len() as u64)),
+                &format_args!("resumed after {}", counted(known.len() as u64, "trial")),
             );
             (Some(trials), known)
         }

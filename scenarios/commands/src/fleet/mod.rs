@@ -65,7 +65,7 @@ pub(crate) fn fleet(args: &FleetArgs, global: &Global) -> Done {
         FleetCommand::Submit { .. } => {
             // Installing our binary would not help somebody whose own has their system.
             let how = match squall_base::program::told() {
-                None => "as in `cargo install --path squall --features queue`",
+                None => "by adding `--features queue` to your `cargo install`",
                 Some(_) => "in your Cargo.toml",
             };
             Err(CliError::Usage(format!(

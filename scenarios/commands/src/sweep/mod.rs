@@ -13,7 +13,7 @@ use crate::terminal::output;
 use crate::terminal::progress::SweepDisplay;
 use crate::terminal::signals::{self, interruption};
 use clap::Args;
-use squall_base::text::grouped;
+use squall_base::text::{counted, grouped};
 use squall_engine::scenario::Scenario;
 use squall_report::cut::UnfinishedRow;
 use squall_report::sweep::document::SweepResult;
@@ -287,8 +287,8 @@ fn resume_sweep(args: &SweepArgs, folder: &Path, global: &Global) -> Result<Prep
     output::notice(
         global,
         &format_args!(
-            "resumed after {} runs, {} failed",
-            grouped(begun.runs()),
+            "resumed after {}, {} failed",
+            counted(begun.runs(), "run"),
             grouped(begun.failed())
         ),
     );

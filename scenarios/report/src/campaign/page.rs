@@ -186,7 +186,7 @@ impl CampaignReport {
         };
         let nights = self.nights.len();
         let nights = format!("{nights} night{}", plural(nights as u64));
-        text += &layout.label("campaign", &[nights, format!("{} runs", grouped(runs)), open]);
+        text += &layout.label("campaign", &[nights, counted(runs, "run"), open]);
         text + &campaign::render_outlook(&self.outlook, layout)
     }
 }
@@ -301,11 +301,11 @@ impl CampaignReport {
             let (x, y) = (place * WIDTH, 14 + HEIGHT - height);
             let _ = write!(
                 svg,
-                "<rect x=\"{}\" y=\"{y}\" width=\"{}\" height=\"{height}\"><title>night {}: {} runs, {} failed</title></rect>",
+                "<rect x=\"{}\" y=\"{y}\" width=\"{}\" height=\"{height}\"><title>night {}: {}, {} failed</title></rect>",
                 x + 1,
                 WIDTH - 2,
                 night.night,
-                grouped(night.runs),
+                counted(night.runs, "run"),
                 grouped(night.failed)
             );
             if night.new > 0 {

@@ -345,8 +345,10 @@ impl Header {
             0 => line += " --verify-determinism off",
             every => line += &format!(" --verify-determinism 1/{every}"),
         }
+        // Another build that took no sample may be older than the option.
+        let has_option = self.conformance_every.is_some() || self.other_writer().is_none();
         // The default depends on the number of seeds, which the caller chooses.
-        if list_properties(&subjects).any(is_conformance) {
+        if has_option && list_properties(&subjects).any(is_conformance) {
             line += &format!(" --conformance {}", self.format_conformance());
         }
         line + &format!(" --max-fail {}", self.max_fail) + &self.isolated.map(format_limits).unwrap_or_default()

@@ -43,6 +43,19 @@ fn shards_of_another_build_are_merged_under_its_name() {
 }
 
 #[test]
+fn the_command_for_missing_seeds_is_one_that_the_release_takes() {
+    let merged = Stored::copy(SECOND).ask("merge shard-1 --out half", 98);
+    let advice = merged["missing"][0].as_str().unwrap();
+    assert!(advice.contains("with the binary squall 0.1.0 (build "), "{advice}");
+    let released = include_str!("../../interface/1ba2e8a/flags.txt");
+    let flags: Vec<_> = advice.split(' ').filter(|word| word.starts_with("--")).collect();
+    assert!(flags.contains(&"--seeds"), "{advice}");
+    for flag in flags {
+        assert!(released.contains(&format!("sweep {flag} ")), "{flag} in {advice}");
+    }
+}
+
+#[test]
 fn the_runs_of_two_builds_are_never_added_up() {
     let stored = Stored::copy(SECOND);
     assert!(stored.run("sweep --resume shard-1", 3).err.contains("different build"));
