@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 #[cfg(feature = "programs")]
 fn main() -> ExitCode {
-    squall::main_with([raft_kv::info().into(), squall_program::register()], [exhaust::COMMAND])
+    squall::main_with([raft_kv::system(), squall_program::register()], [exhaust::COMMAND])
 }
 
 #[cfg(not(feature = "programs"))]
@@ -19,5 +19,5 @@ fn main() -> ExitCode {
         eprintln!("error: this build cannot run programs: add `--features programs` to your `cargo install`");
         return ExitCode::from(2);
     }
-    squall::main_with([raft_kv::info().into()], [exhaust::COMMAND])
+    squall::main_with([raft_kv::system()], [exhaust::COMMAND])
 }

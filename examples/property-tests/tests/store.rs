@@ -3,7 +3,7 @@
 
 squall::check! {
     /// No write is lost and no read is stale, whichever node leads.
-    the_store_survives_rolling_isolation(raft_kv::info(), "tests/rolling-isolation.toml", cases = 16)
+    the_store_survives_rolling_isolation(raft_kv::system(), "tests/rolling-isolation.toml", cases = 16)
 }
 
 /// An example failure: a seed finds a planted bug in the core, and the failure is shrunk, saved, and reproduced from
@@ -13,7 +13,7 @@ fn a_failure_is_shrunk_and_kept_and_tried_first_from_then_on() {
     let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("capsules");
     let _ = std::fs::remove_dir_all(&folder);
     let check = squall::check::Check::new(
-        raft_kv::info(),
+        raft_kv::system(),
         env!("CARGO_MANIFEST_DIR"),
         "tests/rolling-isolation.toml",
     );

@@ -82,14 +82,6 @@ impl<S: system::System> From<S> for Registered {
     }
 }
 
-/// Takes what [`register`] returned. A library that registers its system thus compiles the run loop once, whereas each
-/// optimised program that converts the system itself compiles it again.
-impl From<&'static system::Info> for Registered {
-    fn from(info: &'static system::Info) -> Self {
-        Self(info)
-    }
-}
-
 impl Registered {
     /// Returns the system's metadata.
     pub fn info(self) -> &'static system::Info {

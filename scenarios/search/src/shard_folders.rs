@@ -58,14 +58,23 @@ impl ShardOutput {
         u128::from(self.first) + u128::from(self.count)
     }
 
+    /// Returns the end of an advice that this binary cannot follow, because another ran the shard.
+    fn name_other_binary(&self) -> String {
+        let writer = self.kept.header.other_writer();
+        writer.map_or_else(String::new, |writer| {
+            format!(", but only in the binary that began the sweep, {writer}")
+        })
+    }
+
     /// Describes why the shard is incomplete, if it was killed or `--max-fail` stopped it early.
     fn missing(&self) -> Option<String> {
         if self.kept.took.is_none() {
             let folder = quote(&self.folder.display().to_string());
             let program = program::name();
             return Some(format!(
-                "{} did not end: `{program} sweep --resume {folder}` resumes it",
-                self.folder.display()
+                "{} did not end: `{program} sweep --resume {folder}` resumes it{}",
+                self.folder.display(),
+                self.name_other_binary()
             ));
         }
         let header = &self.kept.header;
@@ -226,11 +235,7 @@ fn list_gaps(shards: &[ShardOutput], system: &Info) -> Result<Vec<String>, LoadE
     let mut gap = |from: u128, to: u128| {
         let first = u64::try_from(from).unwrap_or(u64::MAX);
         let seeds = format!("{}+{}", format_seed(first), to - from);
-        let header = &shards[0].kept.header;
-        let line = header.line(system);
-        let with = header
-            .other_writer()
-            .map_or_else(String::new, |writer| format!(", with the binary {writer}"));
+        let (line, with) = (shards[0].kept.header.line(system), shards[0].name_other_binary());
         all.push(format!(
             "no directory has the seeds {seeds}: `{line} --seeds {seeds} --out DIR` runs them{with}"
         ));

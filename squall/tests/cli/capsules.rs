@@ -247,6 +247,7 @@ fn what_was_shrunk_is_written_as_a_scenario_that_fails_by_itself_and_as_a_test()
     let test = fs::read_to_string(&test).unwrap();
     for part in [
         "fn read_freshness_stale_read_is_gone()",
+        "let _ = raft_kv::system();",
         "include_str!(\"small.capsule.json\")",
         "if let Some(failure) = report.failure {",
     ] {

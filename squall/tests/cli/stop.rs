@@ -421,7 +421,7 @@ fn property_test() {
     let Some(scenario) = std::env::var_os("CHECKED") else {
         return;
     };
-    let check = squall::check::Check::new(raft_kv::info(), "/", scenario.to_str().unwrap()).with_bug("sabotage-loop");
+    let check = squall::check::Check::new(raft_kv::system(), "/", scenario.to_str().unwrap()).with_bug("sabotage-loop");
     panic!("{:?}\n{}", check.seed(1), check.keep(1));
 }
 

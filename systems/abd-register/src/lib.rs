@@ -12,7 +12,7 @@ mod mutants;
 pub mod protocol;
 mod words;
 
-pub use info::info;
+pub use info::{info, system};
 pub use mutants::Mutant;
 use protocol::{Replica, ReplicaConfig, Request, Response};
 use squall::prelude::*;

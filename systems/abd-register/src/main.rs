@@ -1,5 +1,5 @@
 //! The Squall command line for this system.
 
 fn main() -> std::process::ExitCode {
-    squall::main([abd_register::info().into()])
+    squall::main([abd_register::system()])
 }

@@ -2,8 +2,13 @@
 
 use squall::system::Info;
 
-/// Registers the system and returns its description. Doing this in the library compiles the code that runs the system
-/// once, rather than again for the binary and for each test file.
+/// Returns the system, for `squall::main` and `squall::check!`. Its run loop is compiled here, and an optimised program
+/// that registered the system itself would compile that again.
+pub fn system() -> squall::Registered {
+    crate::Paxos.into()
+}
+
+/// Registers the system and returns its description.
 pub fn info() -> &'static Info {
-    squall::register(crate::Paxos)
+    system().info()
 }

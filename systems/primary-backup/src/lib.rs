@@ -13,7 +13,7 @@ mod mutants;
 pub mod protocol;
 mod words;
 
-pub use info::info;
+pub use info::{info, system};
 pub use mutants::Mutant;
 use protocol::{Node, NodeConfig, Response};
 use squall::prelude::*;

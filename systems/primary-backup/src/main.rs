@@ -1,5 +1,5 @@
 //! The Squall command line for this system.
 
 fn main() -> std::process::ExitCode {
-    squall::main([primary_backup::info().into()])
+    squall::main([primary_backup::system()])
 }

@@ -62,6 +62,12 @@ use squall::scenario::{Builtin, KnownNames, UnknownScenario};
 use squall::system::{Info, PlantedBug, UnknownBug};
 use std::sync::OnceLock;
 
+/// Returns the system, for `squall::main` and `squall::check!`. Its run loop is compiled here, and an optimised program
+/// that registered the system itself would compile that again.
+pub fn system() -> squall::Registered {
+    RaftKv.into()
+}
+
 /// Returns the service's entry in the system registry, registering it on first use.
 pub fn info() -> &'static Info {
     static INFO: OnceLock<&'static Info> = OnceLock::new();

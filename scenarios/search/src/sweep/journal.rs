@@ -289,7 +289,7 @@ pub enum Gap {
         next: u64,
     },
     /// The record has an index or name that is unknown to this sweep.
-    #[error("the record counts something unknown to this sweep")]
+    #[error("the record counts something unknown to this sweep; if it is of another system, use that one's program")]
     Unknown,
 }
 

@@ -46,13 +46,30 @@ fn shards_of_another_build_are_merged_under_its_name() {
 fn the_command_for_missing_seeds_is_one_that_the_release_takes() {
     let merged = Stored::copy(SECOND).ask("merge shard-1 --out half", 98);
     let advice = merged["missing"][0].as_str().unwrap();
-    assert!(advice.contains("with the binary squall 0.1.0 (build "), "{advice}");
+    assert!(advice.contains("only in the binary that began"), "{advice}");
     let released = include_str!("../../interface/1ba2e8a/flags.txt");
     let flags: Vec<_> = advice.split(' ').filter(|word| word.starts_with("--")).collect();
     assert!(flags.contains(&"--seeds"), "{advice}");
     for flag in flags {
         assert!(released.contains(&format!("sweep {flag} ")), "{flag} in {advice}");
     }
+}
+
+#[test]
+fn an_unfinished_shard_is_left_to_the_binary_that_began_it() {
+    let stored = Stored::copy(SECOND);
+    let journal = stored.read("shard-2/journal.jsonl");
+    stored.edit(
+        "shard-2/journal.jsonl",
+        &format!("{}\n", journal.lines().last().unwrap()),
+        "",
+    );
+    let merged = stored.ask("merge shard-1 shard-2 --out all", 98);
+    let advice = merged["missing"][0].as_str().unwrap();
+    assert!(
+        advice.contains("resumes it, but only in the binary that began"),
+        "{advice}"
+    );
 }
 
 #[test]

@@ -179,17 +179,15 @@ fn fault_duration(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration
 /// Generates a test that replays the capsule. `path` leads from the test's directory to the capsule.
 pub fn to_rust_test(capsule: &Capsule, path: &Path) -> String {
     let file = path.display().to_string();
-    let signature = capsule.signature().unwrap_or("pass");
-    let is_plain = |c: char| c.is_ascii_alphanumeric();
-    let name: String = signature
-        .chars()
-        .map(|c| if is_plain(c) { c.to_ascii_lowercase() } else { '_' })
-        .collect();
+    let name = to_identifier(capsule.signature().unwrap_or("pass"));
+    let library = to_identifier(capsule.scenario.known.system);
     format!(
         "//! Shrunk from `{}`, seed {}.\n\n\
          use squall::capsule::Capsule;\n\
          use squall::run::RunOptions;\n\n\
          #[test]\nfn {name}_is_gone() {{\n    \
+             // Registers the system. If your crate has no such function, call `squall::register(YourSystem)`.\n    \
+             let _ = {library}::system();\n    \
              let capsule = Capsule::parse({file:?}, include_str!({file:?})).unwrap_or_else(|error| panic!(\"{{error}}\"));\n    \
              let report = capsule.run(RunOptions::default());\n    \
              if let Some(failure) = report.failure {{\n        \
@@ -198,4 +196,9 @@ pub fn to_rust_test(capsule: &Capsule, path: &Path) -> String {
         plain::line(&capsule.origin.scenario),
         plain::line(&capsule.origin.qualified(&capsule.origin.seed)),
     )
+}
+
+fn to_identifier(text: &str) -> String {
+    text.replace(|c: char| !c.is_ascii_alphanumeric(), "_")
+        .to_ascii_lowercase()
 }

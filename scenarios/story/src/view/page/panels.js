@@ -20,7 +20,7 @@ function fillHead() {
   if (view.data.count < view.data.total) {
     notice.hidden = false;
     notice.textContent = `${view.data.count.toLocaleString("en")} of ${view.data.total.toLocaleString("en")} events are included, to keep the page small: ${view.data.tells.roles ? "role changes, " : view.data.tells.words ? "status changes, " : ""}faults, ` +
-      "client operations, the causes of the failure, and everything shortly before it. `squall view --max-size` makes room for more.";
+      "client operations, the causes of the failure, and everything shortly before it. `view --max-size` makes room for more.";
   }
 }
 
