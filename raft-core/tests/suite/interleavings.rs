@@ -167,6 +167,24 @@ proptest! {
     }
 }
 
+/// Node 3 wins term 2 only after term 3 has committed an entry, which binds the leaders of later terms alone.
+#[test]
+fn a_late_winner_of_an_old_term_may_lack_what_a_later_term_committed() {
+    #[rustfmt::skip]
+    let moves = [
+        (55, 3075, 0), (31, 0, 0), (0, 0, 0), (95, 0, 0), (0, 0, 0), (0, 0, 0), (176, 48626, 0), (0, 0, 0), (0, 0, 0),
+        (0, 0, 0), (0, 0, 0), (27, 8721, 0), (0, 0, 0), (0, 0, 0), (0, 0, 0), (31, 0, 0), (40, 728, 62224),
+        (41, 0, 12203), (0, 0, 0), (48, 15467, 0), (9, 0, 1766), (0, 0, 0), (9, 0, 16211), (31, 0, 0), (31, 0, 0),
+        (159, 0, 0), (31, 0, 0), (63, 0, 0), (0, 0, 0), (0, 0, 0), (16, 0, 0), (95, 0, 0), (47, 0, 0), (31, 0, 0),
+        (95, 0, 0), (0, 0, 0), (0, 0, 0), (0, 0, 0), (57, 45233, 30000), (55, 2807, 0), (127, 0, 0), (25, 963, 0),
+        (95, 0, 0), (80, 42842, 0), (63, 0, 0), (215, 42813, 0), (31, 0, 0), (16, 29898, 0), (9, 0, 1), (95, 0, 0),
+    ];
+    assert_eq!(
+        run_founded_by(3, 5, 1_740_746_235_774_019_345, &moves, everything).err(),
+        None
+    );
+}
+
 impl Cluster {
     fn propose_to_leader(&mut self, request: u64) -> Result<(), TestCaseError> {
         let leader = (1..=3).find(|id| self.raft(*id).status().role == raft_core::Role::Leader);

@@ -49,6 +49,8 @@ struct Ghost {
     leaders: BTreeMap<Term, NodeId>,
     votes: BTreeMap<(NodeId, Term), NodeId>,
     committed: BTreeMap<Index, Entry>,
+    /// The term in which each of those was first applied. A leader applies what it commits at once.
+    committed_in: BTreeMap<Index, Term>,
     /// For each read, the highest index acknowledged to any client when the read was issued.
     read_floor: BTreeMap<RequestId, Index>,
     acknowledged: Index,
@@ -133,7 +135,7 @@ impl Cluster {
                     if entry.index != node.applied.len() as Index + 1 {
                         return Err(format!("{id} applied {} after {}", entry.index, node.applied.len()));
                     }
-                    self.ghost.committed(id, &entry)?;
+                    self.ghost.committed(id, node.raft.term(), &entry)?;
                     let index = entry.index;
                     node.applied.push(entry);
                     node.raft.handle(node.now, Input::Applied(index));
@@ -415,6 +417,8 @@ impl Ghost {
         match self
             .committed
             .values()
+            // Delayed votes can elect the leader of an old term after a later one has committed more.
+            .filter(|entry| self.committed_in[&entry.index] <= term)
             .find(|entry| raft.log().start().index < entry.index && raft.log().entry(entry.index) != Some(entry))
         {
             Some(missing) => Err(format!(
@@ -425,7 +429,8 @@ impl Ghost {
     }
 
     /// State Machine Safety (section 5.4.3).
-    fn committed(&mut self, id: NodeId, entry: &Entry) -> Result<(), String> {
+    fn committed(&mut self, id: NodeId, term: Term, entry: &Entry) -> Result<(), String> {
+        self.committed_in.entry(entry.index).or_insert(term);
         let first = self.committed.entry(entry.index).or_insert_with(|| entry.clone());
         match first == entry {
             true => Ok(()),
