@@ -1,67 +1,51 @@
 //! Turns rustdoc's JSON of a release into Rust source that compiles only while every public item is usable as it was.
 //!
-//! `released-generator JSON_FOLDER OUT_FOLDER` reads `LIBRARY.json` (no features) and `LIBRARY+FEATURE.json`, and
-//! writes one `LIBRARY.rs` for each library. This file owns the files and the features; `names` says what an item is
-//! called, `syntax` prints types, and `checks` says what is demanded of each kind of item.
+//! `released-generator EXCEPTIONS OUT_FOLDER BUILD_FOLDER…` writes one `LIBRARY.rs` for each library. The builds of a
+//! library stand together, after those of the libraries that it depends on.
+//!
+//! This file owns the features. `linked` reads a build, `exports` says which paths it offers, `names` says what an item
+//! is called, `syntax` prints types, and `checks` says what is demanded of each kind of item.
 
 mod checks;
+mod exports;
+mod linked;
 mod names;
 mod syntax;
 
 use checks::Check;
+use exports::Exceptions;
+use linked::Build;
 use names::Names;
-use rustdoc_types::{Crate, FORMAT_VERSION};
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::fs;
 use std::path::Path;
 
-/// A library's documentation by the one feature that was on; `""` stands for none.
-type Builds = BTreeMap<String, Crate>;
-
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [from, to] = arguments.as_slice() else {
-        return Err("usage: released-generator JSON_FOLDER OUT_FOLDER".into());
+    let [exceptions, to, folders @ ..] = arguments.as_slice() else {
+        return Err("usage: released-generator EXCEPTIONS OUT_FOLDER BUILD_FOLDER…".into());
     };
-    let libraries = read_libraries(Path::new(from))?;
-    let names = Names::assign(libraries.values().flat_map(Builds::values));
-    for (library, builds) in &libraries {
-        fs::write(
-            Path::new(to).join(format!("{library}.rs")),
-            render(library, builds, &names),
-        )?;
+    let exceptions = Exceptions::parse(&fs::read_to_string(exceptions)?);
+    let mut builds = Vec::new();
+    for folder in folders {
+        builds.push(Build::read(Path::new(folder))?);
+    }
+    let names = Names::assign(&builds, &exceptions);
+    for builds in builds.chunk_by(|one, other| one.library == other.library) {
+        let file = Path::new(to).join(format!("{}.rs", builds[0].library));
+        fs::write(file, render(builds, &exceptions, &names))?;
     }
     Ok(())
 }
 
-fn read_libraries(folder: &Path) -> Result<BTreeMap<String, Builds>, Box<dyn Error>> {
-    let mut libraries: BTreeMap<String, Builds> = BTreeMap::new();
-    for entry in fs::read_dir(folder)? {
-        let path = entry?.path();
-        let Some(stem) = path.file_name().and_then(|name| name.to_str()?.strip_suffix(".json")) else {
-            continue;
-        };
-        let refuse = |why: String| format!("{}: {why}; match rustdoc-types to the toolchain", path.display());
-        let build: Crate = serde_json::from_slice(&fs::read(&path)?).map_err(|error| refuse(error.to_string()))?;
-        if build.format_version != FORMAT_VERSION {
-            return Err(refuse(format!("format {}, not {FORMAT_VERSION}", build.format_version)).into());
-        }
-        let (library, feature) = stem.split_once('+').unwrap_or((stem, ""));
-        libraries
-            .entry(library.into())
-            .or_default()
-            .insert(feature.into(), build);
-    }
-    Ok(libraries)
-}
-
 /// Returns the source for one library: each check once, under the features with which it held.
-fn render(library: &str, builds: &Builds, names: &Names) -> String {
+fn render(builds: &[Build], exceptions: &Exceptions, names: &Names) -> String {
+    let library = &builds[0].library;
     let mut held: BTreeMap<Check, BTreeSet<&str>> = BTreeMap::new();
-    for (feature, build) in builds {
-        for check in checks::collect(build, names) {
-            held.entry(check).or_default().insert(feature);
+    for build in builds {
+        for check in checks::collect(build, exceptions, names) {
+            held.entry(check).or_default().insert(&build.feature);
         }
     }
     let mut lines: BTreeMap<(String, Check), Vec<String>> = BTreeMap::new();
@@ -80,11 +64,12 @@ fn render(library: &str, builds: &Builds, names: &Names) -> String {
 }
 
 /// Returns the `cfg` attribute of a check that held in the builds `features`.
-fn render_condition(library: &str, builds: &Builds, features: &BTreeSet<&str>) -> String {
+fn render_condition(library: &str, builds: &[Build], features: &BTreeSet<&str>) -> String {
     // A feature can also end a check: it may add a field to a struct that is a literal without it.
     let by_default = features.contains("");
     let differing: Vec<String> = builds
-        .keys()
+        .iter()
+        .map(|build| &build.feature)
         .filter(|feature| features.contains(feature.as_str()) != by_default)
         .map(|feature| format!("feature=\"{}-{feature}\"", library.replace('_', "-")))
         .collect();

@@ -1,6 +1,8 @@
-//! The public paths of a library, and one short name for each type and trait that the lists mention.
+//! One short name for each type and trait that the lists mention.
 
-use rustdoc_types::{Crate, Id, ItemEnum, ItemKind};
+use crate::exports::{Exceptions, list_exports};
+use crate::linked::Build;
+use rustdoc_types::{Id, ItemKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Names that the lists use without importing them: the standard prelude's, and those of `items/src/demands.rs`.
@@ -8,79 +10,45 @@ const RESERVED: &str = "AsMut AsRef Auto Box Clone Copy Default Demand Deseriali
     ExactSizeIterator Extend Fn FnMut FnOnce From FromIterator Future Into IntoIterator Iterator New Option Ord \
     PartialEq PartialOrd PhantomData Result Send Sized String Sync ToOwned ToString TryFrom TryInto Unpin Vec";
 
-/// One way for a user to name an item.
-pub struct Export {
-    pub path: String,
-    pub id: Id,
-}
-
-/// Returns every public path of a library. An item's usual path comes before its others.
-pub fn list_exports(build: &Crate) -> Vec<Export> {
-    let mut exports = Vec::new();
-    let root = build.index[&build.root].name.as_deref().expect("a crate has a name");
-    visit_module(build, build.root, root, &mut exports);
-    exports.sort_by_key(|export| {
-        (
-            export.path.contains("::prelude::"),
-            export.path.len(),
-            export.path.clone(),
-        )
-    });
-    exports
-}
-
-fn visit_module(build: &Crate, module: Id, prefix: &str, exports: &mut Vec<Export>) {
-    let Some(ItemEnum::Module(module)) = build.index.get(&module).map(|item| &item.inner) else {
-        panic!("{prefix}: only the items of a module of the same crate can be listed after `pub use …::*`");
-    };
-    for item in module.items.iter().map(|id| &build.index[id]) {
-        let (name, id) = match &item.inner {
-            ItemEnum::Use(import) => {
-                let id = import.id.expect("no primitive type is re-exported");
-                if import.is_glob {
-                    visit_module(build, id, prefix, exports);
-                    continue;
-                }
-                (&import.name, id)
-            }
-            ItemEnum::Module(inner) if inner.is_stripped => continue,
-            _ => (item.name.as_ref().expect("an item of a module has a name"), item.id),
-        };
-        let path = format!("{prefix}::{name}");
-        if let Some(ItemEnum::Module(_)) = build.index.get(&id).map(|item| &item.inner) {
-            visit_module(build, id, &path, exports);
-        }
-        exports.push(Export { path, id });
-    }
-}
-
 /// What the lists call a type or trait.
 pub struct Name {
     pub short: String,
     /// The path to import it from; `None` if it is always in scope.
     pub path: Option<String>,
-    /// Whether a crate other than the listed libraries defines it.
-    pub is_foreign: bool,
+    /// The library whose list has the type, or `None` for a type of other people's crates.
+    pub owner: Option<Owner>,
 }
 
-/// The names of all libraries, by the path of the definition, which is all that rustdoc says of another crate's item.
+/// The first library that offers a type. Which crate defines the type is no promise.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Owner {
+    /// A library's position is greater than those of the libraries that it depends on.
+    position: usize,
+    pub library: String,
+}
+
+/// The names of all libraries, by the path of the definition, which is the same in all builds.
 pub struct Names(BTreeMap<Vec<String>, Name>);
 
 impl Names {
-    /// Names the public types of `builds` and the foreign ones that they may mention.
-    pub fn assign<'a>(builds: impl Iterator<Item = &'a Crate> + Clone) -> Self {
-        let ours: BTreeSet<&String> = builds.clone().map(|build| &build.paths[&build.root].path[0]).collect();
+    /// Names the offered types of `builds` and the foreign ones that they may mention.
+    pub fn assign(builds: &[Build], exceptions: &Exceptions) -> Self {
         let mut paths: BTreeMap<&Vec<String>, String> = BTreeMap::new();
-        for build in builds {
-            for export in list_exports(build) {
-                let summary = build.paths.get(&export.id);
-                if let Some(own) = summary.filter(|summary| summary.crate_id == 0 && is_type(summary.kind)) {
-                    paths.entry(&own.path).or_insert(export.path);
+        let mut owners: BTreeMap<&Vec<String>, Owner> = BTreeMap::new();
+        for (position, build) in builds.iter().enumerate() {
+            for export in list_exports(build, exceptions) {
+                if let Some(summary) = build.paths.get(&export.id)
+                    && is_type(summary.kind)
+                    && build.index.contains_key(&export.id)
+                {
+                    let library = build.library.clone();
+                    paths.entry(&summary.path).or_insert(export.path);
+                    owners.entry(&summary.path).or_insert(Owner { position, library });
                 }
             }
             let mentioned = list_mentioned(build);
             for (id, summary) in &build.paths {
-                if is_type(summary.kind) && !ours.contains(&summary.path[0]) && mentioned.contains(&id.0) {
+                if is_type(summary.kind) && !build.crates.contains(&summary.path[0]) && mentioned.contains(&id.0) {
                     paths.insert(&summary.path, guess_public_path(&summary.path));
                 }
             }
@@ -105,7 +73,7 @@ impl Names {
             let name = Name {
                 short,
                 path: (!is_in_scope).then(|| path.clone()),
-                is_foreign: !ours.contains(&definition[0]),
+                owner: owners.remove(definition),
             };
             names.insert(definition.clone(), name);
         }
@@ -113,9 +81,14 @@ impl Names {
     }
 
     /// Returns the name of a type or trait, or `None` for another kind of item or one that users cannot name.
-    pub fn get(&self, build: &Crate, id: Id) -> Option<&Name> {
+    pub fn get(&self, build: &Build, id: Id) -> Option<&Name> {
         let summary = build.paths.get(&id).filter(|summary| is_type(summary.kind))?;
-        self.0.get(&summary.path)
+        let name = self.0.get(&summary.path)?;
+        // Users of `squall-engine` alone cannot name a type to which only `squall` has a path.
+        match &name.owner {
+            Some(owner) if !build.crates.contains(&owner.library) => None,
+            _ => Some(name),
+        }
     }
 }
 
@@ -124,14 +97,10 @@ fn is_type(kind: ItemKind) -> bool {
     matches!(kind, Struct | Enum | Trait | TypeAlias)
 }
 
-/// Returns the ids in the library's own declarations. `Crate::paths` also has thousands that nothing refers to.
-fn list_mentioned(build: &Crate) -> BTreeSet<u32> {
-    let own = build.index.values().filter(|item| match &item.inner {
-        ItemEnum::Impl(block) => block.blanket_impl.is_none(),
-        _ => item.crate_id == 0,
-    });
+/// Returns the ids in our own declarations. `Build::paths` also has thousands that nothing refers to.
+fn list_mentioned(build: &Build) -> BTreeSet<u32> {
     let mut ids = BTreeSet::new();
-    for item in own {
+    for item in build.index.values() {
         let json = serde_json::to_string(&item.inner).expect("it was read from JSON");
         let numbers = json.split("\"id\":").skip(1).map(|rest| rest.split([',', '}']).next());
         ids.extend(numbers.filter_map(|number| number?.parse::<u32>().ok()));
@@ -144,11 +113,16 @@ fn guess_public_path(definition: &[String]) -> String {
     let segments: Vec<&str> = definition.iter().map(String::as_str).collect();
     match segments.as_slice() {
         ["core", "sync", "atomic", name] => format!("std::sync::atomic::{name}"),
+        ["std", "os", "fd", .., name] => format!("std::os::fd::{name}"),
+        ["std", "os", "unix", module, .., name] => format!("std::os::unix::{module}::{name}"),
         ["core" | "alloc" | "std", module, .., name] => format!("std::{module}::{name}"),
         ["serde_core", "de", name @ "DeserializeOwned"] => format!("serde::de::{name}"),
         ["serde_core", .., name] => format!("serde::{name}"),
         ["clap_builder", .., name] => format!("clap::{name}"),
         ["sqlx_core", .., name] => format!("sqlx::{name}"),
+        ["tokio", "runtime", "task", .., name] => format!("tokio::task::{name}"),
+        ["tokio", module, inner @ ("error" | "unix"), name] => format!("tokio::{module}::{inner}::{name}"),
+        ["tokio", module, .., name] => format!("tokio::{module}::{name}"),
         [library, .., name] => format!("{library}::{name}"),
         _ => unreachable!("a type lies in a crate"),
     }

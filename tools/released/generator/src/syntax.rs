@@ -1,9 +1,10 @@
 //! Prints rustdoc's types, bounds and generics as Rust that is valid outside the library and outside any `impl`.
 
-use crate::names::Names;
+use crate::linked::Build;
+use crate::names::{Names, Owner};
 use rustdoc_types::{
-    AssocItemConstraintKind, Crate, GenericArg, GenericArgs, GenericBound, GenericParamDef, GenericParamDefKind,
-    Generics, Path, PreciseCapturingArg, Term, TraitBoundModifier, Type, WherePredicate,
+    AssocItemConstraintKind, GenericArg, GenericArgs, GenericBound, GenericParamDef, GenericParamDefKind, Generics,
+    Path, PreciseCapturingArg, Term, TraitBoundModifier, Type, WherePredicate,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +21,7 @@ pub enum Elided {
 /// The generic context of one check, which grows while its types are printed.
 #[derive(Clone)]
 pub struct Scope<'a> {
-    build: &'a Crate,
+    build: &'a Build,
     names: &'a Names,
     /// What stands for `Self`.
     pub self_type: String,
@@ -31,12 +32,14 @@ pub struct Scope<'a> {
     pub predicates: Vec<String>,
     /// The foreign names that were printed: path and short name.
     pub imports: BTreeSet<(String, String)>,
+    /// The last of the libraries whose types were printed.
+    pub owner: Option<&'a Owner>,
     /// Whether `_` was printed for something that users cannot name.
     pub has_gap: bool,
 }
 
 impl<'a> Scope<'a> {
-    pub fn new(build: &'a Crate, names: &'a Names) -> Self {
+    pub fn new(build: &'a Build, names: &'a Names) -> Self {
         Self {
             build,
             names,
@@ -46,6 +49,7 @@ impl<'a> Scope<'a> {
             parameters: Vec::new(),
             predicates: Vec::new(),
             imports: BTreeSet::new(),
+            owner: None,
             has_gap: false,
         }
     }
@@ -191,7 +195,8 @@ impl<'a> Scope<'a> {
             self.has_gap = true;
             return "_".into();
         };
-        if let Some(from) = name.path.as_ref().filter(|_| name.is_foreign) {
+        self.owner = self.owner.max(name.owner.as_ref());
+        if let Some(from) = name.path.as_ref().filter(|_| name.owner.is_none()) {
             self.imports.insert((from.clone(), name.short.clone()));
         }
         name.short.clone() + &self.print_arguments(path.args.as_deref())

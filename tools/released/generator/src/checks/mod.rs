@@ -5,10 +5,12 @@
 
 mod traits;
 
-use crate::names::{Export, Names, list_exports};
+use crate::exports::{Exceptions, Export, is_hidden, list_exports};
+use crate::linked::Build;
+use crate::names::Names;
 use crate::syntax::{Elided, Scope, enclose, print_binder, print_names};
 use rustdoc_types::{
-    Attribute, Crate, Enum, Function, Generics, Id, Impl, Item, ItemEnum, Struct, StructKind, Type, VariantKind,
+    Attribute, Enum, Function, Generics, Id, Impl, Item, ItemEnum, Struct, StructKind, Type, VariantKind,
 };
 
 /// Stands for a name that no other line of the file has.
@@ -43,25 +45,21 @@ impl Check {
 }
 
 /// Returns the checks of one build of a library.
-pub fn collect(build: &Crate, names: &Names) -> Vec<Check> {
+pub fn collect(build: &Build, exceptions: &Exceptions, names: &Names) -> Vec<Check> {
     let mut list = List {
         build,
         names,
         subject: String::new(),
         checks: Vec::new(),
     };
-    for export in list_exports(build) {
+    for export in list_exports(build, exceptions) {
         list.add_export(&export);
     }
     for item in build.index.values() {
-        // rustdoc repeats each blanket impl for every type that it covers.
-        if let ItemEnum::Impl(
-            block @ Impl {
-                blanket_impl: None,
-                is_negative: false,
-                ..
-            },
-        ) = &item.inner
+        if let ItemEnum::Impl(block) = &item.inner
+            && !block.is_negative
+            && !is_hidden(item)
+            && list.is_listed_here(block)
         {
             list.add_impl(block);
         }
@@ -70,16 +68,33 @@ pub fn collect(build: &Crate, names: &Names) -> Vec<Check> {
 }
 
 struct List<'a> {
-    build: &'a Crate,
+    build: &'a Build,
     names: &'a Names,
     subject: String,
     checks: Vec<Check>,
 }
 
 impl<'a> List<'a> {
+    /// Returns the fields, variants or members that are not hidden.
+    fn list_offered<'i>(&self, ids: &'i [Id]) -> impl Iterator<Item = &'a Item> + use<'a, 'i> {
+        let index = &self.build.index;
+        ids.iter().map(|id| &index[id]).filter(|item| !is_hidden(item))
+    }
+
+    /// Returns whether an `impl` belongs in this library's list: it is the last whose types the header names.
+    /// A build also holds the impls of the libraries below it, and those of types and traits that nobody offers.
+    fn is_listed_here(&self, block: &Impl) -> bool {
+        let mut header = Scope::new(self.build, self.names);
+        header.print_type(&block.for_);
+        if let Some(trait_) = &block.trait_ {
+            header.print_path(trait_);
+        }
+        !header.has_gap && header.owner.is_some_and(|owner| owner.library == self.build.library)
+    }
+
     fn add_export(&mut self, Export { path, id }: &Export) {
         let mut scope = Scope::new(self.build, self.names);
-        let item = self.build.index.get(id).filter(|item| item.crate_id == 0);
+        let item = self.build.index.get(id);
         self.subject.clone_from(path);
         if let Some(name) = self.names.get(self.build, *id) {
             self.subject.clone_from(&name.short);
@@ -102,7 +117,7 @@ impl<'a> List<'a> {
                 let line = format!("static {FRESH_NAME}:&{}=&{path};", scope.print_type(&value.type_));
                 self.push(&scope, line);
             }
-            // Modules, macros, and the functions and constants of other crates.
+            // Modules, macros, and the items of other people's crates.
             _ => self.import("use", path, "_"),
         }
     }
@@ -139,7 +154,9 @@ impl<'a> List<'a> {
                 has_stripped_fields,
             } => (fields.clone(), *has_stripped_fields),
         };
-        let is_open = has_private || is_non_exhaustive(item);
+        let offered: Vec<Id> = self.list_offered(&fields).map(|field| field.id).collect();
+        let is_open = has_private || offered != fields || is_non_exhaustive(item);
+        let fields = offered;
         let (context, type_) = (scope.print_context(), scope.self_type.clone());
         let constructor = match definition.kind {
             StructKind::Unit if !is_open => format!(" as {type_}"),
@@ -157,7 +174,7 @@ impl<'a> List<'a> {
 
     fn add_enum(&mut self, mut scope: Scope, item: &Item, definition: &Enum) {
         let mut variants = Vec::new();
-        for variant in definition.variants.iter().map(|id| &self.build.index[id]) {
+        for variant in self.list_offered(&definition.variants) {
             let ItemEnum::Variant(shape) = &variant.inner else {
                 unreachable!("an enum has variants")
             };
@@ -174,7 +191,8 @@ impl<'a> List<'a> {
             };
             variants.push(format!("{}{fields}", name_of(variant)));
         }
-        let rest = if is_non_exhaustive(item) || definition.has_stripped_variants {
+        let has_hidden = definition.has_stripped_variants || variants.len() < definition.variants.len();
+        let rest = if is_non_exhaustive(item) || has_hidden {
             ";.."
         } else {
             ""
@@ -213,20 +231,13 @@ impl<'a> List<'a> {
         scope.self_type = scope.print_type(&block.for_);
         scope.declare(&block.generics);
         self.subject = scope.self_type.split('<').next().unwrap_or_default().into();
-        if let Type::ResolvedPath(path) = &block.for_ {
-            if scope.self_type == "_" {
-                self.subject.clone_from(&path.path);
-                return self.push_line(format!(
-                    "// not checked: the members of {}, which has no public path",
-                    path.path
-                ));
-            }
-            // The impl of an auto trait leaves out the bounds that the type itself has.
-            if block.is_synthetic {
-                scope.declare(find_generics(&self.build.index[&path.id]).expect("a type has generics"));
-            }
+        // The impl of an auto trait leaves out the bounds that the type itself has.
+        if let Type::ResolvedPath(path) = &block.for_
+            && block.is_synthetic
+        {
+            scope.declare(find_generics(&self.build.index[&path.id]).expect("a type has generics"));
         }
-        let members = block.items.iter().map(|id| &self.build.index[id]);
+        let members = self.list_offered(&block.items);
         let Some(trait_) = &block.trait_ else {
             scope.elided = Elided::Keep;
             let owner = if scope.self_type.contains('<') {

@@ -1,6 +1,7 @@
 //! What is demanded of a trait: that code which uses it, and code which implements it, both still compile.
 
 use super::{List, name_of};
+use crate::exports::is_hidden;
 use crate::syntax::{Scope, enclose, print_names};
 use rustdoc_types::{Function, Impl, ItemEnum, Trait, Type};
 
@@ -10,19 +11,20 @@ impl<'a> List<'a> {
         // A trait without members that every suitable type has is only a name for its supertraits.
         let is_blanket = |id| {
             matches!(
-                &self.build.index[id].inner,
-                ItemEnum::Impl(Impl {
+                self.build.index.get(id).map(|item| &item.inner),
+                Some(ItemEnum::Impl(Impl {
                     for_: Type::Generic(_),
                     ..
-                })
+                }))
             )
         };
-        if !(definition.items.is_empty() && definition.implementations.iter().any(is_blanket)) {
+        let is_alias = definition.items.is_empty() && definition.implementations.iter().any(is_blanket);
+        if !is_alias && !self.is_sealed(definition) {
             self.add_implementor(scope.clone(), bound, definition, false);
             self.add_implementor(scope.clone(), bound, definition, true);
         }
-        let members = || definition.items.iter().map(|id| &self.build.index[id]);
-        if definition.is_dyn_compatible && !members().any(|item| matches!(item.inner, ItemEnum::AssocType { .. })) {
+        let mut members = definition.items.iter().map(|id| &self.build.index[id]);
+        if definition.is_dyn_compatible && !members.any(|item| matches!(item.inner, ItemEnum::AssocType { .. })) {
             self.add_bound(&scope, &format!("&dyn {bound}"), "Copy");
         }
         scope.add_parameter("Z");
@@ -30,7 +32,7 @@ impl<'a> List<'a> {
         let mut supers = scope.clone();
         let bounds = supers.print_bounds(&definition.bounds);
         self.add_bound(&supers, "Z", &bounds);
-        for member in members() {
+        for member in self.list_offered(&definition.items) {
             let (mut scope, path) = (scope.clone(), format!("<Z as {bound}>::{}", name_of(member)));
             match &member.inner {
                 ItemEnum::AssocType { generics, bounds, .. } => {
@@ -44,10 +46,17 @@ impl<'a> List<'a> {
         }
     }
 
+    /// Returns whether a trait requires a hidden method, so that users are not meant to implement it.
+    fn is_sealed(&self, definition: &Trait) -> bool {
+        let mut members = definition.items.iter().map(|id| &self.build.index[id]);
+        members
+            .any(|item| is_hidden(item) && matches!(item.inner, ItemEnum::Function(Function { has_body: false, .. })))
+    }
+
     /// Implements a trait for a new type, with its required members or with all. Its associated types are parameters
     /// that have the old bounds and no more.
     fn add_implementor(&mut self, mut scope: Scope, bound: &str, definition: &Trait, with_provided: bool) {
-        let members = || definition.items.iter().map(|id| &self.build.index[id]);
+        let members = || self.list_offered(&definition.items);
         scope.self_type = "Self".into();
         let types = members().filter(|member| matches!(member.inner, ItemEnum::AssocType { .. }));
         scope.associated = types
@@ -83,7 +92,7 @@ impl<'a> List<'a> {
     }
 }
 
-/// Prints a trait's method with a body that fits any signature.
+/// Prints a trait's method with a body that fits its signature.
 fn print_stub(outer: &mut Scope, name: &str, function: &Function) -> String {
     let mut scope = outer.clone();
     scope.predicates.clear();
@@ -103,8 +112,14 @@ fn print_stub(outer: &mut Scope, name: &str, function: &Function) -> String {
         .output
         .as_ref()
         .map(|output| format!("->{}", scope.print_type(output)));
+    // An `impl Trait` needs a type that has the trait, which that of a loop has not. `()` has all that occur so far.
+    let body = match function.sig.output {
+        Some(Type::ImplTrait(_)) => "",
+        _ => "loop{}",
+    };
+    let qualifier = if function.header.is_async { "async " } else { "" };
     let stub = format!(
-        "fn {name}{generics}({}){}{}{{loop{{}}}}",
+        "{qualifier}fn {name}{generics}({}){}{}{{{body}}}",
         inputs.join(","),
         output.unwrap_or_default(),
         scope.print_where()
