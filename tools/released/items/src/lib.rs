@@ -8,4 +8,7 @@
 
 #[macro_use]
 mod demands;
+#[cfg(feature = "v1ba2e8a")]
 mod v1ba2e8a;
+#[cfg(feature = "v1f7a410")]
+mod v1f7a410;
