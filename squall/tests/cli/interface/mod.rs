@@ -4,7 +4,8 @@
 //! facts are welcome. Wording and the values of fields are left to the other tests.
 //!
 //! To add a release, name it in `RELEASES` and run these tests with `SQUALL_FREEZE` set to the path of its binary. That
-//! writes the lists that are missing, and never changes one.
+//! writes the lists that are missing, and never changes one. Run the test of the queue by name,
+//! with a binary of the release that has that feature.
 
 #[cfg(all(unix, feature = "bugs"))]
 mod calls;
@@ -16,7 +17,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const RELEASES: [&str; 1] = ["1ba2e8a"];
+const RELEASES: [&str; 2] = ["1ba2e8a", "1f7a410"];
 
 /// What is true of each subject, such as `-j` of `sweep --jobs`.
 /// A list has lines `SUBJECT & SUBJECT… | FACT FACT…`.
@@ -66,8 +67,13 @@ fn start(binary: &Path) -> Command {
 
 /// Requires the facts in each release's file `list` of the binary under test.
 fn require(list: &str, observe: impl Fn(&Path) -> Facts) {
-    let now = observe(Path::new(super::BINARY));
-    for release in RELEASES {
+    require_of(Path::new(super::BINARY), &RELEASES, list, observe);
+}
+
+/// Requires the facts in the file `list` of these releases, of any binary.
+fn require_of(binary: &Path, releases: &[&str], list: &str, observe: impl Fn(&Path) -> Facts) {
+    let now = observe(binary);
+    for release in releases {
         let path = locate(release).join(list);
         if let Some(released) = std::env::var_os("SQUALL_FREEZE").filter(|_| !path.exists()) {
             fs::create_dir_all(locate(release)).expect("the checkout can be written");
@@ -111,7 +117,7 @@ fn calls_end_with_the_released_exit_codes_and_json_fields() {
 #[cfg(all(unix, feature = "bugs", feature = "queue"))]
 #[test]
 fn the_queue_has_its_released_commands_exit_codes_and_json_fields() {
-    require("queue.txt", |binary| {
+    require_of(Path::new(super::BINARY), &["1ba2e8a"], "queue.txt", |binary| {
         let mut facts = help::observe(binary, &["fleet"]);
         facts.0.extend(calls::observe(binary, "queue-calls.txt").0);
         facts
