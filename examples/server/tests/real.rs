@@ -2,6 +2,8 @@
 
 #![expect(clippy::disallowed_methods, reason = "real processes take real time")]
 
+mod released;
+
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

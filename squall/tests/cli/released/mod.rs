@@ -4,6 +4,7 @@
 //! change: a test that fails here needs a migration, not new files. A new release adds its folder to [`RELEASES`].
 
 mod binary;
+mod findings;
 mod results;
 mod sweeps;
 mod traces;
@@ -15,7 +16,8 @@ use std::path::{Path, PathBuf};
 
 const FIRST: &str = "5bdf62f";
 const SECOND: &str = "1ba2e8a";
-const RELEASES: [&str; 2] = [FIRST, SECOND];
+const THIRD: &str = "1f7a410";
+const RELEASES: [&str; 3] = [FIRST, SECOND, THIRD];
 
 /// How the planted bug `E1` fails, in every file that holds a failure.
 const SIGNATURE: &str = "one-durable-vote/vote-not-durable";
@@ -119,6 +121,26 @@ fn a_capsule_replays_event_for_event() {
 }
 
 #[test]
+fn cues_and_the_page_cache_are_in_the_scenario_the_capsule_and_the_trace() {
+    let stored = Stored::copy(THIRD);
+    let then = stored.read_json("json/run-cued.json");
+    let now = stored.ask("run scenarios/cued.toml --seed 1", 0);
+    for field in ["digest", "events", "faults"] {
+        assert!(!then[field].is_null() && now[field] == then[field], "{field}");
+    }
+    let capsule = "capsules/cued.capsule.json";
+    let replayed = stored.ask(&format!("replay {capsule} --expect same"), 0);
+    assert_eq!(
+        replayed["run"]["digest"],
+        stored.read_json(capsule)["outcome"]["digest"]
+    );
+    assert_eq!(
+        stored.ask("replay traces/cued.jsonl.zst", 0)["comparison"]["same"],
+        true
+    );
+}
+
+#[test]
 fn the_corpus_is_found_where_the_first_release_kept_it() {
     let stored = Stored::copy(FIRST);
     copy_folder(&stored.0.join("capsules"), &stored.0.join("scenarios/corpus"));
@@ -137,6 +159,17 @@ fn the_corpus_is_found_where_the_first_release_kept_it() {
             .run("corpus list", 0)
             .err
             .contains("scenarios/corpus is left out")
+    );
+}
+
+#[test]
+fn a_history_of_the_example_server_is_read_whole() {
+    let stored = Stored::copy(THIRD);
+    let checked = stored.ask("check server/history.jsonl --model kv", 0);
+    assert_eq!(checked["verdict"], "linearizable");
+    assert_eq!(
+        checked["operations"],
+        stored.read("server/history.jsonl").lines().count()
     );
 }
 

@@ -18,11 +18,14 @@ const FACTS: [&str; 9] = [
     "same",
 ];
 
+/// Fields within those facts whose value was wrong: the default of `lease_votes` allowed stale reads.
+const CORRECTED: [&str; 1] = ["lease_votes"];
+
 /// Fields that went with a change of the schema's name: `with_news` counted for a search that `squall-explore/2` lacks.
 const OF_RETIRED_SCHEMAS: [&str; 1] = ["explore.with_news"];
 
 /// Adds to `lost` each field of `then` that `now` lacks or has with another type, and each fact that changed.
-fn find_lost(path: &str, then: &Value, now: Option<&Value>, lost: &mut Vec<String>) {
+pub(super) fn find_lost(path: &str, then: &Value, now: Option<&Value>, lost: &mut Vec<String>) {
     match (then, now) {
         (_, None) if OF_RETIRED_SCHEMAS.contains(&path) => {}
         (_, None) => lost.push(format!("{path} is gone")),
@@ -38,7 +41,8 @@ fn find_lost(path: &str, then: &Value, now: Option<&Value>, lost: &mut Vec<Strin
             }
         }
         (_, Some(now)) => {
-            let is_fact = path.split('.').any(|name| FACTS.contains(&name));
+            let is_fact =
+                path.split('.').any(|name| FACTS.contains(&name)) && !CORRECTED.iter().any(|name| path.ends_with(name));
             let is_retyped = !then.is_null() && std::mem::discriminant(then) != std::mem::discriminant(now);
             if is_retyped || is_fact && then != now {
                 lost.push(format!("{path} was {then} and is {now}"));

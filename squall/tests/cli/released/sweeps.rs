@@ -1,8 +1,11 @@
 //! Stored sweeps, shards, campaigns, trials and queues. They are of another build, so they are read and never added to.
 
-use super::{RELEASES, SECOND, SIGNATURE, Stored};
+use super::{RELEASES, SECOND, SIGNATURE, Stored, THIRD, frozen};
 use serde_json::json;
 use std::fs;
+
+/// The first release had no journal, and none of the other formats but `results.json`.
+const WITH_JOURNALS: [&str; 2] = [SECOND, THIRD];
 
 #[test]
 fn the_failures_of_stored_results_run_again() {
@@ -28,127 +31,137 @@ fn results_that_do_not_say_what_ran_are_refused() {
 
 #[test]
 fn shards_of_another_build_are_merged_under_its_name() {
-    let stored = Stored::copy(SECOND);
-    let merged = stored.run("merge shard-1 shard-2 --out all --format json", 0);
-    assert!(merged.err.contains("made by another build"), "{merged:?}");
-    let merged = merged.json();
-    let header = stored.read("shard-1/journal.jsonl");
-    let header: serde_json::Value = serde_json::from_str(header.lines().next().unwrap()).unwrap();
-    let build = header["build"].as_str().unwrap();
-    assert_eq!(merged["run_by"], format!("squall 0.1.0 (build {build})"));
-    let now = stored.ask("sweep scenarios/small.toml --seeds 0..4", 0);
-    for field in ["runs", "events", "operations", "digests", "faults"] {
-        assert_eq!(merged["total"][field], now["total"][field], "{field}");
+    for stored in WITH_JOURNALS.map(Stored::copy) {
+        let merged = stored.run("merge shard-1 shard-2 --out all --format json", 0);
+        assert!(merged.err.contains("made by another build"), "{merged:?}");
+        let merged = merged.json();
+        let header = stored.read("shard-1/journal.jsonl");
+        let header: serde_json::Value = serde_json::from_str(header.lines().next().unwrap()).unwrap();
+        let build = header["build"].as_str().unwrap();
+        assert_eq!(merged["run_by"], format!("squall 0.1.0 (build {build})"));
+        let now = stored.ask("sweep scenarios/small.toml --seeds 0..4", 0);
+        for field in ["runs", "events", "operations", "digests", "faults"] {
+            assert_eq!(merged["total"][field], now["total"][field], "{field}");
+        }
     }
 }
 
 #[test]
 fn the_command_for_missing_seeds_is_one_that_the_release_takes() {
-    let merged = Stored::copy(SECOND).ask("merge shard-1 --out half", 98);
-    let advice = merged["missing"][0].as_str().unwrap();
-    assert!(advice.contains("only in the binary that began"), "{advice}");
-    let released = include_str!("../../interface/1ba2e8a/flags.txt");
-    let flags: Vec<_> = advice.split(' ').filter(|word| word.starts_with("--")).collect();
-    assert!(flags.contains(&"--seeds"), "{advice}");
-    for flag in flags {
-        assert!(released.contains(&format!("sweep {flag} ")), "{flag} in {advice}");
+    for release in WITH_JOURNALS {
+        let merged = Stored::copy(release).ask("merge shard-1 --out half", 98);
+        let advice = merged["missing"][0].as_str().unwrap();
+        assert!(advice.contains("only in the binary that began"), "{advice}");
+        let released = fs::read_to_string(frozen(&format!("../interface/{release}/flags.txt"))).unwrap();
+        let flags: Vec<_> = advice.split(' ').filter(|word| word.starts_with("--")).collect();
+        assert!(flags.contains(&"--seeds"), "{advice}");
+        for flag in flags {
+            assert!(released.contains(&format!("sweep {flag} ")), "{flag} in {advice}");
+        }
     }
 }
 
 #[test]
 fn an_unfinished_shard_is_left_to_the_binary_that_began_it() {
-    let stored = Stored::copy(SECOND);
-    let journal = stored.read("shard-2/journal.jsonl");
-    stored.edit(
-        "shard-2/journal.jsonl",
-        &format!("{}\n", journal.lines().last().unwrap()),
-        "",
-    );
-    let merged = stored.ask("merge shard-1 shard-2 --out all", 98);
-    let advice = merged["missing"][0].as_str().unwrap();
-    assert!(
-        advice.contains("resumes it, but only in the binary that began"),
-        "{advice}"
-    );
+    for stored in WITH_JOURNALS.map(Stored::copy) {
+        let journal = stored.read("shard-2/journal.jsonl");
+        stored.edit(
+            "shard-2/journal.jsonl",
+            &format!("{}\n", journal.lines().last().unwrap()),
+            "",
+        );
+        let merged = stored.ask("merge shard-1 shard-2 --out all", 98);
+        let advice = merged["missing"][0].as_str().unwrap();
+        assert!(
+            advice.contains("resumes it, but only in the binary that began"),
+            "{advice}"
+        );
+    }
 }
 
 #[test]
 fn the_runs_of_two_builds_are_never_added_up() {
-    let stored = Stored::copy(SECOND);
-    assert!(stored.run("sweep --resume shard-1", 3).err.contains("different build"));
-    stored.run("sweep scenarios/small.toml --seeds 0..4 --shard 2/2 --out ours", 0);
-    let refused = stored.run("merge shard-1 ours --out all", 2);
-    assert!(refused.err.contains("builds"), "{refused:?}");
+    for stored in WITH_JOURNALS.map(Stored::copy) {
+        assert!(stored.run("sweep --resume shard-1", 3).err.contains("different build"));
+        stored.run("sweep scenarios/small.toml --seeds 0..4 --shard 2/2 --out ours", 0);
+        let refused = stored.run("merge shard-1 ours --out all", 2);
+        assert!(refused.err.contains("builds"), "{refused:?}");
+    }
 }
 
 #[test]
 fn a_failure_of_another_build_is_copied_and_never_run_again() {
-    let stored = Stored::copy(SECOND);
-    let then = stored.read_json("sweep/results.json");
-    let now = stored.ask("merge sweep --out all", 100);
-    assert_eq!((&now["total"], &now["pairs"]), (&then["total"], &then["pairs"]));
-    assert_eq!(now["failures"][0]["failure"], then["failures"][0]["failure"]);
-    let trace = |out: &str| {
-        let failure = format!("{out}/failures/{}/trace.jsonl.zst", SIGNATURE.replace('/', "--"));
-        fs::read(stored.0.join(failure)).ok()
-    };
-    assert!(trace("all").is_some() && trace("all") == trace("sweep"));
-    fs::remove_dir_all(stored.0.join("sweep/failures")).unwrap();
-    assert_eq!(stored.ask("merge sweep --out bare", 100)["failures"][0]["count"], 3);
-    assert_eq!(trace("bare"), None);
+    for stored in WITH_JOURNALS.map(Stored::copy) {
+        let then = stored.read_json("sweep/results.json");
+        let now = stored.ask("merge sweep --out all", 100);
+        assert_eq!((&now["total"], &now["pairs"]), (&then["total"], &then["pairs"]));
+        assert_eq!(now["failures"][0]["failure"], then["failures"][0]["failure"]);
+        let trace = |out: &str| {
+            let failure = format!("{out}/failures/{}/trace.jsonl.zst", SIGNATURE.replace('/', "--"));
+            fs::read(stored.0.join(failure)).ok()
+        };
+        assert!(trace("all").is_some() && trace("all") == trace("sweep"));
+        fs::remove_dir_all(stored.0.join("sweep/failures")).unwrap();
+        assert_eq!(stored.ask("merge sweep --out bare", 100)["failures"][0]["count"], 3);
+        assert_eq!(trace("bare"), None);
+    }
 }
 
 #[test]
 fn stored_counts_of_pairs_are_listed() {
-    let stored = Stored::copy(SECOND);
-    let listed = stored.ask("list pairs --from pairs.json", 0);
-    assert_eq!(listed, stored.ask("list pairs --from sweep", 0));
-    let mut pairs = listed["groups"][0]["combinations"].as_array().unwrap().iter();
-    let swept = pairs.find(|pair| pair["runs"] == 3).unwrap();
-    assert!(swept["names"].to_string().contains("max_inflight lowered"), "{swept}");
+    for stored in WITH_JOURNALS.map(Stored::copy) {
+        let listed = stored.ask("list pairs --from pairs.json", 0);
+        assert_eq!(listed, stored.ask("list pairs --from sweep", 0));
+        let mut pairs = listed["groups"][0]["combinations"].as_array().unwrap().iter();
+        let swept = pairs.find(|pair| pair["runs"] == 3).unwrap();
+        assert!(swept["names"].to_string().contains("max_inflight lowered"), "{swept}");
+    }
 }
 
 #[test]
 fn a_stored_campaign_goes_on_with_new_seeds() {
-    let stored = Stored::copy(SECOND);
-    let report = stored.run("campaign report campaign", 0).out;
-    assert!(report.contains("1 night") && report.contains("2 runs"), "{report}");
-    let night = stored.run(
-        "campaign run campaign scenarios/small.toml --runs 1 --commit bbbbbbb",
-        0,
-    );
-    assert!((night.out + &night.err).contains("night 2 on bbbbbbb"));
-    let report = stored.run("campaign report campaign", 0).out;
-    assert!(report.contains("2 nights") && report.contains("3 runs"), "{report}");
+    for stored in WITH_JOURNALS.map(Stored::copy) {
+        let report = stored.run("campaign report campaign", 0).out;
+        assert!(report.contains("1 night") && report.contains("2 runs"), "{report}");
+        let night = stored.run(
+            "campaign run campaign scenarios/small.toml --runs 1 --commit bbbbbbb",
+            0,
+        );
+        assert!((night.out + &night.err).contains("night 2 on bbbbbbb"));
+        let report = stored.run("campaign report campaign", 0).out;
+        assert!(report.contains("2 nights") && report.contains("3 runs"), "{report}");
+    }
 }
 
 #[test]
 fn stored_trials_are_reported_if_they_are_complete() {
-    let stored = Stored::copy(SECOND);
-    let line = "bugs run E1 --scenario scenarios/small.toml --runs 2 --ranges 1 --no-blind --resume trials.jsonl";
-    let log = stored.read("trials.jsonl");
-    let (header, trial) = log.split_once('\n').unwrap();
-    let trial: serde_json::Value = serde_json::from_str(trial).unwrap();
-    assert_eq!(stored.ask(line, 0)["bugs"][0]["trials"], json!([trial["trial"]]));
-    assert_eq!(stored.read("trials.jsonl"), log);
-    fs::write(stored.0.join("trials.jsonl"), format!("{header}\n")).unwrap();
-    assert!(stored.run(line, 3).err.contains("unfinished"));
+    for stored in WITH_JOURNALS.map(Stored::copy) {
+        let line = "bugs run E1 --scenario scenarios/small.toml --runs 2 --ranges 1 --no-blind --resume trials.jsonl";
+        let log = stored.read("trials.jsonl");
+        let (header, trial) = log.split_once('\n').unwrap();
+        let trial: serde_json::Value = serde_json::from_str(trial).unwrap();
+        assert_eq!(stored.ask(line, 0)["bugs"][0]["trials"], json!([trial["trial"]]));
+        assert_eq!(stored.read("trials.jsonl"), log);
+        fs::write(stored.0.join("trials.jsonl"), format!("{header}\n")).unwrap();
+        assert!(stored.run(line, 3).err.contains("unfinished"));
+    }
 }
 
 #[cfg(feature = "queue")]
 #[test]
 fn a_stored_queue_is_reported_and_takes_new_sweeps() {
-    let stored = Stored::copy(SECOND);
-    let then = stored.read_json("sweep/results.json");
-    let status = stored.run("fleet status --database queue.db", 0).out;
-    assert!(status.contains("finished") && status.contains(SIGNATURE), "{status}");
-    let now = stored.ask("fleet report --database queue.db --out all", 100);
-    assert_eq!(now["total"], then["total"]);
-    assert_eq!(now["failures"][0]["failure"], then["failures"][0]["failure"]);
-    assert!(
-        now["run_by"].is_string() && now["failures"][0]["artefacts"].is_null(),
-        "{now}"
-    );
-    stored.run("fleet submit scenarios/small.toml --seeds 0..2 --database queue.db", 0);
-    assert_eq!(stored.ask("fleet work --database queue.db", 0)["runs"], 2);
+    for stored in [SECOND].map(Stored::copy) {
+        let then = stored.read_json("sweep/results.json");
+        let status = stored.run("fleet status --database queue.db", 0).out;
+        assert!(status.contains("finished") && status.contains(SIGNATURE), "{status}");
+        let now = stored.ask("fleet report --database queue.db --out all", 100);
+        assert_eq!(now["total"], then["total"]);
+        assert_eq!(now["failures"][0]["failure"], then["failures"][0]["failure"]);
+        assert!(
+            now["run_by"].is_string() && now["failures"][0]["artefacts"].is_null(),
+            "{now}"
+        );
+        stored.run("fleet submit scenarios/small.toml --seeds 0..2 --database queue.db", 0);
+        assert_eq!(stored.ask("fleet work --database queue.db", 0)["runs"], 2);
+    }
 }
