@@ -4,9 +4,9 @@
 //! that means nothing in that crate's own file. Here each definition gets one id for all files. So the rest of the
 //! generator follows a re-export without knowing which crate defines the item.
 
-use rustdoc_types::{Crate, FORMAT_VERSION, Id, Item, ItemEnum, ItemKind, ItemSummary};
+use rustdoc_types::{Crate, FORMAT_VERSION, Id, Item, ItemEnum, ItemSummary};
 use serde_json::Value;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,13 +21,13 @@ pub struct Build {
     /// The library, and all our crates that it depends on.
     pub crates: BTreeSet<String>,
     /// The root module of each crate that was read.
-    pub roots: HashMap<String, Id>,
+    pub roots: BTreeMap<String, Id>,
     /// The items of our crates.
-    pub index: HashMap<Id, Item>,
+    pub index: BTreeMap<Id, Item>,
     /// The items of `FOREIGN_CRATES`.
-    pub foreign: HashMap<Id, Item>,
+    pub foreign: BTreeMap<Id, Item>,
     /// Where each item that a crate mentions is defined.
-    pub paths: HashMap<Id, ItemSummary>,
+    pub paths: BTreeMap<Id, ItemSummary>,
 }
 
 impl Build {
@@ -39,10 +39,10 @@ impl Build {
             library: library.into(),
             feature: feature.into(),
             crates: BTreeSet::new(),
-            roots: HashMap::new(),
-            index: HashMap::new(),
-            foreign: HashMap::new(),
-            paths: HashMap::new(),
+            roots: BTreeMap::new(),
+            index: BTreeMap::new(),
+            foreign: BTreeMap::new(),
+            paths: BTreeMap::new(),
         };
         let mut ids = SharedIds::default();
         for file in list_files(folder)? {
@@ -104,8 +104,8 @@ fn read_crate(file: &Path) -> Result<Crate, Box<dyn Error>> {
 #[derive(Default)]
 struct SharedIds {
     /// The kind is part of the key, because a module, a function and a macro may have the same path.
-    by_definition: HashMap<(Vec<String>, ItemKind), Id>,
-    of_this_file: HashMap<Id, Id>,
+    by_definition: BTreeMap<String, Id>,
+    of_this_file: BTreeMap<Id, Id>,
     count: u32,
 }
 
@@ -114,7 +114,7 @@ impl SharedIds {
         self.of_this_file.clear();
         for (&id, summary) in &documented.paths {
             let fresh = self.make_fresh();
-            let definition = (summary.path.clone(), summary.kind);
+            let definition = format!("{:?} {}", summary.kind, summary.path.join("::"));
             let shared = *self.by_definition.entry(definition).or_insert(fresh);
             self.of_this_file.insert(id, shared);
         }
