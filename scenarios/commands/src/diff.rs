@@ -44,7 +44,7 @@ pub(crate) struct DiffArgs {
 
 /// Runs `squall diff`.
 pub(crate) fn diff(args: &DiffArgs, global: &Global) -> Done {
-    let result = match (open_input(&args.a)?, open_input(&args.b)?) {
+    let result = match (open_input(&args.a, global)?, open_input(&args.b, global)?) {
         (DiffInput::Trace(a), DiffInput::Trace(b)) => {
             let [(first, a), (second, b)] = [a, b].map(|trace| trace.into_parts());
             compare_traces(args.context.into(), a, b).map_err(|DiffError { is_second, error }| LoadError::Trace {
@@ -73,10 +73,11 @@ enum DiffInput {
 }
 
 /// Opens a file as a trace or a capsule if it is JSON, and otherwise as a list of digests.
-fn open_input(path: &Path) -> Result<DiffInput, CliError> {
+fn open_input(path: &Path, global: &Global) -> Result<DiffInput, CliError> {
     let input = rerun::open_run(path)?;
     if matches!(input.first_byte(), None | Some(b'{')) {
-        return Ok(DiffInput::Trace(Box::new(rerun::reader_of(input)?.allow_truncated())));
+        let reader = rerun::reader_of(input, global)?;
+        return Ok(DiffInput::Trace(Box::new(reader.allow_truncated())));
     }
     let digests = digests::parse_digests(&files::read_list(input, "a list of digests")?);
     Ok(DiffInput::Digests(digests.map_err(|what| FileError::bad(path, what))?))

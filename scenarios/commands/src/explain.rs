@@ -11,8 +11,11 @@ use crate::terminal::signals::{self, interruption};
 use clap::Args;
 use indicatif::ProgressBar;
 use serde::Serialize;
+use simulator::DigestAlgorithm;
+use simulator::trace::format::TraceFooter;
 use squall_base::exit;
 use squall_base::text::layout::Layout;
+use squall_engine::capsule::is_same_digest;
 use squall_report::explanation::{LAST, render_columns, render_story, sentences};
 use squall_report::when::WhenResult;
 use squall_search::forks::{self, ForkBudget, ForkObserver, ForkSource};
@@ -78,7 +81,7 @@ pub(crate) struct ExplainArgs {
 
 /// Runs `squall explain`.
 pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
-    let chronicle = read_chronicle(&args.trace)?;
+    let chronicle = read_chronicle(&args.trace, global)?;
     if args.when {
         return explain_when(args, &chronicle, global);
     }
@@ -132,6 +135,7 @@ fn explain_when(args: &ExplainArgs, chronicle: &Chronicle, global: &Global) -> D
                 .to_owned(),
         ));
     }
+    check_still_fails(&fork_source, &chronicle.footer)?;
     let effort = ForkBudget {
         futures: args.futures,
         time: args.time,
@@ -154,6 +158,27 @@ fn explain_when(args: &ExplainArgs, chronicle: &Chronicle, global: &Global) -> D
     let when = WhenResult::new(forks, chronicle, failed_at);
     output::result(global, &when, || when.text(layout()))?;
     Ok(signals::ended_early().unwrap_or(exit::PASSED))
+}
+
+/// Checks that this build still makes the run that ended with `recorded`. The forks are made with today's code, so the
+/// futures of any other run would say nothing about the recorded failure.
+fn check_still_fails(fork_source: &ForkSource, recorded: &TraceFooter) -> Result<(), CliError> {
+    // The run was stuck or killed its process, and would do the same to this one.
+    if recorded.verdict.starts_with("process/") {
+        return Ok(());
+    }
+    let now = fork_source.run(DigestAlgorithm::of_recorded(&recorded.digest));
+    if now.failure.is_none() {
+        return Err(CliError::Usage(format!(
+            "--when needs a failure, but {} is gone: this build passes the recorded run. Omit --when to read what \
+             happened then",
+            recorded.verdict
+        )));
+    }
+    if !is_same_digest(&now.digest.to_string(), &recorded.digest) {
+        output::warn(&"this build gives another run than the recorded one, and the futures are those of the new run");
+    }
+    Ok(())
 }
 
 fn refuse_event(option: &str, error: &NoSuchEvent) -> CliError {

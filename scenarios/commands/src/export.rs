@@ -82,7 +82,7 @@ pub(crate) fn export(args: &ExportArgs, global: &Global) -> Done {
     if matches!(format, Format::Jsonl | Format::Csv) {
         return line_by_line(args, format, global);
     }
-    let trace = rerun::trace_of(&args.trace)?;
+    let trace = rerun::trace_of(&args.trace, global)?;
     report_truncation(&trace.footer, trace.events.iter().map(|event| event.seq).max(), global);
     if trace.header.is_first_schema() {
         output::notice(global, &timeline::first_schema::CAVEAT);
@@ -109,7 +109,7 @@ pub(crate) fn export(args: &ExportArgs, global: &Global) -> Done {
 
 /// Streams the formats that need only one event at a time.
 fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
-    let mut trace = rerun::reader_of(rerun::open_run(&args.trace)?)?.allow_truncated();
+    let mut trace = rerun::reader_of(rerun::open_run(&args.trace)?, global)?.allow_truncated();
     let Some(path) = args.file() else {
         let mut out = output::pieces();
         let written = lines(&mut trace, format, &mut out).and_then(|last| {

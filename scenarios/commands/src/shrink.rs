@@ -106,7 +106,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
     display.finish();
     let shrunk = shrunk.map_err(|error| match (&error, display.stuck.pop()) {
         (ShrinkError::Stale { .. }, Some(failure)) => report_stuck(args, global, &capsule, failure),
-        _ => CliError::Nothing(format!("{}: {error}", args.what)),
+        _ => CliError::Nothing(format!("{}: {}", args.what, describe_refusal(&error, &capsule))),
     })?;
     display.warn_of_stuck();
     let mut result = ShrinkResult::new(&shrunk, &args.output, interrupted.load(Ordering::Relaxed));
@@ -133,6 +133,16 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
     } else {
         exit::PASSED
     })
+}
+
+/// Says why a capsule cannot be shrunk.
+fn describe_refusal(error: &ShrinkError, capsule: &Capsule) -> String {
+    match (error, capsule.signature()) {
+        (ShrinkError::Passes, Some(recorded)) => {
+            format!("its run passes with this build, so its failure ({recorded}) is gone: there is nothing to shrink")
+        }
+        _ => error.to_string(),
+    }
 }
 
 /// Reports that the run of the given capsule is stuck.

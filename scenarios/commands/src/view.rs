@@ -55,8 +55,11 @@ fn parse_size(text: &str) -> Result<u64, String> {
 
 /// Runs `squall view`.
 pub(crate) fn view(args: &ViewArgs, global: &Global) -> Done {
-    let trace = read_chronicle(&args.trace)?;
-    let other = args.compare.as_deref().map(read_chronicle).transpose()?;
+    let trace = read_chronicle(&args.trace, global)?;
+    let other = match &args.compare {
+        Some(path) => Some(read_chronicle(path, global)?),
+        None => None,
+    };
     let output = args.output.clone().unwrap_or_else(|| beside(&args.trace));
     let draft = (output != Path::new("-")).then(|| Draft::create(&output)).transpose()?;
     if draft.is_none() && args.open {

@@ -5,11 +5,11 @@
 
 use crate::subject::Subject;
 use serde::Serialize;
-use simulator::Time;
+use simulator::{DigestAlgorithm, Time};
 use squall_base::clock::Stopwatch;
 use squall_engine::capsule::Capsule;
 use squall_engine::checker::sort;
-use squall_engine::run::{Fork, LINEARIZABLE};
+use squall_engine::run::{Fork, LINEARIZABLE, RunOptions, RunReport, guarded};
 use squall_engine::scenario::ScenarioError;
 use squall_engine::setup::Parameters;
 use squall_engine::swarm;
@@ -153,6 +153,21 @@ impl ForkSource {
     pub fn of_seed(mut subject: Subject, seed: u64) -> Result<Self, ScenarioError> {
         subject.scenario = swarm::resolve(&subject.scenario, seed)?.into_owned();
         Ok(Self::Seed(Box::new(subject), seed))
+    }
+
+    /// Makes the run itself, without forking it.
+    pub fn run(&self, digest: DigestAlgorithm) -> RunReport {
+        let options = RunOptions {
+            digest,
+            ..RunOptions::default()
+        };
+        match self {
+            Self::Seed(subject, seed) => {
+                let bug = subject.bug;
+                guarded(&subject.scenario, *seed, RunOptions { bug, ..options })
+            }
+            Self::Capsule(capsule) => capsule.run(options),
+        }
     }
 
     fn draw(&self) -> Parameters {

@@ -2,6 +2,7 @@
 
 use simulator::{EventLine, TraceEvent, TraceSink};
 use squall_base::file_error::FileError;
+use squall_base::notices::Notices;
 use squall_base::program;
 use squall_engine::run::RunOptions;
 use squall_search::error::LoadError;
@@ -13,11 +14,11 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Reads a trace file as far as it goes, or runs a capsule. Long messages are abbreviated.
-pub(crate) fn read_chronicle(path: &Path) -> Result<Chronicle, LoadError> {
+pub(crate) fn read_chronicle(path: &Path, notices: &dyn Notices) -> Result<Chronicle, LoadError> {
     let input = rerun::open_run(path)?;
     let path = input.path().to_owned();
     if files::is_capsule(&input) {
-        return run_capsule(input, &path);
+        return run_capsule(input, &path, notices);
     }
     let mut reader = TraceReader::new(input)?.allow_truncated().abbreviating();
     let mut bounded = Bounded::default();
@@ -31,13 +32,15 @@ pub(crate) fn read_chronicle(path: &Path) -> Result<Chronicle, LoadError> {
     Ok(builder.finish(header, footer))
 }
 
-fn run_capsule(input: Input, path: &Path) -> Result<Chronicle, LoadError> {
+fn run_capsule(input: Input, path: &Path, notices: &dyn Notices) -> Result<Chronicle, LoadError> {
     let capsule = files::parse_capsule(input)?;
     let shared = Arc::new(Mutex::new(Bounded::default()));
     let report = capsule.run_recorded(RunOptions::default(), Some(Box::new(Sink(Arc::clone(&shared)))));
     let bounded = std::mem::take(&mut *shared.lock().unwrap_or_else(PoisonError::into_inner));
     let header = rerun::capsule_header(&capsule, &path.display().to_string());
-    Ok(bounded.into_builder(path)?.finish(header, report.trace_footer()))
+    let footer = report.trace_footer();
+    rerun::warn_if_stale(path, &capsule, &footer, notices);
+    Ok(bounded.into_builder(path)?.finish(header, footer))
 }
 
 /// A builder that takes no more events once the trace is longer than [`Length::HELD`].

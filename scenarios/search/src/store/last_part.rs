@@ -5,7 +5,7 @@
 
 use crate::error::LoadError;
 use crate::store::files;
-use crate::store::rerun::{open_run, reader_of};
+use crate::store::rerun::{open_run, record_capsule};
 use crate::store::trace::{Length, TraceReader};
 use simulator::TraceEvent;
 use simulator::trace::events::{Append, TypedEvent as _};
@@ -111,9 +111,11 @@ impl TracePart {
 
     /// Runs a capsule, and returns the part that leads up to its failure.
     pub fn run_capsule(path: &Path) -> Result<Self, LoadError> {
-        let report = files::parse_capsule(open_run(path)?)?.run(RunOptions::default());
+        let capsule = files::parse_capsule(open_run(path)?)?;
+        let report = capsule.run(RunOptions::default());
         let failed_at = report.failure.and_then(|failure| failure.event);
-        Self::read_last(reader_of(open_run(path)?)?, failed_at)
+        let (reader, _) = record_capsule(&capsule, path)?;
+        Self::read_last(reader, failed_at)
     }
 }
 

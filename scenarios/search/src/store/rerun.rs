@@ -10,12 +10,13 @@ use crate::store::trace::{self, Length, TraceBuffer, TraceReader};
 use crate::subject::{self, Subject};
 use crate::sweep::divergence;
 use serde::{Deserialize, Serialize};
-use simulator::trace::format::{Trace, TraceHeader};
+use simulator::trace::format::{Trace, TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceSink};
 use squall_base::file_error::FileError;
+use squall_base::notices::Notices;
 use squall_base::program;
 use squall_base::seed::format_seed;
-use squall_engine::capsule::Capsule;
+use squall_engine::capsule::{Capsule, Expectation, is_same_digest};
 use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::setup::Parameters;
@@ -75,46 +76,84 @@ pub fn open_run(path: &Path) -> Result<Input, FileError> {
     Input::open(path)?.require(&[Kind::Trace, Kind::Capsule])
 }
 
+/// Warns if the run that ended with `footer` is not the one that the capsule at `path` has recorded. A capsule holds no
+/// events, so whoever asks for them gets those of today's code, and could take them for the recorded ones.
+pub fn warn_if_stale(path: &Path, capsule: &Capsule, footer: &TraceFooter, notices: &dyn Notices) {
+    let expected_failure = match capsule.outcome.verdict {
+        Expectation::Fail => capsule.signature(),
+        Expectation::Pass => None,
+    };
+    let passes = footer.verdict == "pass";
+    // A changed check can give the same events another verdict.
+    if is_same_digest(&footer.digest, &capsule.outcome.digest) && passes == expected_failure.is_none() {
+        return;
+    }
+    let says = expected_failure.unwrap_or("pass");
+    let ends = if passes {
+        "passes".to_owned()
+    } else {
+        format!("fails as {}", footer.verdict)
+    };
+    notices.warn(&format_args!(
+        "{} is stale: this build gives another run than the recorded one, and that is the run you get here. The \
+         capsule says {says}, and this run {ends}",
+        path.display()
+    ));
+}
+
 /// Loads a trace file, or runs a capsule to get its trace.
-pub fn trace_of(path: &Path) -> Result<Trace, LoadError> {
+pub fn trace_of(path: &Path, notices: &dyn Notices) -> Result<Trace, LoadError> {
     let input = open_run(path)?;
     if !files::is_capsule(&input) {
         return trace::parse_trace(input);
     }
-    run_capsule(input, Length::HELD)
+    let path = input.path().to_owned();
+    let capsule = files::parse_capsule(input)?;
+    let trace = run_capsule(&capsule, &path, Length::HELD)?;
+    warn_if_stale(&path, &capsule, &trace.footer, notices);
+    Ok(trace)
 }
 
-/// Starts streaming what [`open_run`] has opened. A capsule is run first, with its trace written to a temporary file.
-pub fn reader_of(input: Input) -> Result<TraceReader, LoadError> {
+/// Starts streaming what [`open_run`] has opened. A capsule is run first.
+pub fn reader_of(input: Input, notices: &dyn Notices) -> Result<TraceReader, LoadError> {
     if !files::is_capsule(&input) {
         return TraceReader::new(input);
     }
     let path = input.path().to_owned();
     let capsule = files::parse_capsule(input)?;
+    let (reader, footer) = record_capsule(&capsule, &path)?;
+    warn_if_stale(&path, &capsule, &footer, notices);
+    Ok(reader)
+}
+
+/// Runs the capsule from `path`, with its trace written to a temporary file. Returns a reader of that, and its footer.
+pub(super) fn record_capsule(capsule: &Capsule, path: &Path) -> Result<(TraceReader, TraceFooter), LoadError> {
     let unmade = |error| FileError::NotCreatable {
         path: std::env::temp_dir(),
         error,
     };
     let folder = tempfile::tempdir().map_err(unmade)?;
     let trace = Draft::create(&folder.path().join("trace.jsonl"))?;
-    let recording = Recording::begin(trace, &capsule_header(&capsule, &path.display().to_string()));
+    let recording = Recording::begin(trace, &capsule_header(capsule, &path.display().to_string()));
     let report = capsule.run_recorded(RunOptions::default(), Some(recording.sink()));
-    TraceReader::open(&recording.finish(&report.trace_footer())?)
+    let footer = report.trace_footer();
+    let reader = TraceReader::open(&recording.finish(&footer)?)?;
+    Ok((reader, footer))
 }
 
 /// Runs a capsule and returns its trace, unless the trace exceeds `most`.
 pub fn trace_of_capsule(path: &Path, most: Length) -> Result<Trace, LoadError> {
-    run_capsule(Input::open(path)?, most)
+    let input = Input::open(path)?;
+    let path = input.path().to_owned();
+    run_capsule(&files::parse_capsule(input)?, &path, most)
 }
 
-fn run_capsule(input: Input, most: Length) -> Result<Trace, LoadError> {
-    let path = &input.path().to_owned();
-    let capsule = files::parse_capsule(input)?;
+fn run_capsule(capsule: &Capsule, path: &Path, most: Length) -> Result<Trace, LoadError> {
     let held = Arc::new(Mutex::new(TraceBuffer::new(most)));
     let report = capsule.run_recorded(RunOptions::default(), Some(Box::new(BufferSink(Arc::clone(&held)))));
     let held = std::mem::take(&mut *held.lock().unwrap_or_else(PoisonError::into_inner));
     Ok(Trace {
-        header: capsule_header(&capsule, &path.display().to_string()),
+        header: capsule_header(capsule, &path.display().to_string()),
         footer: report.trace_footer(),
         events: held.events(path)?,
     })

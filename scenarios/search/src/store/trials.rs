@@ -77,6 +77,10 @@ impl TrialsHeader {
         }
     }
 
+    fn scenario_names(&self) -> impl Iterator<Item = &str> {
+        self.scenarios.iter().map(|(name, _)| name.as_str())
+    }
+
     /// Describes the first difference between two measurements, if there is one.
     fn difference(&self, other: &Self) -> Option<&'static str> {
         let differs = [
@@ -153,11 +157,9 @@ impl Trials {
             ))
         })?;
         let mut ours = TrialsHeader::new(plan);
-        let mut pairs = plan.scenarios.iter().zip(&header.scenarios);
-        if header.build != ours.build
-            && header.scenarios.len() == plan.scenarios.len()
-            && pairs.all(|(scenario, (_, hash))| had_hash(scenario, hash))
-        {
+        // Another build may write the same scenario with other words or keys, so its hashes prove nothing. Its trials
+        // are only reported, never added to, so equal names are enough.
+        if header.build != ours.build && header.scenario_names().eq(ours.scenario_names()) {
             ours.scenarios.clone_from(&header.scenarios);
         }
         if let Some(difference) = ours.difference(&header) {
@@ -181,6 +183,13 @@ impl Trials {
                 return Err(unfinished);
             }
             notices.notice(&"these trials were made by another build: none is run again here");
+            for (scenario, (name, hash)) in plan.scenarios.iter().zip(&header.scenarios) {
+                if !had_hash(scenario, hash) {
+                    notices.warn(&format_args!(
+                        "the scenario {name} had another text when these trials were made"
+                    ));
+                }
+            }
         }
         log.drop_torn_line(&reader, FileError::unreadable)?;
         Ok((Self(log), known))
