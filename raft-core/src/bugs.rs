@@ -4,6 +4,7 @@
 //! This module holds their names, [`mutate!`], and any buggy code that does not fit on one line. The harness's
 //! catalogue describes what each bug breaks, what exposes it and what hides it.
 
+use crate::raft::Raft;
 #[cfg(feature = "bugs")]
 use crate::{
     Configuration, DurableState, Role, Time,
@@ -13,7 +14,7 @@ use crate::{
     message::{Body, RequestStamp},
     progress::Progress,
     quorum::{self, Vote},
-    raft::{Raft, RoleState},
+    raft::RoleState,
     rounds::{Reader, Rounds},
     server::Server,
     types::{Content, Entry, Index, NodeId, RequestId, Term, WriteId},
@@ -62,6 +63,29 @@ pub(crate) struct Memory {
     pub(crate) missed: Option<NodeId>,
     /// `TermBumpWithoutStepDown`: the actual leader of the term that this leader has entered.
     pub(crate) successor: Option<NodeId>,
+    /// Whether the bug of [`Raft::with_early_votes`] is planted.
+    pub(crate) votes_early: bool,
+}
+
+impl Raft {
+    /// Plants the bug `VoteDuringLease`: this node votes in a term that it learned from a reply, although a lease may
+    /// rest on its promise. That allows stale reads. The bug has a switch of its own because programs may match `Bug`
+    /// exhaustively, so that enum cannot grow.
+    #[cfg(feature = "bugs")]
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_early_votes(mut self, votes_early: bool) -> Self {
+        self.memory.votes_early = votes_early;
+        self
+    }
+
+    /// Does nothing: without the feature `bugs`, a node always keeps its promise to a leader with a lease.
+    #[cfg(not(feature = "bugs"))]
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_early_votes(self, _votes_early: bool) -> Self {
+        self
+    }
 }
 
 #[cfg(feature = "bugs")]

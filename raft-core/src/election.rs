@@ -173,7 +173,9 @@ impl Raft {
     /// [`Raft::ignores`] lets through, while the leader of an earlier one still holds a lease on its promise.
     pub(crate) fn on_request_vote(&mut self, from: NodeId, last: EntryId, transfer: bool) {
         let is_open = self.leader().is_none() && self.server.storage.hard_state().voted_for.is_none();
-        let must_wait = is_open && !transfer && !self.votes_early && self.may_support_lease();
+        let must_wait = is_open && !transfer && self.may_support_lease();
+        #[cfg(feature = "bugs")]
+        let must_wait = must_wait && !self.memory.votes_early;
         let server = &mut self.server;
         let granted = !must_wait && server.storage.may_vote_for(from) && server.may_elect(last);
         if granted {
@@ -181,14 +183,6 @@ impl Raft {
             server.reset_election_timer();
         }
         server.reply_after_hard_state(from, Body::VoteReply { granted });
-    }
-
-    /// Lets this node vote in a term that it learned from a reply although a lease may rest on its promise. **That
-    /// allows stale reads.** It is only for simulations whose stored seeds must stay the runs that they were.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_early_votes(self, votes_early: bool) -> Self {
-        Self { votes_early, ..self }
     }
 
     /// Returns whether a leader may be serving reads locally because this node has just acknowledged its heartbeat.

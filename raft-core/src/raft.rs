@@ -53,8 +53,6 @@ pub(crate) enum RoleState {
 pub struct Raft {
     pub(crate) role: RoleState,
     pub(crate) server: Server,
-    /// See [`Raft::with_early_votes`].
-    pub(crate) votes_early: bool,
     #[cfg(feature = "bugs")]
     pub(crate) memory: Memory,
 }
@@ -83,7 +81,6 @@ impl Raft {
         Ok(Self {
             role: RoleState::Follower { leader: None },
             server: Server::restore(config, durable, now, planted),
-            votes_early: false,
             #[cfg(feature = "bugs")]
             memory: Memory::default(),
         })

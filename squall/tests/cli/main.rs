@@ -19,6 +19,7 @@ mod isolate;
 mod kept;
 #[cfg(unix)]
 mod kubernetes;
+mod leases;
 mod list;
 mod new_system;
 mod newcomer;

@@ -55,8 +55,6 @@ pub struct NodeConfig {
     pub observe: bool,
     /// Whether each input of the core is checked against its contract.
     pub contract: bool,
-    /// Whether `system.lease_votes` is `early`.
-    pub(super) votes_early: bool,
     /// The planted bug that is switched on.
     pub(super) bug: Option<Mutation>,
 }

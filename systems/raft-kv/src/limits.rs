@@ -1,7 +1,7 @@
 //! The core's backpressure limits between a leader, its followers and its state machine, as `[system]` settings, and
 //! the situations that show they were reached. A limit that no run reaches is untested.
 
-use squall::scenario::{Setting, SettingValue, log};
+use squall::scenario::{Scenario, Setting, SettingValue, log};
 use squall::situations::Sometimes;
 
 const KIB: u64 = 1024;
@@ -102,16 +102,36 @@ pub(super) const DRIVER: Setting = Setting::word(
     "`background` takes snapshots while the node goes on, in `cluster.apply`, and fetches outputs one by one",
 );
 
-/// Whether a node keeps its promise to a leader with a lease once it has learned of a later term. The default does
-/// not, because a scenario without this key must keep its runs.
-pub(super) const LEASE_VOTES: Setting = Setting::word(
+/// A key that scenarios and stored runs may have. No node reads it.
+const LEASE_VOTES: Setting = Setting::word(
     "lease_votes",
-    &["early", "wait"],
-    "with leases, when a node votes in a term that it learned from a reply: `wait` is what raft-core does; `early` \
-     keeps stored seeds, and may break `lease-promise`",
+    &["wait", "early"],
+    "has no effect: a node always waits with its vote while a lease may rest on its promise, and `early` gets a warning",
 )
 .fixed()
 .added_later();
+
+/// Replaces `lease_votes = "early"` by `"wait"`, so that the run's results and files say what its nodes did. Returns a
+/// warning if the scenario asked for early votes, alone or in a list.
+pub(super) fn replace_early_votes(scenario: &mut Scenario) -> Option<String> {
+    let values = scenario.options(&LEASE_VOTES);
+    if !values.contains(&SettingValue::Word("early")) {
+        return None;
+    }
+    // A list stays, because the hash in a stored journal covers it.
+    if values.len() == 1 {
+        scenario.set(&LEASE_VOTES, LEASE_VOTES.default());
+    }
+    let remedy = if cfg!(feature = "bugs") {
+        "To plant the early vote as a bug, use `--bug L15`"
+    } else {
+        "The early vote is the planted bug L15, which needs a build with the cargo feature `bugs`"
+    };
+    Some(format!(
+        "`system.lease_votes = \"early\"` has no effect: a node always waits with its vote while a lease may rest on \
+         its promise. Remove the key. {remedy}"
+    ))
+}
 
 const LIMITS: [Setting; 9] = [
     MAX_INFLIGHT_BYTES,

@@ -99,7 +99,8 @@ impl Process for KvNode {
         let store = snapshot.map(|snapshot| sound(Store::decode(&snapshot.data), "what a node of this service wrote"));
         let fence = recovered.state.fence;
         let raft = restore_core(raft, recovered.state, now(ctx), bug);
-        let raft = sound(raft, "the configuration was checked with the scenario").with_early_votes(config.votes_early);
+        let raft = sound(raft, "the configuration was checked with the scenario");
+        let raft = mutate!(bug, VoteDuringLease, raft => raft.with_early_votes(true));
         observer.clock(now(ctx).0);
         found(&mut observer, recovered.torn, recovered.rewritten);
         observer.booted(&raft);
@@ -107,7 +108,7 @@ impl Process for KvNode {
         let reported = CoreState::of(&raft);
         // Keep request ids distinct from those of other nodes and earlier incarnations.
         let next_request = raft.config().seed;
-        let contract = || Contract::new(&raft, ctx.now().0, fence, config.session_lifetime, config.votes_early);
+        let contract = || Contract::new(&raft, ctx.now().0, fence, config.session_lifetime);
         let mut node = Self {
             contract: config.contract.then(contract).unwrap_or_default(),
             mutant: Mutant::new(bug, raft.term()),

@@ -57,6 +57,7 @@ pub(super) const FILES: &[(&str, &str)] = files![
     "lease-reads",
     "lease-wide-drift",
     "lease-half-spent",
+    "lease-old-replies",
     "snapshot-catch-up",
     "snapshot-under-fire",
     "snapshot-over-tail",

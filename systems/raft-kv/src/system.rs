@@ -10,8 +10,9 @@ use checker::properties::PROPERTIES;
 use raft_core::Config;
 use simulator::{Duration, LocalTime, NodeId};
 use squall::operation::Operation;
-use squall::scenario::{Model, Setting, log};
+use squall::scenario::{Model, Scenario, Setting, log};
 use squall::situations::{Situation, Sometimes};
+use squall::system::binding::Origin;
 use squall::system::{
     Answer, Assumptions, Attempt, Cluster, Footprint, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug,
     Reporter, Steadiness, Survivors, System,
@@ -148,7 +149,6 @@ impl System for RaftKv {
             session_lifetime: Some(number(&limits::SESSION_LIFETIME)).filter(|lifetime| *lifetime > 0),
             observe: true,
             contract: properties::needs_contract(cluster),
-            votes_early: cluster.word(limits::LEASE_VOTES.name) == "early",
             bug: cluster.bug.map(bugs::mutation),
         }
     }
@@ -177,6 +177,10 @@ impl System for RaftKv {
 
     fn settings(&self) -> &'static [Setting] {
         &limits::SETTINGS
+    }
+
+    fn bind(&self, scenario: &mut Scenario, _: Origin) -> Result<Option<String>, String> {
+        Ok(limits::replace_early_votes(scenario))
     }
 
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {

@@ -77,6 +77,8 @@ pub(super) enum ServiceBug {
     DirectoryNotSynced,
     FailedWriteReadBack,
     DamagedHeadStartsAfresh,
+    /// Its wrong line is in the core, which has a separate switch for it. The service turns that switch on.
+    VoteDuringLease,
 }
 
 impl ServiceBug {

@@ -99,8 +99,6 @@ pub(super) struct Contract {
 #[derive(Clone, Debug)]
 struct Clauses {
     config: Config,
-    /// Whether the scenario lets the node vote during a lease, in a term that it learned from a reply.
-    votes_early: bool,
     /// The highest reading of the node's clock.
     now: u64,
     /// The core's status after the last turn.
@@ -130,18 +128,11 @@ struct Clauses {
 
 impl Contract {
     /// Starts checking a core that was restored at `now`, having lost its entries up to `fence`.
-    pub(super) fn new(
-        raft: &Raft,
-        now: u64,
-        fence: Option<Index>,
-        session_lifetime: Option<u64>,
-        votes_early: bool,
-    ) -> Self {
+    pub(super) fn new(raft: &Raft, now: u64, fence: Option<Index>, session_lifetime: Option<u64>) -> Self {
         let (config, status) = (raft.config().clone(), raft.status());
         let mut duties = driver::Duties::default();
         duties.deadline = raft.next_deadline().map(|deadline| deadline.0);
         let clauses = Clauses {
-            votes_early,
             now,
             status,
             cause: Cause::of(&Input::Timeout),
@@ -294,7 +285,6 @@ impl Clauses {
         let after = raft.status();
         let turn = &Turn {
             config: &self.config,
-            votes_early: self.votes_early,
             now: self.now,
             input: &self.cause.input,
             entries: self.cause.entries,

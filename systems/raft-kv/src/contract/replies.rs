@@ -170,7 +170,7 @@ fn vote(turn: &Turn<'_>, request: &Message, last: EntryId, transfer: bool) -> Ve
     }
     let is_open = request.term == turn.before.term && turn.before.leader.is_none() && turn.before.voted_for.is_none();
     let is_promised = turn.config.lease_drift_ppm.is_some() && turn.has_leader();
-    let must_wait = is_open && is_promised && !transfer && !turn.votes_early;
+    let must_wait = is_open && is_promised && !transfer;
     let granted = !must_wait && is_eligible(turn, request, last);
     expect(turn, request, Some(&Body::VoteReply { granted }))
 }

@@ -31,10 +31,7 @@ fn node(id: u64, state: &DurableState, claim: fn(&mut Config)) -> (Raft, Contrac
     let restore = |config| Raft::restore(config, state.clone(), Time(0)).unwrap();
     let mut claimed = config(id);
     claim(&mut claimed);
-    (
-        restore(config(id)),
-        Contract::new(&restore(claimed), 0, None, None, false),
-    )
+    (restore(config(id)), Contract::new(&restore(claimed), 0, None, None))
 }
 
 impl<F: Fn(&mut Vec<Output>)> Cluster<F> {

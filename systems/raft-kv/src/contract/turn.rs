@@ -107,7 +107,6 @@ pub struct Turn<'a> {
     pub deadline: Option<u64>,
     /// When the node last heard from a leader before this turn.
     pub leader_heard: Option<u64>,
-    pub votes_early: bool,
     pub reached: &'a RefCell<Vec<Sometimes>>,
 }
 

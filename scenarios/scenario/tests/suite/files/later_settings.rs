@@ -8,8 +8,8 @@ use squall_engine::scenario::parse;
 fn a_later_setting_is_written_unless_it_has_its_default() {
     let read = |text: &str| parse("mine.toml", text, &[], &known()).unwrap();
     for (value, is_written) in [
-        (r#""early""#, false),
-        (r#""wait""#, true),
+        (r#""wait""#, false),
+        (r#""early""#, true),
         (r#"["early", "wait"]"#, true),
     ] {
         let scenario = read(&format!("{HEAD}[system]\nlease_votes = {value}\n"));

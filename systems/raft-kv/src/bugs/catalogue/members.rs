@@ -185,6 +185,16 @@ pub(super) const BUGS: &[Planted] = &[
         mutation: Mutation::Core(Bug::ForwardedReadForgotten),
     },
     Planted {
+        id: "L15",
+        name: "VoteDuringLease",
+        about: "a node that learns a later term from a reply votes in it while a lease rests on its promise",
+        origin: "raft-core itself, up to release 1ba2e8a",
+        breaks: Some("lease-promise"),
+        exposed_by: "a candidate that cannot reach the leader, old and duplicated messages",
+        masked_by: "no leases",
+        mutation: ServiceBug::VoteDuringLease.mutation(),
+    },
+    Planted {
         id: "T1",
         name: "TransferKeepsWriting",
         about: "a leader accepts proposals during a leadership transfer",

@@ -1,0 +1,125 @@
+//! A node keeps its promise to a leader with a lease, and runs stored before it did say what has become of them.
+//!
+//! Release 1f7a410 wrote the files of `tests/cases/early-vote`. Its nodes voted early unless a scenario said
+//! `lease_votes = "wait"`. All but `trials.jsonl` are of seed 7 of `lease-old-replies` with `time.chaos = "1500ms"`:
+//!
+//! | file | further options | ended |
+//! |---|---|---|
+//! | `failed.capsule.json.gz`, `failed.jsonl.zst` | none | with a broken promise |
+//! | `passed.capsule.json.gz` | `--skip-property` of `lease-promise` and `lease-disjointness` | passed |
+//! | `waited.capsule.json.gz` | `--set system.lease_votes=wait` | passed |
+
+use super::{Called, folder, squall};
+use std::fs;
+use std::io::Read;
+
+const BROKEN_PROMISE: &str = "lease-promise/promise-broken";
+const RUN: [&str; 6] = ["run", "lease-old-replies", "--seed", "7", "--set", "time.chaos=1500ms"];
+
+fn stored(name: &str) -> String {
+    format!("{}/tests/cases/early-vote/{name}", env!("CARGO_MANIFEST_DIR"))
+}
+
+/// Runs the seed of the stored files, with further options and a result in JSON.
+fn run_with(options: &[&str]) -> Called {
+    squall(&[&RUN, options, &["--format", "json"]].concat())
+}
+
+/// Asserts the exit code, and that the output has `words`, wherever its lines are broken.
+#[track_caller]
+fn assert_says(called: &Called, code: i32, words: &str) {
+    let output = format!("{} {}", called.out, called.err);
+    let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(called.code == Some(code) && output.contains(words), "{called:?}");
+}
+
+#[test]
+fn the_seed_of_pairwise_that_broke_a_promise_passes() {
+    assert_says(&squall(&["run", "pairwise", "--seed", "0x567dea"]), 0, "PASS");
+}
+
+#[test]
+fn the_key_changes_no_run_and_asking_for_early_votes_gets_a_warning() {
+    let plain = run_with(&[]);
+    assert_eq!(plain.code, Some(0), "{plain:?}");
+    for (value, is_warned) in [("wait", false), ("early", true), (r#"["early", "wait"]"#, true)] {
+        let called = run_with(&["--set", &format!("system.lease_votes={value}")]);
+        assert_eq!(called.json()["digest"], plain.json()["digest"], "{value}");
+        assert_eq!(called.err.contains("has no effect"), is_warned, "{called:?}");
+    }
+}
+
+#[cfg(feature = "bugs")]
+#[test]
+fn the_planted_bug_gives_the_stored_run_again() {
+    let planted = run_with(&["--bug", "L15"]).json();
+    assert_eq!(planted["failure"]["signature"], BROKEN_PROMISE);
+    let replayed = squall(&["replay", &stored("failed.jsonl.zst"), "--format", "json"]).json();
+    assert_eq!(planted["digest"], replayed["comparison"]["recorded_digest"]);
+}
+
+#[test]
+fn every_command_says_that_the_failure_of_a_stored_capsule_is_gone() {
+    let capsule = &stored("failed.capsule.json.gz");
+    let output = folder("early-vote-gone").join("output");
+    let output = output.to_str().unwrap();
+    assert_says(&squall(&["replay", capsule]), 97, "GONE");
+    assert_says(&squall(&["replay", capsule, "--expect", "pass"]), 0, "stale");
+    let gone = format!("its failure ({BROKEN_PROMISE}) is gone");
+    assert_says(&squall(&["shrink", capsule, "-o", output]), 4, &gone);
+
+    let stale = format!("The capsule says {BROKEN_PROMISE}, and this run passes");
+    assert_says(&squall(&["explain", capsule]), 0, &stale);
+    assert_says(&squall(&["view", capsule, "-o", output]), 0, &stale);
+    assert_says(&squall(&["diff", capsule, capsule]), 0, &stale);
+    for format in ["csv", "mermaid"] {
+        assert_says(&squall(&["export", capsule, "--to", format, "-o", output]), 0, &stale);
+    }
+}
+
+#[test]
+fn a_corpus_fails_for_a_failure_that_is_gone() {
+    let corpus = folder("early-vote-corpus");
+    let compressed = fs::File::open(stored("failed.capsule.json.gz")).unwrap();
+    let mut text = String::new();
+    let mut decoder = flate2::read::GzDecoder::new(compressed);
+    decoder.read_to_string(&mut text).unwrap();
+    fs::write(corpus.join("failed.capsule.json"), text).unwrap();
+    let verified = squall(&["corpus", "verify", corpus.to_str().unwrap()]);
+    assert_says(&verified, 97, "fail passes, stale");
+}
+
+#[test]
+fn a_stored_trace_still_tells_its_failure_and_replays_as_another_run() {
+    let trace = &stored("failed.jsonl.zst");
+    assert_says(&squall(&["explain", trace]), 0, "n2 voted in term 4");
+    let replayed = squall(&["replay", trace]);
+    assert_says(&replayed, 103, "PASS");
+    assert_says(&replayed, 103, &format!("with the verdict {BROKEN_PROMISE}"));
+    let forked = squall(&["explain", trace, "--when"]);
+    assert_says(&forked, 2, &format!("{BROKEN_PROMISE} is gone"));
+}
+
+#[test]
+fn a_stored_pass_is_stale_only_if_a_node_voted_early() {
+    let passed = &stored("passed.capsule.json.gz");
+    assert_says(&squall(&["replay", passed]), 0, "the capsule says pass; stale");
+    let stale = "The capsule says pass, and this run passes";
+    assert_says(&squall(&["explain", passed]), 0, stale);
+
+    let waited = &stored("waited.capsule.json.gz");
+    assert_says(&squall(&["replay", waited]), 0, "every event is the same");
+    assert_eq!(squall(&["explain", waited]).err, "");
+}
+
+/// The text of `swarm-2` had the key, and the log has only a hash of that text.
+#[cfg(feature = "bugs")]
+#[test]
+fn stored_trials_of_a_scenario_that_had_the_key_are_reported() {
+    let log = folder("early-vote-trials").join("trials.jsonl");
+    fs::copy(stored("trials.jsonl"), &log).unwrap();
+    let line = "bugs run L2 --scenario swarm-2 --runs 1 --ranges 1 --no-blind --resume";
+    let mut arguments: Vec<&str> = line.split(' ').collect();
+    arguments.push(log.to_str().unwrap());
+    assert_says(&squall(&arguments), 0, "the scenario swarm-2 had another text");
+}
