@@ -509,7 +509,15 @@ impl Network {
         if let Some(profiles) = &mut self.profiles {
             profiles.clear();
             // Messages still in flight on a slow or congested link must not delay those sent from now on.
-            self.links.iter_mut().for_each(|link| link.last_arrival = Time::ZERO);
+            // Connections have no profile that could slow them, and must stay in order.
+            let with_profile = if self.config.client_connections {
+                self.first_request as usize
+            } else {
+                self.links.len()
+            };
+            for link in &mut self.links[..with_profile] {
+                link.last_arrival = Time::ZERO;
+            }
         }
     }
 

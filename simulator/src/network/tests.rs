@@ -53,6 +53,40 @@ fn overlapping_cuts_hold_until_the_last_is_mended() {
 }
 
 #[test]
+fn healing_keeps_a_connection_in_order_and_frees_the_other_links() {
+    let config = NetworkConfig {
+        latency: Latency::fixed(Duration::from_millis(50)),
+        client_latency: Latency::fixed(Duration::from_millis(50)),
+        client_connections: true,
+        links: LinkConfig {
+            shape: Shape::Bimodal,
+            ..LinkConfig::default()
+        },
+        ..NetworkConfig::default()
+    };
+    let [node, peer, client] = endpoints(2, 1)[..] else {
+        unreachable!("two nodes and a client")
+    };
+    for (link, may_overtake) in [((client, node), false), ((node, client), false), ((node, peer), true)] {
+        let mut network = Network::new(config, 2, 1, stream(), stream());
+        let first = send_at_zero(&mut network, link);
+        network.heal();
+        network.config.latency = Latency::fixed(Duration::from_millis(1));
+        network.config.client_latency = network.config.latency;
+        let second = send_at_zero(&mut network, link);
+        assert_eq!(second < first, may_overtake, "{link:?}");
+    }
+}
+
+/// Returns when a message arrives that is sent at time zero.
+fn send_at_zero(network: &mut Network, link: (Endpoint, Endpoint)) -> Time {
+    match network.send(Time::ZERO, link, || 1, &mut stream(), &mut Exposure::default()) {
+        Sent::Passes { arrival, .. } => arrival,
+        Sent::Dropped(reason) => panic!("dropped: {reason:?}"),
+    }
+}
+
+#[test]
 fn order_numbers_may_wrap() {
     let mut network = Network::new(NetworkConfig::default(), 2, 0, stream(), stream());
     let (from, to, mut seen) = (
