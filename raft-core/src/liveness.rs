@@ -169,6 +169,29 @@ impl Raft {
         if is_woken {
             self.server.reset_election_timer();
             self.lead(Leader::wake);
+            self.wake_leader_for(input);
+        }
+    }
+
+    /// Lets a follower that a request has woken wake its leader too. It would otherwise time out on a leader that is
+    /// only quiet, and the other followers, who have not heard that leader for as long, would elect it.
+    ///
+    /// Any request wakes a leader. This one is for a pre-vote in the current term, which changes nothing at its
+    /// receiver, and whose grant no campaign counts.
+    #[cold]
+    fn wake_leader_for(&mut self, input: &Input) {
+        let RoleState::Follower { leader: Some(leader) } = self.role else {
+            return;
+        };
+        let is_needed = match input {
+            Input::Propose { .. } | Input::ChangeMembership { .. } | Input::Transfer { .. } => true,
+            // A read that is forwarded wakes the leader itself.
+            Input::Read { .. } => self.known_leader().is_none(),
+            _ => false,
+        };
+        if is_needed {
+            let last = self.server.storage.last_durable();
+            self.server.reply_after_hard_state(leader, Body::PreVote { last });
         }
     }
 

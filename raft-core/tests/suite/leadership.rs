@@ -490,6 +490,35 @@ fn a_follower_that_is_behind_does_not_fall_quiet() {
 }
 
 #[test]
+fn a_request_to_a_quiet_follower_does_not_cost_the_leader_its_place() {
+    for is_read in [false, true] {
+        let mut cluster = Cluster::new(3, 1, quiet_soon);
+        cluster.elect(1);
+        cluster.beat(12);
+        assert!((1..=3).all(|id| cluster.raft(id).is_quiet()));
+        let term = cluster.raft(1).term();
+        for node in cluster.nodes.values_mut() {
+            node.now = node.now.after(10_000 * MILLISECOND);
+        }
+        if is_read {
+            cluster.read(2, 1).unwrap();
+        } else {
+            cluster.propose(2, 1, b"x").unwrap();
+        }
+        for _ in 0..60 {
+            cluster.settle();
+            for id in 1..=3 {
+                cluster.pass(id, 25 * MILLISECOND).unwrap();
+            }
+            // A campaign would race with the heartbeats of the leader that it wakes, and could win.
+            assert_eq!(cluster.role(2), Role::Follower);
+        }
+        assert_eq!((cluster.role(1), cluster.raft(1).term()), (Role::Leader, term));
+        assert!((1..=3).all(|id| cluster.raft(id).is_quiet()), "the group rests again");
+    }
+}
+
+#[test]
 fn a_quiet_group_misses_its_dead_leader_at_the_next_request() {
     let mut cluster = Cluster::new(3, 1, quiet_soon);
     cluster.elect(1);

@@ -272,13 +272,13 @@ impl System for RaftKv {
         let election = scenario.cluster.election.max_ns;
         // The last write is vouched for by one more, and a follower learns of the last commit with a heartbeat.
         let promised = Steadiness::default()
+            .keep_leader()
             .answer_within(5)
             .change_members_on_command()
             .transfer_on_command()
             .stop_syncing_after(VOUCH_AFTER + Duration(2 * election));
         match cluster.number_or_off(log::QUIESCE.name) {
-            None => promised.keep_leader(),
-            // A follower that a client wakes finds its leader silent, and the other quiet followers may elect it.
+            None => promised,
             Some(after) => promised.stop_sending_after(Duration(after + 2 * election)),
         }
     }
