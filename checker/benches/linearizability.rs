@@ -6,9 +6,10 @@
 //! A row that ends as *unknown* exhausted its default budget, so its time is the time to spend that budget. `--seeds N`
 //! runs each row with N seeds and reports the median time, the worst time and the number of unknown verdicts.
 //!
-//! The histories come from the deterministic generator in `tests/support/long.rs`: clients take turns at random, and a
-//! broken history has a single stale response. Rows are named `model-kKEYS-VALUES-cCLIENTS-uUNKNOWN-OPERATIONS-ok|bad`,
-//! or `isolation-LEVEL-TRANSACTIONS` for list-append transactions from `tests/support/appends.rs`.
+//! The histories come from the deterministic generator in `tests/suite/support/long.rs`: clients take turns at random,
+//! and a broken history has a single stale response. Rows are named
+//! `model-kKEYS-VALUES-cCLIENTS-uUNKNOWN-OPERATIONS-ok|bad`, or `isolation-LEVEL-TRANSACTIONS` for list-append
+//! transactions from `tests/suite/support/appends.rs`.
 
 // A benchmark measures elapsed time and computes rates.
 #![allow(clippy::float_arithmetic, missing_docs)]

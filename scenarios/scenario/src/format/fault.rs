@@ -1,6 +1,6 @@
 //! The contents of a `[[fault]]`: its kind, the kind's settings and its schedule.
 //!
-//! This module only defines the types. `read_fault.rs` parses them, and the nemesis turns them into a plan of timed
+//! This module only defines the types. `read/fault` parses them, and the nemesis turns them into a plan of timed
 //! actions for a seed.
 
 use super::disk_fault::DiskKind;

@@ -2,7 +2,7 @@
 //! value or a [`ReadError`].
 //!
 //! This module performs the checks common to all keys: unknown keys, types, units, bounds and lists of choices.
-//! `read.rs` and `read_fault.rs` define the keys and the constraints between them.
+//! The other modules of `read` define the keys and the constraints between them.
 
 use super::document::{SourceMark, TomlNode, TomlTable, TomlValue};
 use crate::format::error::{Problem, ReadError, shown};
