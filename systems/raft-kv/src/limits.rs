@@ -106,7 +106,8 @@ pub(super) const DRIVER: Setting = Setting::word(
 const LEASE_VOTES: Setting = Setting::word(
     "lease_votes",
     &["wait", "early"],
-    "has no effect: a node always waits with its vote while a lease may rest on its promise, and `early` gets a warning",
+    "has no effect: a node always waits with its vote while a lease may rest on its promise, and `early` gets a \
+     warning",
 )
 .fixed()
 .added_later();
