@@ -128,7 +128,7 @@ fn carry_out(arguments: &ArgMatches, context: &CommandContext<'_>) -> CommandOut
         if elapsed > last_notice + Duration::from_secs(10) {
             last_notice = elapsed;
             let (states, depth) = (grouped(progress.states), progress.depth);
-            context.notice(&format_args!("{states} states, runs of {depth} steps"));
+            context.progress(&format_args!("{states} states, runs of {depth} steps"));
         }
         let reasons = [
             (context.is_interrupted(), "a signal"),

@@ -7,8 +7,8 @@ pub use squall_base::text::{grouped, span};
 
 use crate::error::{self, Done};
 use crate::terminal::options::{Global, OutputFormat};
-use crate::terminal::output;
 use crate::terminal::signals::{self, interruption};
+use crate::terminal::{output, progress};
 use clap::ArgMatches;
 use squall_base::exit;
 use squall_engine::verdict::FailureKind;
@@ -41,6 +41,13 @@ impl CommandContext<'_> {
     /// Prints a line to standard error unless `--quiet` is set.
     pub fn notice(&self, text: &dyn Display) {
         output::notice(self.global, text);
+    }
+
+    /// Prints a line of progress to standard error unless `--quiet` or `--progress none` is set.
+    pub fn progress(&self, text: &dyn Display) {
+        if progress::is_shown(self.global) {
+            output::notice(self.global, text);
+        }
     }
 }
 

@@ -195,7 +195,9 @@ impl WorkerSession<'_> {
                         let Some(reason) = self.with_retries(reason_to_wait)? else {
                             break;
                         };
-                        if idle_ticks > 0 && std::mem::replace(&mut awaited, reason) != reason {
+                        let is_news = idle_ticks > 0 && std::mem::replace(&mut awaited, reason) != reason;
+                        // Whether a worker is ever idle depends on timing, so this is a line of progress.
+                        if is_news && self.global.progress != ProgressMode::None {
                             output::notice(self.global, &format_args!("waiting: {reason}"));
                         }
                     }
