@@ -11,6 +11,7 @@ mod campaign;
 mod check;
 pub mod command;
 mod corpus;
+mod default_limits;
 mod diff;
 mod error;
 mod explain;
@@ -160,12 +161,16 @@ enum CliCommand {
 
 /// Builds the clap command under this program's name, with examples that suit `system`.
 fn command(system: &Info) -> clap::Command {
+    command_of_width(system, layout().width.min(HELP_WIDTH))
+}
+
+/// Like [`command`], with help that is laid out for `width` columns.
+fn command_of_width(system: &Info, width: usize) -> clap::Command {
     let command = match program::told() {
         None => command::add_custom(Cli::command(), std::convert::identity),
         Some(_) => command::add_custom(help::adapt(Cli::command(), system), help::adapt_custom),
     };
-    let command = system_options::add(command);
-    let width = layout().width.min(HELP_WIDTH);
+    let command = default_limits::apply(system_options::add(command));
     groups::group_commands(help::fit_examples(command, program::name(), width), width)
 }
 

@@ -44,8 +44,18 @@ fn collect_help(command: &clap::Command) -> String {
     help + &command.get_subcommands().map(collect_help).collect::<String>()
 }
 
+/// Keeps the values that variables such as `SQUALL_OUT` have in this process out of the help.
+fn hide_variables(command: clap::Command) -> clap::Command {
+    let hide = |option: clap::Arg| match option.get_env() {
+        Some(_) => option.hide_env_values(true),
+        None => option,
+    };
+    command.mut_args(hide).mut_subcommands(hide_variables)
+}
+
+/// Builds the command line, whatever the terminal and the environment of the test.
 fn build(system: &Info) -> clap::Command {
-    let mut whole = command(system);
+    let mut whole = hide_variables(command_of_width(system, HELP_WIDTH));
     whole.build();
     whole
 }
@@ -74,7 +84,7 @@ fn no_help_or_page_or_completion_of_another_program_calls_it_squall() {
         let mut script = Vec::new();
         clap_complete::generate(
             *shell,
-            &mut with_names(command(system), *shell, system),
+            &mut with_names(command_of_width(system, HELP_WIDTH), *shell, system),
             "abd",
             &mut script,
         );

@@ -5,6 +5,7 @@ use crate::error::CliError;
 use crate::terminal::options::{Global, ProgressMode};
 use crate::terminal::{output, signals};
 use serde::{Deserialize, Serialize};
+use squall_base::deadlines;
 use squall_base::json_log::line_of;
 use squall_engine::shrink::Options;
 use squall_engine::verdict::FailureKind;
@@ -64,6 +65,9 @@ pub(crate) struct Saver<'a> {
 impl Saver<'_> {
     /// Writes a failure's artifacts and shrinks it, both in a child process.
     pub(crate) fn save(&self, subject: &Subject, group: &Group, seed: u64) -> SavedFailure {
+        if are_artifacts_off() {
+            return SavedFailure::default();
+        }
         // A run that kills its process would kill the shrinker too, and runs that differ have no capsule.
         let has_capsule = group.failure.property != PROCESS && group.failure.kind != FailureKind::NonDeterminism;
         // After a signal, nobody waits for one.
@@ -99,9 +103,15 @@ impl Saver<'_> {
     }
 }
 
+/// Returns whether `SQUALL_ARTIFACTS=off` is set. The variable is for those of our own tests that never open a
+/// failure's files, which cost fifty times as much as its run. It is no stable interface.
+fn are_artifacts_off() -> bool {
+    std::env::var_os("SQUALL_ARTIFACTS").is_some_and(|value| value == "off")
+}
+
 /// Returns whether the time after a signal is up by `more` than its grace.
 fn is_overdue(more: Duration) -> bool {
-    signals::elapsed().is_some_and(|since| since >= GRACE + more)
+    signals::elapsed().is_some_and(|since| since >= deadlines::after(GRACE) + more)
 }
 
 /// Runs a request in a child process. Returns the reason if the child ended abnormally.

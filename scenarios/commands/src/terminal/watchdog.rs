@@ -6,7 +6,7 @@ use crate::terminal::signals;
 use checker::sort;
 use squall_base::seed::format_seed;
 use squall_base::text::style::BAD;
-use squall_base::{atomic_file, plain};
+use squall_base::{atomic_file, deadlines, plain};
 use squall_engine::watchdog::{self, RunUnderWay};
 use std::io::{self, Write as _};
 use std::sync::mpsc::sync_channel;
@@ -37,7 +37,7 @@ pub(crate) fn start() -> io::Result<()> {
 fn look() {
     let (since, limit) = (signals::elapsed().unwrap_or_default(), watchdog::limit());
     for run in watchdog::under_way().iter().filter(|run| !run.is_watched) {
-        if since >= RUN_GRACE {
+        if since >= deadlines::after(RUN_GRACE) {
             let text = format!("{BAD}INTERRUPTED{BAD:#} without waiting for {}", name(run));
             exit_saying(text, signals::exit_code());
         }
@@ -47,7 +47,7 @@ fn look() {
             exit_saying(text, failure.kind.exit_code());
         }
     }
-    if since >= LAST_GRACE {
+    if since >= deadlines::after(LAST_GRACE) {
         let text = format!("{BAD}INTERRUPTED{BAD:#} without a result: the command did not end in {LAST_GRACE:?}");
         exit_saying(text, signals::exit_code());
     }
@@ -73,7 +73,7 @@ fn name(run: &RunUnderWay) -> String {
 pub(super) fn say(text: String) {
     let (sender, said) = sync_channel(1);
     let _ = Builder::new().spawn(move || sender.send(writeln!(anstream::stderr(), "{text}")));
-    let _ = said.recv_timeout(TICK * 2);
+    let _ = said.recv_timeout(deadlines::after(TICK * 2));
 }
 
 fn exit_saying(text: String, code: u8) -> ! {

@@ -1,5 +1,6 @@
 use super::*;
 use raft_kv::find;
+use squall_base::deadlines::NEVER;
 use squall_engine::run::RunOptions;
 use squall_engine::scenario::parse;
 use std::sync::atomic::AtomicBool;
@@ -16,8 +17,8 @@ fn measured_in(name: &str, bugs: &[&'static PlantedBug], runs: u64, ranges: u64)
     let plan = Plan {
         bugs,
         scenarios: &[scenario(name)],
-        budget: Duration::from_secs(60),
-        blind_budget: Duration::from_secs(60),
+        budget: NEVER,
+        blind_budget: NEVER,
         strategy: None,
         ablation: None,
         runs,
@@ -158,7 +159,7 @@ fn a_run_that_fails_without_the_bug_too_is_told_and_does_not_find_it() {
     let plan = Plan {
         bugs: &[squall_engine::system::of(&wiped).bug("L2").unwrap()],
         scenarios: std::slice::from_ref(&wiped),
-        budget: Duration::from_secs(60),
+        budget: NEVER,
         blind_budget: Duration::ZERO,
         strategy: None,
         ablation: None,

@@ -7,6 +7,7 @@ use super::{Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport,
 use super::{concluded, is_enough};
 use crate::stuck::replace_thread;
 use squall_base::clock::Stopwatch;
+use squall_base::deadlines;
 use squall_engine::checker::sort;
 use squall_engine::verdict::Failure;
 use squall_engine::watchdog::{Crew, News, Orders, Unfinished};
@@ -196,9 +197,10 @@ impl<'a> Fold<'a> {
         if self.is_over {
             return;
         }
+        let patience = deadlines::after(PATIENCE);
         for (index, outcome) in &self.early {
             let Some(failure) = &outcome.failure else { continue };
-            let waits = self.came.get(index).is_some_and(|came| now >= *came + PATIENCE);
+            let waits = self.came.get(index).is_some_and(|came| now >= *came + patience);
             if waits && self.told.insert(failure.signature.clone()) {
                 let group = self.start_group(*index, failure.clone());
                 observer.keep(&Record::Early(Box::new(Early::new(*index, outcome))));

@@ -13,6 +13,7 @@ use super::{JobOutcome, Sweep, SweepState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::{SAMPLE_MAX, WallWatch, cpu_time_of, is_asleep};
+use squall_base::deadlines;
 use squall_base::plain;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog::{self, Orders, Position, Shift, TIMEOUT};
@@ -359,6 +360,7 @@ impl Worker {
                 slept += passed;
             }
             let cpu = cpu_time_of(self.child.id()).map_or(counted, |now| now.saturating_sub(self.used));
+            shift.mirror_cpu(self.used + cpu);
             if cpu > limit || slept > limit.saturating_mul(WAITING) || watchdog::is_abandoned() {
                 return Err(WorkerExit::Late(position));
             }
@@ -373,7 +375,7 @@ impl Worker {
 
     fn died(&mut self) -> WorkerExit {
         // Standard output may close just before the process exits.
-        let _ = self.read.recv_timeout(Duration::from_secs(5));
+        let _ = self.read.recv_timeout(deadlines::after(Duration::from_secs(5)));
         let status = match self.child.try_wait() {
             Ok(Some(status)) => Ok(status),
             _ => {

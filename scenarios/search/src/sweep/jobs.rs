@@ -113,6 +113,8 @@ pub(super) struct JobQueue {
     is_isolating: AtomicBool,
     pub total: u64,
     next: AtomicU64,
+    /// Whether each thread takes its first job even if the time is up.
+    owes_first_jobs: AtomicBool,
     /// The wall time spent on each scenario, in microseconds.
     spent_us: Vec<AtomicU64>,
     /// Jobs whose outcome is known.
@@ -121,7 +123,10 @@ pub(super) struct JobQueue {
 
 impl JobQueue {
     /// Creates the queue of the jobs that are left after `begun`.
-    pub(super) fn new(sweep: &Sweep<'_>, begun: &SweepState) -> Self {
+    pub(super) fn new(sweep: &Sweep<'_>, begun: &SweepState, is_interrupted: bool) -> Self {
+        // On a busy machine a short time can pass before a thread has had its first turn. The sweep would then end
+        // with no run at all, so any time above zero is good for one run on each thread.
+        let has_time = sweep.time.is_some_and(|time| !time.is_zero());
         let has_limits = sweep
             .isolation
             .is_some_and(|isolation| isolation.limits != Limits::NONE);
@@ -131,6 +136,7 @@ impl JobQueue {
             is_isolating: AtomicBool::new(has_limits || !watchdog::left_behind().is_empty()),
             total: sweep.seeds.count().saturating_mul(sweep.scenarios.len() as u64),
             next: AtomicU64::new(begun.next),
+            owes_first_jobs: AtomicBool::new(has_time && !is_interrupted),
             spent_us: sweep.scenarios.iter().map(|_| AtomicU64::new(0)).collect(),
             known: begun.early.keys().copied().collect(),
         }
@@ -139,17 +145,21 @@ impl JobQueue {
     /// Sends all further runs to worker processes if there are any, since a process can be killed and a thread cannot.
     pub(super) fn isolate(&self) {
         self.is_isolating.store(true, Ordering::Relaxed);
+        // This follows a stuck run, and the thread that takes over must not start a job after the time limit.
+        self.owes_first_jobs.store(false, Ordering::Relaxed);
     }
 
     /// Does jobs until there are no more, or none is wanted.
     pub(super) fn work(&self, hand: &Hand<u64, (u64, JobOutcome)>) {
         let isolation = self.isolation.as_ref();
         let mut isolated = isolation.map(|isolation| Isolated::new(&self.jobs, isolation));
-        while hand.is_wanted() {
+        let mut is_owed = self.owes_first_jobs.load(Ordering::Relaxed);
+        while is_owed || hand.is_wanted() {
             let index = self.next.fetch_add(1, Ordering::Relaxed);
             if self.known.contains(&index) {
                 continue;
             }
+            is_owed = false;
             if index >= self.total {
                 return;
             }

@@ -318,7 +318,7 @@ pub fn resume(
         "the sweep was started with different scenarios"
     );
     let watch = Stopwatch::start();
-    let pool = Arc::new(JobQueue::new(sweep, &begun));
+    let pool = Arc::new(JobQueue::new(sweep, &begun, interrupted.load(Ordering::Relaxed)));
     let is_time_whole = begun.next == 0 && begun.early.is_empty();
     let mut fold = Fold::new(sweep, begun);
     fold.complete(&pool, interrupted, watch, observer);

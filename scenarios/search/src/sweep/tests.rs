@@ -88,6 +88,18 @@ fn an_interrupted_sweep_and_one_without_time_start_nothing() {
 }
 
 #[test]
+fn the_shortest_time_is_good_for_one_run_on_each_thread() {
+    let scenarios = [calm()];
+    let hardly_any_time = Sweep {
+        time: Some(Duration::from_nanos(1)),
+        jobs: 2,
+        ..plan(&scenarios, Seeds::Range { first: 0, count: 1000 })
+    };
+    let report = sweep(&hardly_any_time, &AtomicBool::new(false), &mut Silent);
+    assert_eq!((report.scenarios[0].runs, report.out_of_time), (2, 998));
+}
+
+#[test]
 fn a_panic_in_a_run_is_its_failure() {
     let mut broken = calm();
     // A scenario file cannot express this. The core rejects it with an assertion.

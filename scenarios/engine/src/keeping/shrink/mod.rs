@@ -55,6 +55,7 @@ use excerpt::{Excerpt, excerpts};
 use pool::{BatchResult, Jury, Pool, Variant};
 use remix::Mixer;
 use squall_base::clock::Stopwatch;
+use squall_base::deadlines;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -237,7 +238,7 @@ fn verify(
     observer: &mut dyn ShrinkObserver,
 ) -> Result<Capsule, ShrinkError> {
     let orders = Orders {
-        grace: Duration::from_secs(1),
+        grace: deadlines::after(Duration::from_secs(1)),
         ..Orders::new(interrupted)
     };
     let mut sealed = capsule.clone();

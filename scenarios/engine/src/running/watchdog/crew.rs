@@ -3,7 +3,7 @@
 use super::Position;
 use super::post::{Post, left_behind, lock};
 use squall_base::clock::WallWatch;
-use squall_base::threads;
+use squall_base::{deadlines, threads};
 use std::any::Any;
 use std::marker::PhantomData;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -314,12 +314,8 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> Crew<'a, J, T> {
             // A run that has just begun to stand still gets the moment that tells a pause from a likely loop.
             let is_clear = position.still.is_zero() || position.is_suspect();
             let is_starved = || {
-                let cpu = desk
-                    .post
-                    .as_ref()
-                    .filter(|_| is_local)
-                    .and_then(|post| post.thread.cpu());
-                overtime < OVERTIME_MAX && cpu.is_some_and(|cpu| cpu < FAIR_SHARE)
+                let cpu = desk.post.as_deref().and_then(Post::cpu);
+                overtime < deadlines::after(OVERTIME_MAX) && cpu.is_some_and(|cpu| cpu < FAIR_SHARE)
             };
             let is_late = overtime >= OVERTIME && !is_starved();
             if !(is_stuck || is_stopped || is_late && is_clear) {

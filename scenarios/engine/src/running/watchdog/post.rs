@@ -31,6 +31,8 @@ struct State {
     is_in_crew: bool,
     /// The position of a run that another process makes for this thread.
     remote: Option<Position>,
+    /// The processor time that this other process has used in all.
+    remote_cpu: Duration,
     /// The beat at the last look. Each new run clears it, since two runs may well be seen at equal beats.
     seen: Option<Beat>,
     /// Runs from the second look that finds the same beat.
@@ -65,6 +67,15 @@ impl Post {
 
     pub(super) fn is_remote(&self) -> bool {
         lock(&self.state).remote.is_some()
+    }
+
+    /// Returns the processor time of the thread, or of the process that makes its runs, if the OS tells.
+    pub(super) fn cpu(&self) -> Option<Duration> {
+        let state = lock(&self.state);
+        match state.remote {
+            Some(_) => Some(state.remote_cpu),
+            None => self.thread.cpu(),
+        }
     }
 
     /// Returns the run's position. The time that it stands still is measured from one call to the next.
@@ -103,6 +114,11 @@ impl Shift {
     /// Shows the position of a run in another process. Whether that run is stuck is then for the caller to decide.
     pub fn mirror(&self, position: Position) {
         lock(&self.0.state).remote = Some(position);
+    }
+
+    /// Shows how much processor time that process has used in all, so that a time limit spares it if it was starved.
+    pub fn mirror_cpu(&self, cpu: Duration) {
+        lock(&self.0.state).remote_cpu = cpu;
     }
 }
 

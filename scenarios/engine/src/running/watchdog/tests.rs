@@ -2,6 +2,7 @@
 
 use super::*;
 use simulator::pulse::Pulse;
+use squall_base::clock::ThreadStopwatch;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -42,14 +43,18 @@ fn a_stuck_job_is_named_and_another_thread_does_the_rest() {
 
 #[test]
 fn a_long_check_of_the_history_is_not_stuck_but_can_be_interrupted() {
-    let interrupted = AtomicBool::new(false);
-    let conclude = || {
+    static INTERRUPTED: AtomicBool = AtomicBool::new(false);
+    let orders = impatient(&INTERRUPTED);
+    let limit = orders.stuck_after;
+    let conclude = move || {
         Pulse::of_this_thread().enter(Stage::Concluding);
+        // The limit is one of processor time, so only that shows that the check has outlasted it.
+        let watch = ThreadStopwatch::start();
+        while watch.cpu() < 10 * limit {}
+        INTERRUPTED.store(true, Ordering::Relaxed);
         spin();
     };
-    let cut = watch(impatient(&interrupted), conclude, |run| {
-        interrupted.store(run.lasted > Duration::from_millis(300), Ordering::Relaxed);
-    });
+    let cut = watch(orders, conclude, |_| {});
     assert!(matches!(cut, Err(Cut::Stopped(at)) if at.beat.stage == Stage::Concluding));
 }
 
