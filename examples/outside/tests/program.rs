@@ -14,7 +14,7 @@ fn an_unoptimised_sweep_says_so_once_but_not_in_json() {
             "--seeds",
             "0..2",
         ]);
-        sweep.args(more).env_remove("SQUALL_UNOPTIMISED");
+        sweep.args(more).env_clear();
         let output = sweep.current_dir(env!("CARGO_TARGET_TMPDIR")).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         String::from_utf8_lossy(&output.stderr).matches("[profile.dev]").count()

@@ -2,6 +2,8 @@
 
 #![expect(clippy::disallowed_methods, reason = "real processes take real time")]
 
+#[path = "../../../squall/tests/support/environment.rs"]
+mod environment;
 mod released;
 
 use std::fs;
@@ -41,7 +43,7 @@ impl Cluster {
     }
 
     fn shell(&self, line: &str) -> Command {
-        let (mut command, ports) = (Command::new("sh"), self.ports.iter().map(u16::to_string));
+        let (mut command, ports) = (environment::command("sh"), self.ports.iter().map(u16::to_string));
         command.args(["-c", line, BINARY]).current_dir(&self.folder);
         command.env("KV_NODES", ports.collect::<Vec<_>>().join(","));
         command
@@ -81,14 +83,19 @@ impl Cluster {
         assert!(output.status.code() == Some(1) && error.contains(why), "{error}");
     }
 
+    /// Waits until node 1 has logged `text`, however long that takes. Fails if the node ends without it.
     #[track_caller]
-    fn assert_logged(&self, text: &str) {
-        let read = || fs::read_to_string(self.path("1.err")).unwrap_or_default();
-        let is_found = (0..1_000).any(|_| {
+    fn assert_logged(&mut self, text: &str) {
+        loop {
+            // Ask first: a server may log the text and end in the next moment.
+            let has_ended = self.running[1].as_mut().unwrap().try_wait().unwrap().is_some();
+            let log = fs::read_to_string(self.path("1.err")).unwrap_or_default();
+            if log.contains(text) {
+                return;
+            }
+            assert!(!has_ended, "{text:?} is missing in\n{log}");
             std::thread::sleep(Duration::from_millis(10));
-            read().contains(text)
-        });
-        assert!(is_found, "{}", read());
+        }
     }
 
     /// Sends bytes to node 1, and returns its answer.
@@ -132,7 +139,7 @@ fn a_new_member_gets_a_snapshot_and_serves_alone() {
 
 #[test]
 fn garbage_on_the_port_ends_only_its_connection() {
-    let cluster = start_one();
+    let mut cluster = start_one();
     assert!(
         cluster
             .send(b"GET / HTTP/1.1\r\n\r\n")
@@ -147,7 +154,7 @@ fn garbage_on_the_port_ends_only_its_connection() {
 
 #[test]
 fn connections_beyond_the_limit_are_turned_away() {
-    let cluster = start_one();
+    let mut cluster = start_one();
     let connect = |_| TcpStream::connect(("127.0.0.1", cluster.ports[0])).unwrap();
     let crowd: Vec<TcpStream> = (0..520).map(connect).collect();
     cluster.assert_logged("512 connections are open");

@@ -110,11 +110,10 @@ fn a_shard_that_kills_every_worker_is_given_up_until_it_is_revived() {
     assert_eq!(sql(&folder, attempts), ATTEMPTS_MAX as i64);
     die_with_a_lease(&folder);
     let worker = queue.worker("build", "w", Duration::from_secs(2));
-    let is_dead = |_| {
-        assert!(!matches!(worker.next(LONG / 1_000), Some(Event::Leased(_))));
-        queue.backlog("a").unwrap().dead == 1
-    };
-    assert!((0..1_000).any(is_dead));
+    while queue.backlog("a").unwrap().dead != 1 {
+        let event = worker.next(Duration::from_millis(100));
+        assert!(!matches!(event, Some(Event::Leased(_))));
+    }
     assert_eq!(queue.revive("a").unwrap(), 1);
     assert_eq!(take(&worker, 1), ["a1"]);
 }

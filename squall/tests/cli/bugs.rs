@@ -1,6 +1,6 @@
 //! End-to-end tests of `squall bugs` and `squall explore`.
 
-use super::{Called, command, file, folder, squall};
+use super::{Called, command, file, folder, run_printed, squall};
 use serde_json::Value;
 
 fn names(table: &Value) -> Vec<&str> {
@@ -156,13 +156,7 @@ fn what_a_search_finds_can_be_found_again() {
         assert_eq!(called.code, Some(100), "{called:?}");
         let json = called.json();
         let replay = json["failures"][0]["replay"].as_str().unwrap();
-        let words: Vec<&str> = replay.split(' ').skip(1).collect();
-        let again = command()
-            .args(words)
-            .args(["--format", "json"])
-            .env("SQUALL_OUT", out)
-            .output();
-        let again = Called::from(again.unwrap());
+        let again = run_printed(&format!("{replay} --format json"));
         // Replaying a capsule expects its failure and succeeds, whereas rerunning a seed fails as before.
         let code = if replay.contains("--expect fail") { 0 } else { 100 };
         assert_eq!(again.code, Some(code), "{replay}: {again:?}");
@@ -252,15 +246,17 @@ fn each_trial_is_kept_as_it_ends_and_a_measurement_goes_on_after_them() {
     assert!(other.err.contains("with a different --budget"), "{other:?}");
 }
 
-#[cfg(unix)]
+#[cfg(target_os = "linux")]
 #[test]
 fn a_measurement_that_is_interrupted_keeps_and_says_what_it_has() {
+    use super::running::Running;
+    use rustix::process::Signal;
     let kept = folder("bugs-signal").join("trials.jsonl");
-    let script = r#""$0" bugs run L2 D7 E15 --ranges 1 --no-blind -j 1 --budget 60s --out "$1" & pid=$!
-        until [ "$(wc -l < "$1" 2>/dev/null || echo 0)" -ge 2 ]; do sleep 0.05; done; sleep 0.2; kill -TERM $pid; wait $pid"#;
-    let mut shell = std::process::Command::new("sh");
-    let called = shell.args(["-c", script, super::BINARY]).arg(&kept).output().unwrap();
-    let called = Called::from(called);
+    let bugs = ["bugs", "run", "L2", "D7", "E15", "--ranges", "1", "--no-blind", "--out"];
+    let mut running = Running::start(&[&bugs[..], &[kept.to_str().unwrap()]].concat());
+    // The file has a header and the first trial. The second never ends.
+    running.wait_until(|_| std::fs::read_to_string(&kept).is_ok_and(|text| text.matches('\n').count() == 2));
+    let called = running.wait_for_cpu(50).stop(Signal::TERM);
     assert_eq!(called.code, Some(143), "{called:?}");
     assert_eq!(trials(kept.to_str().unwrap()), [("L2".to_owned(), 0, false, true)]);
     assert!(called.out.contains("INTERRUPTED 1 of 2 bugs found"), "{}", called.out);

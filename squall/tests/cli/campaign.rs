@@ -1,14 +1,13 @@
 //! Tests of `squall campaign`, which carries state from night to night.
 
-use super::{Called, command, folder, squall};
+use super::{Called, command, folder, squall, start};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 const STALE: &str = "read-freshness/stale-read";
 
-/// Runs one night of `leader-isolation` with the given number of runs.
+/// Runs one night of `leader-isolation` with the given number of runs. A failure gets its capsule, but is not shrunk.
 fn night(at: &str, runs: &str, more: &[&str]) -> Called {
     let args = [
         "campaign",
@@ -18,7 +17,7 @@ fn night(at: &str, runs: &str, more: &[&str]) -> Called {
         "--runs",
         runs,
         "--shrink-time",
-        "1s",
+        "0s",
         "--commit",
         "c1",
     ];
@@ -118,7 +117,7 @@ fn a_night_that_is_over_before_its_first_run_leaves_a_ledger_that_can_be_read() 
     let at = folder("campaign-no-time");
     let path = at.to_str().unwrap();
     let run = |time: &str| squall(&["campaign", "run", path, "calm", "--time", time]);
-    for time in ["1ms", "1ms", "60ms", "150ms"] {
+    for time in ["0s", "0s", "1ms", "60ms"] {
         let called = run(time);
         assert!(matches!(called.code, Some(0 | 4)), "{called:?}");
     }
@@ -199,7 +198,7 @@ fn the_commit_that_brought_a_failure_is_found() {
     let repository = at.join("repository");
     fs::create_dir(&repository).unwrap();
     let git = |args: &[&str]| {
-        let mut git = Command::new("git");
+        let mut git = start("git");
         git.current_dir(&repository)
             .args(["-c", "user.name=n", "-c", "user.email=e"])
             .args(args);
@@ -278,6 +277,10 @@ fn a_failure_that_the_corpus_shows_is_not_new() {
 #[test]
 fn a_night_ends_when_its_processor_time_is_spent() {
     let at = folder("campaign-cpu");
-    let called = night(at.to_str().unwrap(), "300", &["--cpu-time", "1s", "--format", "json"]);
-    assert!((1..300).contains(&called.json()["sweep"]["total"]["runs"].as_u64().unwrap()));
+    let called = night(
+        at.to_str().unwrap(),
+        "1000000",
+        &["--cpu-time", "300ms", "--format", "json"],
+    );
+    assert!((1..1_000_000).contains(&called.json()["sweep"]["total"]["runs"].as_u64().unwrap()));
 }

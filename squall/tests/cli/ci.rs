@@ -1,6 +1,6 @@
 //! Tests of the CI reports of `squall run`, `sweep` and `replay`.
 
-use super::{command, folder, squall};
+use super::{command, folder, squall, squall_unsaved};
 use quick_junit::{Report, TestCaseStatus};
 
 const BUG: [&str; 6] = ["leader-isolation", "--bug", "L2", "--seeds", "0..3", "-q"];
@@ -174,7 +174,7 @@ fn every_scenario_has_a_case_and_none_that_failed_counts_as_passed() {
     let twin = super::file("ci-twin", "twin.toml", text.replace("\"leader-isolation\"", "\"twin\""));
     let sweep = |max_fail, format| {
         let options = ["--bug=L2", "--seeds=1+1", "--max-fail", max_fail, "--format", format];
-        squall(&[&["sweep", &twin, "leader-isolation"], &options[..]].concat()).out
+        squall_unsaved(&[&["sweep", &twin, "leader-isolation"], &options[..]].concat()).out
     };
     let both = report(&sweep("0", "junit"));
     assert_eq!((both.tests, both.failures), (2, 2));

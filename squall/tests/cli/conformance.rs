@@ -1,6 +1,6 @@
 //! Conformance checks are told apart from safety violations, and `--generic-only` leaves out a system's own checks.
 
-use super::{folder, squall};
+use super::{folder, squall, squall_unsaved};
 
 /// With this bug a leader sends fewer heartbeats, which harms nobody.
 const CHANGED: [&str; 5] = ["gusts", "--bug", "F3", "--set", "time.chaos=500ms"];
@@ -84,7 +84,7 @@ fn a_sweep_checks_conformance_on_the_sample_that_it_names() {
     let sweep = |name: &str, more: &[&str]| {
         let common = ["--max-fail", "0", "--shrink", "off", "--format", "json", "--out"];
         let out = out.join(name);
-        let json = squall(&[&["sweep"], more, &common, &[out.to_str().unwrap()]].concat()).json();
+        let json = squall_unsaved(&[&["sweep"], more, &common, &[out.to_str().unwrap()]].concat()).json();
         let failures = json["failures"].as_array().unwrap().iter();
         let changed = failures.filter(|group| group.to_string().contains("contract/"));
         let changed: u64 = changed.map(|group| group["count"].as_u64().unwrap()).sum();

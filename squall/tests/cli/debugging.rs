@@ -106,8 +106,8 @@ fn break_at_stops_in_gdb_before_the_handler() {
         "continue",
         "continue",
     ];
-    let mut gdb = std::process::Command::new("gdb");
-    gdb.args(["-nx", "-batch", super::BINARY]).env_remove("DEBUGINFOD_URLS");
+    let mut gdb = super::start("gdb");
+    gdb.args(["-nx", "-batch", super::BINARY]);
     gdb.args(commands.into_iter().flat_map(|command| ["-ex", command]));
     let Called { out, .. } = gdb.output().unwrap().into();
     let places = [

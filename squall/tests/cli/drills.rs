@@ -1,9 +1,12 @@
 //! Slow drills that print counts, run by `make drills`. Their fast versions are in `kept`, `isolate`, `stop`
 //! and `faults`.
 
-use super::kept::{found_in, killed_and_resumed, report, shell, signals};
+use super::kept::{found_in, killed_and_resumed, report, shell};
+use super::running::{Running, SIGNALS, code_after, listening_command};
+use super::stop::LONG_RUN;
 use super::{command, folder, squall};
-use squall::clock::fresh_seed;
+use rustix::process::Signal;
+use squall::clock::{Stopwatch, fresh_seed};
 use std::fs;
 
 const SWEPT: [&str; 10] = [
@@ -19,7 +22,7 @@ const SWEPT: [&str; 10] = [
     "-q",
 ];
 
-/// Returns a random number of milliseconds.
+/// Returns a random number of milliseconds of processor time.
 fn moment(from: u64, to: u64) -> u64 {
     from + fresh_seed() % (to - from)
 }
@@ -53,21 +56,18 @@ fn ten_kills_at_random_moments_lose_nothing() {
 #[test]
 #[ignore = "some minutes: `make drills`"]
 fn each_signal_at_ten_random_moments() {
-    for (signal, code) in signals() {
+    for signal in SIGNALS {
+        let code = code_after(signal);
         let (mut interrupted, mut ended) = ([0, 0], [0, 0]);
         for round in 0..10 {
-            let out = folder(&format!("drill-{signal}-{round}"));
+            let out = folder(&format!("drill-{code}-{round}"));
             let after = moment(20, 2000);
-            let script = format!(
-                r#""$0" sweep "$@" & pid=$!; sleep {}.{:03}; kill -{signal} $pid; wait $pid"#,
-                after / 1000,
-                after % 1000
-            );
             let seeds = ["storm", "--seeds", "0..40", "--bug", "E7", "--max-fail", "0"];
-            let sweep = shell(&script, &[&seeds[..], &["--out", out.to_str().unwrap()]].concat());
+            let args = [&["sweep"], &seeds[..], &["--out", out.to_str().unwrap()]].concat();
+            let sweep = Running::start(&args).stop_after_cpu(after, signal);
             match sweep.code {
                 // The sweep may have finished, or not installed its signal handler yet. Then there is nothing to keep.
-                Some(100) => ended[0] += 1,
+                Some(100) | None => ended[0] += 1,
                 Some(of) if of == code => {
                     interrupted[0] += 1;
                     if !sweep.out.is_empty() {
@@ -81,15 +81,17 @@ fn each_signal_at_ten_random_moments() {
                 other => panic!("{other:?} after {after} ms: {sweep:?}"),
             }
             let small = out.join("small.capsule.json");
-            let script = format!(
-                r#""$0" shrink leader-isolation --bug L2 --seed 1 --time 10m --progress none -o "$1" & pid=$!
-                sleep {}.{:03}; kill -{signal} $pid; wait $pid"#,
-                after / 1000,
-                after % 1000
-            );
-            let shrink = shell(&script, &[small.to_str().unwrap()]);
+            let args = [
+                "shrink",
+                "leader-isolation",
+                "--bug=L2",
+                "--seed=1",
+                "-o",
+                small.to_str().unwrap(),
+            ];
+            let shrink = Running::start(&args).stop_after_cpu(after, signal);
             match shrink.code {
-                Some(0) => ended[1] += 1,
+                Some(0) | None => ended[1] += 1,
                 Some(of) if of == code => interrupted[1] += 1,
                 other => panic!("{other:?} after {after} ms: {shrink:?}"),
             }
@@ -106,7 +108,7 @@ fn each_signal_at_ten_random_moments() {
             assert_eq!(left.count(), 0, "a temporary file stays behind");
         }
         println!(
-            "SIG{signal}: 10 sweeps ({} interrupted, {} through before), 10 shrinks ({} interrupted, {} through before): codes {code} or the verdict's",
+            "{signal:?}: 10 sweeps ({} interrupted, {} through before), 10 shrinks ({} interrupted, {} through before): codes {code} or the verdict's",
             interrupted[0], ended[0], interrupted[1], ended[1]
         );
     }
@@ -191,11 +193,8 @@ fn a_small_file_system_that_is_full() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 #[ignore = "some minutes: `make drills`"]
 fn every_command_ends_at_every_signal_inside_a_run() {
-    use super::stop::{LONG_RUN, Running};
-    use rustix::process::Signal;
     const ROUNDS: u32 = 3;
     let long = super::file("drill-stop", "long-run.toml", LONG_RUN);
     // `@` is the scenario, `%` the folder for reports, and `!` where the planted bug goes.
@@ -215,14 +214,13 @@ fn every_command_ends_at_every_signal_inside_a_run() {
         (Signal::HUP, 129),
         (Signal::QUIT, 131),
     ];
-    let is_heard = |(_, code): &(Signal, i32)| *code != 129 || signals().contains(&("HUP", 129));
     for line in commands {
         for (kind, scenario, bug) in [
             ("a loop", "leader-isolation", "--bug=sabotage-loop"),
             ("a long run", &*long, "-q"),
         ] {
             let mut delays = Vec::new();
-            for (signal, code) in (0..ROUNDS).flat_map(|_| all).filter(is_heard) {
+            for (signal, code) in (0..ROUNDS).flat_map(|_| all) {
                 let out = folder("drill-stop-out");
                 let fill = |word: &str| match word {
                     "@" => scenario.to_owned(),
@@ -230,8 +228,12 @@ fn every_command_ends_at_every_signal_inside_a_run() {
                     word => word.replace('%', out.to_str().unwrap()),
                 };
                 let args: Vec<String> = line.split(' ').map(fill).collect();
-                let args: Vec<&str> = args.iter().map(String::as_str).collect();
-                let (called, delay) = Running::start(&args).wait_for_work(moment(200, 400)).stop(signal);
+                // This drill measures how soon a command ends, which is what its deadlines are for.
+                let mut running = Running::spawn(listening_command().args(&args).env_remove("SQUALL_DEADLINES"));
+                running.wait_for_work(moment(200, 400));
+                let watch = Stopwatch::start();
+                let called = running.stop(signal);
+                let delay = watch.elapsed();
                 assert_eq!(called.code, Some(code), "{args:?}: {called:?}");
                 assert!(called.err.contains("under way: seed 0x"), "{args:?}: {called:?}");
                 assert!(called.out.contains("INTERRUPTED"), "{args:?}: {called:?}");

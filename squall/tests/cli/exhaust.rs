@@ -86,7 +86,7 @@ fn bad_flags_are_refused_with_what_is_wrong() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_search_stays_within_its_memory() {
-    use super::stop::Running;
+    use super::running::Running;
     use std::cell::Cell;
     // The tables double at different moments, so one limit alone could be lucky.
     for mebibytes in [48, 64] {

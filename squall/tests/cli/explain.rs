@@ -127,18 +127,8 @@ fn what_cannot_be_explained_is_refused_with_a_remedy() {
 #[test]
 fn the_moment_from_which_a_failure_is_inevitable_is_found_by_forking() {
     let trace = stale("explain-when");
-    let arguments = [
-        "explain",
-        &trace,
-        "--when",
-        "--futures",
-        "4",
-        "--time",
-        "5m",
-        "--within",
-        "50ms",
-    ];
-    let when = squall(&[&arguments[..], &["--format", "json"]].concat()).json();
+    let arguments = ["explain", &trace, "--when", "--futures", "4", "--within", "50ms"];
+    let when = squall(&[&arguments[..], &["-j", "3", "--format", "json"]].concat()).json();
     assert_eq!(when["schema"], "squall-when/1");
     let checkpoints = when["checkpoints"].as_array().unwrap();
     let (first, last) = (&checkpoints[0], checkpoints.last().unwrap());

@@ -74,7 +74,7 @@ fn drills(at: &Path) -> Vec<Drill> {
         ),
         drill(
             "campaign",
-            "campaign run @/nights leader-isolation --bug L2 --runs 1 --first-seed 1 --commit c --shrink-time 300ms -q",
+            "campaign run @/nights leader-isolation --bug L2 --runs 1 --first-seed 1 --commit c --shrink-time 0s -q",
             100,
             // A night cannot run without its ledger.
             &[],

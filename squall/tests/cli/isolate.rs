@@ -1,6 +1,6 @@
 //! Code under test that harms the process that it runs in.
 
-use super::{command, folder, squall};
+use super::{command, folder, run_printed, squall, unsaved_command};
 use serde_json::Value;
 
 /// Some of these seeds reach a third term and some do not.
@@ -42,10 +42,12 @@ fn whatever_a_run_does_to_its_process_is_a_failure_of_that_seed_alone() {
         ("sabotage-loop", "process/timeout", 102),
     ] {
         let out = folder(&format!("isolate-{bug}"));
+        // How long it takes to fill the memory or the stack depends on the machine, so only the loop races the limit.
+        let time = if bug == "sabotage-loop" { "1000ms" } else { "3600000ms" };
         let limits = [
             "--isolate",
             "--run-time",
-            "1s",
+            time,
             "--run-memory",
             "1GiB",
             "--out",
@@ -69,11 +71,10 @@ fn whatever_a_run_does_to_its_process_is_a_failure_of_that_seed_alone() {
         );
         let replay = groups[0]["replay"].as_str().unwrap();
         assert!(
-            replay.ends_with(&format!("--bug {bug} --isolate --run-time 1000ms --run-memory 1024MiB")),
+            replay.ends_with(&format!("--bug {bug} --isolate --run-time {time} --run-memory 1024MiB")),
             "{replay}"
         );
-        let words: Vec<&str> = replay.split(' ').skip(1).collect();
-        let again = squall(&words);
+        let again = run_printed(replay);
         assert!(
             again.code == Some(code) && again.out.contains(signature) && again.out.contains(replay),
             "{again:?}"
@@ -88,7 +89,7 @@ fn whatever_a_run_does_to_its_process_is_a_failure_of_that_seed_alone() {
     // A panic is caught without process isolation.
     let args = [&SWEPT[..], &["--bug", "sabotage-panic"]].concat();
     let out = folder("isolate-panic");
-    let sweep = command().args(args).arg("--out").arg(&out).output().unwrap();
+    let sweep = unsaved_command().args(args).arg("--out").arg(&out).output().unwrap();
     assert_eq!(sweep.status.code(), Some(101), "{sweep:?}");
 }
 

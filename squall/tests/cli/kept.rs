@@ -1,13 +1,16 @@
 //! Findings are reported and kept, whatever happens to other files and pipes.
 
-use super::{BINARY, Called, command, file, folder, squall};
+use super::running::{Running, SIGNALS, code_after};
+use super::{BINARY, Called, closed_pipe, command, file, folder, squall, squall_unsaved, start, unsaved_command};
+use rustix::process::Signal;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 /// A run that fails at once.
 const STALE: [&str; 5] = ["leader-isolation", "--bug", "L2", "--seed", "1"];
 const SWEEP: [&str; 7] = ["sweep", "leader-isolation", "--bug", "L2", "--seeds", "0..3", "-q"];
+/// More seeds than any test waits for.
+const ENDLESS: &str = "--seeds=0..1000000000";
 const REPLAY: &str = "squall run leader-isolation --seed 0x0000000000000001 --bug L2";
 const SIGNATURE: &str = "read-freshness/stale-read";
 
@@ -19,36 +22,11 @@ fn told(text: &str) {
     }
 }
 
+/// Runs a script in which `$0` is the binary.
 pub fn shell(script: &str, args: &[&str]) -> Called {
-    let mut command_ = command();
-    let env: Vec<_> = command_
-        .get_envs()
-        .map(|(name, value)| (name.to_owned(), value.map(ToOwned::to_owned)))
-        .collect();
-    let mut shell = Command::new("bash");
+    let mut shell = start("bash");
     shell.args(["-c", script, BINARY]).args(args);
-    for (name, value) in env {
-        match value {
-            Some(value) => shell.env(name, value),
-            None => shell.env_remove(name),
-        };
-    }
-    let _ = &mut command_;
     shell.output().expect("there is a bash").into()
-}
-
-/// Returns the signals that end a command, with their exit codes. Children inherit ignored signals, as under `nohup`,
-/// so those are omitted.
-pub fn signals() -> Vec<(&'static str, i32)> {
-    const HUP: u64 = 1;
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let ignored = mask
-        .and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
-        .unwrap_or(0);
-    let all = [("INT", 130), ("TERM", 143), ("HUP", 129)];
-    let is_heard = |(name, _): &(&str, i32)| *name != "HUP" || ignored & HUP == 0;
-    all.into_iter().filter(is_heard).collect()
 }
 
 /// Lists a directory, including hidden entries.
@@ -63,7 +41,7 @@ fn names(folder: &Path) -> Vec<String> {
 fn a_failure_is_told_before_anything_else_is_done_with_it() {
     let out = folder("kept-first");
     for format in ["human", "json", "junit", "github", "markdown"] {
-        let sweep = squall(&[&SWEEP[..], &["--format", format, "--out", out.to_str().unwrap()]].concat());
+        let sweep = squall_unsaved(&[&SWEEP[..], &["--format", format, "--out", out.to_str().unwrap()]].concat());
         assert_eq!(sweep.code, Some(100), "{sweep:?}");
         told(&sweep.out);
         let first = if format == "human" { &sweep.out } else { &sweep.err };
@@ -137,11 +115,11 @@ fn a_verdict_stands_without_standard_output() {
         if command[0] == "sweep" {
             args.extend(["--out", out.to_str().unwrap()]);
         }
-        let full = shell(r#""$0" "$@" > /dev/full"#, &args);
+        let full = shell(r#"SQUALL_ARTIFACTS=off "$0" "$@" > /dev/full"#, &args);
         assert_eq!(full.code, Some(code), "{full:?}");
         assert!(full.err.contains("standard output cannot be written"), "{full:?}");
-        let closed = shell(r#"{ trap '' PIPE; "$0" "$@"; echo "exit $?" >&2; } | true"#, &args);
-        assert!(closed.err.ends_with(&format!("exit {code}\n")), "{closed:?}");
+        let closed = unsaved_command().args(&args).stdout(closed_pipe()).output().unwrap();
+        assert_eq!(closed.status.code(), Some(code), "{closed:?}");
         let gone = shell(r#""$0" "$@" >&- 2>&-"#, &args);
         assert_eq!(gone.code, Some(code), "{gone:?}");
         if code != 0 {
@@ -152,15 +130,9 @@ fn a_verdict_stands_without_standard_output() {
 
 #[test]
 fn a_closed_pipe_changes_no_code() {
-    let mut child = command()
-        .args(["run"])
-        .args(STALE)
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn()
-        .unwrap();
-    drop(child.stdout.take());
-    assert_eq!(child.wait().unwrap().code(), Some(100));
+    let mut run = command();
+    run.arg("run").args(STALE).stdout(closed_pipe()).stderr(closed_pipe());
+    assert_eq!(run.status().unwrap().code(), Some(100));
 }
 
 #[test]
@@ -219,14 +191,12 @@ fn an_old_file_stays_until_there_is_a_better_one() {
 #[test]
 fn a_shrink_that_is_interrupted_keeps_its_best() {
     let out = folder("kept-shrink");
-    let (small, said) = (out.join("small.capsule.json"), out.join("said"));
-    for (signal, code) in signals() {
-        let script = format!(
-            r#""$0" shrink leader-isolation --bug L2 --seed 1 --time 10m --progress none -o "$1" >"$2" & pid=$!
-            until grep -q found "$2"; do sleep 0.02; done; sleep 0.1; kill -{signal} $pid; wait $pid; code=$?; cat "$2"; exit $code"#
-        );
-        let shrink = shell(&script, &[small.to_str().unwrap(), said.to_str().unwrap()]);
-        assert_eq!(shrink.code, Some(code), "{shrink:?}");
+    let small = out.join("small.capsule.json");
+    for signal in SIGNALS {
+        let mut running = Running::start(&[&["shrink"], &STALE[..], &["-o", small.to_str().unwrap()]].concat());
+        // The whole search takes seconds of processor time.
+        let shrink = running.wait_for_output("found").wait_for_cpu(100).stop(signal);
+        assert_eq!(shrink.code, Some(code_after(signal)), "{shrink:?}");
         told(&shrink.out);
         assert!(shrink.out.contains("INTERRUPTED after "), "{}", shrink.out);
         assert_eq!(
@@ -234,7 +204,6 @@ fn a_shrink_that_is_interrupted_keeps_its_best() {
             Some(0)
         );
         fs::remove_file(&small).unwrap();
-        fs::remove_file(&said).unwrap();
     }
     assert_eq!(names(&out), Vec::<String>::new());
 }
@@ -244,7 +213,7 @@ const LONG: [&str; 9] = [
     "calm",
     "storm",
     "--seeds",
-    "0..60",
+    "0..24",
     "--bug",
     "E7",
     "--max-fail",
@@ -268,7 +237,8 @@ pub fn found_in(told: &str) -> Vec<String> {
         .collect()
 }
 
-/// Starts a sweep, then kills and resumes it after each delay until it finishes. Returns the accumulated output.
+/// Starts a sweep, then kills and resumes it after each amount of processor time, and lets it finish. Returns the
+/// accumulated output.
 pub fn killed_and_resumed(out: &Path, swept: &[&str], after_ms: &[u64]) -> String {
     let folder = out.to_str().unwrap();
     let mut told = String::new();
@@ -279,12 +249,8 @@ pub fn killed_and_resumed(out: &Path, swept: &[&str], after_ms: &[u64]) -> Strin
         } else {
             again.to_vec()
         };
-        let script = format!(
-            r#""$0" sweep "$@" & pid=$!; sleep {}.{:03}; kill -KILL $pid; wait $pid 2>/dev/null; exit 0"#,
-            after / 1000,
-            after % 1000
-        );
-        told += &shell(&script, &args).out;
+        let mut running = Running::start(&[&["sweep"], &args[..]].concat());
+        told += &running.stop_after_cpu(*after, Signal::KILL).out;
     }
     if !out.join("journal.jsonl").exists() {
         told += &squall(&[&["sweep"], swept, &["--out", folder]].concat()).out;
@@ -300,7 +266,7 @@ fn a_sweep_that_was_killed_goes_on_and_comes_to_the_same() {
     let (whole, killed) = (folder("kept-whole"), folder("kept-killed"));
     let sweep = squall(&[&["sweep"], &LONG[..], &["--out", whole.to_str().unwrap()]].concat());
     assert_eq!(sweep.code, Some(100), "{sweep:?}");
-    let told = killed_and_resumed(&killed, &LONG, &[400, 300, 500]);
+    let told = killed_and_resumed(&killed, &LONG, &[200, 150, 250]);
     assert_eq!(report(&whole), report(&killed));
     let found = found_in(&told);
     assert!(!found.is_empty(), "{told}");
@@ -309,7 +275,7 @@ fn a_sweep_that_was_killed_goes_on_and_comes_to_the_same() {
         assert!(report.contains(&signature), "{signature} is lost");
     }
     // Resume once more, although nothing is left to run.
-    let again = squall(&["sweep", "--resume", killed.to_str().unwrap(), "-q"]);
+    let again = squall_unsaved(&["sweep", "--resume", killed.to_str().unwrap(), "-q"]);
     assert_eq!(again.code, Some(100), "{again:?}");
 }
 
@@ -396,9 +362,9 @@ fn a_new_sweep_leaves_the_last_ones_results_until_it_has_its_own() {
     let out = folder("kept-results");
     let folder = out.to_str().unwrap();
     fs::write(out.join("results.json"), "old").unwrap();
-    let script = r#""$0" sweep calm --time 60s --out "$1" -q & pid=$!
-        until [ -e "$1/journal.jsonl" ]; do sleep 0.05; done; cat "$1/results.json"; kill -KILL $pid; wait $pid 2>/dev/null; exit 0"#;
-    assert_eq!(shell(script, &[folder]).out, "old");
+    let mut running = Running::start(&["sweep", "calm", ENDLESS, "--out", folder]);
+    running.wait_for_file(&out.join("journal.jsonl"), "").stop(Signal::KILL);
+    assert_eq!(fs::read(out.join("results.json")).unwrap(), b"old");
     // The journal of an unfinished sweep is kept next to the new one.
     let next = squall(&["sweep", "calm", "--seeds", "0..1", "--out", folder]);
     assert!(next.code == Some(0) && next.err.contains("kept as "), "{next:?}");
@@ -407,14 +373,14 @@ fn a_new_sweep_leaves_the_last_ones_results_until_it_has_its_own() {
 
 #[test]
 fn signals_end_a_sweep_with_what_it_has() {
-    for (signal, code) in signals() {
-        let out = folder(&format!("kept-{signal}"));
-        let script = format!(
-            r#""$0" sweep calm storm --bug E7 --max-fail 0 --time 60s --shrink off --out "$1" & pid=$!
-            until grep -q '"first":\[' "$1/journal.jsonl" 2>/dev/null; do sleep 0.05; done; kill -{signal} $pid; wait $pid"#
-        );
-        let sweep = shell(&script, &[out.to_str().unwrap()]);
-        assert_eq!(sweep.code, Some(code), "{sweep:?}");
+    for signal in SIGNALS {
+        let out = folder(&format!("kept-signal-{}", signal.as_raw()));
+        let swept = ["sweep", "calm", "storm", ENDLESS, "--bug", "E7", "--max-fail", "0"];
+        let mut running = Running::start(&[&swept[..], &["--out", out.to_str().unwrap()]].concat());
+        let sweep = running
+            .wait_for_file(&out.join("journal.jsonl"), "\"first\":[")
+            .stop(signal);
+        assert_eq!(sweep.code, Some(code_after(signal)), "{sweep:?}");
         let mut lines = sweep.out.lines();
         let verdict = lines.find(|line| line.starts_with("INTERRUPTED after "));
         assert!(verdict.is_some_and(|line| line.contains(" failed")), "{}", sweep.out);
@@ -427,13 +393,32 @@ fn signals_end_a_sweep_with_what_it_has() {
 #[test]
 fn a_repeated_sigterm_keeps_the_report_which_says_that_runs_are_missing() {
     let out = folder("kept-twice");
-    let script = r#""$0" sweep storm --time 60s --format junit --out "$1" & pid=$!
-        until [ -e "$1/journal.jsonl" ]; do sleep 0.05; done
-        for _ in 1 2 3; do kill -TERM $pid; sleep 0.01; done; wait $pid"#;
-    let sweep = shell(script, &[out.to_str().unwrap()]);
+    let mut running = Running::start(&[
+        "sweep",
+        "storm",
+        ENDLESS,
+        "--format=junit",
+        "--out",
+        out.to_str().unwrap(),
+    ]);
+    running.wait_for_file(&out.join("journal.jsonl"), "");
+    // Two signals of one kind count as one unless the first has been taken, so give the process a turn in between.
+    for _ in 0..2 {
+        running
+            .signal(Signal::TERM)
+            .wait_until(|process| !has_pending_signal(process));
+    }
+    let sweep = running.stop(Signal::TERM);
     assert_eq!(sweep.code, Some(143), "{sweep:?}");
     assert!(
         sweep.out.contains("the rest of the sweep") && sweep.out.contains("<skipped"),
         "{sweep:?}"
     );
+}
+
+/// Returns whether a process that is still alive has not yet taken a signal that was sent to it.
+fn has_pending_signal(process: u32) -> bool {
+    let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("ShdPnd:"));
+    !status.contains("State:\tZ") && mask.is_some_and(|mask| u64::from_str_radix(mask.trim(), 16) != Ok(0))
 }

@@ -1,10 +1,9 @@
 //! The manifest of `squall fleet kubernetes`. Its pods' scripts run here, with a directory as their volume.
 
-use super::{BINARY, Called, folder, squall};
+use super::{BINARY, Called, folder, squall, start};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 const TINY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../fleet/drills/tiny.toml");
 
@@ -42,12 +41,11 @@ impl Jobs {
         );
         let script = script.replace("/sweeps", self.volume.to_str().unwrap());
         let programs = Path::new(BINARY).parent().unwrap();
-        Command::new("sh")
+        start("sh")
             .args(["-c", &format!("{prelude}\n{script}")])
-            .env_clear()
+            .env_remove("SQUALL_OUT")
             .env("PATH", format!("{}:/usr/bin:/bin", programs.display()))
             .env("SQUALL_SHARDS", shards)
-            .env("SQUALL_SHRINK", "off")
             .env("JOB_COMPLETION_INDEX", index.to_string())
             .env("HOSTNAME", format!("squall-sweep-{index}"))
             .output()
@@ -101,11 +99,11 @@ fn each_index_sweeps_a_shard_and_users_text_stays_text() {
 #[test]
 fn a_retry_goes_on_where_the_evicted_pod_stopped() {
     let jobs = Jobs::apply("kubernetes-retry", TINY, "--seeds 0..1000000000 --shards 1");
-    // Evicts the pod once this attempt's journal has grown, or gives up after a minute.
+    // Evicts the pod once this attempt's journal has grown, unless it ends before.
     let evict = |attempt: u32, lines: usize| {
         let journal = format!("{}/squall/*/shard-0-{attempt}/journal.jsonl", jobs.volume.display());
         let has_grown = format!("[ $(cat {journal} 2>/dev/null | wc -l) -gt {lines} ]");
-        let prelude = format!("(for _ in $(seq 1200); do {has_grown} && break; sleep 0.05; done; kill $$) &");
+        let prelude = format!("(until {has_grown}; do kill -0 $$ || exit; sleep 0.05; done; kill $$) &");
         let evicted = jobs.run_after(&prelude, &jobs.sweep, 0);
         assert!(
             evicted.code == Some(143) && evicted.out.contains("INTERRUPTED"),

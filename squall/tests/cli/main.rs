@@ -8,7 +8,10 @@ mod check;
 mod ci;
 mod conformance;
 mod debugging;
+#[cfg(target_os = "linux")]
 mod drills;
+#[path = "../support/environment.rs"]
+mod environment;
 mod exhaust;
 mod explain;
 mod faults;
@@ -16,6 +19,7 @@ mod files;
 mod imports;
 mod interface;
 mod isolate;
+#[cfg(target_os = "linux")]
 mod kept;
 #[cfg(unix)]
 mod kubernetes;
@@ -27,6 +31,8 @@ mod newcomer;
 mod queue;
 mod released;
 mod run;
+#[cfg(target_os = "linux")]
+mod running;
 mod shards;
 mod skip;
 #[cfg(target_os = "linux")]
@@ -38,8 +44,9 @@ mod warnings;
 mod workflows;
 
 use serde_json::Value;
-use std::path::PathBuf;
-use std::process::{Command, Output};
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
 
 /// The result of running the binary.
 #[derive(Debug)]
@@ -74,11 +81,9 @@ impl From<Output> for Called {
 
 const BINARY: &str = env!("CARGO_BIN_EXE_squall");
 
-fn command() -> Command {
-    let mut command = Command::new(BINARY);
-    for variable in ["FORMAT", "COLOR", "PROGRESS", "SEEDS", "JOBS", "OUT", "STUCK_AFTER"] {
-        command.env_remove(format!("SQUALL_{variable}"));
-    }
+/// Returns a command for the binary, or for a program that starts it, with the [`environment`] of all tests.
+fn start(program: impl AsRef<OsStr>) -> Command {
+    let mut command = environment::command(program);
     // Give each test its own default output directory.
     let test = std::thread::current().name().unwrap_or("main").replace("::", "-");
     command.env(
@@ -87,13 +92,53 @@ fn command() -> Command {
     );
     // Most tests do not need shrinking.
     command.env("SQUALL_SHRINK", "off");
-    command.env_remove("COLUMNS").env_remove("RUST_BACKTRACE");
-    command.env_remove("CLICOLOR_FORCE").env_remove("GITHUB_STEP_SUMMARY");
     command
+}
+
+fn command() -> Command {
+    start(BINARY)
 }
 
 fn squall(args: &[&str]) -> Called {
     command().args(args).output().expect("the binary starts").into()
+}
+
+/// Returns a command that writes no trace, story or page of the failures that it finds.
+fn unsaved_command() -> Command {
+    let mut command = command();
+    command.env("SQUALL_ARTIFACTS", "off");
+    command
+}
+
+/// Like [`squall`], for a sweep whose failures' files the test never opens. They cost far more than the runs.
+fn squall_unsaved(args: &[&str]) -> Called {
+    unsaved_command().args(args).output().expect("the binary starts").into()
+}
+
+/// Runs a command line that the binary has printed, as a shell reads it.
+fn run_printed(line: &str) -> Called {
+    let bin = Path::new(BINARY).parent().expect("the binary is in a folder");
+    let mut shell = start("sh");
+    shell.args(["-c", r#"PATH="$0:$PATH"; eval "$1""#]).arg(bin).arg(line);
+    shell.output().expect("there is a shell").into()
+}
+
+/// Returns an output whose reader has already gone away.
+fn closed_pipe() -> Stdio {
+    let (reader, writer) = std::io::pipe().expect("a pipe can be made");
+    drop(reader);
+    writer.into()
+}
+
+/// Writes an executable script.
+#[cfg(unix)]
+fn write_program(path: &Path, script: &str) {
+    // A child writes it. If this process did, another test's new child could inherit the open file for a moment, and
+    // Linux refuses to execute a file that anybody has open for writing.
+    let mut shell = start("sh");
+    shell.args(["-c", r#"printf %s "$1" >"$0" && chmod 755 "$0""#]);
+    let status = shell.arg(path).arg(script).status().expect("there is a shell");
+    assert!(status.success(), "{} cannot be written", path.display());
 }
 
 /// Creates an empty directory for this test.

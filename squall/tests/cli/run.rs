@@ -1,5 +1,4 @@
-use super::{BINARY, command, file, folder, squall};
-use std::process::Command;
+use super::{closed_pipe, command, file, folder, squall, squall_unsaved};
 
 #[test]
 fn the_seed_is_printed_before_anything_else_and_again_in_the_replay_line() {
@@ -217,7 +216,7 @@ fn a_property_that_is_not_listed_fails_no_run() {
                 bug,
             ];
             let args = [&args[..], &["--set", &set, "--out", out.to_str().unwrap()]].concat();
-            let json = squall(&args).json();
+            let json = squall_unsaved(&args).json();
             assert_eq!(json["total"]["runs"], 5);
             if listed.is_empty() {
                 // The runs continued to the end of the fault phase, 25 s each.
@@ -233,13 +232,11 @@ fn a_property_that_is_not_listed_fails_no_run() {
 
 #[test]
 fn a_reader_that_goes_away_is_no_error() {
-    let code = folder("pipe").join("code");
-    let script = r#"{ sleep 0.3; "$0" list properties; echo $? > "$1"; } | true"#;
-    let output = Command::new("sh")
-        .args(["-c", script, BINARY])
-        .arg(&code)
+    let output = command()
+        .args(["list", "properties"])
+        .stdout(closed_pipe())
         .output()
         .unwrap();
-    assert_eq!(std::fs::read_to_string(&code).unwrap(), "0\n", "{output:?}");
+    assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert!(output.stderr.is_empty(), "{output:?}");
 }

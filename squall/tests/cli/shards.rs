@@ -1,4 +1,4 @@
-use super::{Called, command, folder, squall};
+use super::{Called, command, folder, squall, squall_unsaved, start};
 use serde_json::Value;
 use std::path::Path;
 
@@ -51,12 +51,12 @@ fn shards_put_together_in_any_order_are_the_sweep_of_one_machine() {
         assert_eq!(told(&merged, &all.join("merged")), told(&whole, &all.join("whole")));
     }
     let json = whole.json();
-    let kept = json["failures"][0]["artefacts"]
-        .as_str()
-        .unwrap()
-        .replace("whole", "merged");
+    let in_whole = Path::new(json["failures"][0]["artefacts"].as_str().unwrap());
+    let kept = all
+        .join("merged")
+        .join(in_whole.strip_prefix(all.join("whole")).unwrap());
     assert!(
-        Path::new(&kept).join("trace.jsonl.zst").is_file(),
+        kept.join("trace.jsonl.zst").is_file(),
         "what was kept of a failure comes along"
     );
 }
@@ -124,7 +124,7 @@ fn the_job_scripts_of_slurm_make_what_is_missing_and_put_it_together() {
             ("SLURM_JOB_ID", "7"),
             ("SLURM_RESTART_COUNT", restarts),
         ];
-        let mut command = std::process::Command::new("bash");
+        let mut command = start("bash");
         let called = command.arg(out.join(script)).envs(variables).output().unwrap();
         assert!(called.status.success(), "{called:?}");
     };
@@ -162,7 +162,7 @@ fn the_jobs_of_slurm_run_the_program_and_the_scenario_that_were_submitted() {
     std::fs::hard_link(super::BINARY, &program).unwrap();
     std::fs::write(&scenario, include_str!("../../../fleet/drills/tiny.toml")).unwrap();
     let line = "fleet slurm tiny.toml --seeds 0..2 --shards 1 --set time.chaos=110ms --out";
-    let mut submit = std::process::Command::new(&program);
+    let mut submit = start(&program);
     submit.current_dir(&at).args(line.split(' ')).arg("50%a it's");
     let written = submit.args(["--option", r#"comment=a "b" #c \d"#]).output().unwrap();
     assert!(written.status.success(), "{written:?}");
@@ -174,7 +174,7 @@ fn the_jobs_of_slurm_run_the_program_and_the_scenario_that_were_submitted() {
         assert!(script.lines().any(|line| line.ends_with(directive)), "{script}");
     }
     for script in ["sweep.sbatch", "merge.sbatch"] {
-        let mut job = std::process::Command::new("bash");
+        let mut job = start("bash");
         let job: Called = job
             .arg(out.join(script))
             .env("SLURM_ARRAY_TASK_ID", "1")
@@ -193,11 +193,9 @@ fn the_jobs_of_slurm_run_the_program_and_the_scenario_that_were_submitted() {
 #[cfg(unix)]
 #[test]
 fn the_array_is_named_if_slurm_refuses_the_merge() {
-    use std::os::unix::fs::PermissionsExt;
     let script = "#!/bin/sh\ncase $* in *--dependency*) echo 'too many jobs' >&2; exit 1;; *) echo '41;east';; esac\n";
-    let sbatch = super::file("fleet-refused", "sbatch", script);
-    std::fs::set_permissions(&sbatch, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let at = Path::new(&sbatch).parent().unwrap();
+    let at = &folder("fleet-refused");
+    super::write_program(&at.join("sbatch"), script);
     let line = "fleet slurm calm --seeds 0..2 --shards 2 --out . --submit";
     let refused: Called = command()
         .current_dir(at)
@@ -226,12 +224,8 @@ fn jobs_of_slurm_go_on_from_a_torn_journal_and_stop_at_the_limit_of_signatures()
             .success()
     );
     let job = |script: &str, shard: &str, id: &str| -> Called {
-        let variables = [
-            ("SLURM_ARRAY_TASK_ID", shard),
-            ("SLURM_JOB_ID", id),
-            ("SQUALL_SHRINK", "off"),
-        ];
-        std::process::Command::new("bash")
+        let variables = [("SLURM_ARRAY_TASK_ID", shard), ("SLURM_JOB_ID", id)];
+        start("bash")
             .arg(out.join(script))
             .envs(variables)
             .output()
@@ -312,7 +306,14 @@ fn pairs_of_features_are_counted_as_the_seeds_drew_them() {
 fn a_failure_that_only_one_attempt_at_a_shard_had_is_kept() {
     let all = folder("shards-flaky");
     let (first, second) = (all.join("first"), all.join("second"));
-    sweep(&["leader-isolation", "--seeds", "0..3", "--bug", "L2"], &first);
+    squall_unsaved(&[
+        "sweep",
+        "leader-isolation",
+        "--seeds=0..3",
+        "--bug=L2",
+        "--out",
+        first.to_str().unwrap(),
+    ]);
     sweep(&["leader-isolation", "--seeds", "0..3"], &second);
     let journal = first.join("journal.jsonl");
     let as_if_healthy = std::fs::read_to_string(&journal)

@@ -1,6 +1,6 @@
 //! Leaving a property out by name.
 
-use super::{file, folder, squall};
+use super::{file, folder, squall, squall_unsaved};
 
 /// With this bug, `read-freshness` fails first, and the clients notice later.
 const STALE: [&str; 6] = ["run", "leader-isolation", "--bug", "L2", "--seed", "1"];
@@ -75,7 +75,7 @@ fn a_worker_process_leaves_it_out_too() {
         "--format",
         "json",
     ];
-    let swept = squall(&[&sweep[..], &["--skip-property", "read-freshness"]].concat()).json();
+    let swept = squall_unsaved(&[&sweep[..], &["--skip-property", "read-freshness"]].concat()).json();
     assert_eq!(swept["failures"][0]["signature"], "linearizable/kv", "{swept}");
 }
 

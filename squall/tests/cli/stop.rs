@@ -1,13 +1,13 @@
 //! Runs that never end or take too long: they are named, and no command waits for them. `drills` has all combinations.
 
-use super::{Called, command, file, folder, squall};
-use rustix::process::{Pid, Signal, kill_process};
+use super::running::{Running, listening_command};
+use super::{file, folder, squall, squall_unsaved, start};
+use rustix::process::Signal;
 use serde_json::Value;
-use squall::clock::{Stopwatch, cpu_time_of};
+use squall::clock::Stopwatch;
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 /// A scenario of which one run takes minutes.
@@ -28,83 +28,6 @@ think = "0ms..1ms"
 const LOOP: [&str; 4] = ["--bug", "sabotage-loop", "--stuck-after", "200ms"];
 const SEED: &str = "0x0000000000000001";
 const REPLAY: &str = "squall run leader-isolation --seed 0x0000000000000001 --bug sabotage-loop";
-
-/// A command that is under way. It is killed if its test fails.
-pub struct Running(Option<Child>);
-
-impl Running {
-    pub fn start(args: &[&str]) -> Self {
-        Self::spawn(command().args(args))
-    }
-
-    fn spawn(command: &mut Command) -> Self {
-        let piped = command.stdout(Stdio::piped()).stderr(Stdio::piped());
-        Self(Some(piped.spawn().expect("the binary starts")))
-    }
-
-    fn child(&mut self) -> &mut Child {
-        self.0.as_mut().expect("it has not been waited for")
-    }
-
-    /// Waits until `holds`, however slow the machine.
-    pub fn wait_until(&mut self, holds: impl Fn(u32) -> bool) -> &mut Self {
-        while !holds(self.child().id()) {
-            if self.child().try_wait().unwrap().is_some() && !holds(self.child().id()) {
-                panic!("it ended too soon: {:?}", self.finish());
-            }
-            std::thread::park_timeout(Duration::from_millis(5));
-        }
-        self
-    }
-
-    /// Waits until the threads that make runs, in the process or its workers, have used this much processor time.
-    pub fn wait_for_work(&mut self, millis: u64) -> &mut Self {
-        self.wait_until(|process| measure_work(process) >= Duration::from_millis(millis))
-    }
-
-    pub fn signal(&mut self, signal: Signal) -> &mut Self {
-        kill_process(Pid::from_child(self.child()), signal).unwrap();
-        self
-    }
-
-    pub fn finish(&mut self) -> Called {
-        self.0.take().unwrap().wait_with_output().unwrap().into()
-    }
-
-    /// Sends a signal, and returns the result and how long it took.
-    pub fn stop(&mut self, signal: Signal) -> (Called, Duration) {
-        let watch = Stopwatch::start();
-        (self.signal(signal).finish(), watch.elapsed())
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        if let Some(child) = &mut self.0 {
-            let _ = (child.kill(), child.wait());
-        }
-    }
-}
-
-fn measure_work(process: u32) -> Duration {
-    let Ok(tasks) = fs::read_dir(format!("/proc/{process}/task")) else {
-        return Duration::ZERO;
-    };
-    let mut sum = Duration::ZERO;
-    for task in tasks.flatten().map(|task| task.path()) {
-        let read = |name| fs::read_to_string(task.join(name)).unwrap_or_default();
-        if read("comm").starts_with("sweep-") {
-            let nanos = read("schedstat").split(' ').next().and_then(|nanos| nanos.parse().ok());
-            sum += Duration::from_nanos(nanos.unwrap_or(0));
-        }
-        let children = read("children");
-        sum += children
-            .split_whitespace()
-            .map(|child| measure_work(child.parse().unwrap()))
-            .sum();
-    }
-    sum
-}
 
 fn read_json(path: &Path) -> Value {
     serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
@@ -258,7 +181,7 @@ fn a_campaign_that_is_stopped_in_its_first_run_was_interrupted() {
         "--commit",
         "abc",
     ];
-    let (night, _) = Running::start(&args).wait_for_work(100).stop(Signal::TERM);
+    let night = Running::start(&args).wait_for_work(100).stop(Signal::TERM);
     assert_eq!(night.code, Some(143), "{night:?}");
     assert!(night.out.contains("INTERRUPTED before"), "{night:?}");
     assert!(folder.join("results.json").exists(), "{night:?}");
@@ -283,7 +206,7 @@ fn a_signal_names_the_long_run_and_a_resumed_sweep_makes_it_again() {
         (&["--resume", folder], Signal::QUIT, 131),
         (&["--resume", folder], Signal::USR1, 128 + Signal::USR1.as_raw()),
     ] {
-        let (sweep, _) = Running::start(&[&["sweep", "-j", "1"], args].concat())
+        let sweep = Running::start(&[&["sweep", "-j", "1"], args].concat())
             .wait_for_work(100)
             .stop(signal);
         assert_eq!(sweep.code, Some(code), "{sweep:?}");
@@ -310,7 +233,7 @@ fn an_interrupted_run_writes_its_report_and_no_partial_trace() {
     let scenario = file("stop-run", "long-run.toml", LONG_RUN);
     let (junit, trace) = (format!("{scenario}.xml"), format!("{scenario}.jsonl"));
     let args = ["run", &scenario, "--seed", "1", "--junit", &junit, "--trace", &trace];
-    let (run, _) = Running::start(&args).wait_for_work(100).stop(Signal::INT);
+    let run = Running::start(&args).wait_for_work(100).stop(Signal::INT);
     assert!(
         run.code == Some(130) && run.out.contains("SIGINT stopped the run"),
         "{run:?}"
@@ -333,7 +256,7 @@ fn a_time_limit_ends_a_sweep_that_may_be_stuck_and_that_is_no_pass() {
     let sweep = squall(
         &[
             &sweep[..],
-            &["--time", "1s", "-j", "2", "--stuck-after", "1h", "--format", "json"],
+            &["--time", "1ms", "-j", "2", "--stuck-after", "1h", "--format", "json"],
         ]
         .concat(),
     );
@@ -360,15 +283,21 @@ fn a_failure_behind_an_unfinished_run_is_counted_and_merged() {
         "--bug",
         "sabotage-panic",
     ];
-    let mut running = Running::start(&[&sweep[..], &["-j", "2", "--out", &out]].concat());
-    let journal = Path::new(&out).join("journal.jsonl");
-    running.wait_until(|_| fs::read_to_string(&journal).is_ok_and(|text| text.contains("\"early\"")));
-    let (sweep, _) = running.stop(Signal::TERM);
+    let mut command = listening_command();
+    command.args(sweep).args(["-j", "2", "--out", &out]);
+    command.env("SQUALL_ARTIFACTS", "off");
+    // It is a deadline that makes the sweep stop waiting for the earlier run, and write the failure down.
+    let mut running = Running::spawn(command.env_remove("SQUALL_DEADLINES"));
+    running.wait_for_file(&Path::new(&out).join("journal.jsonl"), "\"early\"");
+    let sweep = running.stop(Signal::TERM);
     assert!(
         sweep.out.contains("INTERRUPTED after 1 run, 1 failed; unfinished: "),
         "{sweep:?}"
     );
-    assert_eq!(squall(&["merge", &out, "--out", &format!("{out}-all")]).code, Some(101));
+    assert_eq!(
+        squall_unsaved(&["merge", &out, "--out", &format!("{out}-all")]).code,
+        Some(101)
+    );
 }
 
 #[test]
@@ -378,10 +307,8 @@ fn being_suspended_is_not_being_stuck() {
     running.wait_for_work(100).signal(Signal::STOP);
     let watch = Stopwatch::start();
     running.wait_until(|_| watch.elapsed() > Duration::from_secs(1));
-    let before = cpu_time_of(running.child().id()).unwrap();
-    running.signal(Signal::CONT);
-    running.wait_until(|process| cpu_time_of(process) > Some(before + Duration::from_millis(200)));
-    assert_eq!(running.stop(Signal::TERM).0.code, Some(143));
+    running.signal(Signal::CONT).wait_for_cpu(200);
+    assert_eq!(running.stop(Signal::TERM).code, Some(143));
 }
 
 #[test]
@@ -399,7 +326,7 @@ fn a_signal_while_a_sweep_shrinks_is_told_and_the_verdict_stands() {
     ];
     let mut running = Running::start(&[&sweep[..], &["--out", out.to_str().unwrap()]].concat());
     running.wait_until(|_| out.join("failures").exists());
-    let (sweep, _) = running.stop(Signal::INT);
+    let sweep = running.stop(Signal::INT);
     assert_eq!(sweep.code, Some(100), "{sweep:?}");
     assert!(
         sweep.out.contains("INTERRUPTED while the failures were saved"),
@@ -411,7 +338,7 @@ fn a_signal_while_a_sweep_shrinks_is_told_and_the_verdict_stands() {
 /// Starts this test binary again for the calling test alone, which finds `scenario` in [`property_test`]. A stuck
 /// thread would otherwise slow down all other tests.
 fn start_property_test(scenario: &str, stuck_after: &str) -> Running {
-    let mut test = Command::new(std::env::current_exe().unwrap());
+    let mut test = start(std::env::current_exe().unwrap());
     test.args(["--exact", std::thread::current().name().unwrap()]);
     Running::spawn(test.env("CHECKED", scenario).env("SQUALL_STUCK_AFTER", stuck_after))
 }
@@ -456,12 +383,13 @@ fn a_long_run_that_keeps_another_scenario_from_running_is_no_pass() {
         "--seeds",
         "0..1",
         "--time",
-        "1s",
+        "1ms",
         "-j",
-        "1",
+        "2",
         "--verify-determinism",
         "off",
     ];
+    // Each thread makes one run however short the time, so the first scenario passes and the long run is cut off.
     let sweep = squall(&[&["sweep", "steady", &long, "calm"], &limits[..]].concat());
     assert!(sweep.code == Some(98) && sweep.out.contains("INCOMPLETE"), "{sweep:?}");
 }

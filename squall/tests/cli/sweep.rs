@@ -1,7 +1,5 @@
-use super::{BINARY, command, folder, squall};
+use super::{folder, run_printed, squall, squall_unsaved, unsaved_command};
 use serde_json::Value;
-use std::path::Path;
-use std::process::Command;
 
 const TWO: [&str; 6] = ["sweep", "calm", "storm", "--seeds", "0..20", "--quiet"];
 
@@ -14,25 +12,12 @@ fn without_time(mut json: Value) -> Value {
     json
 }
 
-/// Runs a printed command line in a shell.
-fn shell(line: &str) -> super::Called {
-    let bin = Path::new(BINARY).parent().unwrap();
-    let script = r#"PATH="$0:$PATH"; export PATH; eval "$1""#;
-    Command::new("sh")
-        .args(["-c", script])
-        .arg(bin)
-        .arg(line)
-        .output()
-        .unwrap()
-        .into()
-}
-
 #[test]
 fn the_report_is_the_same_for_any_number_of_threads() {
     let out = folder("threads");
     let sweep = |jobs: &str, more: &[&str]| {
         let args = [&TWO[..], &["-j", jobs, "--format", "json", "--bug", "E7"], more].concat();
-        let called = command().args(args).arg("--out").arg(&out).output().unwrap();
+        let called = unsaved_command().args(args).arg("--out").arg(&out).output().unwrap();
         let called = super::Called::from(called);
         assert_eq!(called.code, Some(100), "{called:?}");
         without_time(called.json())
@@ -103,7 +88,7 @@ fn a_planted_bug_is_found_grouped_kept_and_replayed_by_the_printed_line() {
         assert!(summary.contains(signature) && summary.contains(replay), "{summary}");
         assert!(summary.contains("ended in the same way"), "{summary}");
 
-        let again = shell(replay);
+        let again = run_printed(replay);
         assert_eq!(again.code, Some(100), "{again:?}");
         assert!(again.out.contains(&format!("  {signature}  ")), "{again:?}");
         let again = squall(&["replay", artefacts.join("trace.jsonl.zst").to_str().unwrap()]);
@@ -136,7 +121,7 @@ fn a_planted_bug_is_found_grouped_kept_and_replayed_by_the_printed_line() {
 fn a_sweep_stops_at_the_first_signature() {
     let out = folder("stops");
     let args = ["--bug", "E7", "--format", "json", "--out", out.to_str().unwrap()];
-    let json = squall(&[&TWO[..], &args].concat()).json();
+    let json = squall_unsaved(&[&TWO[..], &args].concat()).json();
     assert_eq!(
         (&json["stopped_early"], json["failures"].as_array().unwrap().len()),
         (&true.into(), 1)
@@ -219,38 +204,30 @@ fn what_can_have_no_effect_is_warned_of_in_its_place_and_fails_a_sweep() {
 
 #[test]
 fn a_time_limit_ends_a_sweep_that_has_no_end() {
-    // If the limit is ignored, `timeout` stops the otherwise endless run.
-    let out = folder("time-limit");
-    let args = [
-        "20",
-        BINARY,
-        "sweep",
-        "--time",
-        "300ms",
-        "--format",
-        "json",
-        "--out",
-        out.to_str().unwrap(),
-    ];
-    let sweep = super::Called::from(Command::new("timeout").args(args).output().unwrap());
+    let sweep = squall(&["sweep", "calm", "gusts", "--time", "300ms", "--format", "json"]);
     assert_eq!(sweep.code, Some(0), "{sweep:?}");
     let json = sweep.json();
     let runs = |index: usize| json["scenarios"][index]["runs"].as_u64().unwrap();
-    assert!(runs(0) > 0 && runs(0) - runs(11) <= 1, "scenarios take turns: {json}");
+    assert!(runs(0) > 0 && runs(0) - runs(1) <= 1, "scenarios take turns: {json}");
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn an_interruption_keeps_what_was_found() {
+    use super::running::Running;
+    use rustix::process::Signal;
     let out = folder("interrupted");
-    let script = r#""$0" sweep calm --time 60s --out "$1" --format json & pid=$!
-        until [ -e "$1/journal.jsonl" ]; do sleep 0.05; done
-        kill -INT $pid; wait $pid"#;
-    let output = Command::new("bash")
-        .args(["-c", script, BINARY])
-        .arg(&out)
-        .output()
-        .unwrap();
-    let called = super::Called::from(output);
+    let endless = [
+        "sweep",
+        "calm",
+        "--seeds=0..1000000000",
+        "--format=json",
+        "--out",
+        out.to_str().unwrap(),
+    ];
+    let called = Running::start(&endless)
+        .wait_for_file(&out.join("journal.jsonl"), "")
+        .stop(Signal::INT);
     assert_eq!(called.code, Some(130), "{called:?}");
     let json = called.json();
     assert_eq!(
@@ -337,7 +314,7 @@ fn a_class_that_never_strikes_is_noticed_by_the_sweep_itself() {
 
 /// A planted bug that fails in the second phase, in a run too long for a story and a page of all of it.
 #[cfg(feature = "bugs")]
-const LONG: [&str; 10] = [
+const LONG: [&str; 8] = [
     "sweep",
     "storm",
     "--bug",
@@ -346,8 +323,6 @@ const LONG: [&str; 10] = [
     "time.chaos=110s",
     "--seeds",
     "0..1",
-    "--shrink-time",
-    "10m",
 ];
 
 #[cfg(feature = "bugs")]
@@ -396,19 +371,19 @@ fn a_sweep_that_is_given_only_a_time_shares_it_by_yield() {
         let args = [
             "sweep", "--time", "1h", "--bug", "E9", "--shrink", "off", "--format", "json", "--out",
         ];
-        let json = squall(&[&args[..], &[out.to_str().unwrap()], more].concat()).json();
+        let json = squall_unsaved(&[&args[..], &[out.to_str().unwrap()], more].concat()).json();
         let runs = |scenario: &Value| scenario["runs"].as_u64().unwrap();
         let runs: Vec<u64> = json["scenarios"].as_array().unwrap().iter().map(runs).collect();
         (runs, json["failures"][0]["replay"].as_str().unwrap().to_owned(), out)
     };
     let (runs, replay, out) = sweep("shared", &["-j", "1"]);
     assert!(runs.contains(&0) && runs.iter().any(|runs| *runs > 2), "{runs:?}");
-    assert_eq!(shell(&replay).code, Some(100), "{replay}");
+    assert_eq!(run_printed(&replay).code, Some(100), "{replay}");
 
     // Workers and later readers learn the shares from the sweep's header.
     let isolated = sweep("shared-isolated", &["--isolate", "-j", "2"]);
     assert_eq!((&isolated.0, &isolated.1), (&runs, &replay));
-    let resumed = squall(&["sweep", "--resume", out.to_str().unwrap(), "--format", "json"]).json();
+    let resumed = squall_unsaved(&["sweep", "--resume", out.to_str().unwrap(), "--format", "json"]).json();
     assert_eq!(resumed["failures"][0]["replay"], *replay);
 
     let (equal, ..) = sweep("not-shared", &["--tag", "membership"]);

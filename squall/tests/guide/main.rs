@@ -4,6 +4,8 @@
 //! `SNAPSHOTS=overwrite cargo test -p squall-cli --test guide -- --include-ignored` updates the pages with the current
 //! files and output.
 
+#[path = "../support/environment.rs"]
+mod environment;
 mod links;
 
 use regex::Regex;
@@ -60,32 +62,18 @@ impl Terminal {
         Self { folder, code: 0 }
     }
 
-    /// Returns a command's stdout and stderr. `cargo run --` runs the program in `examples/my-store`. Sweeps get
-    /// ample time to shrink, so that the result does not depend on machine load.
+    /// Returns a command's stdout and stderr. `cargo run --` runs the program in `examples/my-store`.
     fn run(&mut self, command: &str) -> String {
         let beside = squall().with_file_name("");
         let script = format!(
             "exec 2>&1; PATH=\"{0}:{0}/examples:$PATH\"
-             patient() {{
-                 program=$1 command=$2; shift 2
-                 [ $command != sweep ] || set -- --shrink-time 10m \"$@\"
-                 command $program $command \"$@\"
-             }}
-             squall() {{ patient squall \"$@\"; }}
-             cargo() {{ shift 2; patient my-store \"$@\"; }}
-             simulate() {{ patient simulate \"$@\"; }}
+             cargo() {{ shift 2; my-store \"$@\"; }}
              (exit {1}); {command}",
             beside.display(),
             self.code
         );
-        let mut shell = Command::new("sh");
+        let mut shell = environment::command("sh");
         shell.args(["-c", &script]).current_dir(&self.folder);
-        for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("SQUALL_")) {
-            shell.env_remove(name);
-        }
-        shell.env_remove("CLICOLOR_FORCE").env_remove("GITHUB_STEP_SUMMARY");
-        shell.envs([("NO_COLOR", "1"), ("COLUMNS", "100"), ("SQUALL_PROGRESS", "none")]);
-        shell.env("SQUALL_UNOPTIMISED", "ok");
         let output = shell.output().expect("there is a shell");
         self.code = output.status.code().expect("no signal ends a command of the guide");
         String::from_utf8(output.stdout).expect("what is printed is text")
@@ -157,7 +145,7 @@ fn renewed(page: &str, text: &str) -> String {
                 shown.push_str(line);
             }
             let printed = lasting(&terminal.run(command.trim_end()));
-            // Line wrapping may depend on a timing in the line.
+            // Line wrapping may depend on a timing in the line. Lines break between its items, so the masks still fit.
             let is_same = printed.split_whitespace().eq(shown.split_whitespace());
             now.push_str(if is_same { &shown } else { &printed });
         }
@@ -194,6 +182,7 @@ fn the_scenarios_in_the_guide_are_valid() {
 #[test]
 fn the_recorder_in_rust_compiles() {
     let out = Path::new(env!("CARGO_TARGET_TMPDIR")).join("record.rmeta");
+    // The compiler needs the caller's environment, in which rustup finds the toolchain.
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition", "2024", "--emit", "metadata", "-o"]).arg(out);
     let output = rustc.arg(root().join("docs/guide/files/record.rs")).output();
@@ -209,7 +198,7 @@ fn hold(page: &str) {
         assert!(my_store().exists(), "{page} runs a program that `make test` builds");
     }
     if text.contains("$ python3") {
-        let python = Command::new("python3").arg("--version").output();
+        let python = environment::command("python3").arg("--version").output();
         assert!(python.is_ok(), "{page} needs python3");
     }
     let shown = Data::read_from(&path, None).raw();

@@ -1,6 +1,9 @@
 //! Tests the output for a system that is not a replicated log. It must not mention roles, terms or logs, and must use
 //! the system's own vocabulary and program name.
 
+#[path = "../../../squall/tests/support/environment.rs"]
+mod environment;
+
 use abd_register::AbdRegister;
 use abd_register::protocol::{Replica, ReplicaConfig, Request, Response};
 use squall::prelude::*;
@@ -9,7 +12,6 @@ use squall::simulator::trace::events::{StatusChanged, TypedEvent};
 use squall::system::NodeStatus;
 use squall::{scenario, system};
 use std::collections::BTreeMap;
-use std::process::Command;
 
 /// The same register, with replicas that report a role based on the first register's tag number.
 struct Standing;
@@ -97,7 +99,7 @@ fn a_stand_is_told_when_it_changes_and_whether_a_trace_is_recorded_changes_nothi
 
 /// Runs the binary and returns its standard output.
 fn printed(arguments: &[&str]) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_abd-register"))
+    let output = environment::command(env!("CARGO_BIN_EXE_abd-register"))
         .args(arguments)
         .output()
         .unwrap();
@@ -158,8 +160,6 @@ fn a_failure_is_told_without_roles_terms_and_logs_and_with_the_programs_own_name
         "1",
         "--within",
         "50ms",
-        "--time",
-        "5m",
         "--format",
         "json",
     ]);
@@ -202,7 +202,7 @@ fn remedies_have_the_programs_own_name() {
     for (command, name, text) in files {
         let file = folder.path().join(name);
         std::fs::write(&file, text).unwrap();
-        let output = Command::new(env!("CARGO_BIN_EXE_abd-register"))
+        let output = environment::command(env!("CARGO_BIN_EXE_abd-register"))
             .arg(command)
             .arg(file)
             .output();

@@ -1,10 +1,11 @@
 //! Tests that the output uses Paxos terms, and none from replicated logs with elected leaders.
 
-use std::process::Command;
+#[path = "../../../squall/tests/support/environment.rs"]
+mod environment;
 
 /// Runs the binary and returns its standard output.
 fn printed(arguments: &[&str]) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_paxos"))
+    let output = environment::command(env!("CARGO_BIN_EXE_paxos"))
         .args(arguments)
         .output()
         .unwrap();

@@ -1,10 +1,11 @@
 //! Tests the output about primaries, backups and witnesses.
 
-use std::process::Command;
+#[path = "../../../squall/tests/support/environment.rs"]
+mod environment;
 
 /// Runs the binary and returns its standard output.
 fn printed(arguments: &[&str]) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_primary-backup"))
+    let output = environment::command(env!("CARGO_BIN_EXE_primary-backup"))
         .args(arguments)
         .output()
         .unwrap();

@@ -1,12 +1,14 @@
 //! The server passes in simulation, and each of its mistakes is found, shrunk and explained.
 
+#[path = "../../../../squall/tests/support/environment.rs"]
+mod environment;
+
 use std::path::Path;
-use std::process::Command;
 
 /// Runs the command line in `folder`, and returns what it printed.
 #[track_caller]
 fn run(folder: &Path, arguments: &str, code: i32) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kv-server-simulated"));
+    let mut command = environment::command(env!("CARGO_BIN_EXE_kv-server-simulated"));
     let output = command.args(arguments.split(' ')).current_dir(folder).output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert_eq!(output.status.code(), Some(code), "{arguments}: {text}");
@@ -75,10 +77,7 @@ fn a_failure_is_shrunk_replayed_told_and_drawn() {
     let folder = tempfile::tempdir().unwrap();
     let run = |arguments: &str, code| run(folder.path(), arguments, code);
     let sweep = "sweep unsynced-names --set cluster.nodes=1 --set time.chaos=2s --set workload.operations=5";
-    run(
-        &format!("{sweep} --bug no-directory-sync -j 1 --out out --shrink-time 10m"),
-        100,
-    );
+    run(&format!("{sweep} --bug no-directory-sync -j 1 --out out"), 100);
     let failure = "out/failures/linearizable--kv";
     assert!(run(&format!("replay {failure}/capsule.json --expect same"), 0).contains("every event is the same"));
     let story = run(&format!("explain {failure}"), 0);

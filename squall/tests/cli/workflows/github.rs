@@ -3,13 +3,11 @@
 //! It knows only the keys, actions and expressions that our workflows use, and panics at any other. Programs that
 //! install or compile something are replaced by scripts.
 
-use crate::{BINARY, Called, folder};
+use crate::{BINARY, Called, environment, folder, write_program};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 /// The stand-ins for programs. The "build" sweeps one short scenario where it is asked for all.
 const PROGRAMS: [(&str, &str); 6] = [
@@ -60,10 +58,10 @@ impl Run {
     pub fn start(name: &str) -> Self {
         let text = fs::read_to_string(root().join(format!(".github/workflows/{name}.yml"))).unwrap();
         let folder = folder(&format!("workflow-{name}"));
+        let programs = folder.join("programs");
+        fs::create_dir(&programs).unwrap();
         for (program, script) in PROGRAMS {
-            let path = folder.join("programs").join(program);
-            write(&path, format!("#!/bin/sh\n{script}\n").as_bytes()).unwrap();
-            fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+            write_program(&programs.join(program), &format!("#!/bin/sh\n{script}\n"));
         }
         Self {
             workflow: serde_norway::from_str(&text).unwrap(),
@@ -121,15 +119,13 @@ impl Run {
 
     fn run_commands(&self, step: &Value, workspace: &Path) -> Result<String, String> {
         let variables = step["env"].as_object().into_iter().flatten();
-        let called: Called = Command::new("bash")
+        let called: Called = environment::command("bash")
             .args(["-e", "-c", &self.expand(&step["run"]).unwrap()])
             .current_dir(workspace)
-            .env_clear()
             .env("PATH", format!("{}/programs:/usr/bin:/bin", self.folder.display()))
             .env("GITHUB_STEP_SUMMARY", self.folder.join("summary.md"))
             .env("BINARY", BINARY)
             .env("SCENARIO", root().join("fleet/drills/tiny.toml"))
-            .env("SQUALL_JOBS", "1")
             .envs(variables.map(|(name, value)| (name, self.expand(value).unwrap())))
             .output()
             .unwrap()

@@ -28,7 +28,8 @@ fn a_night_passes_resumes_a_shard_and_fails_if_shards_are_lost() {
     run.context.extend([
         ("github.run_number", "7".to_owned()),
         ("strategy.job-total", shards.len().to_string()),
-        ("inputs.time || '2h'", "250ms".to_owned()),
+        // Even the shortest time is good for one run.
+        ("inputs.time || '2h'", "1ms".to_owned()),
     ]);
     run.run_job("build").unwrap();
     let verified = run.run_job("corpus").unwrap();

@@ -1,9 +1,9 @@
 //! A temporary folder in which a test runs `squall`, and what comes of such a run.
 
+use crate::environment;
 use crate::guest::Guest;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use tempfile::TempDir;
 
 /// The exit codes of `squall`.
@@ -72,16 +72,13 @@ impl Lab {
         let binary = std::env::var_os("SQUALL_BINARY");
         let binary = binary.expect("set SQUALL_BINARY to a `squall` that was built with the feature `programs`");
         let binary = std::fs::canonicalize(binary).expect("SQUALL_BINARY must be the absolute path of a file");
-        let output = Command::new(binary)
+        let output = environment::command(binary)
             .args(shlex::split(arguments).unwrap())
             .current_dir(self.0.path())
-            .env_clear()
-            .envs(std::env::var_os("PATH").map(|path| ("PATH", path)))
             .env(
                 "XDG_CACHE_HOME",
                 Path::new(env!("CARGO_TARGET_TMPDIR")).join("program-cache"),
             )
-            .env("SQUALL_JOBS", "1")
             .output()
             .unwrap();
         let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());

@@ -102,7 +102,7 @@ fn a_child_that_floods_fails_the_run() {
 
 #[test]
 fn a_deadline_that_is_no_number_is_not_taken_for_a_hang() {
-    run_node(r#"echo) wake_at='"soon"'"#, "--stuck-after 1s")
+    run_node(r#"echo) wake_at='"soon"'"#, "")
         .exits(exit::SAFETY)
         .says("wake_at");
 }

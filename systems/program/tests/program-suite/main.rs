@@ -3,6 +3,8 @@
 //! `guest` builds small modules in WebAssembly text, and `lab` runs them. The other modules hold the tests.
 
 mod commands;
+#[path = "../../../../squall/tests/support/environment.rs"]
+mod environment;
 mod failures;
 mod files;
 mod guest;
