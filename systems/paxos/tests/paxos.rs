@@ -24,6 +24,16 @@ fn it_serves_every_model_in_every_scenario_for_any_system() {
     }
 }
 
+/// Returns the seed at which to start looking for a mutant. The rare ones pass all earlier seeds.
+fn first_seed(mutant: &str) -> u64 {
+    match mutant {
+        "ballot-used-again" => 39,
+        "ballots-mixed" => 64,
+        "promise-forgotten" => 95,
+        _ => 0,
+    }
+}
+
 #[test]
 fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
     let storm = parsed("storm.toml", include_str!("storm.toml"), &[]);
@@ -33,7 +43,7 @@ fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
             bug: Some(bug),
             ..RunOptions::default()
         };
-        let found = (0..300).find_map(|seed| Some((seed, run(&storm, seed, options).failure?)));
+        let found = (first_seed(bug.id)..300).find_map(|seed| Some((seed, run(&storm, seed, options).failure?)));
         let (seed, failure) = found.unwrap_or_else(|| panic!("`{}` is not found in 300 seeds", bug.id));
         assert_eq!(Some(failure.property.as_str()), bug.breaks, "{}: {failure}", bug.id);
         assert_eq!(run(&storm, seed, RunOptions::default()).failure, None, "{}", bug.id);

@@ -165,6 +165,22 @@ mod tests {
         assert!((900..=930).contains(&unseen.at_least_one_in.unwrap()), "{unseen:?}");
     }
 
+    /// Draws in how many of `runs` runs a failure occurs that has a chance of one in `rate` in each.
+    fn count_occurrences(stream: &mut Stream, rate: u64, runs: u64) -> u64 {
+        // The number of runs until the next occurrence is geometric, so one draw stands for all runs in between.
+        let log_of_miss = (1.0 - 1.0 / rate as f64).ln();
+        let mut run = 0;
+        let mut count = 0;
+        loop {
+            let uniform = (1 + stream.below(1 << 32)) as f64 / (1_u64 << 32) as f64;
+            run += 1 + (uniform.ln() / log_of_miss) as u64;
+            if run > runs {
+                return count;
+            }
+            count += 1;
+        }
+    }
+
     /// Simulates campaigns with known failure rates, and compares the forecast for the second half with its result.
     #[test]
     fn the_interval_holds_in_most_campaigns() {
@@ -176,11 +192,10 @@ mod tests {
             let rates: Vec<u64> = (1..=60).map(|n| 20 * n * n / (1 + campaign % 3)).collect();
             let mut half = || {
                 let mut counts: BTreeMap<usize, u64> = BTreeMap::new();
-                for _ in 0..2_000 {
-                    for (failure, rate) in rates.iter().enumerate() {
-                        if stream.below(*rate) == 0 {
-                            *counts.entry(failure).or_default() += 1;
-                        }
+                for (failure, rate) in rates.iter().enumerate() {
+                    let count = count_occurrences(&mut stream, *rate, 2_000);
+                    if count > 0 {
+                        counts.insert(failure, count);
                     }
                 }
                 counts
