@@ -3,8 +3,8 @@
 use clap::{Arg, Command};
 use squall_base::deadlines;
 
-/// The options whose default cuts a search short. `--stuck-after` is not one: only a run that never ends reaches it.
-const LIMITS: [&str; 3] = ["time", "shrink-time", "budget"];
+/// The options whose default cuts a search short after some wall time.
+const LIMITS: [&str; 2] = ["time", "shrink-time"];
 
 /// [`deadlines::NEVER`], as it is written on a command line.
 const NEVER: &str = "10000h";
@@ -24,9 +24,7 @@ fn lift_all(command: Command) -> Command {
 
 fn lift(option: Arg) -> Arg {
     let is_limit = option.get_long().is_some_and(|name| LIMITS.contains(&name));
-    // The `--budget` of `check` counts steps, and so is the same on every machine.
-    let is_time = option.get_value_names().is_some_and(|names| names == ["TIME"]);
-    if is_limit && is_time && !option.get_default_values().is_empty() {
+    if is_limit && !option.get_default_values().is_empty() {
         option.default_value(NEVER)
     } else {
         option
@@ -55,13 +53,13 @@ mod tests {
     }
 
     #[test]
-    fn no_default_that_cuts_a_search_short_is_left() {
+    fn no_default_limit_on_wall_time_is_left() {
         assert_eq!(parse_time(NEVER), Ok(deadlines::NEVER));
         let mut left = BTreeSet::new();
         collect_defaults(&lift_all(Cli::command()), &mut left);
         // Only with the feature `queue`: how long to wait for a database that is down.
         left.remove("patience");
-        // `--within` is simulated time.
-        assert_eq!(Vec::from_iter(left), ["stuck-after", "within"]);
+        // Two count processor time, which load does not change, and `--within` is simulated time.
+        assert_eq!(Vec::from_iter(left), ["budget", "stuck-after", "within"]);
     }
 }

@@ -99,12 +99,13 @@ fn a_canary_that_is_not_found_fails() {
 
 #[test]
 fn strategies_and_parts_stand_side_by_side() {
-    let effort = ["--runs", "40", "--ranges", "1", "--format", "json"];
+    // The runs end each trial. The default budget is a few seconds, which a slow processor would use up first.
+    let effort = ["--runs", "40", "--budget", "1h", "--ranges", "1", "--format", "json"];
     let compared = squall(&[&["bugs", "compare", "E7", "L2", "D11"][..], &effort].concat());
     let json = compared.json();
     assert_eq!(names(&json["columns"]), ["random", "branch"], "{compared:?}");
     assert_eq!(json["columns"][0]["trials"], 2, "a control is no bug to be found");
-    let effort = ["--runs", "60", "--ranges", "1", "--format", "json"];
+    let effort = ["--runs", "60", "--budget", "1h", "--ranges", "1", "--format", "json"];
     let without = squall(&[&["bugs", "ablate", "S3"][..], &effort].concat()).json();
     let columns = without["columns"].as_array().unwrap();
     let found = |name: &str| columns.iter().find(|column| column["name"] == name).unwrap()["found"].clone();
@@ -252,9 +253,9 @@ fn a_measurement_that_is_interrupted_keeps_and_says_what_it_has() {
     use super::running::Running;
     use rustix::process::Signal;
     let kept = folder("bugs-signal").join("trials.jsonl");
-    let bugs = ["bugs", "run", "L2", "D7", "E15", "--ranges", "1", "--no-blind", "--out"];
+    let bugs = ["bugs", "run", "L2", "D7", "E15", "--ranges=1", "--no-blind", "--out"];
     let mut running = Running::start(&[&bugs[..], &[kept.to_str().unwrap()]].concat());
-    // The file has a header and the first trial. The second never ends.
+    // The file has a header and the first trial. The second takes minutes.
     running.wait_until(|_| std::fs::read_to_string(&kept).is_ok_and(|text| text.matches('\n').count() == 2));
     let called = running.wait_for_cpu(50).stop(Signal::TERM);
     assert_eq!(called.code, Some(143), "{called:?}");
