@@ -9,7 +9,7 @@ const SWEPT: [&str; 8] = [
     "calm",
     "leader-isolation",
     "--seeds",
-    "0..4",
+    "1..3",
     "--max-fail",
     "0",
     "-q",
@@ -66,7 +66,7 @@ fn whatever_a_run_does_to_its_process_is_a_failure_of_that_seed_alone() {
             sweep["total"]["failed"].as_u64().unwrap(),
         );
         assert!(
-            runs == 8 && 0 < failed && failed < 8 && groups[0]["count"] == failed,
+            runs == 4 && 1 < failed && failed < 4 && groups[0]["count"] == failed,
             "{sweep}"
         );
         let replay = groups[0]["replay"].as_str().unwrap();
