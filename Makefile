@@ -195,7 +195,7 @@ pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) 
 shares: ## measure how a sweep that is given only a time should divide it, and write both tables (about ten minutes)
 	cargo build -p squall-generators
 	target/debug/squall-generators shares --events 150000 --weight 2 >systems/raft-kv/src/shares.in
-	target/debug/squall-generators shares --events 60000 --weight 4 --generic >scenarios/engine/src/interface/system/shares.in
+	target/debug/squall-generators shares --events 60000 --weight 4 --generic >scenarios/run/src/system/shares.in
 
 bugs-table: ## measure how soon the planted bugs are found and write docs/measurements/bugs.md (about a quarter of an hour)
 	cargo build -p squall-cli

@@ -75,28 +75,30 @@
 //! To write your own model, implement the five short functions of [`models::Sequential`]. For speed, implement
 //! [`models::Model`] with a compact form.
 
+// What nearly every simulated run executes is in `checker-core`, so that a development profile can optimise that crate
+// and leave this one.
+
 pub mod brute;
-mod budget;
 #[cfg(feature = "consistency")]
 pub mod consistency;
 #[cfg(feature = "consistency")]
 pub mod eventual;
 #[cfg(feature = "consistency")]
 pub mod findings;
-pub mod history;
 #[cfg(feature = "consistency")]
 pub mod kafka;
 pub mod linearizability;
-mod memory;
 pub mod models;
-pub mod properties;
 #[cfg(feature = "recorded")]
 #[doc(hidden)]
 pub mod recorded;
-#[doc(hidden)]
-pub mod sort;
 mod text;
 pub mod transactions;
+
+#[doc(hidden)]
+pub use checker_core::{SOURCE as CORE_SOURCE, sort};
+#[doc(inline)]
+pub use checker_core::{history, properties};
 
 /// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
 #[doc(hidden)]

@@ -8,8 +8,9 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use crate::history::{Atom, History, OperationId};
-use crate::models::{Action, DataType, Kind};
+use crate::models::{Action, Kind};
 use crate::sort;
+use checker_core::internal::DataType;
 
 /// Where a value came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,9 +5,9 @@ use std::fmt::{self, Write};
 use super::accesses::{Access, Source, restrict};
 use super::execution::Wait;
 use super::waits::{self, Deadlock, EXPLAINED_MAX, Outcome};
-use crate::budget::Budget;
 use crate::history::{History, OperationId};
 use crate::transactions::allowance::Allowance;
+use checker_core::budget::Budget;
 
 /// The most operations, and the most lines of reasoning, that a reason shows.
 const OPERATIONS_SHOWN_MAX: usize = 40;

@@ -6,12 +6,12 @@
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 
-use crate::budget::Budget;
 use crate::history::{History, OperationId};
-use crate::memory::estimate_heap_bytes;
 use crate::models::{Compiled, Model, ModelMismatch, Specification};
 use crate::sort;
 use crate::transactions::allowance::Allowance;
+use checker_core::budget::Budget;
+use checker_core::memory::estimate_heap_bytes;
 
 /// The bytes for a remembered configuration or state besides its contents.
 const ENTRY_BYTES: u64 = 64;

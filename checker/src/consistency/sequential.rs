@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use super::conflict::{Conflict, Core};
 use super::interleavings::{self, Furthest, Orders, Outcome, Search};
 use super::{DeadEnd, accesses, waits};
-use crate::budget::Budget;
 use crate::history::{History, OperationId};
 use crate::linearizability::{Guide, Options, Spent, Verdict, check_guided, check_within};
-use crate::models::{DataType, Model, ModelMismatch};
+use crate::models::{Model, ModelMismatch};
 use crate::sort;
 use crate::transactions::allowance::Allowance;
+use checker_core::budget::Budget;
+use checker_core::internal::DataType;
 
 /// The steps of a short search: a few for each operation, and this many more.
 const SHORT_STEPS: u64 = 20_000;

@@ -15,9 +15,9 @@
 
 use super::accesses::Access;
 use super::execution::{Execution, Wait};
-use crate::budget::Budget;
 use crate::sort;
 use crate::transactions::allowance::Allowance;
+use checker_core::budget::Budget;
 
 /// The bytes for an access, in the accesses themselves, the execution and the search.
 pub(super) const ACCESS_BYTES: u64 = 400;

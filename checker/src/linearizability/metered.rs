@@ -2,11 +2,11 @@
 //!
 //! The methods account for what grows as they search, with [`crate::memory`].
 
-use super::search::erased::AnyModel;
 use super::{Guide, Options, Report, Spent, Verdict, check_any};
 use crate::history::{Atom, History, Op, OperationId, Output};
-use crate::memory::Memory;
 use crate::models::{Kind, Model, ModelMismatch};
+use checker_core::linearizability::search::erased::AnyModel;
+use checker_core::memory::Memory;
 
 /// The size of the tables with an entry per operation, per step of a transaction, and per item of a response. These are
 /// rounded up from the peaks of the benchmark.

@@ -6,16 +6,14 @@
 //!
 //! | module | owns |
 //! |---|---|
-//! | `partition` | the operations of each key |
 //! | `methods` | the fast methods, one for each data type, and the choice among them |
 //! | `refutation` | the contradictions that counting finds, before any long search |
-//! | `search` | the search for an order in any model |
-//! | `witness` | the verification of an order |
 //! | `core` | the few operations that make a history impossible |
 //! | `report` | the verdict and its evidence, as data, prose, picture and page |
-//! | `online` | checks of a history while it is being recorded |
 //! | `metered` | checks within a limit of memory |
 //! | `by_name` | checks against a built-in model that is given by its name |
+//!
+//! The partitions, the general search, the verification of an order and the online checks are in `checker-core`.
 //!
 //! A verdict is never a guess. *Linearizable* carries an order that was replayed. *Not linearizable* follows from an
 //! exhaustive search, either of a whole partition or of a core with all other operations free, or from a count that
@@ -27,45 +25,41 @@ mod by_name;
 mod core;
 mod metered;
 mod methods;
-mod online;
-mod partition;
 mod refutation;
 mod report;
-mod search;
-mod witness;
 
 #[cfg(test)]
 mod tests;
 
-use crate::budget::{Budget, SharedBudget};
 use crate::history::{History, OperationId, OwnedValue};
-use crate::memory::Memory;
 use crate::models::{Kind, Model, ModelMismatch};
+use checker_core::budget::{Budget, SharedBudget};
+use checker_core::memory::Memory;
 
-pub use crate::budget::Spent;
 #[cfg(feature = "by-name")]
 pub use by_name::{CheckError, check_history, check_history_guided, check_history_within, verify_history};
+pub use checker_core::budget::Spent;
+pub use checker_core::linearizability::online::in_order::{InOrder, OutOfOrder};
+pub use checker_core::linearizability::online::{CallId, OnlineCheck, OnlineVerdict, Steps};
+pub use checker_core::linearizability::witness::{Witness, WitnessError};
 pub use metered::{Metered, check_within};
 pub use methods::portfolio::Method;
-pub use online::in_order::{InOrder, OutOfOrder};
-pub use online::{CallId, OnlineCheck, OnlineVerdict, Steps};
 #[cfg(feature = "pictures")]
 pub use report::page::{PAGE_OPERATIONS_MAX, page};
 #[cfg(feature = "pictures")]
 pub use report::picture::{PICTURE_OPERATIONS_MAX, picture};
 pub use report::refusal::{Attempt, OperationLine, Refusal};
 pub use report::{Report, Unfinished, Verdict, count_keys, has_answers};
-pub use witness::{Witness, WitnessError};
 
+use checker_core::linearizability::partition::Partitions;
+use checker_core::linearizability::search::Outcome;
+use checker_core::linearizability::search::erased::{AnyCompiled, AnyModel};
+use checker_core::linearizability::search::timeline::Item;
+use checker_core::linearizability::witness::Replay;
 use methods::portfolio::{self, Decided};
-use partition::Partitions;
 use refutation::{Refuted, refute};
 use report::counted;
 use report::refusal::{self, Explained};
-use search::Outcome;
-use search::erased::{AnyCompiled, AnyModel};
-use search::timeline::Item;
-use witness::Replay;
 
 /// The limits and initial state of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]

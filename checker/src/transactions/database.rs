@@ -10,8 +10,9 @@ use std::ops::Range;
 use hashbrown::{HashMap, HashTable};
 use rustc_hash::FxBuildHasher;
 
-use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, PackedAtom, Value};
-use crate::models::{Access, Hint, access, accesses};
+use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
+use checker_core::internal::PackedAtom;
+use checker_core::internal::{Access, Hint, access, accesses};
 
 /// The virtual transaction that wrote the initial state.
 pub(super) const START: u32 = 0;

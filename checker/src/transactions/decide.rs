@@ -12,8 +12,8 @@ use super::level::{self, Nodes};
 use super::polygraph::{self, OrderOutcome};
 use super::tally::{FoundCycle, Tally};
 use super::{cycles, report};
-use crate::budget::Budget;
 use crate::sort;
+use checker_core::budget::Budget;
 
 /// The number of components in which the shortest cycle is looked for.
 const COMPONENTS_MAX: usize = 8;

@@ -13,8 +13,8 @@ use super::infer::{Dependency, Inferred, View, order_readers, several};
 use super::isolation::Isolation;
 use super::report::{DirectAnomaly, DirectKind};
 use crate::history::Atom;
-use crate::models::Hint;
 use crate::sort;
+use checker_core::internal::Hint;
 
 /// Writes that are known to follow each other: the key, the earlier transaction and the later one. Complete
 /// lists are ascending and have no duplicates.

@@ -50,9 +50,9 @@ mod report;
 mod tally;
 mod visibility;
 
-use crate::budget::Budget;
 use crate::history::{Atom, History, Op, Operation, OperationId, OwnedValue};
 use crate::models::{ModelMismatch, Sequential, Transactions};
+use checker_core::budget::Budget;
 
 pub use isolation::Isolation;
 pub use level::{Level, UnknownLevel};

@@ -10,7 +10,7 @@ use super::graph::{EDGE_BYTES, Edge, Edges, Graph};
 use super::infer::{INITIAL_READERS_MAX, Inferred};
 use super::level::Nodes;
 use super::repair::OrderRepair;
-use crate::budget::Budget;
+use checker_core::budget::Budget;
 
 /// The maximum number of nodes for which the transitive closure is stored.
 const NODES_MAX: usize = 1 << 12;

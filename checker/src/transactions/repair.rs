@@ -19,7 +19,7 @@ use super::database::{Database, START};
 use super::graph::{Edge, Graph, SortedGraph};
 use super::infer::Inferred;
 use super::level::{Nodes, committed};
-use crate::budget::Budget;
+use checker_core::budget::Budget;
 
 const NONE: u32 = u32::MAX;
 

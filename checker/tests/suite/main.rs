@@ -13,6 +13,7 @@ mod known_verdicts;
 mod laws;
 mod limits;
 mod methods;
+mod models;
 mod online;
 mod reasons;
 mod refusals;

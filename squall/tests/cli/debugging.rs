@@ -65,7 +65,7 @@ fn a_backtrace_goes_to_standard_error_and_changes_no_result() {
         with.err.contains("raft_kv::") && !with.err.contains(": simulator::"),
         "{with:?}"
     );
-    assert!(call("full", &["replay", "1"]).err.contains("squall_engine::"));
+    assert!(call("full", &["replay", "1"]).err.contains("squall_run::"));
     let swept = call("1", &["sweep", "--seeds", "1..3"]);
     assert_eq!(swept.err.matches("backtrace of the panic at").count(), 1, "{swept:?}");
 }

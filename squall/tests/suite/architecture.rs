@@ -7,17 +7,22 @@ use std::path::Path;
 use std::process::Command;
 
 /// Each library, and the packages of this workspace that it may use outside its tests.
-const LAYERS: [(&str, &[&str]); 20] = [
+const LAYERS: [(&str, &[&str]); 22] = [
     ("raft-core", &[]),
     ("simulator", &[]),
-    ("checker", &[]),
+    ("checker-core", &[]),
+    ("checker", &["checker-core"]),
     ("exhaust", &[]),
     ("squall-queue", &[]),
     ("squall-base", &[]),
     ("squall-scenario", &["squall-base", "simulator"]),
     (
-        "squall-engine",
+        "squall-run",
         &["squall-base", "squall-scenario", "simulator", "checker"],
+    ),
+    (
+        "squall-engine",
+        &["squall-base", "squall-scenario", "squall-run", "simulator", "checker"],
     ),
     // Without the engine, a story knows only what the trace says.
     ("squall-story", &["squall-base", "simulator", "checker"]),
@@ -149,11 +154,13 @@ fn a_property_test_compiles_no_importer_page_schema_generator_compressor_or_argu
         assert!(!crates.contains(heavy), "the engine must do without {heavy}");
     }
     let tree = cargo("tree -p squall-engine -e normal --prefix none --format {p}|{f}");
-    let checker = tree.lines().find(|line| line.starts_with("checker ")).unwrap();
-    assert!(
-        checker.ends_with('|'),
-        "the engine must ask for no feature of {checker}"
-    );
+    for name in ["checker ", "checker-core "] {
+        let checker = tree.lines().find(|line| line.starts_with(name)).unwrap();
+        assert!(
+            checker.ends_with('|'),
+            "the engine must ask for no feature of {checker}"
+        );
+    }
 }
 
 #[test]
@@ -207,6 +214,35 @@ fn the_profiles_name_only_crates_of_the_installed_binary() {
     let named: BTreeSet<String> = packages.flat_map(toml::Table::keys).cloned().collect();
     let others: Vec<_> = named.difference(&installed).collect();
     assert_eq!(others, ["*"], "move the others to .cargo/config.toml");
+}
+
+/// Returns the packages for which the profile `dev` of a manifest has settings of their own.
+fn list_named_packages(manifest: &str) -> toml::Table {
+    let manifest: toml::Table = manifest.parse().unwrap();
+    let mut packages = manifest["profile"]["dev"]["package"].as_table().unwrap().clone();
+    packages.remove("*");
+    packages
+}
+
+/// A name that matches no package would make Cargo warn in a user's first build.
+#[test]
+fn the_profiles_for_users_name_only_crates_that_they_build_and_agree() {
+    let template = list_named_packages(include_str!("../../../scenarios/commands/template/profile.toml"));
+    let built = compiled_for("-p my-store -e normal,dev");
+    for name in template.keys() {
+        assert!(built.contains(name), "a new crate does not build {name}");
+    }
+
+    let guide = include_str!("../../../docs/guide/tokio.md");
+    let (_, rest) = guide.split_once("```ini\n[profile.dev]\n").unwrap();
+    let (profile, _) = rest.split_once("```").unwrap();
+    let built = compiled_for("-p notes -e normal,dev");
+    let named = list_named_packages(&format!("[profile.dev]\n{profile}"));
+    assert!(named.contains_key("squall-engine"), "{named:?}");
+    for (name, settings) in named {
+        assert!(built.contains(&name), "the guide's crate does not build {name}");
+        assert_eq!(settings.get("opt-level"), template[&name].get("opt-level"), "{name}");
+    }
 }
 
 #[test]

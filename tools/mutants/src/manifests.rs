@@ -17,7 +17,7 @@ const MUTATED: [&str; 5] = [
 ];
 
 /// The packages in a run's inner loop. No others are optimised.
-const HOT: [&str; 21] = [
+const HOT: [&str; 22] = [
     "paxos",
     "primary-backup",
     "abd-register",
@@ -26,7 +26,8 @@ const HOT: [&str; 21] = [
     "raft-kv",
     "simulator",
     "checker",
-    "squall-engine",
+    "checker-core",
+    "squall-run",
     "squall-scenario",
     "blake3",
     "bytes",

@@ -17,23 +17,22 @@
 //!
 //! This module chooses the candidate cores and the operations to free; it uses the common search.
 //!
-//! `excerpt` is the history as it was known at the impossible return, and `interference` stands in for the writes that
-//! a search leaves out.
+//! `excerpt` is the history as it was known at the impossible return. The search's *interference* stands in for the
+//! writes that it leaves out.
 
 pub(super) mod excerpt;
-pub(super) mod interference;
 pub(super) mod relevance;
 
 use super::methods::set::set_sweep::{SetOutcome, sweep};
 use super::methods::set::sets::Sets;
-use super::search::Outcome;
-use super::search::erased::AnyModel;
-use super::search::timeline::Item;
-use crate::budget::SharedBudget;
 use crate::history::{Atom, History, OperationId, Output};
 use crate::models::{Action, Kind, ModelMismatch};
 use crate::sort;
 use crate::transactions::strict_order;
+use checker_core::budget::SharedBudget;
+use checker_core::linearizability::search::Outcome;
+use checker_core::linearizability::search::erased::AnyModel;
+use checker_core::linearizability::search::timeline::Item;
 use excerpt::{Cut, Excerpt, set_free};
 use relevance::{RelevantOps, relevant_ops};
 

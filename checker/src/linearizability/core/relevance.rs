@@ -7,7 +7,7 @@
 //!   writes as it has observers. A write whose interval lies within those of that many other writes of the same value
 //!   is redundant: one of them is unused and can replace it. Among writes that returned before the core began, one per
 //!   value is enough, since no core operation lies between them. A value that the core never asks for matters only to a
-//!   failed compare-and-set; if there are many such writes, [interference](super::interference) over-approximates them.
+//!   failed compare-and-set; if there are many such writes, interference over-approximates them.
 //! - *Queues, stacks, priority queues.* Omitting an element with all its operations leaves a history of the same type.
 //!   Only the elements that the core mentions therefore matter, and every free removal may take any of them.
 //! - *Lists.* A read returns the whole list, so an element that no read of the core returns was not there.
@@ -27,9 +27,10 @@ use rustc_hash::FxBuildHasher;
 
 use super::excerpt::{Cut, set_free};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output};
-use crate::linearizability::methods::lowering::NEVER;
-use crate::models::{Access, Action, DataType, Kind, accesses};
+use crate::models::{Action, Kind};
 use crate::sort;
+use checker_core::internal::{Access, DataType, accesses};
+use checker_core::linearizability::methods::lowering::NEVER;
 
 /// The maximum number of writes of unobserved values that are searched individually.
 const ELSEWHERE_SEARCHED_MAX: usize = 32;

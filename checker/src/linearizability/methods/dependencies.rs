@@ -6,12 +6,12 @@
 //!
 //! The order is replayed, and a cycle seeds the search for a core.
 
-use super::decision::{Contradiction, Decision};
-use super::lowering::{Lowered, Moment, NEVER, Timed, by_call, known_at};
-use crate::budget::Budget;
 use crate::history::{History, Operation, OperationId, OwnedValue};
 use crate::models::{Sequential, Transactions};
 use crate::transactions::strict_order;
+use checker_core::budget::Budget;
+use checker_core::linearizability::methods::decision::{Contradiction, Decision};
+use checker_core::linearizability::methods::lowering::{Lowered, Moment, NEVER, Timed, by_call, known_at};
 
 /// The transactions of one database, sorted by call.
 pub(crate) struct Dependencies<'h> {

@@ -31,16 +31,17 @@
 
 use super::collection::elements::Elements;
 use super::collection::lists::ListOps;
-use super::decision::{Contradiction, Decision};
 use super::dependencies::Dependencies;
 use super::ledger::ledgers::Ledger;
-use super::lowering::{Lowered, Moment};
-use super::register::cells::Cells;
-use super::register::{just_in_time, zones};
 use super::set::sets::Sets;
-use crate::budget::Budget;
 use crate::history::{History, OperationId};
-use crate::models::{DataType, Kind};
+use crate::models::Kind;
+use checker_core::budget::Budget;
+use checker_core::internal::DataType;
+use checker_core::linearizability::methods::decision::{Contradiction, Decision};
+use checker_core::linearizability::methods::lowering::{Lowered, Moment};
+use checker_core::linearizability::methods::register::cells::Cells;
+use checker_core::linearizability::methods::register::{just_in_time, zones};
 
 /// How a partition was decided.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

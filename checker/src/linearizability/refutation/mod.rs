@@ -17,10 +17,10 @@ mod strings;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::search::erased::AnyModel;
 use crate::history::{Atom, History, Operation, OperationId};
-use crate::models::{Flow, Token};
 use crate::sort;
+use checker_core::internal::{Flow, Token};
+use checker_core::linearizability::search::erased::AnyModel;
 use strings::Strings;
 
 /// A return that no order explains.

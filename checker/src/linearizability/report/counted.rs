@@ -4,14 +4,14 @@
 //! no earlier return is impossible; if they fail, the refusal does not claim either.
 
 use super::refusal::{self, CutEvidence, Probe, Refusal};
-use crate::budget::SharedBudget;
 use crate::history::{History, OperationId};
 use crate::linearizability::Options;
 use crate::linearizability::core::excerpt::Cut;
 use crate::linearizability::core::{Core, CoreSearch};
 use crate::linearizability::refutation::Refuted;
-use crate::linearizability::search::erased::AnyModel;
 use crate::models::ModelMismatch;
+use checker_core::budget::SharedBudget;
+use checker_core::linearizability::search::erased::AnyModel;
 
 /// The step limit of each search in a partition that is already refuted, and its growth with the partition.
 const STEPS_MAX: u64 = 100_000;

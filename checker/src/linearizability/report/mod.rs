@@ -19,7 +19,7 @@ use rustc_hash::FxBuildHasher;
 
 use super::{Method, Refusal, Spent, Witness, WitnessError};
 use crate::history::{Atom, History, Import, Op, OperationId, Output, Value};
-use crate::models::{Access, accesses};
+use checker_core::internal::{Access, accesses};
 
 /// Whether a history is linearizable, with the evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,7 +4,6 @@
 //! prefix and the time. `sentence` words the reason; `prose` and `picture` render the result.
 
 use super::sentence::{Case, Start};
-use crate::budget::SharedBudget;
 use crate::history::{Clock, Disturbance, History, OperationId, Value};
 use crate::linearizability::core::excerpt::{Cut, Excerpt};
 use crate::linearizability::core::{Core, CoreOutcome, CoreSearch};
@@ -12,12 +11,13 @@ use crate::linearizability::methods::ledger::ledger_core;
 use crate::linearizability::methods::ledger::ledgers::Ledger;
 use crate::linearizability::methods::portfolio;
 use crate::linearizability::methods::portfolio::Impossible;
-use crate::linearizability::search::Outcome;
-use crate::linearizability::search::bits::Bits;
-use crate::linearizability::search::erased::AnyModel;
 use crate::linearizability::{Method, Options, items};
 use crate::models::{Kind, ModelMismatch};
 use crate::sort;
+use checker_core::budget::SharedBudget;
+use checker_core::linearizability::search::Outcome;
+use checker_core::linearizability::search::bits::Bits;
+use checker_core::linearizability::search::erased::AnyModel;
 
 /// The maximum number of states named in a sentence.
 const STATES_SHOWN_MAX: usize = 4;

@@ -2,14 +2,14 @@
 
 use proptest::prelude::*;
 
-use crate::budget::Budget;
 use crate::history::{History, Op, OperationId, Output, OwnedValue};
-use crate::linearizability::methods::decision::Decision;
-use crate::linearizability::methods::register::cells::Cells;
-use crate::linearizability::methods::register::{just_in_time, zones};
-use crate::linearizability::search::{Outcome, search};
 use crate::linearizability::{Method, Options, Witness, check, items};
 use crate::models::{CasRegister, Kind, Model};
+use checker_core::budget::Budget;
+use checker_core::linearizability::methods::decision::Decision;
+use checker_core::linearizability::methods::register::cells::Cells;
+use checker_core::linearizability::methods::register::{just_in_time, zones};
+use checker_core::linearizability::search::{Outcome, search};
 
 /// A client's turn: the preceding pause, the duration, the kind of operation, its values, and its outcome.
 type Turn = (u64, u64, u8, u8, u8, u8);

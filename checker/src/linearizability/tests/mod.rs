@@ -5,14 +5,14 @@ mod states;
 
 use proptest::prelude::*;
 
-use super::partition::Partitions;
-use super::search::bits::Bits;
-use super::search::timeline::Timeline;
-use super::search::{Outcome, run, search};
 use super::{Options, Verdict, check, check_history, items};
-use crate::budget::{Budget, Spent};
 use crate::history::{History, Op, Operation, OperationId, Output, OwnedValue, Value};
 use crate::models::{CasRegister, KeyValue, Model, Register};
+use checker_core::budget::{Budget, Spent};
+use checker_core::linearizability::partition::Partitions;
+use checker_core::linearizability::search::bits::Bits;
+use checker_core::linearizability::search::timeline::Timeline;
+use checker_core::linearizability::search::{Outcome, run, search};
 
 /// A random operation: its kind, its timing, and how its response is chosen.
 #[derive(Clone, Debug)]

@@ -3,14 +3,14 @@
 
 use proptest::prelude::*;
 
-use crate::budget::Budget;
 use crate::history::{History, Op, OperationId, Output, OwnedValue};
-use crate::linearizability::search::automaton::Automaton;
-use crate::linearizability::search::state_sweep::sweep;
-use crate::linearizability::search::timeline::Timeline;
-use crate::linearizability::search::{Outcome, run};
 use crate::linearizability::{Witness, items};
 use crate::models::{Model, Transactions};
+use checker_core::budget::Budget;
+use checker_core::linearizability::search::automaton::Automaton;
+use checker_core::linearizability::search::state_sweep::sweep;
+use checker_core::linearizability::search::timeline::Timeline;
+use checker_core::linearizability::search::{Outcome, run};
 
 /// One of two registers, and the value written or `None` for a read.
 type Access = (u8, Option<u8>);

@@ -152,12 +152,16 @@ fn check_name(name: &str) -> Result<(), String> {
         let example = if is_kebab_case(&meant) { &meant } else { "my-store" };
         return refuse(&format!("{rule}, as in {example}"));
     }
-    let has_profile = PROFILE.contains(&format!("\n{}.opt-level", name.replace('-', "_")))
-        || PROFILE.contains(&format!("\n{name}.opt-level"));
-    if RESERVED.split(' ').any(|word| word == name) || name.starts_with("squall-") || has_profile {
+    if RESERVED.split(' ').any(|word| word == name) || name.starts_with("squall-") || is_in_profile(name) {
         return refuse(&format!("Rust, Cargo or a dependency uses it; try my-{name}"));
     }
     Ok(())
+}
+
+/// Returns whether the profile has settings for a dependency of this name, which would apply to the new crate too.
+fn is_in_profile(name: &str) -> bool {
+    let mut keys = PROFILE.lines().filter_map(|line| line.split_once(['.', ' ']));
+    keys.any(|(key, rest)| key.replace('_', "-") == name && rest.contains("opt-level"))
 }
 
 fn is_kebab_case(name: &str) -> bool {

@@ -9,10 +9,13 @@
 //! type. A contradiction among a few elements therefore holds whatever happened to the others.
 
 use crate::history::{Atom, History, OperationId};
-use crate::linearizability::methods::decision::{Contradiction, Decision};
-use crate::linearizability::methods::lowering::{Lowered, Moment, NEVER, NONE, Timed, ValueIds, by_call, known_at};
-use crate::models::{Action, DataType};
+use crate::models::Action;
 use crate::sort;
+use checker_core::internal::DataType;
+use checker_core::linearizability::methods::decision::{Contradiction, Decision};
+use checker_core::linearizability::methods::lowering::{
+    Lowered, Moment, NEVER, NONE, Timed, ValueIds, by_call, known_at,
+};
 
 /// The effect of an operation on a collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

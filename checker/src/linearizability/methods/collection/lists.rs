@@ -12,10 +12,11 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use crate::history::{Atom, History, OperationId};
-use crate::linearizability::methods::decision::{Contradiction, Decision};
-use crate::linearizability::methods::lowering::{Lowered, Moment, NEVER, NONE, Timed, by_call, known_at};
-use crate::models::{Action, DataType};
+use crate::models::Action;
 use crate::sort;
+use checker_core::internal::DataType;
+use checker_core::linearizability::methods::decision::{Contradiction, Decision};
+use checker_core::linearizability::methods::lowering::{Lowered, Moment, NEVER, NONE, Timed, by_call, known_at};
 
 /// The effect of an operation on a list.
 #[derive(Clone, Copy, Debug)]

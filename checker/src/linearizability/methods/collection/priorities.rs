@@ -10,9 +10,9 @@
 //! n).
 
 use super::elements::{Covered, Element, Elements};
-use crate::linearizability::methods::decision::Contradiction;
-use crate::linearizability::methods::lowering::{NEVER, NONE};
 use crate::sort;
+use checker_core::linearizability::methods::decision::Contradiction;
+use checker_core::linearizability::methods::lowering::{NEVER, NONE};
 
 /// The maximum number of elements in a contradiction that is worth reporting.
 const CONTRADICTION_MAX: usize = 32;

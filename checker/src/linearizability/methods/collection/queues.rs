@@ -16,9 +16,9 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::elements::{Covered, Element, Elements, OpsByElement};
-use crate::linearizability::methods::decision::Contradiction;
-use crate::linearizability::methods::lowering::{Lowered, NEVER, NONE};
 use crate::sort;
+use checker_core::linearizability::methods::decision::Contradiction;
+use checker_core::linearizability::methods::lowering::{Lowered, NEVER, NONE};
 
 /// First in, first out.
 impl Elements {

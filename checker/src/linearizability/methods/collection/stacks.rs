@@ -14,9 +14,9 @@
 //! c operations in flight.
 
 use super::elements::{Covered, Element, Elements};
-use crate::linearizability::methods::decision::Contradiction;
-use crate::linearizability::methods::lowering::{NEVER, NONE};
 use crate::sort;
+use checker_core::linearizability::methods::decision::Contradiction;
+use checker_core::linearizability::methods::lowering::{NEVER, NONE};
 
 /// Last in, first out.
 impl Elements {

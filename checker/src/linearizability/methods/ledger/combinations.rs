@@ -5,8 +5,8 @@
 //! branches, so each combination is found once.
 
 use super::ledgers::{Posting, Saga};
-use crate::budget::Budget;
-use crate::linearizability::methods::paths::SUPPLY;
+use checker_core::budget::Budget;
+use checker_core::linearizability::methods::paths::SUPPLY;
 
 /// The maximum numbers of combinations and of postings in each.
 const WAYS_MAX: usize = 64;

@@ -11,11 +11,11 @@ use std::rc::Rc;
 
 use super::ledger_sweep::is_impossible;
 use super::ledgers::{Ledger, LedgerOp, NOWHERE};
-use crate::budget::{Budget, SharedBudget};
 use crate::history::OperationId;
 use crate::linearizability::core::Core;
-use crate::linearizability::methods::lowering::{NEVER, Timed};
 use crate::sort;
+use checker_core::budget::{Budget, SharedBudget};
+use checker_core::linearizability::methods::lowering::{NEVER, Timed};
 
 /// The number of trailing operations tried first, and the factor by which it grows.
 const WINDOW_MIN: usize = 8;

@@ -1,6 +1,6 @@
 //! Decides ledgers with a sweep over calls and returns that keeps every non-dominated configuration.
 //!
-//! As in [`just_in_time`](crate::linearizability::methods::register::just_in_time), a configuration consists of the
+//! As in [`just_in_time`](checker_core::linearizability::methods::register::just_in_time), a configuration consists of the
 //! current state and the effects that in-flight operations still *owe*, and nothing is posted until a return requires
 //! it. The difference is that postings commute:
 //!
@@ -24,11 +24,11 @@ use rustc_hash::FxBuildHasher;
 
 use super::combinations::{Combinations, Group};
 use super::ledgers::{Ledger, LedgerOp, NOWHERE, Posting, Saga};
-use crate::budget::Budget;
-use crate::linearizability::methods::lowering::{NEVER, NONE};
-use crate::linearizability::methods::paths::{Paths, Placement, SUPPLY, Slots};
-use crate::memory::vec_bytes;
 use crate::sort;
+use checker_core::budget::Budget;
+use checker_core::linearizability::methods::lowering::{NEVER, NONE};
+use checker_core::linearizability::methods::paths::{Paths, Placement, SUPPLY, Slots};
+use checker_core::memory::vec_bytes;
 
 /// The maximum number of configurations at one time. A thrifty pass keeps only the cheapest once it exceeds
 /// `THRIFTY_MAX`.

@@ -10,11 +10,12 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::ledger_sweep::{LedgerOutcome, sweep};
-use crate::budget::Budget;
 use crate::history::{Atom, History, Operation, OperationId};
-use crate::linearizability::methods::decision::{Contradiction, Decision};
-use crate::linearizability::methods::lowering::{Lowered, Moment, NONE, Timed, by_call, by_return, known_at};
-use crate::models::{self, Accounts, DataType};
+use crate::models::{self, Accounts};
+use checker_core::budget::Budget;
+use checker_core::internal::DataType;
+use checker_core::linearizability::methods::decision::{Contradiction, Decision};
+use checker_core::linearizability::methods::lowering::{Lowered, Moment, NONE, Timed, by_call, by_return, known_at};
 
 /// No account.
 pub(crate) const NOWHERE: u32 = u32::MAX;

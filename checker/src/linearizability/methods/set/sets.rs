@@ -10,14 +10,15 @@
 //! This module lowers the operations and chooses between the two approaches.
 
 use super::set_sweep::{SetOutcome, sweep};
-use crate::budget::Budget;
 use crate::history::{History, Operation, OperationId};
-use crate::linearizability::methods::decision::{Contradiction, Decision};
-use crate::linearizability::methods::lowering::{Lowered, Moment, NEVER, Timed, ValueIds, by_call, known_at};
-use crate::linearizability::methods::register::cells::{Cells, RegisterOp};
-use crate::linearizability::methods::register::{just_in_time, zones};
-use crate::models::{Action, DataType};
+use crate::models::Action;
 use crate::sort;
+use checker_core::budget::Budget;
+use checker_core::internal::DataType;
+use checker_core::linearizability::methods::decision::{Contradiction, Decision};
+use checker_core::linearizability::methods::lowering::{Lowered, Moment, NEVER, Timed, ValueIds, by_call, known_at};
+use checker_core::linearizability::methods::register::cells::{Cells, RegisterOp};
+use checker_core::linearizability::methods::register::{just_in_time, zones};
 
 /// The effect of an operation on a set. Elements are small integers; `true` means present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

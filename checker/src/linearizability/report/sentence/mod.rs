@@ -12,9 +12,10 @@ mod taken;
 
 use crate::history::{Atom, History, OPERATIONS, Op, Operation, OperationId, Output, TextId, Value};
 use crate::linearizability::core::excerpt::Cut;
-use crate::linearizability::search::erased::AnyModel;
-use crate::models::{self, Access, KeyValue, Kind, Model, accesses};
+use crate::models::{self, KeyValue, Kind, Model};
 use crate::sort;
+use checker_core::internal::{Access, accesses};
+use checker_core::linearizability::search::erased::AnyModel;
 
 use taken::taken;
 

@@ -1,5 +1,0 @@
-//! What runs reached, and whether that is what their scenario expects.
-
-pub mod expectation;
-pub mod pairs;
-pub mod tally;

@@ -1,0 +1,180 @@
+//! Finds where a run diverges from another run or a recorded trace. Both sides are streamed, and neither is stored.
+
+use crate::run::{RunOptions, RunReport, guarded_with_sink};
+use crate::scenario::Scenario;
+use crate::system::PlantedBug;
+use crate::verdict::{Failure, FailureKind};
+use checker::sort;
+use serde_json::Value;
+use simulator::{EventLine, TraceEvent, TraceSink};
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// How many events one of two runs may be ahead of the other.
+const AHEAD: usize = 64;
+
+/// How many pairs of traced runs look for a difference. A hash set of two items has the same order every other time.
+const PAIRS: usize = 8;
+
+/// What usually makes two runs differ.
+pub(crate) const CAUSES: &str = "\
+the usual causes:
+  the order of a HashMap or HashSet: use BTreeMap or BTreeSet
+  Instant::now or SystemTime::now: use Context::now
+  rand::rng or Uuid::new_v4: use Context::random
+  a static, a thread-local or a thread: keep all state in the process";
+
+/// Returns a failure if two runs of one seed differ. The seed is repeated with tracing to find the first difference.
+#[doc(hidden)]
+pub fn compare_reports(
+    scenario: &Scenario,
+    bug: Option<&'static PlantedBug>,
+    one: &RunReport,
+    other: &RunReport,
+) -> Option<Failure> {
+    if one.digest == other.digest && one.failure == other.failure {
+        return None;
+    }
+    let message = if one.digest == other.digest {
+        let describe = |report: &RunReport| match &report.failure {
+            Some(failure) => format!("{} ({})", failure.signature, failure.message),
+            None => "a pass".to_owned(),
+        };
+        let (one, other) = (describe(one), describe(other));
+        format!("two runs of one seed have one digest, but end differently: in {one} and in {other}")
+    } else {
+        let (one, other) = (one.digest.short(), other.digest.short());
+        format!("two runs of one seed differ: digests {one} and {other}")
+    };
+    let traced = |sink| {
+        let options = RunOptions {
+            bug,
+            ..RunOptions::default()
+        };
+        guarded_with_sink(scenario, one.seed, options, Some(sink));
+    };
+    let place = (0..PAIRS).find_map(|_| of_runs(traced, traced));
+    let place = match place {
+        Some(place) => format!("{place}{}", suggest_cause(&place).unwrap_or_default()),
+        None => "more runs with tracing were identical, so the first difference is not known".to_owned(),
+    };
+    let causes = crate::run::list_leaks(scenario).unwrap_or(CAUSES);
+    Some(Failure {
+        details: format!("{place}\n{causes}"),
+        ..Failure::new(FailureKind::NonDeterminism, "non-determinism", "digest", message)
+    })
+}
+
+/// Says how the two events at the end of `place` differ, and what usually does that.
+fn suggest_cause(place: &str) -> Option<&'static str> {
+    let mut events = place.lines().rev().map(|line| serde_json::from_str::<Value>(line).ok());
+    let (mut one, mut other) = (events.next()??, events.next()??);
+    for event in [&mut one, &mut other] {
+        event.as_object_mut()?.retain(|key, _| !key.starts_with("squall:"));
+    }
+    let spell = |event: &Value, keeps: fn(&char) -> bool| {
+        let mut letters: Vec<char> = event.to_string().chars().filter(keeps).collect();
+        sort::ascending(&mut letters);
+        letters
+    };
+    let is_spelt_alike = |keeps| spell(&one, keeps) == spell(&other, keeps);
+    Some(if one["t"] != other["t"] {
+        "\nthe time differs; the likely cause is a delay taken from the real clock or from an unseeded generator"
+    } else if one["to"] != other["to"] || one["kind"] != other["kind"] {
+        "\nthings happen in another order; the likely cause is a HashMap, a HashSet or an unseeded order of tasks"
+    } else if is_spelt_alike(|_| true) {
+        "\nonly the order within the event differs; the likely cause is iterating over a HashMap or HashSet"
+    // In bytes that are shown as digits, anything looks like a number.
+    } else if one["message"]["hex"].is_null() && is_spelt_alike(|letter| !letter.is_ascii_digit()) {
+        "\nonly a number differs; the likely cause is the real clock or an unseeded generator"
+    } else {
+        "\nthe content differs; the likely cause is a HashMap, a HashSet, the real clock or an unseeded choice"
+    })
+}
+
+/// Describes the first differing events of two runs, or returns `None` if they match. Each closure must send its trace
+/// to the given sink. The first runs on a separate thread.
+pub fn of_runs(one: impl FnOnce(Box<dyn TraceSink>) + Send, other: impl FnOnce(Box<dyn TraceSink>)) -> Option<String> {
+    let (sender, receiver) = sync_channel(AHEAD);
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "two runs of one seed, which know nothing of each other"
+    )]
+    std::thread::scope(|scope| {
+        scope.spawn(move || one(Box::new(ForwardingSink(Some(sender)))));
+        of_run(move || receiver.recv().ok(), other)
+    })
+}
+
+/// Like [`of_runs`], but compares a run with the trace lines that `expected` yields.
+pub fn of_run(
+    expected: impl FnMut() -> Option<String> + Send + 'static,
+    run: impl FnOnce(Box<dyn TraceSink>),
+) -> Option<String> {
+    let comparison = TraceComparison {
+        expected: Some(Box::new(expected)),
+        equal: 0,
+        found: None,
+    };
+    let comparison = Arc::new(Mutex::new(comparison));
+    run(Box::new(ComparingSink(Arc::clone(&comparison))));
+    let mut comparison = comparison.lock().unwrap_or_else(PoisonError::into_inner);
+    comparison.ends();
+    comparison.found.take()
+}
+
+/// Forwards events to another thread until the receiver is dropped.
+struct ForwardingSink(Option<SyncSender<String>>);
+
+impl TraceSink for ForwardingSink {
+    fn record(&mut self, event: EventLine<'_>) {
+        self.0.take_if(|sender| sender.send(event.json.to_owned()).is_err());
+    }
+}
+
+struct ComparingSink(Arc<Mutex<TraceComparison>>);
+
+impl TraceSink for ComparingSink {
+    fn record(&mut self, event: EventLine<'_>) {
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take(Some(event.json));
+    }
+}
+
+struct TraceComparison {
+    /// Yields the other side's events. `None` once the two have diverged.
+    expected: Option<Box<dyn FnMut() -> Option<String> + Send>>,
+    equal: u64,
+    found: Option<String>,
+}
+
+impl TraceComparison {
+    fn take(&mut self, event: Option<&str>) {
+        let Some(expected) = &mut self.expected else { return };
+        let other = expected();
+        if other.as_deref() == event || is_same(other.as_deref(), event) {
+            self.equal += 1;
+            return;
+        }
+        let shown = |line: Option<&str>| line.unwrap_or("(the trace ends)").to_owned();
+        let (one, other) = (shown(other.as_deref()), shown(event));
+        self.found = Some(format!("after {} equal events:\n  {one}\n  {other}", self.equal));
+        self.expected = None;
+    }
+
+    /// Checks that the other side ends when the run does.
+    fn ends(&mut self) {
+        self.take(None);
+    }
+}
+
+/// Returns whether two lines are the same JSON, ignoring key order, whitespace and remarks.
+fn is_same(one: Option<&str>, other: Option<&str>) -> bool {
+    let value = |line: &str| TraceEvent::of_line(line).ok();
+    match (one.and_then(value), other.and_then(value)) {
+        (Some(one), Some(other)) => one == other,
+        _ => false,
+    }
+}

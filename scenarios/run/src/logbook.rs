@@ -1,0 +1,574 @@
+//! Instrumentation for a node of a replicated log. One call produces both the [`Observation`]s that properties and
+//! situations use, and the trace events that stories and the viewer use.
+//!
+//! An adapter for a third-party library records each action as it happens, in the algorithm's order, and calls
+//! [`tell`](Logbook::tell) from [`System::observe`](crate::system::System::observe) to pass them on. Observations that
+//! require knowledge of the library, such as the meaning of its messages, are added with [`note`](Logbook::note). The
+//! [kit](crate::kit) makes most of these calls for you.
+//!
+//! A follower that accepts one entry from its leader, and later learns that it is committed:
+//!
+//! ```
+//! # extern crate squall_run as squall;
+//! use squall::logbook::{LogWrite, Logbook, RecoveredState, Role, digest};
+//! use squall::prelude::*;
+//!
+//! // In `Process::boot`, with what the disk holds.
+//! fn booted<P: Process>(ctx: &mut Context<'_, P>) -> Logbook {
+//!     Logbook::new(RecoveredState::default(), ctx)
+//! }
+//!
+//! // After each input: role and term first, then the log. Keep the result with the write's sync token.
+//! fn accepted<P: Process>(book: &mut Logbook, command: &[u8], ctx: &mut Context<'_, P>) -> LogWrite {
+//!     let entries = vec![EntryMark { index: 1, term: 1, digest: digest(command, 0) }];
+//!     book.set_role(Role::Follower, 1, None, ctx);
+//!     book.appended(&entries, ctx);
+//!     LogWrite { hard: Some((1, None)), installed: None, entries }
+//! }
+//!
+//! // In `Process::on_sync`, before the acknowledgement leaves.
+//! fn synced(book: &mut Logbook, write: LogWrite) {
+//!     book.durable(write);
+//! }
+//!
+//! // The commit index, then each entry with the hash of the state after it.
+//! fn committed<P: Process>(book: &mut Logbook, entry: EntryMark, state: u64, ctx: &mut Context<'_, P>) {
+//!     book.committed(entry.index, ctx);
+//!     book.applied(entry, state, ctx);
+//! }
+//! ```
+
+mod facts;
+mod held;
+
+pub use checker::properties::{ProposalOutcome, Role};
+
+use crate::system::{NodeProgress, Reporter};
+use checker::properties::{EntryMark, Fact, Observation};
+use held::HeldLog;
+use simulator::trace::events::{
+    Append, Apply, Commit, Configured, Install, LogMark, Recovered, RoleChanged, Snapshot, TracedRole, Truncate, Vote,
+    spans,
+};
+use simulator::{Context, NodeId, Process};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// The properties that need nothing beyond a logbook's own methods, for
+/// [`System::log_properties`](crate::system::System::log_properties). Most others need a [`note`](Logbook::note).
+pub const PROPERTIES: [&str; 13] = [
+    "election-safety",
+    "leader-append-only",
+    "log-matching",
+    "leader-completeness",
+    "state-machine-safety",
+    "committed-durable",
+    "commit-own-term",
+    "monotonic-term",
+    "monotonic-commit",
+    "index-order",
+    "committed-immutable",
+    "apply-order",
+    "state-determinism",
+];
+
+/// A node's unreported observations, plus enough of its state to detect changes.
+#[derive(Clone, Debug)]
+pub struct Logbook {
+    notes: Vec<Note>,
+    role: Role,
+    term: u64,
+    vote: Option<u32>,
+    commit: u64,
+    applied: u64,
+    /// The in-memory log. `durable_last` is the last index on disk.
+    log: HeldLog,
+    durable_last: u64,
+    /// The place in `notes` of a `Dropped` whose entries may still be appended again.
+    dropped: Option<usize>,
+    /// With a durable log, which holds messages back, the latest durable term.
+    durable_term: Option<u64>,
+    /// The place in `notes` of a sole voter's win. They wait from there on, since a crash would undo it without trace.
+    hidden: Option<usize>,
+    /// The indexes of the snapshots that have replaced the whole log, and are not durable yet.
+    replaced: BTreeSet<u64>,
+    /// The configurations in the log and the snapshot, by index, and the active one.
+    configurations: BTreeMap<u64, Members>,
+    members: Members,
+    /// The last entry that [`mirror`](Self::mirror) has seen.
+    mirrored: u64,
+}
+
+/// The state that a node recovered from its disk.
+#[derive(Clone, Debug, Default)]
+pub struct RecoveredState {
+    /// The persisted term.
+    pub term: u64,
+    /// The candidate that the node voted for in that term.
+    pub vote: Option<u32>,
+    /// The index and term of the last entry covered by the snapshot, or zeros if there is no snapshot.
+    pub snapshot: LogMark,
+    /// The entries after the snapshot.
+    pub entries: Vec<EntryMark>,
+    /// The highest index known to be committed. Only the trace shows it; the properties take the snapshot's index.
+    pub commit: u64,
+}
+
+/// The contents of a write. Pass it to [`Logbook::durable`] once a sync covers it.
+#[derive(Clone, Debug, Default)]
+pub struct LogWrite {
+    /// The term and vote, if the write includes them.
+    pub hard: Option<(u64, Option<u32>)>,
+    /// The last entry covered by a leader's snapshot that replaces the log.
+    pub installed: Option<LogMark>,
+    /// The entries written. They replace any existing entries at or after their indexes.
+    pub entries: Vec<EntryMark>,
+}
+
+/// A cluster configuration, as lists of node IDs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Members {
+    /// The voters, or the incoming voters of a joint configuration.
+    pub voters: Vec<u32>,
+    /// The outgoing voters of a joint configuration.
+    pub outgoing: Vec<u32>,
+    /// The nodes that replicate the log without voting.
+    pub learners: Vec<u32>,
+}
+
+impl Members {
+    /// Returns whether `counts` holds for a majority of the voters, and of the outgoing voters if there are any.
+    pub fn has_quorum(&self, counts: impl Fn(u32) -> bool) -> bool {
+        let has_majority = |voters: &[u32]| 2 * voters.iter().filter(|voter| counts(**voter)).count() > voters.len();
+        has_majority(&self.voters) && (self.outgoing.is_empty() || has_majority(&self.outgoing))
+    }
+}
+
+/// Hashes an entry's `content` for [`EntryMark`]; `sort` identifies the kind of entry. This is also suitable for
+/// chaining a state machine's hash over the applied entries.
+pub fn digest(content: &[u8], sort: u64) -> u64 {
+    xxh3_64_with_seed(content, sort)
+}
+
+#[derive(Clone, Debug)]
+enum Note {
+    Plain(Observation<'static>),
+    Fact(Fact),
+    Booted(RecoveredState),
+    Configuration(u64, Members),
+    /// The entries after an installed snapshot, which the checkers keep unless they are told of a truncation.
+    Dropped(VecDeque<EntryMark>),
+}
+
+impl Logbook {
+    /// Creates the logbook of a node that has just booted with the given recovered state.
+    pub fn new<P: Process>(found: RecoveredState, ctx: &mut Context<'_, P>) -> Self {
+        let log = HeldLog {
+            start: found.snapshot,
+            entries: found.entries.clone(),
+        };
+        let RecoveredState {
+            term,
+            vote,
+            snapshot,
+            commit,
+            ..
+        } = found;
+        ctx.tell(|| Recovered {
+            term,
+            vote: vote.map(u64::from),
+            snapshot,
+            log: log.to_trace(),
+            commit,
+            applied: snapshot.index,
+        });
+        Self {
+            notes: vec![Note::Booted(found), Note::Fact(Fact::Started { clock: ctx.now().0 })],
+            role: Role::Follower,
+            term,
+            vote,
+            commit: snapshot.index,
+            applied: snapshot.index,
+            durable_last: log.last(),
+            log,
+            dropped: None,
+            durable_term: None,
+            hidden: None,
+            replaced: BTreeSet::new(),
+            configurations: BTreeMap::new(),
+            members: Members::default(),
+            mirrored: 0,
+        }
+        .with_founders(ctx.nodes().len() as u16)
+    }
+
+    /// Takes the first `count` nodes for the members, until a configuration is reported.
+    pub(crate) fn with_founders(mut self, count: u16) -> Self {
+        self.members.voters = (0..count.into()).collect();
+        self
+    }
+
+    /// Makes the win of a sole voter count only once its term is durable, it commits, or it is revealed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn hiding_lone_wins(mut self) -> Self {
+        self.durable_term = Some(self.term);
+        self
+    }
+
+    /// Records that other nodes could learn of this node's leadership now. A [durable log](crate::kit::DurableLog)
+    /// otherwise reports a sole voter's win only with its durable term, its first commit or its first message.
+    pub fn reveal_win(&mut self) {
+        self.hidden = None;
+    }
+
+    pub(crate) fn is_sole_voter(&self, node: NodeId) -> bool {
+        self.members.has_quorum(|voter| voter == u32::from(node.0))
+    }
+
+    /// Returns the node's current role.
+    pub fn role(&self) -> Role {
+        self.role
+    }
+
+    /// Returns the node's current term.
+    pub fn term(&self) -> u64 {
+        self.term
+    }
+
+    /// Returns the node's last index, commit index and applied index.
+    pub fn progress(&self) -> NodeProgress {
+        NodeProgress {
+            has: self.log.last(),
+            applied: self.applied,
+            decided: self.commit.max(self.applied),
+            receiving: (0, 0),
+        }
+    }
+
+    /// Returns the index of the last entry that is durable.
+    pub fn durable_index(&self) -> u64 {
+        self.durable_last
+    }
+
+    /// Returns the active configuration. Until one is reported, all nodes are voters, or with a
+    /// [durable log](crate::kit::DurableLog) the founders.
+    pub fn members(&self) -> &Members {
+        &self.members
+    }
+
+    /// Returns the configurations that the node [holds](Self::holds), by index.
+    pub fn configurations(&self) -> &BTreeMap<u64, Members> {
+        &self.configurations
+    }
+
+    /// Returns the index of the last of those configurations, or 0 if there is none.
+    pub fn configuration_index(&self) -> u64 {
+        self.configurations.keys().next_back().map_or(0, |index| *index)
+    }
+
+    /// Records an observation that the logbook cannot derive, such as a read, an outgoing vote or a session command.
+    pub fn note(&mut self, observation: Observation<'static>) {
+        let is_read = matches!(
+            observation,
+            Observation::ReadAsked { .. } | Observation::ReadServed { .. }
+        );
+        match &mut self.hidden {
+            // A read is judged when it is served, whether or not the node's win counts by then.
+            Some(hidden) if is_read && self.dropped.is_none() => {
+                self.notes.insert(*hidden, Note::Plain(observation));
+                *hidden += 1;
+            }
+            _ => self.notes.push(Note::Plain(observation)),
+        }
+    }
+
+    /// Records the node's current role and term, and its vote in that term.
+    pub fn set_role<P: Process>(&mut self, role: Role, term: u64, vote: Option<u32>, ctx: &mut Context<'_, P>) {
+        let is_entered = term != self.term;
+        if is_entered {
+            self.note(Observation::Term { term });
+        }
+        if is_entered || role != self.role {
+            let is_early = role == Role::Leader && self.durable_term.is_some_and(|durable| durable < term);
+            if is_early && self.is_sole_voter(ctx.id()) {
+                self.hidden.get_or_insert(self.notes.len());
+            }
+            self.note(Observation::Role { role, term });
+            let role = match role {
+                Role::Follower | Role::Learner => TracedRole::Follower,
+                Role::PreCandidate => TracedRole::PreCandidate,
+                Role::Candidate => TracedRole::Candidate,
+                Role::Leader => TracedRole::Leader,
+            };
+            ctx.tell(|| RoleChanged { role, term });
+        }
+        if vote != self.vote && vote.is_some() || is_entered && vote.is_some() {
+            let candidate = vote.map(u64::from);
+            ctx.tell(|| Vote { term, candidate });
+        }
+        (self.role, self.term, self.vote) = (role, term, vote);
+    }
+
+    /// Like [`set_role`](Self::set_role), for a library without pre-votes. `legal-roles` expects a pre-candidate and a
+    /// candidate before each leader, so this passes through them.
+    pub fn set_role_without_pre_vote<P: Process>(
+        &mut self,
+        role: Role,
+        term: u64,
+        vote: Option<u32>,
+        ctx: &mut Context<'_, P>,
+    ) {
+        if matches!(role, Role::Candidate | Role::Leader) && (self.role == Role::Follower || self.term != term) {
+            let (role, before) = (Role::PreCandidate, self.term);
+            self.note(Observation::Role { role, term: before });
+            self.set_role(Role::Candidate, term, vote, ctx);
+        }
+        self.set_role(role, term, vote, ctx);
+    }
+
+    /// Records that the in-memory log was truncated to end at `last`. Does nothing if it was not longer.
+    pub fn truncated<P: Process>(&mut self, last: u64, ctx: &mut Context<'_, P>) {
+        let was = self.log.last();
+        if last < was {
+            self.note(Observation::Truncated { from: last + 1 });
+            ctx.tell(|| Truncate { last, was });
+            let kept = last.saturating_sub(self.log.start.index);
+            self.log.entries.truncate(kept as usize);
+            self.configurations.split_off(&(last + 1));
+        }
+    }
+
+    /// For a library that does not say how it has changed its log, and activates a configuration when it appends it:
+    /// compares that log with the one reported so far, and records the difference.
+    ///
+    /// The log ends at `last`. `entry_at` returns an entry with the configuration in it, or `None` if it is compacted.
+    /// Report a leader's snapshot before, as [installed](Self::installed) and [configured](Self::configured).
+    pub fn mirror<P: Process>(
+        &mut self,
+        last: u64,
+        entry_at: impl Fn(u64) -> Option<(EntryMark, Option<Members>)>,
+        ctx: &mut Context<'_, P>,
+    ) {
+        let (start, active) = (self.log.start.index, self.configuration_index());
+        let term = |index: u64| self.log.entries[(index - start) as usize - 1].term;
+        let is_kept = |index: &u64| entry_at(*index).is_none_or(|(entry, _)| entry.term == term(*index));
+        let kept = (start + 1..=last.min(self.log.last()))
+            .rev()
+            .find(is_kept)
+            .unwrap_or(start);
+        self.truncated(kept, ctx);
+        // The entries that were recovered at boot are known, but their configurations are not.
+        let first = std::mem::replace(&mut self.mirrored, last).clamp(start, kept) + 1;
+        let (mut entries, mut configurations) = (Vec::new(), Vec::new());
+        for (entry, members) in (first..=last).filter_map(&entry_at) {
+            entries.extend((entry.index > kept).then_some(entry));
+            configurations.extend(members.map(|members| (entry.index, members)));
+        }
+        self.appended(&entries, ctx);
+        if self.configuration_index() != active && configurations.is_empty() {
+            let previous = self.configurations.values().next_back().cloned();
+            self.acts_under(self.configuration_index(), &previous.unwrap_or_default(), ctx);
+        }
+        for (index, members) in configurations {
+            self.configured(index, &members, ctx);
+        }
+    }
+
+    /// Records that the in-memory log now ends with these consecutive entries.
+    ///
+    /// # Panics
+    /// Panics if an index is 0.
+    #[track_caller]
+    pub fn appended<P: Process>(&mut self, entries: &[EntryMark], ctx: &mut Context<'_, P>) {
+        let Some(first) = entries.first().map(|entry| entry.index) else {
+            return;
+        };
+        assert!(first > 0, "entries count from 1: add 1 to the indexes of this library");
+        self.truncated(first - 1, ctx);
+        for entry in entries {
+            if !self.take_back(entry) {
+                self.note(Observation::Appended(*entry));
+            }
+            self.log.entries.push(*entry);
+        }
+        ctx.tell(|| Append {
+            last: first - 1 + entries.len() as u64,
+            was: first - 1,
+            terms: spans(first, entries.iter().map(|entry| entry.term)),
+        });
+    }
+
+    /// Returns whether `entry` is the next of those that a snapshot has just dropped, which then has never left.
+    fn take_back(&mut self, entry: &EntryMark) -> bool {
+        let is_back = match self.dropped.map(|at| &mut self.notes[at]) {
+            Some(Note::Dropped(tail)) => tail.pop_front_if(|next| next == entry).is_some(),
+            _ => false,
+        };
+        self.dropped = self.dropped.filter(|_| is_back);
+        is_back
+    }
+
+    /// Like [`appended`](Self::appended), for one atomic write: the entries that the node holds already never leave.
+    #[track_caller]
+    pub(crate) fn rewritten<P: Process>(&mut self, entries: &[EntryMark], ctx: &mut Context<'_, P>) {
+        let is_held = |entry: &&EntryMark| self.log.get(entry.index) == Some(entry);
+        let (held, new) = entries.split_at(entries.iter().take_while(is_held).count());
+        if let Some(last) = held.last() {
+            self.truncated(last.index, ctx);
+        }
+        self.appended(new, ctx);
+    }
+
+    /// Returns the index of the snapshot that the node booted from or installed last.
+    pub(crate) fn start(&self) -> u64 {
+        self.log.start.index
+    }
+
+    /// Records that a leader's snapshot replaced the state and the entire log.
+    ///
+    /// Entries that followed the snapshot count as kept if they are [appended](Self::appended) again in the same event.
+    /// Losing a committed one breaks `committed-immutable`, since a leader may have counted this copy.
+    pub fn installed<P: Process>(&mut self, last: LogMark, ctx: &mut Context<'_, P>) {
+        self.commit = last.index;
+        self.configurations.clear();
+        self.replaced.insert(last.index);
+        self.installed_before(last, Vec::new(), ctx);
+    }
+
+    /// Records that a leader's snapshot replaced the state, and that the log keeps entries of these `terms` after it.
+    pub fn installed_before<P: Process>(&mut self, last: LogMark, terms: Vec<u64>, ctx: &mut Context<'_, P>) {
+        let LogMark { index, term } = last;
+        self.note(Observation::Installed { term, index });
+        let dropped = self.log.install(last, terms);
+        self.dropped = Some(self.notes.len());
+        self.notes.push(Note::Dropped(dropped));
+        self.applied = index;
+        let log = self.log.to_trace();
+        ctx.tell(|| Install { index, term, log });
+    }
+
+    /// Records that the node took a snapshot of its own state, `bytes` in size.
+    pub fn snapshot<P: Process>(&mut self, last: LogMark, bytes: u64, ctx: &mut Context<'_, P>) {
+        let LogMark { index, term } = last;
+        ctx.tell(|| Snapshot { index, term, bytes });
+    }
+
+    /// Forgets the configurations that were replaced at or before `index`, where the node has compacted its log. Until
+    /// then they limit the nodes that a run [may take away](crate::kit::can_lose).
+    pub fn compacted(&mut self, index: u64) {
+        if let Some((&latest, _)) = self.configurations.range(..=index).next_back() {
+            self.configurations = self.configurations.split_off(&latest);
+        }
+    }
+
+    /// Records the node's current commit index. It may be 0 while only the snapshot is known to be committed.
+    pub fn committed<P: Process>(&mut self, index: u64, ctx: &mut Context<'_, P>) {
+        if index != self.commit && (index > 0 || self.commit > self.start()) {
+            let was = std::mem::replace(&mut self.commit, index);
+            self.reveal_win();
+            self.note(Observation::Committed { index });
+            ctx.tell(|| Commit { index, was });
+        }
+    }
+
+    /// Like [`committed`](Self::committed), for a library that takes its writes for durable when its storage returns.
+    /// As a sole voter it commits before the simulated sync completes, so this records only what is durable.
+    ///
+    /// Returns the recorded index, up to which entries may be applied. Call it again after each sync.
+    pub fn commit_synced<P: Process>(&mut self, mut index: u64, ctx: &mut Context<'_, P>) -> u64 {
+        if self.role == Role::Leader && index > self.durable_last {
+            // The entries of earlier terms are committed only with one of the leader's own.
+            let own = self.log.get(self.durable_last).filter(|last| last.term == self.term);
+            index = own.map_or(0, |last| last.index).max(self.commit);
+        }
+        self.committed(index, ctx);
+        self.commit
+    }
+
+    /// Records that the state machine applied `entry`, with the hash of the resulting state.
+    pub fn applied<P: Process>(&mut self, entry: EntryMark, state_hash: u64, ctx: &mut Context<'_, P>) {
+        self.note(Observation::Applied { entry, state_hash });
+        let EntryMark { index, term, .. } = entry;
+        self.applied = index;
+        ctx.tell(|| Apply { index, term });
+    }
+
+    /// Records that the in-memory entry at `index`, or the snapshot at the start of the log, contains a configuration.
+    /// Call this right after recording that entry or snapshot.
+    pub fn holds(&mut self, index: u64, members: &Members) {
+        self.notes.push(Note::Configuration(index, members.clone()));
+        self.configurations.insert(index, members.clone());
+    }
+
+    /// Records that the configuration in the entry or snapshot at `index` is now active.
+    pub fn acts_under<P: Process>(&mut self, index: u64, members: &Members, ctx: &mut Context<'_, P>) {
+        self.note(Observation::ConfigurationActive { index });
+        self.members = members.clone();
+        let ids = |nodes: &[u32]| nodes.iter().copied().map(u64::from).collect();
+        ctx.tell(|| Configured {
+            index,
+            voters: ids(&members.voters),
+            outgoing: ids(&members.outgoing),
+            learners: ids(&members.learners),
+        });
+    }
+
+    /// Records that the node [holds](Self::holds) a configuration, and [acts under it](Self::acts_under) at once.
+    pub fn configured<P: Process>(&mut self, index: u64, members: &Members, ctx: &mut Context<'_, P>) {
+        self.holds(index, members);
+        self.acts_under(index, members, ctx);
+    }
+
+    /// Records that a sync has covered this write and all earlier ones.
+    pub fn durable(&mut self, written: LogWrite) {
+        if let Some((term, voted_for)) = written.hard {
+            self.durable_term = self.durable_term.map(|_| term);
+            self.hidden = self.hidden.filter(|_| term < self.term);
+            self.note(Observation::DurableHardState { term, voted_for });
+        }
+        if let Some(LogMark { index, term }) = written.installed {
+            self.note(Observation::DurableInstalled { term, index });
+            self.durable_last = self.durable_last.max(index);
+            if self.replaced.remove(&index) && std::mem::replace(&mut self.durable_last, index) > index {
+                self.note(Observation::DurableTruncated { from: index + 1 });
+            }
+        }
+        for entry in written.entries {
+            if entry.index <= self.durable_last {
+                self.note(Observation::DurableTruncated { from: entry.index });
+            }
+            self.durable_last = entry.index;
+            self.note(Observation::DurableAppended(entry));
+        }
+    }
+
+    /// Reports all pending observations in order and clears them.
+    ///
+    /// # Errors
+    /// Returns the reporter's first error. The remaining observations are discarded.
+    pub fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
+        self.dropped = None;
+        let due = self.hidden.as_mut().map_or(self.notes.len(), std::mem::take);
+        self.notes.drain(..due).try_for_each(|note| match &note {
+            Note::Plain(observation) => tell.observation(observation),
+            Note::Dropped(tail) => match tail.front() {
+                Some(first) => tell.observation(&Observation::Truncated { from: first.index }),
+                None => Ok(()),
+            },
+            Note::Fact(fact) => tell.fact(fact),
+            Note::Booted(found) => tell.observation(&Observation::Booted {
+                term: found.term,
+                voted_for: found.vote,
+                snapshot: found.snapshot.index,
+                entries: &found.entries,
+            }),
+            Note::Configuration(index, members) => tell.observation(&Observation::ConfigurationAppended {
+                index: *index,
+                voters: &members.voters,
+                outgoing: &members.outgoing,
+                learners: &members.learners,
+            }),
+        })
+    }
+}

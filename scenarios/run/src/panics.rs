@@ -1,0 +1,250 @@
+//! Catches panics in the code under test and converts them to failures.
+//!
+//! The panic hook captures the message and location instead of printing them. The location determines the signature and
+//! the blame: a panic in the harness says nothing about the code under test. A panic outside [`caught`] is printed as
+//! usual.
+
+pub use super::backtraces::find_backtrace;
+
+use super::backtraces;
+use crate::verdict::{Failure, FailureKind};
+use std::cell::{Cell, RefCell};
+use std::panic::{AssertUnwindSafe, Location, PanicHookInfo};
+use std::sync::Once;
+
+/// The property that the code under test does not panic.
+pub const PANIC: &str = "panic";
+/// The property name under which harness panics are reported.
+pub const HARNESS: &str = "harness-panic";
+
+/// The crates of the harness whose folders differ from this crate's only in this word.
+const SIBLINGS: [&str; 8] = [
+    "base", "scenario", "run", "engine", "story", "search", "report", "commands",
+];
+
+thread_local! {
+    static DEPTH: Cell<u32> = const { Cell::new(0) };
+    static LAST: RefCell<Option<(String, String)>> = const { RefCell::new(None) };
+}
+
+/// Calls `code` and converts a panic into a [`Failure`] with the signature `panic/FILE:LINE`.
+///
+/// After a panic, the state that `code` was modifying may be inconsistent. You can inspect it, but do not continue to
+/// run with it.
+///
+/// # Errors
+/// Returns the failure if `code` panics.
+pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let printing = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |info| {
+            if DEPTH.get() == 0 {
+                printing(info);
+            } else {
+                let (message, place) = (
+                    message(info),
+                    info.location().map_or_else(|| "unknown".to_owned(), place),
+                );
+                backtraces::capture(&place, &message);
+                LAST.set(Some((message, place)));
+            }
+        }));
+    });
+    DEPTH.set(DEPTH.get() + 1);
+    let result = std::panic::catch_unwind(AssertUnwindSafe(code));
+    DEPTH.set(DEPTH.get() - 1);
+    result.map_err(|_payload| {
+        let (message, place) = LAST
+            .take()
+            .unwrap_or_else(|| ("no message".to_owned(), "unknown".to_owned()));
+        Box::new(failure_at(&place, &message))
+    })
+}
+
+/// A panic that the code under test has caught, as an asynchronous runtime does with those of its tasks.
+#[derive(Debug)]
+pub struct Swallowed((String, String));
+
+impl Swallowed {
+    /// Returns the latest panic of this thread that has not reached [`caught`], and forgets it.
+    pub fn take() -> Option<Self> {
+        LAST.take().map(Self)
+    }
+
+    /// Calls `code`, and forgets the panics that it catches.
+    pub fn forget_those_of(code: impl FnOnce()) {
+        let before = LAST.take();
+        code();
+        LAST.set(before);
+    }
+
+    /// Unwinds to [`caught`], which reports the panic with its own message and place.
+    pub fn resume(self) -> ! {
+        LAST.set(Some(self.0));
+        std::panic::resume_unwind(Box::new(()))
+    }
+}
+
+fn failure_at(place: &str, message: &str) -> Failure {
+    if is_ours(place) {
+        let message = format!(
+            "the harness itself panicked at {place}: {message}; this is a bug in Squall and says nothing about the code under test"
+        );
+        return Failure::new(FailureKind::Harness, HARNESS, place, message);
+    }
+    let message = format!("the code under test panicked at {place}: {message}");
+    Failure::new(FailureKind::Panic, PANIC, place, message)
+}
+
+/// Returns the file and the text of a panic, given its failure's signature and message. Unlike the line, they survive
+/// unrelated edits. Returns `None` for other failures.
+#[doc(hidden)]
+pub fn file_and_text<'a>(signature: &'a str, message: &'a str) -> Option<(&'a str, &'a str)> {
+    let (PANIC | HARNESS, place) = signature.split_once('/')? else {
+        return None;
+    };
+    Some((place.rsplit_once(':')?.0, message.split_once(&format!("{place}: "))?.1))
+}
+
+/// Returns whether a location is in the harness.
+///
+/// The folders come from the paths that this build gave to the harness's own files. They therefore hold for a checkout,
+/// a git dependency and a package alike, and a project under test may use the same directory names.
+fn is_ours(place: &str) -> bool {
+    let mut pillars = [simulator::SOURCE, checker::SOURCE, checker::CORE_SOURCE]
+        .into_iter()
+        .filter_map(crate_folder);
+    crate_folder(place).is_some_and(|folder| {
+        pillars.any(|pillar| pillar == folder) || crate_folder(file!()).is_some_and(|own| is_sibling(folder, own))
+    })
+}
+
+/// Returns the folder of the crate that a source file belongs to.
+fn crate_folder(file: &str) -> Option<&str> {
+    let file = portable(file);
+    Some(&file[..file.rfind("/src/").or_else(|| file.rfind("\\src\\"))?])
+}
+
+/// Returns whether `folder` is one of the [`SIBLINGS`] of this crate's `own` folder: `scenarios/story` beside
+/// `scenarios/run` in a checkout, or `squall-story-0.1.0` beside `squall-run-0.1.0` among packages.
+fn is_sibling(folder: &str, own: &str) -> bool {
+    let Some((before, after)) = own.rsplit_once("run") else {
+        return false;
+    };
+    let word = folder.strip_prefix(before).and_then(|rest| rest.strip_suffix(after));
+    word.is_some_and(|word| SIBLINGS.contains(&word))
+}
+
+fn message(info: &PanicHookInfo<'_>) -> String {
+    info.payload_as_str().unwrap_or("a non-string payload").to_owned()
+}
+
+/// Formats the file and line without machine-specific prefixes (the registry and standard library directories).
+fn place(location: &Location<'_>) -> String {
+    format!("{}:{}", portable(location.file()), location.line())
+}
+
+fn portable(file: &str) -> &str {
+    let after = |marker: &str| file.split_once(marker)?.1.split_once('/').map(|(_, rest)| rest);
+    after("/registry/src/").or_else(|| after("/rustc/")).unwrap_or(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_panic_is_a_failure_that_names_its_place() {
+        let failure = caught(|| panic!("index {} out of bounds", 7)).unwrap_err();
+        assert_eq!(failure.kind, FailureKind::Harness);
+        assert!(
+            failure
+                .signature
+                .starts_with("harness-panic/scenarios/run/src/panics.rs:"),
+            "{}",
+            failure.signature
+        );
+        assert!(
+            failure
+                .message
+                .contains("index 7 out of bounds; this is a bug in Squall"),
+            "{}",
+            failure.message
+        );
+        assert_eq!(caught(|| 5), Ok(5));
+    }
+
+    #[test]
+    fn who_is_to_blame_follows_from_the_place() {
+        let under_test = [
+            "raft-core/src/raft.rs:7",
+            "systems/raft-kv/src/node.rs:7",
+            "/home/me/mine/scenarios/run/src/node.rs:7",
+            "scenarios/engine/tests/suite/fork.rs:7",
+            "bytes-1.1/src/a.rs:7",
+            "src/mine.rs:7",
+        ];
+        let ours = [
+            "simulator/src/world.rs:7",
+            "scenarios/run/src/workloads/client.rs:7",
+            "checker/src/findings.rs:7",
+            "checker/core/src/models/mod.rs:7",
+        ];
+        for place in under_test {
+            let failure = failure_at(place, "oops");
+            assert_eq!(
+                (failure.kind, failure.signature),
+                (FailureKind::Panic, format!("panic/{place}"))
+            );
+        }
+        for place in ours {
+            let failure = failure_at(place, "oops");
+            assert_eq!(
+                (failure.kind, failure.signature),
+                (FailureKind::Harness, format!("harness-panic/{place}"))
+            );
+            assert!(!failure.message.contains("the code under test panicked"));
+        }
+    }
+
+    #[test]
+    fn a_panic_in_any_crate_of_the_harness_is_blamed_on_the_harness() {
+        let in_scenario = caught(|| crate::scenario::Builtin::new("broken", "not TOML")).unwrap_err();
+        assert_eq!(in_scenario.kind, FailureKind::Harness, "{}", in_scenario.message);
+
+        // A crate that is added beside this one must be added to `SIBLINGS`.
+        let beside = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).unwrap();
+        let beside = beside.map(|entry| entry.unwrap().path());
+        let crates: Vec<_> = beside.filter(|path| path.join("Cargo.toml").exists()).collect();
+        assert_eq!(crates.len(), SIBLINGS.len(), "{crates:?}");
+        for path in crates {
+            let place = format!("scenarios/{}/src/lib.rs:7", path.file_name().unwrap().display());
+            assert_eq!(failure_at(&place, "oops").kind, FailureKind::Harness, "{place}");
+        }
+    }
+
+    #[test]
+    fn the_harness_is_recognised_among_packages_and_in_a_git_checkout() {
+        let registry = "/home/me/.cargo/registry/src/index-1";
+        let own = format!("{registry}/squall-run-0.1.0/src/panics.rs");
+        let own = crate_folder(&own).unwrap();
+        assert!(is_sibling("squall-story-0.1.0", own));
+        assert!(!is_sibling("squall-raft-kv-0.1.0", own));
+        assert!(is_sibling(
+            "/run/git/1a2b/scenarios/base",
+            "/run/git/1a2b/scenarios/run"
+        ));
+        assert!(!is_sibling("scenarios/base", "/run/git/1a2b/scenarios/run"));
+    }
+
+    #[test]
+    fn a_place_is_the_same_on_every_machine() {
+        assert_eq!(
+            portable("/home/me/.cargo/registry/src/index.crates.io-1/toml-1.0/src/a.rs"),
+            "toml-1.0/src/a.rs"
+        );
+        assert_eq!(portable("/rustc/abc/library/core/src/a.rs"), "library/core/src/a.rs");
+        assert_eq!(portable("raft-core/src/raft.rs"), "raft-core/src/raft.rs");
+    }
+}

@@ -1,0 +1,199 @@
+//! An append-only record file for a process's persistent state. Each record has a length and a checksum chained to the
+//! previous record's, so recovery never accepts a torn record or anything after it.
+//!
+//! Durable records survive crashes, and whatever recovery returns is durable, even if a killed process had left it in
+//! the page cache. Bit rot and writes lost by a lying disk are not reported: the file just appears to end early. A
+//! process that needs to detect this must track it separately.
+//!
+//! ```
+//! # extern crate squall_run as squall;
+//! use simulator::DiskImage;
+//! use squall::records::Records;
+//!
+//! let (records, found) = Records::<u64>::recover(&DiskImage::new(&[]));
+//! assert_eq!((found.len(), records.len()), (0, 0));
+//! ```
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use simulator::{Context, DiskImage, Process, SyncToken};
+use std::marker::PhantomData;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// The size in bytes of a record's header, which holds the length and checksum.
+const HEAD: usize = 12;
+
+/// A writer for a record file. It tracks the end of the file and which writes are durable.
+#[derive(Clone, Debug)]
+pub struct Records<T> {
+    /// The byte offset of the next record.
+    end: u64,
+    /// The number of records.
+    len: u64,
+    /// The checksum of the last record.
+    chain: u64,
+    /// Whether there have been writes since the last sync request.
+    is_dirty: bool,
+    /// The last sync requested. `done` is the last one completed.
+    asked: u64,
+    done: u64,
+    /// Reused for the bytes of each record.
+    buffer: Vec<u8>,
+    of: PhantomData<fn(&T)>,
+}
+
+/// For [`System::inspect`](crate::system::System::inspect): the number of records.
+impl<T> Serialize for Records<T> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map([("records", self.len)])
+    }
+}
+
+impl<T: Serialize + DeserializeOwned> Records<T> {
+    /// Reads all intact records, oldest first, and returns them with a writer positioned after them. They are
+    /// durable: see [`DiskImage::synced`].
+    ///
+    /// # Panics
+    /// Panics if an intact record does not deserialize as `T`. `postcard` can write some types that it cannot read,
+    /// such as enums with `#[serde(tag = …)]`; without the panic, all records would appear lost.
+    #[track_caller]
+    pub fn recover(image: &DiskImage<'_>) -> (Self, Vec<T>) {
+        let image = image.synced();
+        let bytes = image.read(0, usize::try_from(image.len()).unwrap_or(usize::MAX));
+        let (mut end, mut chain, mut found) = (0, 0, Vec::new());
+        while let Some((record, len, checksum)) = whole(&bytes[end..], chain) {
+            found.push(record);
+            end += len;
+            chain = checksum;
+        }
+        let records = Self {
+            end: end as u64,
+            len: found.len() as u64,
+            chain,
+            is_dirty: false,
+            asked: 0,
+            done: 0,
+            buffer: Vec::new(),
+            of: PhantomData,
+        };
+        (records, found)
+    }
+
+    /// Returns the number of records.
+    pub fn len(&self) -> u64 {
+        self.len
+    }
+
+    /// Returns whether the file has no records.
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    /// Appends a record. It is not durable until a sync requested after this call completes.
+    ///
+    /// # Panics
+    /// Panics if the record cannot be serialized or exceeds 4 GiB.
+    #[track_caller]
+    pub fn append<P: Process>(&mut self, record: &T, ctx: &mut Context<'_, P>) {
+        let bytes = &mut self.buffer;
+        bytes.clear();
+        bytes.resize(HEAD, 0);
+        crate::kit::encode_into(record, bytes);
+        let (head, body) = bytes.split_at_mut(HEAD);
+        self.chain = xxh3_64_with_seed(body, self.chain);
+        let len = u32::try_from(body.len()).expect("a record takes less than 4 GiB");
+        head[..4].copy_from_slice(&len.to_le_bytes());
+        head[4..].copy_from_slice(&self.chain.to_le_bytes());
+        ctx.write(self.end, bytes);
+        self.end += bytes.len() as u64;
+        self.len += 1;
+        self.is_dirty = true;
+    }
+
+    /// Requests a sync, unless an earlier request covers all writes. Returns the token of the covering sync, for
+    /// [`is_durable`](Self::is_durable).
+    pub fn sync<P: Process>(&mut self, ctx: &mut Context<'_, P>) -> SyncToken {
+        if std::mem::take(&mut self.is_dirty) {
+            self.asked += 1;
+            ctx.sync(SyncToken(self.asked));
+        }
+        SyncToken(self.asked)
+    }
+
+    /// Records that a sync has completed. Call this from `Process::on_sync`.
+    pub fn synced(&mut self, token: SyncToken) {
+        self.done = self.done.max(token.0);
+    }
+
+    /// Returns whether the writes covered by `token` are durable.
+    pub fn is_durable(&self, token: SyncToken) -> bool {
+        token.0 <= self.done
+    }
+}
+
+/// Decodes the first record in `bytes` if it is intact and follows checksum `chain`. Also returns its length and
+/// checksum.
+#[track_caller]
+fn whole<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64)> {
+    let len = u32::from_le_bytes(bytes.get(..4)?.try_into().ok()?) as usize;
+    let checksum = u64::from_le_bytes(bytes.get(4..HEAD)?.try_into().ok()?);
+    let body = bytes.get(HEAD..HEAD.checked_add(len)?)?;
+    if checksum != xxh3_64_with_seed(body, chain) {
+        return None;
+    }
+    match postcard::from_bytes(body) {
+        Ok(record) => Some((record, HEAD + len, checksum)),
+        // Not in a closure, so that the panic is located in the caller's code, and not blamed on the harness.
+        Err(error) => panic!(
+            "a record of {} was written and cannot be read back ({error}): does it contain an enum with `#[serde(tag = …)]`?",
+            std::any::type_name::<T>()
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Encodes `records` as `append` would.
+    fn file(records: &[u64]) -> Vec<u8> {
+        let (mut bytes, mut chain) = (Vec::new(), 0);
+        for record in records {
+            let body = postcard::to_allocvec(record).unwrap();
+            chain = xxh3_64_with_seed(&body, chain);
+            bytes.extend((body.len() as u32).to_le_bytes());
+            bytes.extend(chain.to_le_bytes());
+            bytes.extend(&body);
+        }
+        bytes
+    }
+
+    fn read(bytes: &[u8]) -> Vec<u64> {
+        Records::recover(&DiskImage::new(bytes)).1
+    }
+
+    #[test]
+    fn a_torn_record_ends_the_file_wherever_it_is_torn() {
+        let whole = file(&[5, 6, 7_000]);
+        assert_eq!(read(&whole), [5, 6, 7_000]);
+        for cut in 0..whole.len() {
+            let found = read(&whole[..cut]);
+            assert!([5, 6, 7_000].starts_with(&found) && found.len() < 3, "{cut}: {found:?}");
+        }
+    }
+
+    #[test]
+    #[should_panic(expected = "cannot be read back")]
+    fn a_record_that_was_written_in_vain_is_no_lost_one() {
+        let _ = Records::<crate::operation::Operation>::recover(&DiskImage::new(&file(&[0])));
+    }
+
+    #[test]
+    fn what_lies_behind_a_lost_record_is_not_taken_for_one_that_follows_another() {
+        let old = file(&[5, 6, 7]);
+        // The second record was lost and overwritten by one of the same length. The old third record remains.
+        let mut file = file(&[5, 9]);
+        file.extend(&old[file.len()..]);
+        assert_eq!(read(&file), [5, 9]);
+    }
+}

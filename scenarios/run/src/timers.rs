@@ -1,0 +1,83 @@
+//! Multiplexes several timers, such as election, heartbeat and retry, onto a node's single timer.
+//!
+//! ```
+//! # extern crate squall_run as squall;
+//! # use simulator::LocalTime;
+//! use squall::timers::Timers;
+//!
+//! #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+//! enum Timer {
+//!     Election,
+//!     Heartbeat,
+//! }
+//!
+//! let mut timers = Timers::default();
+//! timers.set(Timer::Election, LocalTime(300));
+//! timers.set(Timer::Heartbeat, LocalTime(50));
+//! timers.set(Timer::Heartbeat, LocalTime(60));
+//! assert_eq!(timers.next(), Some(LocalTime(60)));
+//! assert_eq!(timers.take_due(LocalTime(60)), Some(Timer::Heartbeat));
+//! assert_eq!(timers.take_due(LocalTime(60)), None);
+//! ```
+
+use simulator::{Context, LocalTime, Process};
+use std::collections::BTreeMap;
+
+/// A set of timers and their deadlines, in the node's local time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Timers<K> {
+    due: BTreeMap<K, LocalTime>,
+}
+
+/// For [`System::inspect`](crate::system::System::inspect): each timer's deadline, as in `1.250000 s`.
+impl<K: serde::Serialize> serde::Serialize for Timers<K> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let show = |due: &LocalTime| format!("{}.{:06} s", due.0 / 1_000_000_000, due.0 / 1_000 % 1_000_000);
+        serializer.collect_map(self.due.iter().map(|(timer, due)| (timer, show(due))))
+    }
+}
+
+impl<K: Ord> Default for Timers<K> {
+    fn default() -> Self {
+        Self { due: BTreeMap::new() }
+    }
+}
+
+impl<K: Ord + Copy> Timers<K> {
+    /// Sets or reschedules a timer. Call [`arm`](Self::arm) to apply the change to the node.
+    pub fn set(&mut self, timer: K, at: LocalTime) {
+        self.due.insert(timer, at);
+    }
+
+    /// Clears a timer.
+    pub fn clear(&mut self, timer: K) {
+        self.due.remove(&timer);
+    }
+
+    /// Whether a timer is set.
+    pub fn is_set(&self, timer: K) -> bool {
+        self.due.contains_key(&timer)
+    }
+
+    /// Returns the earliest deadline.
+    pub fn next(&self) -> Option<LocalTime> {
+        self.due.values().copied().min()
+    }
+
+    /// Removes and returns the earliest timer that is due at `now`. Ties are broken by key order.
+    pub fn take_due(&mut self, now: LocalTime) -> Option<K> {
+        let due = self
+            .due
+            .iter()
+            .filter(|(_, at)| **at <= now)
+            .min_by_key(|(timer, at)| (**at, **timer));
+        let timer = due.map(|(timer, _)| *timer)?;
+        self.due.remove(&timer);
+        Some(timer)
+    }
+
+    /// Sets the node's timer to the earliest deadline. Call this at the end of each event handler.
+    pub fn arm<P: Process>(&self, ctx: &mut Context<'_, P>) {
+        ctx.set_timer(self.next());
+    }
+}
