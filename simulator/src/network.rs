@@ -17,8 +17,9 @@ use crate::time::{Duration, Time};
 use fate::Fate;
 use impairment::{ImpairedDelivery, Impairments, Load};
 use links::{LinkDelivery, Links};
+use litemap::LiteMap;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 pub use impairment::Impairment;
 pub use links::{LinkConfig, Shape};
@@ -191,7 +192,7 @@ pub(crate) struct Network {
     first_request: u32,
     first_response: u32,
     links: Vec<Link>,
-    cuts: BTreeMap<CutId, Cut>,
+    cuts: LiteMap<CutId, Cut>,
     /// For each link, the cuts that have not yet blocked a message on it.
     fresh: Vec<BTreeSet<CutId>>,
     /// The cuts and impairments that have affected a message.
@@ -213,7 +214,7 @@ impl Network {
             first_request: nodes * nodes,
             first_response: nodes * (nodes + clients),
             links: vec![Link::default(); links],
-            cuts: BTreeMap::new(),
+            cuts: LiteMap::new(),
             fresh: vec![BTreeSet::new(); links],
             effective: BTreeSet::new(),
             profiles: None,
@@ -502,7 +503,7 @@ impl Network {
 
     /// Heals all cuts and ends all faults.
     pub fn heal(&mut self) {
-        while let Some((&id, _)) = self.cuts.first_key_value() {
+        while let Some((&id, _)) = self.cuts.last() {
             self.mend(id);
         }
         self.config = self.config.healed();

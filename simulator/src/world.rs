@@ -28,9 +28,9 @@ use crate::step::{Halt, SkipReason, Step, StepKind};
 use crate::time::Time;
 use crate::trace::{Recorder, TraceSink};
 use faults::Shift;
+use litemap::LiteMap;
 use serde::Serialize;
 use serde_json::json;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// More events than this at a single instant indicate a livelock.
@@ -55,7 +55,7 @@ pub struct World<P: Process, C: ClientOf<P> = NoClient<<P as Process>::Request, 
     clients: Vec<C>,
     plan: Vec<PlannedFault>,
     /// The aims of the planned faults that have one, by their index.
-    aims: BTreeMap<usize, FaultAim>,
+    aims: LiteMap<usize, FaultAim>,
     /// Whether faults of the plan still fire; healing ends them.
     plan_active: bool,
     /// For each planned fault that was due, whether it fired or why it was skipped.
@@ -144,7 +144,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             clients,
             fired: vec![None; config.plan.len()],
             plan: config.plan,
-            aims: BTreeMap::new(),
+            aims: LiteMap::new(),
             plan_active: true,
             max_down: config.max_down,
             steps: 0,

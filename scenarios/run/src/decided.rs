@@ -10,6 +10,7 @@
 
 use crate::logbook::digest;
 use crate::system::{Broken, Moment, Property};
+use litemap::LiteMap;
 use simulator::{NodeId, Process};
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -126,7 +127,7 @@ impl Decided {
 pub struct DecidedAgrees {
     first: BTreeMap<u64, Decision>,
     /// The log length up to which each node has been checked.
-    compared: BTreeMap<NodeId, u64>,
+    compared: LiteMap<NodeId, u64>,
 }
 
 /// A node's log up to some length.

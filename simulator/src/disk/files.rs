@@ -13,8 +13,9 @@
 use super::{ActiveFaults, Disk, DiskConfig};
 use crate::decision::Topic;
 use crate::random::Stream;
+use litemap::LiteMap;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// Names a file on the disk of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -50,8 +51,8 @@ struct NameChange {
 /// All files but the main one.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Files {
-    inodes: BTreeMap<Inode, Disk>,
-    names: BTreeMap<FileId, Inode>,
+    inodes: LiteMap<Inode, Disk>,
+    names: LiteMap<FileId, Inode>,
     /// Oldest first.
     changes: VecDeque<NameChange>,
     made: u32,
@@ -162,7 +163,9 @@ impl Files {
         }
         let inodes = files.map(|file| self.names[&file]);
         let disks = inodes.map(|inode| self.inodes.remove(&inode).unwrap_or_default());
-        self.inodes.extend(inodes.into_iter().rev().zip(disks));
+        for (inode, disk) in inodes.into_iter().rev().zip(disks) {
+            self.inodes.insert(inode, disk);
+        }
         true
     }
 
@@ -220,7 +223,10 @@ impl Files {
 
     /// Erases all files, and returns whether any held durable data.
     pub fn erase(&mut self) -> bool {
-        let held = self.inodes.values_mut().fold(false, |held, disk| disk.erase() | held);
+        let held = self
+            .inodes
+            .iter_mut()
+            .fold(false, |held, (_, disk)| disk.erase() | held);
         let broken_promises = self.broken_promises();
         *self = Self {
             broken_promises,

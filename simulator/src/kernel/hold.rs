@@ -12,8 +12,9 @@ use crate::id::Endpoint;
 use crate::network::CutId;
 use crate::process::Payload;
 use crate::step::Halt;
+use litemap::LiteMap;
 use serde_json::json;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// With at least this many other holds on a link, an ending hold hands its messages directly to the next one instead of
 /// requeueing each.
@@ -32,17 +33,17 @@ struct Hold<M, Q, R> {
     /// The number of matching messages so far.
     fitting: u32,
     /// The held messages, by link.
-    waiting: BTreeMap<u32, HeldMessages<M, Q, R>>,
+    waiting: LiteMap<u32, HeldMessages<M, Q, R>>,
 }
 
 /// All holds of a world.
 #[derive(Clone, Debug)]
 pub(crate) struct Holds<M, Q, R> {
     /// Keyed by creation order.
-    holds: BTreeMap<u64, Hold<M, Q, R>>,
-    places: BTreeMap<CutId, u64>,
+    holds: LiteMap<u64, Hold<M, Q, R>>,
+    places: LiteMap<CutId, u64>,
     /// For each link, the keys of the holds that can still take messages from it.
-    on_link: BTreeMap<u32, BTreeSet<u64>>,
+    on_link: LiteMap<u32, BTreeSet<u64>>,
     begun: u64,
     /// The number of messages ever held, and the number held now.
     taken: u64,
@@ -54,9 +55,9 @@ pub(crate) struct Holds<M, Q, R> {
 impl<M, Q, R> Default for Holds<M, Q, R> {
     fn default() -> Self {
         Self {
-            holds: BTreeMap::new(),
-            places: BTreeMap::new(),
-            on_link: BTreeMap::new(),
+            holds: LiteMap::new(),
+            places: LiteMap::new(),
+            on_link: LiteMap::new(),
             begun: 0,
             taken: 0,
             held: 0,
@@ -89,7 +90,7 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
             links,
             chosen: chosen.clone(),
             fitting: 0,
-            waiting: BTreeMap::new(),
+            waiting: LiteMap::new(),
         };
         self.holds.insert(place, hold);
     }

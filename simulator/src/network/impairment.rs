@@ -10,8 +10,9 @@ use crate::id::Endpoint;
 use crate::latency::Latency;
 use crate::random::{Ratio, Stream};
 use crate::time::{Duration, Time};
+use litemap::LiteMap;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 /// The degradation applied to a link. The default has no effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +54,7 @@ struct SendQueue {
 
 #[derive(Clone, Debug, Default)]
 struct ImpairedLink {
-    by: BTreeMap<CutId, (Impairment, SendQueue)>,
+    by: LiteMap<CutId, (Impairment, SendQueue)>,
     /// The arrival time of the latest in-order message.
     last_arrival: Time,
 }
@@ -63,7 +64,7 @@ struct ImpairedLink {
 pub(super) struct Impairments {
     pub stream: Stream,
     /// Keyed by link number. Each entry has at least one impairment.
-    links: BTreeMap<u32, ImpairedLink>,
+    links: LiteMap<u32, ImpairedLink>,
     names: BTreeSet<CutId>,
 }
 
@@ -71,7 +72,7 @@ impl Impairments {
     pub fn new(stream: Stream) -> Self {
         Self {
             stream,
-            links: BTreeMap::new(),
+            links: LiteMap::new(),
             names: BTreeSet::new(),
         }
     }
@@ -110,7 +111,9 @@ impl Impairments {
     /// Ends all impairments, and returns the links that are healthy again.
     pub fn end_all(&mut self) -> Vec<u32> {
         self.names.clear();
-        std::mem::take(&mut self.links).into_keys().collect()
+        let healthy = self.links.keys().copied().collect();
+        self.links.clear();
+        healthy
     }
 
     /// Decides the fate of a message, or returns `None` if the link is healthy. Adds each impairment that had an effect

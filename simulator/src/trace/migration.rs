@@ -7,14 +7,14 @@
 use super::TraceEvent;
 use super::events::TermSpans;
 use super::format::NO_VOTE;
+use litemap::LiteMap;
 use serde_json::json;
-use std::collections::BTreeMap;
 
 /// What the migration remembers of the events so far.
 #[derive(Debug, Default)]
 pub(super) struct Migration {
     /// The last term that each node reported since it started.
-    terms: BTreeMap<u16, u64>,
+    terms: LiteMap<u16, u64>,
     /// The number of the last event with which a node entered a term.
     entered: Option<u64>,
 }

@@ -6,8 +6,8 @@
 
 use super::words::{TEXT_MAX, VALUE_MAX, format_value, shorten};
 use super::{RESERVED, TraceEvent};
+use litemap::LiteMap;
 use serde_json::{Map, Value};
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Mutex, PoisonError};
 
@@ -36,7 +36,7 @@ pub(super) fn is_ours(kind: &str) -> bool {
 #[cold]
 pub(crate) fn choose_kind(name: &'static str) -> &'static str {
     // A program has finitely many static names, so little is leaked.
-    static PREFIXED: Mutex<BTreeMap<&str, &str>> = Mutex::new(BTreeMap::new());
+    static PREFIXED: Mutex<LiteMap<&str, &str>> = Mutex::new(LiteMap::new_vec());
     if !is_ours(name) && !name.starts_with(OWN_PREFIX) {
         return name;
     }
@@ -101,6 +101,7 @@ mod tests {
     use crate::trace::{Recorder, json_schema};
     use serde::Serialize;
     use serde_json::json;
+    use std::collections::BTreeMap;
 
     fn record(name: &'static str, fields: impl Serialize) -> TraceEvent {
         let mut recorder = Recorder::new(true, 1);

@@ -9,8 +9,8 @@ use super::{EventLine, Fields, LogLevel, LogRecord, TraceEvent, TraceSink, is_ha
 use crate::id::{Endpoint, NodeId};
 use crate::logs::Listener;
 use crate::time::Time;
+use litemap::LiteMap;
 use serde::Serialize;
-use std::collections::BTreeMap;
 
 /// A step with more bytes of lines than this is released early, and its state is shown with the node's next one.
 const HELD_BYTES_MAX: usize = 32 << 20;
@@ -38,10 +38,10 @@ enum Output {
 #[derive(Default)]
 struct Remarks {
     held: HeldLines,
-    states: BTreeMap<NodeId, ShownState>,
+    states: LiteMap<NodeId, ShownState>,
     listener: Listener,
     /// What was logged during polls. It goes with the next event of the same node or client.
-    early: BTreeMap<Endpoint, Vec<LogRecord>>,
+    early: LiteMap<Endpoint, Vec<LogRecord>>,
 }
 
 impl Clone for Recorder {

@@ -4,8 +4,9 @@
 //! reach that operation. Cuts, holds and impairments are tracked individually by ID. For other kinds, we only know
 //! which injections were applicable and whether the run counted any effect of their class.
 
+use litemap::LiteMap;
 use simulator::{ClientOf, CutId, DiskFault, Exposure, FaultAction, FaultClass, Process, SkipReason, World};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The `[[fault]]` that an action belongs to, and how to detect its effect.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -65,7 +66,7 @@ pub struct FaultEffects {
     /// The successful injections, deduplicated by fault and evidence.
     struck: BTreeSet<FaultOrigin>,
     /// For each fault with skipped injections, their number and the reason for the first.
-    skipped: BTreeMap<usize, (usize, SkipReason)>,
+    skipped: LiteMap<usize, (usize, SkipReason)>,
 }
 
 impl FaultEffects {

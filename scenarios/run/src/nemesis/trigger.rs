@@ -9,6 +9,7 @@ use crate::parameters::Parameters;
 use crate::run_plan;
 use crate::scenario::{Cue, Fault, FaultKind, Scenario, Target, Trigger, When};
 use crate::situations::{Situation, Watcher};
+use litemap::LiteMap;
 use simulator::{FaultAction, NodeId, Ratio, Stream, Time};
 use std::collections::BTreeMap;
 
@@ -54,7 +55,7 @@ struct Armed {
     kind: FaultKind,
     /// How often the trigger has fired. At a cue about messages each kind has its own count, so that a frequent kind
     /// does not use up the limit.
-    fired: BTreeMap<Option<&'static str>, u32>,
+    fired: LiteMap<Option<&'static str>, u32>,
     stream: Stream,
 }
 
@@ -67,7 +68,7 @@ fn arm(faults: &[Fault], first: usize, seed: u64, planner: &Planner<'_>) -> Vec<
             awaited: Awaited::from_name(trigger.situation)?,
             trigger,
             kind: of.kind,
-            fired: BTreeMap::new(),
+            fired: LiteMap::new(),
             stream: Stream::new(seed, "trigger", planner.find_stream(fault)),
         })
     };

@@ -16,7 +16,7 @@ use checker::properties::{At, Observation, Violation};
 use simulator::pulse::Stage;
 use simulator::trace::events::{StatusChanged, Verdict, Violated};
 use simulator::{ClientId, Digest, NodeId, Step, StepKind, Time};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::num::NonZeroU64;
 
 /// The property that compares the states of nodes.
@@ -315,7 +315,7 @@ impl<S: System> Run<'_, S> {
             return None;
         }
         let (first, second) = (self.system.state(first), self.system.state(second));
-        let names: BTreeSet<&String> = first.keys().chain(second.keys()).collect();
+        let names = checker::sort::distinct(first.keys().chain(second.keys()));
         let differing: Vec<&String> = names
             .into_iter()
             .filter(|name| first.get(*name) != second.get(*name))

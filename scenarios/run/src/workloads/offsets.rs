@@ -6,7 +6,7 @@
 use super::client::OperationRecord;
 use crate::operation::objects::{Call, CallResult, Datum, LogCall};
 use crate::operation::{Key, Operation, Reply};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// Where an operation stands: the length of its log afterwards, and whether it is a fetch, which follows the append.
 pub(super) type Place = (u64, bool);
@@ -77,9 +77,11 @@ impl Shown {
     /// Returns the first offsets below the end whose records nobody has seen.
     fn list_gaps(&self) -> Vec<u64> {
         const GAPS_MAX: usize = 1 << 16;
-        let taken: BTreeSet<u64> = self.offsets.values().copied().collect();
+        let taken = checker::sort::distinct(self.offsets.values().copied());
         let all = 0..taken.last().copied().unwrap_or(0);
-        all.filter(|offset| !taken.contains(offset)).take(GAPS_MAX).collect()
+        all.filter(|offset| taken.binary_search(offset).is_err())
+            .take(GAPS_MAX)
+            .collect()
     }
 }
 

@@ -1,6 +1,7 @@
 //! A seed determines its run, regardless of observation and forking.
 
 use super::*;
+use std::collections::BTreeMap;
 use crate::digest::Digest;
 
 fn digest_of(config: WorldConfig) -> Digest {

@@ -13,8 +13,8 @@ use crate::verdict::{Failure, FailureKind};
 use crate::workloads::operator::RandomOperator;
 use commands::{CommandWatch, News};
 use gaps::Terms;
+use litemap::LiteMap;
 use simulator::{ClientId, Duration, NodeId, Step, StepKind, Time};
-use std::collections::BTreeMap;
 
 /// The property's name in a failure.
 const STEADY: &str = "steady";
@@ -30,7 +30,7 @@ pub(super) struct SteadyWatch {
     from: Option<Time>,
     leader: Option<NodeId>,
     /// The arrival of each client's unanswered request.
-    waiting: BTreeMap<ClientId, Step>,
+    waiting: LiteMap<ClientId, Step>,
     /// When a request or a response last arrived.
     busy: Time,
     /// Present if there is an operator.
@@ -56,7 +56,7 @@ impl SteadyWatch {
                 election,
                 from: None,
                 leader: None,
-                waiting: BTreeMap::new(),
+                waiting: LiteMap::new(),
                 busy: Time(0),
                 commands: scenario
                     .operator
@@ -202,7 +202,7 @@ mod tests {
             election: Duration::ZERO,
             from: Some(Time(0)),
             leader: None,
-            waiting: BTreeMap::new(),
+            waiting: LiteMap::new(),
             busy: Time(0),
             commands: None,
         }

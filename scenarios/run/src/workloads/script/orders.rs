@@ -5,8 +5,8 @@
 use super::{Ctx, call};
 use crate::operation::objects::{Call, CallResult, Datum, OrderCall, OrderState};
 use crate::operation::{Key, Operation, Reply};
+use litemap::LiteMap;
 use simulator::Duration;
-use std::collections::BTreeMap;
 
 /// How long clients work on one batch of orders.
 const EPOCH: Duration = Duration(400_000_000);
@@ -21,7 +21,7 @@ pub struct OrderScript {
     open: u16,
     /// The total number of orders in the run.
     orders: u16,
-    seen: BTreeMap<Key, OrderState>,
+    seen: LiteMap<Key, OrderState>,
 }
 
 impl OrderScript {
@@ -30,7 +30,7 @@ impl OrderScript {
         Self {
             open,
             orders: (u64::from(open) * epochs).min(ORDERS_MAX.max(open.into())) as u16,
-            seen: BTreeMap::new(),
+            seen: LiteMap::new(),
         }
     }
 
