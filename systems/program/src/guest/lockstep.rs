@@ -3,6 +3,7 @@
 //! Starting an interpreter costs as much as a short run, so children are kept in a [`Pool`], and `boot` tells one to
 //! begin anew. Real time matters only in the limit on a step, as it does for any run that is stuck.
 
+use super::step_meter::StepMeter;
 use super::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop};
 use crate::source::BUILD;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -181,7 +182,9 @@ impl Child {
 
     /// Sends a line, collects what the child writes up to its `done`, and returns the deadline in that.
     fn step(&mut self, line: &str, output: &mut Output) -> Result<Option<u64>, Ending> {
-        let (mut unsent, mut scanned, mut waited) = (line.as_bytes(), output.stdout.len(), Duration::ZERO);
+        let mut unsent = line.as_bytes();
+        let mut scanned = output.stdout.len();
+        let mut meter = StepMeter::new(self.process.id());
         let mut is_stderr_open = true;
         loop {
             if !unsent.is_empty() {
@@ -191,7 +194,7 @@ impl Child {
                     Err(_) => unsent = &[],
                 }
             }
-            waited += self.wait(!unsent.is_empty(), is_stderr_open);
+            let slice = self.wait(!unsent.is_empty(), is_stderr_open);
             let is_open = read_some(&mut self.stdout, &mut output.stdout);
             let done = take_done(&mut output.stdout, &mut scanned);
             // Whatever the child has logged before its `done` is in the pipe by now.
@@ -202,7 +205,7 @@ impl Child {
                 return Err(self.describe_exit(output));
             } else if output.stdout.len() + output.stderr.len() > OUTPUT_MAX {
                 return Err(Ending::flood());
-            } else if waited >= watchdog::limit() {
+            } else if meter.add(slice) >= watchdog::limit() {
                 return Err(Ending::Endless(format!(
                     "did not end a step with `done` within {:?} (--stuck-after)",
                     watchdog::limit()

@@ -1,6 +1,7 @@
 //! One running copy of a program, as a state machine: lines and the time go in, and it runs until it waits.
 
 pub(crate) mod lockstep;
+mod step_meter;
 pub(crate) mod wasm;
 
 use simulator::Stream;
