@@ -1,7 +1,7 @@
 //! Tests of the files that `new system` writes. `examples/my-store` tests their code, and `make test-install` builds
 //! the whole crate.
 
-use super::{BINARY, Called, command, folder};
+use super::{BINARY, Called, command, folder, start};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -114,7 +114,7 @@ fn the_source_of_squall_is_the_one_named_or_the_one_installed_from() {
     );
     let record = serde_json::json!({ "installs": { package: { "bins": ["squall"] } } });
     fs::write(folder.join(".crates2.json"), record.to_string()).unwrap();
-    let mut installed = Command::new(folder.join("bin/squall"));
+    let mut installed = start(folder.join("bin/squall"));
     installed
         .current_dir(&folder)
         .args(["new", "system", "found"])

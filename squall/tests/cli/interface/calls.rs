@@ -20,6 +20,8 @@ pub fn observe(binary: &Path, script: &str) -> Facts {
     for line in script.lines().filter(|line| !line.starts_with('#')) {
         let (label, arguments) = line.split_once(' ').expect("a call has a label and arguments");
         let mut command = start(binary);
+        // Not in `start`: this also changes the defaults that the help shows.
+        command.env("SQUALL_DEADLINES", "off");
         command
             .current_dir(&folder)
             .args(arguments.split(' '))
