@@ -1,19 +1,18 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shares bugs-table mutants mutants-slice ci
-.PHONY: lint-format test-tokio cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
+.PHONY: lint-format test-tokio cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-16s %s\n", $$1, $$2}'
 
-demo: ## from a fresh clone: check five seeds of every built-in scenario, then find, shrink and explain a planted bug
-	cargo run --profile demo -- sweep --seeds 0..5 --verify-determinism off
-	cargo run --profile demo --quiet -- sweep leader-isolation --bug L2; test $$? -eq 100
-	cat target/squall/failures/read-freshness--stale-read/explained.txt
+demo: ## from a fresh clone: check two seeds of every built-in scenario, then find, shrink and explain a planted bug
+	cargo run --profile demo -- sweep --seeds 0..2 --verify-determinism off
+	@tools/demo "$${CARGO_TARGET_DIR:-target}/demo/squall"
 
 NO_TOKIO = --exclude squall-tokio --exclude kv-server --exclude kv-server-simulated --exclude notes
 WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
-CARGO_TEST = INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" cargo test
+CARGO_TEST = INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" cargo test --no-fail-fast
 TEST = $(CARGO_TEST) $(WITH_TOKIO) $(NO_TOKIO)
 
 test: ## the tests of all crates but those of the queue, of programs and of Tokio (ARGS are passed to cargo)
@@ -140,6 +139,7 @@ lint-tools: ## lint the tools outside the workspace, and their scripts (needs sh
 	done
 	cargo fmt --manifest-path tools/fuzz/Cargo.toml --check
 	shellcheck -x .ci/run .ci/rustc tools/rustc-for-tests fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
+	shellcheck tools/demo tools/build-cost/check tools/build-cost/rustc
 	shellcheck examples/server/bench examples/server/cluster examples/server/drill tools/bench/tokio/run
 	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check
 
@@ -170,6 +170,9 @@ bench-tokio: ## one Tokio program in turns under Squall, turmoil and madsim; the
 instructions: ## compare the instructions of four workloads with tools/bench/instructions.json, or write it with UPDATE=1 (needs valgrind)
 	$(TEST) --no-run --test costs
 	"$${CARGO_TARGET_DIR:-target}/debug/squall-bench" instructions tools/bench/instructions.json $(if $(UPDATE),--update)
+
+build-cost: ## compare what a new crate's first build compiles with tools/build-cost/baseline.tsv, or write it with UPDATE=1
+	tools/build-cost/check $(if $(UPDATE),--update)
 
 pgo: ## build target/pgo/squall with the profile `dist` and profile-guided optimisation (needs `rustup component add llvm-tools`)
 	bash tools/bench/pgo

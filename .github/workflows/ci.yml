@@ -50,13 +50,13 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - name: Instructions, with the compiler of the baseline
+      - name: Instructions and the cost of a build, with the compiler of the baselines
         run: |
           version=$(jq -r '.toolchain | split(" ")[1]' tools/bench/instructions.json)
           rustup toolchain install "$version" --profile minimal
           sudo apt-get update
           sudo apt-get install --yes valgrind
-          RUSTUP_TOOLCHAIN=$version make instructions
+          RUSTUP_TOOLCHAIN=$version make instructions build-cost
 
   dependencies:
     runs-on: ubuntu-latest

@@ -9,6 +9,8 @@ mod ci;
 mod conformance;
 mod debugging;
 #[cfg(target_os = "linux")]
+#[cfg(unix)]
+mod demo;
 mod drills;
 #[path = "../support/environment.rs"]
 mod environment;

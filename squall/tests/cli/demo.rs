@@ -1,0 +1,28 @@
+//! The end of `make demo`.
+
+use super::{BINARY, Called, environment, folder};
+
+#[test]
+fn the_demo_ends_with_a_shrunk_failure_and_its_story_on_one_screen() {
+    const SCREEN_LINES: usize = 40;
+    let folder = folder("demo");
+    let mut demo = environment::command(concat!(env!("CARGO_MANIFEST_DIR"), "/../tools/demo"));
+    let called = Called::from(demo.arg(BINARY).current_dir(&folder).output().unwrap());
+    assert_eq!(called.code, Some(0), "{called:?}");
+
+    let lines: Vec<&str> = called.out.lines().collect();
+    let screen = lines[lines.len() - SCREEN_LINES..].join("\n");
+    let parts = [
+        "leader-isolation  read-freshness/stale-read\n",
+        "\nshrunk ",
+        "the network is cut",
+        "violates read-freshness",
+    ];
+    for part in parts {
+        assert!(screen.contains(part), "no {part:?} in:\n{screen}");
+    }
+    for line in &lines[lines.len() - 2..] {
+        let path = line.split_whitespace().last().unwrap();
+        assert!(folder.join(path).is_file(), "{line}");
+    }
+}
