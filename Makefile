@@ -34,6 +34,7 @@ test-programs: ## the tests of `--program`, which compile wasmtime
 
 programs: test-programs ## those, the examples in Go and Python, the guide's chapter and two Raft libraries (needs Go, and Debian's golang-github-hashicorp-raft-dev and golang-etcd-server-dev)
 	examples/programs/test $(PROGRAMS_SQUALL) target/programs/examples
+	tools/released/run-nodes $(PROGRAMS_SQUALL) target/programs/released
 	$(PROGRAMS) --test guide -- --ignored programs
 	systems/foreign/go/test $(PROGRAMS_SQUALL) target/programs/libraries
 
@@ -44,6 +45,7 @@ lint-programs: ## lint the Go and Python of the examples (needs Go, ruff and myp
 	GOOS=wasip1 GOARCH=wasm go vet tools/bench/programs/gossip.go
 	ruff check examples/programs/python
 	ruff format --check examples/programs/python
+	ruff check --config examples/programs/python/ruff.toml squall/tests/interface/inputs squall/tests/released
 	mypy --strict --cache-dir target/programs/mypy examples/programs/python
 
 test-tokio: ## the tests of Tokio nodes and of the server, real and simulated, which compile Tokio and hyper
@@ -141,7 +143,7 @@ lint-tools: ## lint the tools outside the workspace, and their scripts (needs sh
 	shellcheck -x .ci/run .ci/rustc tools/rustc-for-tests fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
 	shellcheck tools/demo tools/build-cost/check tools/build-cost/rustc
 	shellcheck examples/server/bench examples/server/cluster examples/server/drill tools/bench/tokio/run
-	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check
+	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check tools/released/run-nodes
 
 no-std: ## proof that raft-core needs no standard library
 	cargo check --manifest-path raft-core/no-std/Cargo.toml --target-dir target/no-std

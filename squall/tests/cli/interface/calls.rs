@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-/// Runs the calls in the file `script`, in a new folder with their inputs.
+/// Runs the calls in the file `script`, in a new folder with their inputs. A `+` stands for a space within an argument.
 pub fn observe(binary: &Path, script: &str) -> Facts {
     let folder = crate::folder(&format!("interface-{script}"));
     for input in fs::read_dir(locate("inputs")).expect("the inputs are in the checkout") {
@@ -24,7 +24,7 @@ pub fn observe(binary: &Path, script: &str) -> Facts {
         command.env("SQUALL_DEADLINES", "off");
         command
             .current_dir(&folder)
-            .args(arguments.split(' '))
+            .args(arguments.split(' ').map(|argument| argument.replace('+', " ")))
             .args(["--format", "json"]);
         let output = command.output().expect("the binary starts");
         facts.add(

@@ -4,12 +4,14 @@
 //! facts are welcome. Wording and the values of fields are left to the other tests.
 //!
 //! To add a release, name it in `RELEASES` and run these tests with `SQUALL_FREEZE` set to the path of its binary. That
-//! writes the lists that are missing, and never changes one. Run the test of the queue by name,
+//! writes the lists that are missing, and never changes one. Run the tests of the queue and of programs by name, each
 //! with a binary of the release that has that feature.
 
-#[cfg(all(unix, feature = "bugs"))]
+#[cfg(unix)]
 mod calls;
 mod help;
+#[cfg(unix)]
+mod programs;
 mod schemas;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -117,7 +119,7 @@ fn calls_end_with_the_released_exit_codes_and_json_fields() {
 #[cfg(all(unix, feature = "bugs", feature = "queue"))]
 #[test]
 fn the_queue_has_its_released_commands_exit_codes_and_json_fields() {
-    require_of(Path::new(super::BINARY), &["1ba2e8a"], "queue.txt", |binary| {
+    require("queue.txt", |binary| {
         let mut facts = help::observe(binary, &["fleet"]);
         facts.0.extend(calls::observe(binary, "queue-calls.txt").0);
         facts

@@ -150,7 +150,7 @@ fn stored_trials_are_reported_if_they_are_complete() {
 #[cfg(feature = "queue")]
 #[test]
 fn a_stored_queue_is_reported_and_takes_new_sweeps() {
-    for stored in [SECOND].map(Stored::copy) {
+    for stored in WITH_JOURNALS.map(Stored::copy) {
         let then = stored.read_json("sweep/results.json");
         let status = stored.run("fleet status --database queue.db", 0).out;
         assert!(status.contains("finished") && status.contains(SIGNATURE), "{status}");

@@ -41,5 +41,6 @@ lists! {
     simulator_items "simulator.rs" if "simulator" | "squall-engine";
     squall_items "squall.rs" if "squall";
     squall_engine_items "squall_engine.rs" if "squall-engine";
+    squall_queue_items "squall_queue.rs" if "squall-queue";
     squall_tokio_items "squall_tokio.rs" if "squall-tokio";
 }

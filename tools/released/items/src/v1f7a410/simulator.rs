@@ -4,7 +4,7 @@ pub use simulator::decision::{SubjectError};
 pub use simulator::fault::{TargetError};
 pub use simulator::id::{EndpointError};
 pub use simulator::random::{RatioError};
-pub use simulator::trace::events::{Append,Apply,Commit,Compact,Configured,Field,HistoryChecked,HistoryVerdict,Install,Invoke,Lease,LogMark,Order as events_Order,Ordered,Recovered as events_Recovered,RetainedLog,Return,RoleChanged,Snapshot as events_Snapshot,StatusChanged,TermSpans,TracedRole,Truncate,TypedEvent,Verdict as events_Verdict,Violated,Vote as events_Vote};
+pub use simulator::trace::events::{Append,Apply,Commit,Compact,Configured,Field,HistoryChecked,HistoryVerdict,Install,Invoke,Lease as events_Lease,LogMark,Order as events_Order,Ordered,Recovered as events_Recovered,RetainedLog,Return,RoleChanged,Snapshot as events_Snapshot,StatusChanged,TermSpans,TracedRole,Truncate,TypedEvent,Verdict as events_Verdict,Violated,Vote as events_Vote};
 pub use simulator::trace::format::{Reader as format_Reader,Trace,TraceError,TraceFooter,TraceHeader};
 pub use simulator::trace::{LogLevel,LogRecord,OwnEvent,StateChange,StateUpdate};
 pub use simulator::{Applied as simulator_Applied,Client as simulator_Client,ClientContext,ClientId,ClientIds,ClientOf,Clock as simulator_Clock,ClockConfig,ConfigError as simulator_ConfigError,Context as simulator_Context,CutId,DecisionIndex,DecisionScope,DecisionSource,Decisions,Departure,Digest,DigestAlgorithm,DiskConfig,DiskEffect,DiskError,DiskFault,DiskImage,DiskModel,DropReason,Duration as simulator_Duration,Endpoint,EventLine,Exposure,FaultAction,FaultAim,FaultClass,FaultError,Fields,File as simulator_File,FileId,FileRegion,Halt,HoldFilter,Impairment as simulator_Impairment,Latency,LinkConfig,LocalTime,NetworkConfig,Never,NoClient,NodeId as simulator_NodeId,NodeIds,OneWay,Payload as simulator_Payload,PlannedFault,Process,Ratio,Shape as simulator_Shape,SkipReason,Stamp,Step as simulator_Step,StepKind,Stream,Subject,SyncToken,Target as simulator_Target,Time as simulator_Time,Topic,TraceEvent,TraceSink,World,WorldConfig};
@@ -216,20 +216,18 @@ fields!(Latency {min:simulator_Duration,max:simulator_Duration,tail:Ratio,tail_m
 fn _213(a:&Latency)->bool{Latency::is_valid(a)}
 implements!(Latency: Clone+Copy+Debug+Default+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(simulator::latency::Latency,simulator::Latency);
-fields!(Lease {until:Option<u64>});
-implements!(Lease: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+TypedEvent+Auto);
 fields!(LinkConfig {shape:simulator_Shape,slow:Ratio,slow_factor:u32,huge:Ratio,huge_max:simulator_Duration,bandwidth:u64,queue_messages:u32,queue_bytes:u64,corrupt:Ratio,memory:u32});
-fn _219(a:&LinkConfig)->bool{LinkConfig::is_plain(a)}
+fn _217(a:&LinkConfig)->bool{LinkConfig::is_plain(a)}
 implements!(@['de][LinkConfig:Default] LinkConfig: Deserialize<'de>);
 implements!(LinkConfig: Clone+Copy+Debug+Default+Eq+PartialEq+Serialize+Auto);
 same!(simulator::network::LinkConfig,simulator::LinkConfig);
 const _:LocalTime=LocalTime::MAX;
 const _:LocalTime=LocalTime::ZERO;
-const fn _225(a:LocalTime)->u64{LocalTime::as_nanos(a)}
-const fn _226(a:LocalTime,b:LocalTime)->simulator_Duration{LocalTime::since(a,b)}
+const fn _223(a:LocalTime)->u64{LocalTime::as_nanos(a)}
+const fn _224(a:LocalTime,b:LocalTime)->simulator_Duration{LocalTime::since(a,b)}
 fields!(LocalTime {0:u64} as fn(u64)->LocalTime);
-fn _228(a:LocalTime,b:LocalTime)->Option<simulator_Duration>{LocalTime::checked_since(a,b)}
-fn _229(a:LocalTime,b:simulator_Duration)->Option<LocalTime>{LocalTime::checked_add(a,b)}
+fn _226(a:LocalTime,b:LocalTime)->Option<simulator_Duration>{LocalTime::checked_since(a,b)}
+fn _227(a:LocalTime,b:simulator_Duration)->Option<LocalTime>{LocalTime::checked_add(a,b)}
 implements!(LocalTime: Add<simulator_Duration,Output=LocalTime>+AddAssign<simulator_Duration>+Clone+Copy+Debug+Default+DeserializeOwned+Display+Eq+Hash+Ord+PartialEq+PartialOrd+Serialize+Sub<simulator_Duration,Output=LocalTime>+Auto);
 same!(simulator::time::LocalTime,simulator::LocalTime);
 implements!(LogLevel: Clone+Copy+Debug+DeserializeOwned+Display+Eq+Ord+PartialEq+PartialOrd+Serialize+Auto);
@@ -239,7 +237,7 @@ implements!(LogMark: Clone+Copy+Debug+Default+DeserializeOwned+Eq+PartialEq+Seri
 fields!(LogRecord {level:LogLevel,target:String,text:String;..});
 implements!(LogRecord: Clone+Debug+DeserializeOwned+Display+Eq+PartialEq+Serialize+Auto);
 fields!(NetworkConfig {latency:Latency,client_latency:Latency,client_connections:bool,loss:Ratio,duplicate:Ratio,duplicate_delay_max:simulator_Duration,reorder:Ratio,reorder_delay_max:simulator_Duration,links:LinkConfig});
-fn _239(a:NetworkConfig)->NetworkConfig{NetworkConfig::healed(a)}
+fn _237(a:NetworkConfig)->NetworkConfig{NetworkConfig::healed(a)}
 implements!(NetworkConfig: Clone+Copy+Debug+Default+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(simulator::network::NetworkConfig,simulator::NetworkConfig);
 implements!(Never: Clone+Copy+Debug+Eq+PartialEq+Serialize+simulator_Payload+Auto);
@@ -267,56 +265,56 @@ bounded!(@[Z][Z:Process] <Z as Process>::Request: simulator_Payload);
 bounded!(@[Z][Z:Process] <Z as Process>::Response: simulator_Payload);
 const _:()={struct New<ZConfig,ZMessage,ZRequest,ZResponse,Z>(ZConfig,ZMessage,ZRequest,ZResponse,Z);impl<ZConfig,ZMessage,ZRequest,ZResponse,Z> Process for New<ZConfig,ZMessage,ZRequest,ZResponse,Z> where Self:Sized,ZConfig:Clone,ZMessage:simulator_Payload,ZRequest:simulator_Payload,ZResponse:simulator_Payload{type Config=ZConfig;type Message=ZMessage;type Request=ZRequest;type Response=ZResponse;fn boot(_:&ZConfig,_:&DiskImage<'_>,_:&mut simulator_Context<'_,Self>)->Self{loop{}}fn on_message(self:&mut Self,_:simulator_NodeId,_:ZMessage,_:&mut simulator_Context<'_,Self>){loop{}}fn on_timer(self:&mut Self,_:&mut simulator_Context<'_,Self>){loop{}}fn reseed(self:&mut Self,_:u64){loop{}}fn on_sync(self:&mut Self,_:SyncToken,_:&mut simulator_Context<'_,Self>){loop{}}fn on_sync_failed(self:&mut Self,_:SyncToken,_:DiskError,_:&mut simulator_Context<'_,Self>){loop{}}fn on_worked(self:&mut Self,_:u64,_:&mut simulator_Context<'_,Self>){loop{}}fn on_request(self:&mut Self,_:ClientId,_:ZRequest,_:&mut simulator_Context<'_,Self>){loop{}}fn is_primary(self:&Self)->bool{loop{}}}};
 const _:()={struct New<ZConfig,ZMessage,ZRequest,ZResponse,Z>(ZConfig,ZMessage,ZRequest,ZResponse,Z);impl<ZConfig,ZMessage,ZRequest,ZResponse,Z> Process for New<ZConfig,ZMessage,ZRequest,ZResponse,Z> where Self:Sized,ZConfig:Clone,ZMessage:simulator_Payload,ZRequest:simulator_Payload,ZResponse:simulator_Payload{type Config=ZConfig;type Message=ZMessage;type Request=ZRequest;type Response=ZResponse;fn boot(_:&ZConfig,_:&DiskImage<'_>,_:&mut simulator_Context<'_,Self>)->Self{loop{}}fn on_message(self:&mut Self,_:simulator_NodeId,_:ZMessage,_:&mut simulator_Context<'_,Self>){loop{}}}};
-fn _267<Z>(a:&Z)->bool where Z:Process{<Z as Process>::is_primary(a)}
-fn _268<Z>(a:&Z::Config,b:&DiskImage<'_>,c:&mut simulator_Context<'_,Z>)->Z where Z:Process{<Z as Process>::boot(a,b,c)}
-fn _269<Z>(a:&mut Z,b:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_timer(a,b)}
-fn _270<Z>(a:&mut Z,b:ClientId,c:Z::Request,d:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_request(a,b,c,d)}
-fn _271<Z>(a:&mut Z,b:SyncToken,c:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_sync(a,b,c)}
-fn _272<Z>(a:&mut Z,b:SyncToken,c:DiskError,d:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_sync_failed(a,b,c,d)}
-fn _273<Z>(a:&mut Z,b:simulator_NodeId,c:Z::Message,d:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_message(a,b,c,d)}
-fn _274<Z>(a:&mut Z,b:u64) where Z:Process{<Z as Process>::reseed(a,b)}
-fn _275<Z>(a:&mut Z,b:u64,c:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_worked(a,b,c)}
+fn _265<Z>(a:&Z)->bool where Z:Process{<Z as Process>::is_primary(a)}
+fn _266<Z>(a:&Z::Config,b:&DiskImage<'_>,c:&mut simulator_Context<'_,Z>)->Z where Z:Process{<Z as Process>::boot(a,b,c)}
+fn _267<Z>(a:&mut Z,b:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_timer(a,b)}
+fn _268<Z>(a:&mut Z,b:ClientId,c:Z::Request,d:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_request(a,b,c,d)}
+fn _269<Z>(a:&mut Z,b:SyncToken,c:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_sync(a,b,c)}
+fn _270<Z>(a:&mut Z,b:SyncToken,c:DiskError,d:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_sync_failed(a,b,c,d)}
+fn _271<Z>(a:&mut Z,b:simulator_NodeId,c:Z::Message,d:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_message(a,b,c,d)}
+fn _272<Z>(a:&mut Z,b:u64) where Z:Process{<Z as Process>::reseed(a,b)}
+fn _273<Z>(a:&mut Z,b:u64,c:&mut simulator_Context<'_,Z>) where Z:Process{<Z as Process>::on_worked(a,b,c)}
 implements!(@[Z][Z:Process] Z: Sized);
 same!(simulator::process::Process,simulator::Process);
 const _:Ratio=Ratio::ONE;
 const _:Ratio=Ratio::ZERO;
-const fn _280(a:Ratio)->bool{Ratio::is_zero(a)}
-const fn _281(a:Ratio)->u32{Ratio::ppm(a)}
-const fn _282(a:u32)->Ratio{Ratio::from_percent(a)}
-const fn _283(a:u32)->Ratio{Ratio::from_ppm(a)}
+const fn _278(a:Ratio)->bool{Ratio::is_zero(a)}
+const fn _279(a:Ratio)->u32{Ratio::ppm(a)}
+const fn _280(a:u32)->Ratio{Ratio::from_percent(a)}
+const fn _281(a:u32)->Ratio{Ratio::from_ppm(a)}
 implements!(Ratio: Clone+Copy+Debug+Default+DeserializeOwned+Display+Eq+Hash+Ord+PartialEq+PartialOrd+Serialize+TryFrom<u32,Error=RatioError>+Auto);
 same!(simulator::random::Ratio,simulator::Ratio);
 fields!(RatioError {0:u32} as fn(u32)->RatioError);
 implements!(RatioError: Clone+Copy+Debug+Display+Eq+PartialEq+error_Error+Auto);
 fields!(RetainedLog {start:LogMark,terms:TermSpans});
-fn _289(a:&RetainedLog)->u64{RetainedLog::last(a)}
-fn _290(a:LogMark,b:impl IntoIterator<Item=u64>)->RetainedLog{RetainedLog::new(a,b)}
+fn _287(a:&RetainedLog)->u64{RetainedLog::last(a)}
+fn _288(a:LogMark,b:impl IntoIterator<Item=u64>)->RetainedLog{RetainedLog::new(a,b)}
 implements!(RetainedLog: Clone+Debug+Default+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 fields!(Return {process:u64,reply:serde_json_Value});
 implements!(Return: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+TypedEvent+Auto);
 fields!(RoleChanged {role:TracedRole,term:u64});
 implements!(RoleChanged: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+TypedEvent+Auto);
-const fn _296(a:SkipReason)->&'static str{SkipReason::name(a)}
+const fn _294(a:SkipReason)->&'static str{SkipReason::name(a)}
 implements!(SkipReason: Clone+Copy+Debug+Eq+PartialEq+Auto);
 same!(simulator::step::SkipReason,simulator::SkipReason);
 variants!(SkipReason {NoTarget,TooManyDown,AlreadySo,NothingSettled});
-fn _300<'i0>(a:&mut Stamp<'i0>,b:&[u64;N]){<Stamp<'i0>>::words::<N>(a,b)}
-fn _301<'i0>(a:&mut Stamp<'i0>,b:&[u8]){<Stamp<'i0>>::bytes(a,b)}
-fn _302<'i0>(a:&mut Stamp<'i0>,b:&str){<Stamp<'i0>>::str(a,b)}
-fn _303<'i0>(a:&mut Stamp<'i0>,b:Option<u64>){<Stamp<'i0>>::option_u64(a,b)}
-fn _304<'i0>(a:&mut Stamp<'i0>,b:bool){<Stamp<'i0>>::bool(a,b)}
-fn _305<'i0>(a:&mut Stamp<'i0>,b:u16){<Stamp<'i0>>::u16(a,b)}
-fn _306<'i0>(a:&mut Stamp<'i0>,b:u32){<Stamp<'i0>>::u32(a,b)}
-fn _307<'i0>(a:&mut Stamp<'i0>,b:u64){<Stamp<'i0>>::u64(a,b)}
-fn _308<'i0>(a:&mut Stamp<'i0>,b:u8){<Stamp<'i0>>::u8(a,b)}
+fn _298<'i0>(a:&mut Stamp<'i0>,b:&[u64;N]){<Stamp<'i0>>::words::<N>(a,b)}
+fn _299<'i0>(a:&mut Stamp<'i0>,b:&[u8]){<Stamp<'i0>>::bytes(a,b)}
+fn _300<'i0>(a:&mut Stamp<'i0>,b:&str){<Stamp<'i0>>::str(a,b)}
+fn _301<'i0>(a:&mut Stamp<'i0>,b:Option<u64>){<Stamp<'i0>>::option_u64(a,b)}
+fn _302<'i0>(a:&mut Stamp<'i0>,b:bool){<Stamp<'i0>>::bool(a,b)}
+fn _303<'i0>(a:&mut Stamp<'i0>,b:u16){<Stamp<'i0>>::u16(a,b)}
+fn _304<'i0>(a:&mut Stamp<'i0>,b:u32){<Stamp<'i0>>::u32(a,b)}
+fn _305<'i0>(a:&mut Stamp<'i0>,b:u64){<Stamp<'i0>>::u64(a,b)}
+fn _306<'i0>(a:&mut Stamp<'i0>,b:u8){<Stamp<'i0>>::u8(a,b)}
 implements!(@['a][] Stamp<'a>: RefUnwindSafe+Send+Sync+Unpin);
 implements!(@['i0][] Stamp<'i0>: Debug);
 same!(simulator::digest::Stamp,simulator::Stamp);
 fields!(StateChange {path:Vec<String>,before:Option<serde_json_Value>,after:Option<serde_json_Value>;..});
-fn _313(a:&StateChange)->String{StateChange::format_path(a)}
+fn _311(a:&StateChange)->String{StateChange::format_path(a)}
 implements!(StateChange: Clone+Debug+DeserializeOwned+Display+Eq+PartialEq+Auto);
 fields!(StateUpdate {changes:Vec<StateChange>,more:u64,is_fresh:bool,whole:Option<serde_json_Value>,is_gap:bool;..});
-fn _316(a:&StateUpdate,b:Option<serde_json_Value>)->Option<serde_json_Value>{StateUpdate::apply(a,b)}
+fn _314(a:&StateUpdate,b:Option<serde_json_Value>)->Option<serde_json_Value>{StateUpdate::apply(a,b)}
 implements!(@['de][StateUpdate:Default] StateUpdate: Deserialize<'de>);
 implements!(StateUpdate: Clone+Debug+Default+Eq+PartialEq+Auto);
 fields!(StatusChanged {word:Option<String>,epoch:u64,primary:bool});
@@ -324,16 +322,16 @@ implements!(StatusChanged: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+T
 implements!(StepKind: Clone+Copy+Debug+Eq+PartialEq+Auto);
 same!(simulator::step::StepKind,simulator::StepKind);
 variants!(StepKind {Delivered{from:simulator_NodeId},Dropped{from:Endpoint,to:Endpoint,reason:DropReason},Timer,Synced{token:SyncToken},SyncFailed{token:SyncToken,error:DiskError},Worked,Request{from:ClientId},Response{from:simulator_NodeId,client:ClientId},ClientTimer{client:ClientId},Crashed,Restarted,Paused,Resumed,ClockChanged,Reconfigured,DiskFaulted,DiskMended,Cut{id:CutId},Mended{id:CutId},Held{id:CutId},Released{id:CutId},Impaired{id:CutId},Restored{id:CutId},NetworkChanged,Healed,Skipped{reason:SkipReason}});
-fn _324(a:&mut Stream)->u64{Stream::next_u64(a)}
-fn _325(a:&mut Stream,b:Ratio)->bool{Stream::chance(a,b)}
-fn _326(a:&mut Stream,b:Topic){Stream::topic(a,b)}
-fn _327(a:&mut Stream,b:simulator_Duration,c:simulator_Duration)->simulator_Duration{Stream::duration(a,b,c)}
-fn _328(a:&mut Stream,b:u64)->u64{Stream::below(a,b)}
-fn _329(a:&mut Stream,b:u64,c:u64)->u64{Stream::range(a,b,c)}
-fn _330(a:u64,b:&str,c:u64)->Stream{Stream::new(a,b,c)}
-fn _331<'a,T>(a:&mut Stream,b:&'a [T])->Option<&'a T>{Stream::pick::<T>(a,b)}
-fn _332<T>(a:&mut Stream,b:&mut [T]){Stream::shuffle::<T>(a,b)}
-fn _333<T>(a:&mut Stream,b:Topic,c:impl FnOnce(&mut Stream)->T)->T{Stream::on::<T>(a,b,c)}
+fn _322(a:&mut Stream)->u64{Stream::next_u64(a)}
+fn _323(a:&mut Stream,b:Ratio)->bool{Stream::chance(a,b)}
+fn _324(a:&mut Stream,b:Topic){Stream::topic(a,b)}
+fn _325(a:&mut Stream,b:simulator_Duration,c:simulator_Duration)->simulator_Duration{Stream::duration(a,b,c)}
+fn _326(a:&mut Stream,b:u64)->u64{Stream::below(a,b)}
+fn _327(a:&mut Stream,b:u64,c:u64)->u64{Stream::range(a,b,c)}
+fn _328(a:u64,b:&str,c:u64)->Stream{Stream::new(a,b,c)}
+fn _329<'a,T>(a:&mut Stream,b:&'a [T])->Option<&'a T>{Stream::pick::<T>(a,b)}
+fn _330<T>(a:&mut Stream,b:&mut [T]){Stream::shuffle::<T>(a,b)}
+fn _331<T>(a:&mut Stream,b:Topic,c:impl FnOnce(&mut Stream)->T)->T{Stream::on::<T>(a,b,c)}
 implements!(Stream: Clone+Debug+Auto);
 same!(simulator::random::Stream,simulator::Stream);
 implements!(String: From<Endpoint>+From<simulator_Target>);
@@ -348,7 +346,7 @@ fields!(TargetError {0:String} as fn(String)->TargetError);
 implements!(TargetError: Clone+Debug+Display+Eq+PartialEq+error_Error+Auto);
 alias!(TermSpans = Vec<(u64,u64)>);
 const _:&'static [(&'static str,Topic)]=Topic::ALL;
-const fn _348(a:Topic)->&'static str{Topic::name(a)}
+const fn _346(a:Topic)->&'static str{Topic::name(a)}
 implements!(Topic: Clone+Copy+Debug+Eq+Hash+Ord+PartialEq+PartialOrd+Auto);
 same!(simulator::decision::Topic,simulator::Topic);
 variants!(Topic {Loss,Delay,Behind,Copy,Link,ImpairedLoss,ImpairedDelay,Frame,Replay,Sync,SyncError,Fate,WriteOrder,Rename,File,Damage,Target,Clock,Process,Work,RetryPolicy,Serve,OwnWork});
@@ -357,25 +355,25 @@ implements!(Trace: Clone+Debug+PartialEq+Auto);
 implements!(TraceError: Debug+Display+Send+Sync+Unpin+error_Error);
 variants!(TraceError {Io{line:u64,error:io_Error},Empty,Header{column:usize,what:String},Version{found:String},Event{line:u64,column:usize,what:String},LongLine{line:u64},NoFooter{line:u64},AfterFooter{line:u64},Count{counted:u64,found:u64}});
 fields!(TraceEvent {seq:u64,t:u64,node:Option<u16>,client:Option<u16>,kind:Cow<'static,str>,cause:Option<u64>,fields:Fields});
-fn _357(a:&TraceEvent)->Option<OwnEvent>{TraceEvent::to_own(a)}
-fn _358(a:&TraceEvent)->Option<StateUpdate>{TraceEvent::state_update(a)}
-fn _359(a:&TraceEvent)->Vec<LogRecord>{TraceEvent::log_records(a)}
-fn _360(a:&TraceEvent)->bool{TraceEvent::is_own(a)}
-fn _361(a:&str)->Result<TraceEvent,serde_json_Error>{TraceEvent::of_line(a)}
+fn _355(a:&TraceEvent)->Option<OwnEvent>{TraceEvent::to_own(a)}
+fn _356(a:&TraceEvent)->Option<StateUpdate>{TraceEvent::state_update(a)}
+fn _357(a:&TraceEvent)->Vec<LogRecord>{TraceEvent::log_records(a)}
+fn _358(a:&TraceEvent)->bool{TraceEvent::is_own(a)}
+fn _359(a:&str)->Result<TraceEvent,serde_json_Error>{TraceEvent::of_line(a)}
 implements!(TraceEvent: Clone+Debug+DeserializeOwned+PartialEq+Serialize+Auto);
 same!(simulator::trace::TraceEvent,simulator::TraceEvent);
 fields!(TraceFooter {verdict:String,digest:String,events:u64,end:u64,counts:BTreeMap<String,u64>});
-fn _365(a:&TraceFooter)->bool{TraceFooter::is_missing(a)}
+fn _363(a:&TraceFooter)->bool{TraceFooter::is_missing(a)}
 implements!(TraceFooter: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 fields!(TraceHeader {schema:String,tool:String,scenario:String,seed:String,nodes:u16,clients:u16,clock:String,rng:String,run:Option<serde_json_Value>});
-fn _368(a:&TraceHeader)->Option<u64>{TraceHeader::seed(a)}
-fn _369(a:&TraceHeader)->bool{TraceHeader::is_first_schema(a)}
-fn _370(a:&str,b:&str,c:u64,d:u16,e:u16)->TraceHeader{TraceHeader::new(a,b,c,d,e)}
+fn _366(a:&TraceHeader)->Option<u64>{TraceHeader::seed(a)}
+fn _367(a:&TraceHeader)->bool{TraceHeader::is_first_schema(a)}
+fn _368(a:&str,b:&str,c:u64,d:u16,e:u16)->TraceHeader{TraceHeader::new(a,b,c,d,e)}
 implements!(TraceHeader: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 const _:()={struct New<Z>(Z);impl<Z> TraceSink for New<Z> where Self:Send{fn record(self:&mut Self,_:EventLine<'_>){loop{}}fn wants_remarks(self:&Self)->bool{loop{}}}};
 const _:()={struct New<Z>(Z);impl<Z> TraceSink for New<Z> where Self:Send{fn record(self:&mut Self,_:EventLine<'_>){loop{}}}};
-fn _374<Z>(a:&Z)->bool where Z:TraceSink{<Z as TraceSink>::wants_remarks(a)}
-fn _375<Z>(a:&mut Z,b:EventLine<'_>) where Z:TraceSink{<Z as TraceSink>::record(a,b)}
+fn _372<Z>(a:&Z)->bool where Z:TraceSink{<Z as TraceSink>::wants_remarks(a)}
+fn _373<Z>(a:&mut Z,b:EventLine<'_>) where Z:TraceSink{<Z as TraceSink>::record(a,b)}
 implements!(&dyn TraceSink: Copy);
 implements!(@[Z][Z:TraceSink] Z: Send);
 same!(simulator::trace::TraceSink,simulator::TraceSink);
@@ -385,88 +383,90 @@ fields!(Truncate {last:u64,was:u64});
 implements!(Truncate: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+TypedEvent+Auto);
 const _:()={struct New<Z>(Z);impl<Z> TypedEvent for New<Z> where Self:Serialize+de_DeserializeOwned{const KIND:&'static str=panic!();const ABOUT:&'static str=panic!();fn fields(self:&Self)->serde_json_Value{loop{}}fn read(_:&TraceEvent)->Option<Self>{loop{}}}};
 const _:()={struct New<Z>(Z);impl<Z> TypedEvent for New<Z> where Self:Serialize+de_DeserializeOwned{const KIND:&'static str=panic!();const ABOUT:&'static str=panic!();}};
-const fn _385<Z>()->&'static str where Z:TypedEvent{<Z as TypedEvent>::ABOUT}
-const fn _386<Z>()->&'static str where Z:TypedEvent{<Z as TypedEvent>::KIND}
-fn _387<Z>(a:&TraceEvent)->Option<Z> where Z:TypedEvent{<Z as TypedEvent>::read(a)}
-fn _388<Z>(a:&Z)->serde_json_Value where Z:TypedEvent{<Z as TypedEvent>::fields(a)}
+const fn _383<Z>()->&'static str where Z:TypedEvent{<Z as TypedEvent>::ABOUT}
+const fn _384<Z>()->&'static str where Z:TypedEvent{<Z as TypedEvent>::KIND}
+fn _385<Z>(a:&TraceEvent)->Option<Z> where Z:TypedEvent{<Z as TypedEvent>::read(a)}
+fn _386<Z>(a:&Z)->serde_json_Value where Z:TypedEvent{<Z as TypedEvent>::fields(a)}
 implements!(@[Z][Z:TypedEvent] Z: Serialize+de_DeserializeOwned);
 fields!(Violated {property:String,rule:String,message:String,event:u64,at:u64,nodes:Vec<u64>,entries:Vec<u64>,operations:Vec<u64>});
 implements!(Violated: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+TypedEvent+Auto);
-fn _392<'a,P,C,S>(a:&'a mut World<P,C>,b:simulator_NodeId,c:impl FnOnce(&'a P)->S) where P:Process,C:ClientOf<P>,S:Serialize{<World<P,C>>::show_state::<S>(a,b,c)}
-fn _393<'s,P,C>(a:&'s World<P,C>)->&'s Exposure where P:Process,C:ClientOf<P>{<World<P,C>>::exposure(a)}
-fn _394<'s,P,C>(a:&'s World<P,C>)->&'s NetworkConfig where P:Process,C:ClientOf<P>{<World<P,C>>::network(a)}
-fn _395<'s,P,C>(a:&'s World<P,C>)->&'s [simulator_Applied] where P:Process,C:ClientOf<P>{<World<P,C>>::applied(a)}
-fn _396<'s,P,C>(a:&'s World<P,C>,b:ClientId)->&'s C where P:Process,C:ClientOf<P>{<World<P,C>>::client(a,b)}
-fn _397<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId)->&'s P::Config where P:Process,C:ClientOf<P>{<World<P,C>>::node_config(a,b)}
-fn _398<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId)->&'s simulator_Clock where P:Process,C:ClientOf<P>{<World<P,C>>::clock(a,b)}
-fn _399<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId)->DiskImage<'s> where P:Process,C:ClientOf<P>{<World<P,C>>::disk(a,b)}
-fn _400<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId)->Option<&'s P> where P:Process,C:ClientOf<P>{<World<P,C>>::process(a,b)}
-fn _401<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId,c:FileId)->Option<DiskImage<'s>> where P:Process,C:ClientOf<P>{<World<P,C>>::file(a,b,c)}
-fn _402<'s,P,C>(a:&'s mut World<P,C>,b:ClientId)->&'s mut C where P:Process,C:ClientOf<P>{<World<P,C>>::client_mut(a,b)}
-fn _403<'s,P,C>(a:&'s mut World<P,C>,b:simulator_NodeId)->Option<&'s mut P> where P:Process,C:ClientOf<P>{<World<P,C>>::process_mut(a,b)}
-fn _404<P,C,F>(a:&mut World<P,C>,b:Option<Endpoint>,c:&'static str,d:impl FnOnce()->F)->u64 where P:Process,C:ClientOf<P>,F:Serialize{<World<P,C>>::note::<F>(a,b,c,d)}
-fn _405<P,C,M>(a:&mut World<P,C>,b:Option<Endpoint>,c:Option<u64>,d:impl FnOnce()->M)->u64 where P:Process,C:ClientOf<P>,M:TypedEvent{<World<P,C>>::tell::<M>(a,b,c,d)}
-fn _406<P,C>(a:&World<P,C>)->ClientIds where P:Process,C:ClientOf<P>{<World<P,C>>::clients(a)}
-fn _407<P,C>(a:&World<P,C>)->Decisions where P:Process,C:ClientOf<P>{<World<P,C>>::decisions(a)}
-fn _408<P,C>(a:&World<P,C>)->Digest where P:Process,C:ClientOf<P>{<World<P,C>>::digest(a)}
-fn _409<P,C>(a:&World<P,C>)->NodeIds where P:Process,C:ClientOf<P>{<World<P,C>>::nodes(a)}
-fn _410<P,C>(a:&World<P,C>)->Option<Halt> where P:Process,C:ClientOf<P>{<World<P,C>>::halted(a)}
-fn _411<P,C>(a:&World<P,C>)->Option<simulator_Time> where P:Process,C:ClientOf<P>{<World<P,C>>::next_time(a)}
-fn _412<P,C>(a:&World<P,C>)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::keeps_remarks(a)}
-fn _413<P,C>(a:&World<P,C>)->impl Iterator<Item=&'static str> where P:Process,C:ClientOf<P>{<World<P,C>>::kinds_in_flight(a)}
-fn _414<P,C>(a:&World<P,C>)->simulator_Time where P:Process,C:ClientOf<P>{<World<P,C>>::backlog_until(a)}
-fn _415<P,C>(a:&World<P,C>)->simulator_Time where P:Process,C:ClientOf<P>{<World<P,C>>::now(a)}
-fn _416<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::events_of_instant(a)}
-fn _417<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::last_event(a)}
-fn _418<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::steps(a)}
-fn _419<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::trace_events(a)}
-fn _420<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::trace_left_out(a)}
-fn _421<P,C>(a:&World<P,C>)->usize where P:Process,C:ClientOf<P>{<World<P,C>>::queued(a)}
-fn _422<P,C>(a:&World<P,C>,b:&dyn Fn(&P)->Option<P>)->Option<World<P,C>> where P:Process,C:ClientOf<P>+Clone{<World<P,C>>::copied(a,b)}
-fn _423<P,C>(a:&World<P,C>,b:CutId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_effective(a,b)}
-fn _424<P,C>(a:&World<P,C>,b:impl Into<Endpoint>,c:impl Into<Endpoint>)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_cut(a,b,c)}
-fn _425<P,C>(a:&World<P,C>,b:simulator_NodeId)->LocalTime where P:Process,C:ClientOf<P>{<World<P,C>>::local_now(a,b)}
-fn _426<P,C>(a:&World<P,C>,b:simulator_NodeId)->Option<simulator_Time> where P:Process,C:ClientOf<P>{<World<P,C>>::clock_behind_until(a,b)}
-fn _427<P,C>(a:&World<P,C>,b:simulator_NodeId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_paused(a,b)}
-fn _428<P,C>(a:&World<P,C>,b:simulator_NodeId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_retired(a,b)}
-fn _429<P,C>(a:&World<P,C>,b:simulator_NodeId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_up(a,b)}
-fn _430<P,C>(a:&World<P,C>,b:simulator_NodeId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_wiped(a,b)}
-fn _431<P,C>(a:&World<P,C>,b:simulator_NodeId)->u32 where P:Process,C:ClientOf<P>{<World<P,C>>::version(a,b)}
-fn _432<P,C>(a:&World<P,C>,b:simulator_NodeId)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::broken_promises(a,b)}
-fn _433<P,C>(a:&World<P,C>,b:simulator_NodeId)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::count_stored_bytes(a,b)}
-fn _434<P,C>(a:&World<P,C>,b:simulator_NodeId)->usize where P:Process,C:ClientOf<P>{<World<P,C>>::count_drifts(a,b)}
-fn _435<P,C>(a:&World<P,C>,b:simulator_NodeId)->usize where P:Process,C:ClientOf<P>{<World<P,C>>::disk_memory(a,b)}
-fn _436<P,C>(a:&World<P,C>,b:simulator_NodeId,c:DiskEffect)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::count_disk_effect(a,b,c)}
-fn _437<P,C>(a:&World<P,C>,b:simulator_NodeId,c:LocalTime)->simulator_Time where P:Process,C:ClientOf<P>{<World<P,C>>::world_time_of(a,b,c)}
-fn _438<P,C>(a:&World<P,C>,b:usize)->Option<SkipReason> where P:Process,C:ClientOf<P>{<World<P,C>>::why_skipped(a,b)}
-fn _439<P,C>(a:&World<P,C>,b:usize)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::has_fired(a,b)}
-fn _440<P,C>(a:&mut World<P,C>) where P:Process,C:ClientOf<P>{<World<P,C>>::heal(a)}
-fn _441<P,C>(a:&mut World<P,C>)->Option<simulator_Step> where P:Process,C:ClientOf<P>{<World<P,C>>::step(a)}
-fn _442<P,C>(a:&mut World<P,C>)->Vec<TraceEvent> where P:Process,C:ClientOf<P>{<World<P,C>>::take_trace(a)}
-fn _443<P,C>(a:&mut World<P,C>)->impl Iterator<Item=Departure> where P:Process,C:ClientOf<P>{<World<P,C>>::take_departures(a)}
-fn _444<P,C>(a:&mut World<P,C>,b:FaultAction)->simulator_Step where P:Process,C:ClientOf<P>{<World<P,C>>::apply(a,b)}
-fn _445<P,C>(a:&mut World<P,C>,b:FaultAction,c:FaultAim)->simulator_Step where P:Process,C:ClientOf<P>{<World<P,C>>::apply_aimed(a,b,c)}
-fn _446<P,C>(a:&mut World<P,C>,b:bool) where P:Process,C:ClientOf<P>{<World<P,C>>::record_trace(a,b)}
-fn _447<P,C>(a:&mut World<P,C>,b:bool) where P:Process,C:ClientOf<P>{<World<P,C>>::watch_departures(a,b)}
-fn _448<P,C>(a:&mut World<P,C>,b:simulator_NodeId) where P:Process,C:ClientOf<P>{<World<P,C>>::forget_wipe(a,b)}
-fn _449<P,C>(a:&mut World<P,C>,b:simulator_Time)->Option<simulator_Step> where P:Process,C:ClientOf<P>{<World<P,C>>::step_until(a,b)}
-fn _450<P,C>(a:&mut World<P,C>,b:simulator_Time)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::run_until(a,b)}
-fn _451<P,C>(a:&mut World<P,C>,b:u64) where P:Process,C:ClientOf<P>{<World<P,C>>::redraw(a,b)}
-fn _452<P,C>(a:&mut World<P,C>,b:u64) where P:Process,C:ClientOf<P>{<World<P,C>>::reseed(a,b)}
-fn _453<P,C>(a:&mut World<P,C>,b:usize,c:FaultAim) where P:Process,C:ClientOf<P>{<World<P,C>>::aim_planned(a,b,c)}
-fn _454<P,C>(a:WorldConfig,b:DiskModel,c:Vec<P::Config>,d:Vec<C>,e:Option<Box<dyn TraceSink>>)->Result<World<P,C>,simulator_ConfigError> where P:Process,C:ClientOf<P>{<World<P,C>>::with_disk_model(a,b,c,d,e)}
-fn _455<P,C>(a:WorldConfig,b:Vec<P::Config>,c:Vec<C>)->Result<World<P,C>,simulator_ConfigError> where P:Process,C:ClientOf<P>{<World<P,C>>::try_new(a,b,c)}
-fn _456<P,C>(a:WorldConfig,b:Vec<P::Config>,c:Vec<C>)->World<P,C> where P:Process,C:ClientOf<P>{<World<P,C>>::new(a,b,c)}
-fn _457<P,C>(a:WorldConfig,b:Vec<P::Config>,c:Vec<C>,d:Box<dyn TraceSink>)->Result<World<P,C>,simulator_ConfigError> where P:Process,C:ClientOf<P>{<World<P,C>>::recorded(a,b,c,d)}
+fn _390<'a,P,C,S>(a:&'a mut World<P,C>,b:simulator_NodeId,c:impl FnOnce(&'a P)->S) where P:Process,C:ClientOf<P>,S:Serialize{<World<P,C>>::show_state::<S>(a,b,c)}
+fn _391<'s,P,C>(a:&'s World<P,C>)->&'s Exposure where P:Process,C:ClientOf<P>{<World<P,C>>::exposure(a)}
+fn _392<'s,P,C>(a:&'s World<P,C>)->&'s NetworkConfig where P:Process,C:ClientOf<P>{<World<P,C>>::network(a)}
+fn _393<'s,P,C>(a:&'s World<P,C>)->&'s [simulator_Applied] where P:Process,C:ClientOf<P>{<World<P,C>>::applied(a)}
+fn _394<'s,P,C>(a:&'s World<P,C>,b:ClientId)->&'s C where P:Process,C:ClientOf<P>{<World<P,C>>::client(a,b)}
+fn _395<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId)->&'s P::Config where P:Process,C:ClientOf<P>{<World<P,C>>::node_config(a,b)}
+fn _396<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId)->&'s simulator_Clock where P:Process,C:ClientOf<P>{<World<P,C>>::clock(a,b)}
+fn _397<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId)->DiskImage<'s> where P:Process,C:ClientOf<P>{<World<P,C>>::disk(a,b)}
+fn _398<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId)->Option<&'s P> where P:Process,C:ClientOf<P>{<World<P,C>>::process(a,b)}
+fn _399<'s,P,C>(a:&'s World<P,C>,b:simulator_NodeId,c:FileId)->Option<DiskImage<'s>> where P:Process,C:ClientOf<P>{<World<P,C>>::file(a,b,c)}
+fn _400<'s,P,C>(a:&'s mut World<P,C>,b:ClientId)->&'s mut C where P:Process,C:ClientOf<P>{<World<P,C>>::client_mut(a,b)}
+fn _401<'s,P,C>(a:&'s mut World<P,C>,b:simulator_NodeId)->Option<&'s mut P> where P:Process,C:ClientOf<P>{<World<P,C>>::process_mut(a,b)}
+fn _402<P,C,F>(a:&mut World<P,C>,b:Option<Endpoint>,c:&'static str,d:impl FnOnce()->F)->u64 where P:Process,C:ClientOf<P>,F:Serialize{<World<P,C>>::note::<F>(a,b,c,d)}
+fn _403<P,C,M>(a:&mut World<P,C>,b:Option<Endpoint>,c:Option<u64>,d:impl FnOnce()->M)->u64 where P:Process,C:ClientOf<P>,M:TypedEvent{<World<P,C>>::tell::<M>(a,b,c,d)}
+fn _404<P,C>(a:&World<P,C>)->ClientIds where P:Process,C:ClientOf<P>{<World<P,C>>::clients(a)}
+fn _405<P,C>(a:&World<P,C>)->Decisions where P:Process,C:ClientOf<P>{<World<P,C>>::decisions(a)}
+fn _406<P,C>(a:&World<P,C>)->Digest where P:Process,C:ClientOf<P>{<World<P,C>>::digest(a)}
+fn _407<P,C>(a:&World<P,C>)->NodeIds where P:Process,C:ClientOf<P>{<World<P,C>>::nodes(a)}
+fn _408<P,C>(a:&World<P,C>)->Option<Halt> where P:Process,C:ClientOf<P>{<World<P,C>>::halted(a)}
+fn _409<P,C>(a:&World<P,C>)->Option<simulator_Time> where P:Process,C:ClientOf<P>{<World<P,C>>::next_time(a)}
+fn _410<P,C>(a:&World<P,C>)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::keeps_remarks(a)}
+fn _411<P,C>(a:&World<P,C>)->impl Iterator<Item=&'static str> where P:Process,C:ClientOf<P>{<World<P,C>>::kinds_in_flight(a)}
+fn _412<P,C>(a:&World<P,C>)->simulator_Time where P:Process,C:ClientOf<P>{<World<P,C>>::backlog_until(a)}
+fn _413<P,C>(a:&World<P,C>)->simulator_Time where P:Process,C:ClientOf<P>{<World<P,C>>::now(a)}
+fn _414<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::events_of_instant(a)}
+fn _415<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::last_event(a)}
+fn _416<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::steps(a)}
+fn _417<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::trace_events(a)}
+fn _418<P,C>(a:&World<P,C>)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::trace_left_out(a)}
+fn _419<P,C>(a:&World<P,C>)->usize where P:Process,C:ClientOf<P>{<World<P,C>>::queued(a)}
+fn _420<P,C>(a:&World<P,C>,b:&dyn Fn(&P)->Option<P>)->Option<World<P,C>> where P:Process,C:ClientOf<P>+Clone{<World<P,C>>::copied(a,b)}
+fn _421<P,C>(a:&World<P,C>,b:CutId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_effective(a,b)}
+fn _422<P,C>(a:&World<P,C>,b:impl Into<Endpoint>,c:impl Into<Endpoint>)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_cut(a,b,c)}
+fn _423<P,C>(a:&World<P,C>,b:simulator_NodeId)->LocalTime where P:Process,C:ClientOf<P>{<World<P,C>>::local_now(a,b)}
+fn _424<P,C>(a:&World<P,C>,b:simulator_NodeId)->Option<simulator_Time> where P:Process,C:ClientOf<P>{<World<P,C>>::clock_behind_until(a,b)}
+fn _425<P,C>(a:&World<P,C>,b:simulator_NodeId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_paused(a,b)}
+fn _426<P,C>(a:&World<P,C>,b:simulator_NodeId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_retired(a,b)}
+fn _427<P,C>(a:&World<P,C>,b:simulator_NodeId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_up(a,b)}
+fn _428<P,C>(a:&World<P,C>,b:simulator_NodeId)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::is_wiped(a,b)}
+fn _429<P,C>(a:&World<P,C>,b:simulator_NodeId)->u32 where P:Process,C:ClientOf<P>{<World<P,C>>::version(a,b)}
+fn _430<P,C>(a:&World<P,C>,b:simulator_NodeId)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::broken_promises(a,b)}
+fn _431<P,C>(a:&World<P,C>,b:simulator_NodeId)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::count_stored_bytes(a,b)}
+fn _432<P,C>(a:&World<P,C>,b:simulator_NodeId)->usize where P:Process,C:ClientOf<P>{<World<P,C>>::count_drifts(a,b)}
+fn _433<P,C>(a:&World<P,C>,b:simulator_NodeId)->usize where P:Process,C:ClientOf<P>{<World<P,C>>::disk_memory(a,b)}
+fn _434<P,C>(a:&World<P,C>,b:simulator_NodeId,c:DiskEffect)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::count_disk_effect(a,b,c)}
+fn _435<P,C>(a:&World<P,C>,b:simulator_NodeId,c:LocalTime)->simulator_Time where P:Process,C:ClientOf<P>{<World<P,C>>::world_time_of(a,b,c)}
+fn _436<P,C>(a:&World<P,C>,b:usize)->Option<SkipReason> where P:Process,C:ClientOf<P>{<World<P,C>>::why_skipped(a,b)}
+fn _437<P,C>(a:&World<P,C>,b:usize)->bool where P:Process,C:ClientOf<P>{<World<P,C>>::has_fired(a,b)}
+fn _438<P,C>(a:&mut World<P,C>) where P:Process,C:ClientOf<P>{<World<P,C>>::heal(a)}
+fn _439<P,C>(a:&mut World<P,C>)->Option<simulator_Step> where P:Process,C:ClientOf<P>{<World<P,C>>::step(a)}
+fn _440<P,C>(a:&mut World<P,C>)->Vec<TraceEvent> where P:Process,C:ClientOf<P>{<World<P,C>>::take_trace(a)}
+fn _441<P,C>(a:&mut World<P,C>)->impl Iterator<Item=Departure> where P:Process,C:ClientOf<P>{<World<P,C>>::take_departures(a)}
+fn _442<P,C>(a:&mut World<P,C>,b:FaultAction)->simulator_Step where P:Process,C:ClientOf<P>{<World<P,C>>::apply(a,b)}
+fn _443<P,C>(a:&mut World<P,C>,b:FaultAction,c:FaultAim)->simulator_Step where P:Process,C:ClientOf<P>{<World<P,C>>::apply_aimed(a,b,c)}
+fn _444<P,C>(a:&mut World<P,C>,b:bool) where P:Process,C:ClientOf<P>{<World<P,C>>::record_trace(a,b)}
+fn _445<P,C>(a:&mut World<P,C>,b:bool) where P:Process,C:ClientOf<P>{<World<P,C>>::watch_departures(a,b)}
+fn _446<P,C>(a:&mut World<P,C>,b:simulator_NodeId) where P:Process,C:ClientOf<P>{<World<P,C>>::forget_wipe(a,b)}
+fn _447<P,C>(a:&mut World<P,C>,b:simulator_Time)->Option<simulator_Step> where P:Process,C:ClientOf<P>{<World<P,C>>::step_until(a,b)}
+fn _448<P,C>(a:&mut World<P,C>,b:simulator_Time)->u64 where P:Process,C:ClientOf<P>{<World<P,C>>::run_until(a,b)}
+fn _449<P,C>(a:&mut World<P,C>,b:u64) where P:Process,C:ClientOf<P>{<World<P,C>>::redraw(a,b)}
+fn _450<P,C>(a:&mut World<P,C>,b:u64) where P:Process,C:ClientOf<P>{<World<P,C>>::reseed(a,b)}
+fn _451<P,C>(a:&mut World<P,C>,b:usize,c:FaultAim) where P:Process,C:ClientOf<P>{<World<P,C>>::aim_planned(a,b,c)}
+fn _452<P,C>(a:WorldConfig,b:DiskModel,c:Vec<P::Config>,d:Vec<C>,e:Option<Box<dyn TraceSink>>)->Result<World<P,C>,simulator_ConfigError> where P:Process,C:ClientOf<P>{<World<P,C>>::with_disk_model(a,b,c,d,e)}
+fn _453<P,C>(a:WorldConfig,b:Vec<P::Config>,c:Vec<C>)->Result<World<P,C>,simulator_ConfigError> where P:Process,C:ClientOf<P>{<World<P,C>>::try_new(a,b,c)}
+fn _454<P,C>(a:WorldConfig,b:Vec<P::Config>,c:Vec<C>)->World<P,C> where P:Process,C:ClientOf<P>{<World<P,C>>::new(a,b,c)}
+fn _455<P,C>(a:WorldConfig,b:Vec<P::Config>,c:Vec<C>,d:Box<dyn TraceSink>)->Result<World<P,C>,simulator_ConfigError> where P:Process,C:ClientOf<P>{<World<P,C>>::recorded(a,b,c,d)}
 implements!(@[P,C][C:Send,<P as Process>::Config:Send,P:Send,<P as Process>::Message:Send,<P as Process>::Request:Send,<P as Process>::Response:Send,P:Process,C:ClientOf<P>] World<P,C>: Send);
 implements!(@[P,C][C:Unpin,<P as Process>::Config:Unpin,P:Unpin,<P as Process>::Message:Unpin,<P as Process>::Request:Unpin,<P as Process>::Response:Unpin,P:Process,C:ClientOf<P>] World<P,C>: Unpin);
 implements!(@[P,C][P:Process+Clone,C:ClientOf<P>+Clone] World<P,C>: Clone);
 same!(simulator::world::World,simulator::World);
 fields!(WorldConfig {seed:u64,chance:DecisionSource,digest:DigestAlgorithm,network:NetworkConfig,disk:DiskConfig,clocks:ClockConfig,work:Latency,plan:Vec<PlannedFault>,max_down:u16,max_queued:u32,trace:bool,max_trace:usize});
-fn _463(a:&WorldConfig,b:usize,c:usize)->Result<(),simulator_ConfigError>{WorldConfig::check(a,b,c)}
-fn _464(a:u64)->WorldConfig{WorldConfig::new(a)}
+fn _461(a:&WorldConfig,b:usize,c:usize)->Result<(),simulator_ConfigError>{WorldConfig::check(a,b,c)}
+fn _462(a:u64)->WorldConfig{WorldConfig::new(a)}
 implements!(WorldConfig: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(simulator::config::WorldConfig,simulator::WorldConfig);
+fields!(events_Lease {until:Option<u64>});
+implements!(events_Lease: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+TypedEvent+Auto);
 fields!(events_Order {operation:serde_json_Value});
 implements!(events_Order: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+TypedEvent+Auto);
 fields!(events_Recovered {term:u64,vote:Option<u64>,snapshot:LogMark,log:RetainedLog,commit:u64,applied:u64});

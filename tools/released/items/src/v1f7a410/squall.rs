@@ -10,11 +10,11 @@ pub use squall::export::{ExportError,Format as export_Format};
 pub use squall::sweep::isolate::{Isolation as isolate_Isolation,Limits as isolate_Limits};
 pub use squall::sweep::journal::{Early,Gap,Progressed,Record as journal_Record,Took};
 pub use squall::sweep::merge::{MergedSweep,SweepPart};
-pub use squall::sweep::{Group,Seeds,Sweep,SweepObserver,SweepProgress,SweepReport,SweepState,UnfinishedRun};
+pub use squall::sweep::{Group,Seeds,Sweep as sweep_Sweep,SweepObserver,SweepProgress,SweepReport,SweepState,UnfinishedRun};
 pub use squall::timeline::faults::{Band};
 pub use squall::timeline::operations::{OperationStatus,Operations,RefusalRole,TracedOperation};
 pub use squall::timeline::state::{ActiveMembers,CustomRole,DisplayStatus,Node as state_Node,NodeLife,NodeState,ReportedState,RoleName};
-pub use squall::timeline::{Passage,Row,Timeline};
+pub use squall::timeline::{Passage,Row as timeline_Row,Timeline};
 pub use squall::view::{Page};
 use chrono::{NaiveTime};
 use schemars::{JsonSchema};
@@ -54,8 +54,8 @@ same!(squall::prelude::Assumptions,squall_engine::system::Assumptions);
 same!(squall::scenario::Assumptions,squall_engine::system::Assumptions);
 same!(squall::system::Assumptions,squall_engine::system::Assumptions);
 same!(squall::atomic_file::AtomicFile,squall_engine::atomic_file::AtomicFile);
-fields!(Band {kind:String,label:String,row:Row,end:Option<Row>,from:u64,to:u64,lanes:Vec<usize>});
-fn _55(a:&Band,b:Row)->bool{Band::is_in_force(a,b)}
+fields!(Band {kind:String,label:String,row:timeline_Row,end:Option<timeline_Row>,from:u64,to:u64,lanes:Vec<usize>});
+fn _55(a:&Band,b:timeline_Row)->bool{Band::is_in_force(a,b)}
 implements!(Band: Clone+Debug+Eq+PartialEq+Auto);
 same!(squall::operation::objects::BankCall,squall_engine::operation::objects::BankCall);
 same!(squall::prelude::objects::BankCall,squall_engine::operation::objects::BankCall);
@@ -255,10 +255,10 @@ fn _251(a:&NightSummary)->u64{NightSummary::runs(a)}
 implements!(NightSummary: Clone+Debug+Auto);
 fields!(NoSuchEvent {seq:u64,first:u64,last:u64});
 implements!(NoSuchEvent: Clone+Debug+Display+Eq+PartialEq+error_Error+Auto);
-fields!(NodeLife {states:Vec<(Row,NodeState)>,logs:Vec<(Row,RetainedLog)>,members:Vec<(Row,ActiveMembers)>});
-fn _256(a:&NodeLife,b:Row)->NodeState{NodeLife::state_at(a,b)}
-fn _257<'s>(a:&'s NodeLife,b:Row)->Option<&'s ActiveMembers>{NodeLife::members_at(a,b)}
-fn _258<'s>(a:&'s NodeLife,b:Row)->Option<&'s RetainedLog>{NodeLife::log_at(a,b)}
+fields!(NodeLife {states:Vec<(timeline_Row,NodeState)>,logs:Vec<(timeline_Row,RetainedLog)>,members:Vec<(timeline_Row,ActiveMembers)>});
+fn _256(a:&NodeLife,b:timeline_Row)->NodeState{NodeLife::state_at(a,b)}
+fn _257<'s>(a:&'s NodeLife,b:timeline_Row)->Option<&'s ActiveMembers>{NodeLife::members_at(a,b)}
+fn _258<'s>(a:&'s NodeLife,b:timeline_Row)->Option<&'s RetainedLog>{NodeLife::log_at(a,b)}
 implements!(NodeLife: Clone+Debug+Default+Auto);
 same!(squall::scenario::NodeOverrides,squall_engine::scenario::NodeOverrides);
 same!(squall::prelude::NodeProgress,squall_engine::system::NodeProgress);
@@ -303,7 +303,7 @@ implements!(Page: Clone+Debug+Auto);
 same!(squall::pairs::Pairs,squall_engine::pairs::Pairs);
 same!(squall::parameters::Parameters,squall_engine::setup::Parameters);
 same!(squall::setup::Parameters,squall_engine::setup::Parameters);
-fields!(Passage {sent:Row,ended:Option<Row>,lost:bool});
+fields!(Passage {sent:timeline_Row,ended:Option<timeline_Row>,lost:bool});
 implements!(Passage: Clone+Copy+Debug+Eq+PartialEq+Auto);
 same!(squall::nemesis::PendingAction,squall_engine::nemesis::PendingAction);
 same!(squall::scenario::PermanentLoss,squall_engine::scenario::PermanentLoss);
@@ -376,7 +376,6 @@ fn _372(a:&str)->RoleName{RoleName::new(a)}
 fn _373<'s>(a:&'s RoleName)->&'s str{RoleName::as_str(a)}
 implements!(RoleName: Clone+Copy+Debug+Display+Eq+Ord+PartialEq+PartialOrd+Auto);
 same!(squall::scenario::RotForm,squall_engine::scenario::RotForm);
-alias!(Row = usize);
 same!(squall::run::RunOptions,squall_engine::run::RunOptions);
 same!(squall::capsule::RunPlan,squall_engine::capsule::RunPlan);
 same!(squall::run_plan::RunPlan,squall_engine::capsule::RunPlan);
@@ -392,13 +391,13 @@ same!(squall::workloads::script::Script,squall_engine::workloads::script::Script
 same!(squall::workloads::script::ScriptConfig,squall_engine::workloads::script::ScriptConfig);
 same!(squall::workloads::scripted::Scripted,squall_engine::workloads::scripted::Scripted);
 same!(squall::scenario::ScriptedOrder,squall_engine::scenario::ScriptedOrder);
-fn _392(a:&Seeds)->u64{Seeds::count(a)}
-fn _393(a:&Seeds,b:u64)->u64{Seeds::at(a,b)}
-fn _394(a:&Seeds,b:usize)->Option<u64>{Seeds::runs(a,b)}
+fn _391(a:&Seeds)->u64{Seeds::count(a)}
+fn _392(a:&Seeds,b:u64)->u64{Seeds::at(a,b)}
+fn _393(a:&Seeds,b:usize)->Option<u64>{Seeds::runs(a,b)}
 implements!(Seeds: Clone+Debug+DeserializeOwned+Eq+JsonSchema+PartialEq+Serialize+Auto);
 variants!(Seeds {Range{first:u64,count:u64},List(Vec<u64>)});
 fields!(Sentence {seq:u64,t:u64,place:String,text:String});
-fn _398<'s>(a:&'s Sentence)->Vec<&'s str>{Sentence::split_parts(a)}
+fn _397<'s>(a:&'s Sentence)->Vec<&'s str>{Sentence::split_parts(a)}
 implements!(Sentence: Clone+Debug+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::ServiceSignal,squall_engine::situations::ServiceSignal);
 same!(squall::situations::ServiceSignal,squall_engine::situations::ServiceSignal);
@@ -434,8 +433,8 @@ same!(squall::run::Steering,squall_engine::run::Steering);
 same!(squall::clock::Stopwatch,squall_engine::clock::Stopwatch);
 same!(squall::kit::Storable,squall_engine::kit::Storable);
 const _:[Strategy;2]=Strategy::ALL;
-const fn _434(a:Strategy)->&'static str{Strategy::about(a)}
-const fn _435(a:Strategy)->&'static str{Strategy::name(a)}
+const fn _433(a:Strategy)->&'static str{Strategy::about(a)}
+const fn _434(a:Strategy)->&'static str{Strategy::name(a)}
 implements!(Strategy: Clone+Copy+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 variants!(Strategy {Random,Branch});
 same!(squall::prelude::Stream,simulator::Stream);
@@ -443,31 +442,29 @@ same!(squall::prelude::Survivors,squall_engine::system::Survivors);
 same!(squall::system::Survivors,squall_engine::system::Survivors);
 same!(squall::panics::Swallowed,squall_engine::panics::Swallowed);
 same!(squall::scenario::Swarm,squall_engine::scenario::Swarm);
-fields!(@['a][] Sweep<'a> {scenarios:&'a [Scenario],seeds:Seeds,bug:Option<&'static PlantedBug>,jobs:usize,time:Option<time_Duration>,max_fail:usize,verify_every:u64,isolation:Option<&'a isolate_Isolation>});
-implements!(@['a][] Sweep<'a>: Clone+Debug+Auto);
 const _:()={struct New<Z>(Z);impl<Z> SweepObserver for New<Z>{fn progress(self:&mut Self,_:&SweepProgress){loop{}}fn found(self:&mut Self,_:&Group){loop{}}fn keep(self:&mut Self,_:&journal_Record){loop{}}fn wait_for(self:&mut Self,_:&[UnfinishedRun]){loop{}}fn leave(self:&mut Self,_:&[UnfinishedRun]){loop{}}}};
 const _:()={struct New<Z>(Z);impl<Z> SweepObserver for New<Z>{fn progress(self:&mut Self,_:&SweepProgress){loop{}}fn found(self:&mut Self,_:&Group){loop{}}}};
-fn _447<Z>(a:&mut Z,b:&Group) where Z:SweepObserver{<Z as SweepObserver>::found(a,b)}
-fn _448<Z>(a:&mut Z,b:&SweepProgress) where Z:SweepObserver{<Z as SweepObserver>::progress(a,b)}
-fn _449<Z>(a:&mut Z,b:&[UnfinishedRun]) where Z:SweepObserver{<Z as SweepObserver>::leave(a,b)}
-fn _450<Z>(a:&mut Z,b:&[UnfinishedRun]) where Z:SweepObserver{<Z as SweepObserver>::wait_for(a,b)}
-fn _451<Z>(a:&mut Z,b:&journal_Record) where Z:SweepObserver{<Z as SweepObserver>::keep(a,b)}
+fn _444<Z>(a:&mut Z,b:&Group) where Z:SweepObserver{<Z as SweepObserver>::found(a,b)}
+fn _445<Z>(a:&mut Z,b:&SweepProgress) where Z:SweepObserver{<Z as SweepObserver>::progress(a,b)}
+fn _446<Z>(a:&mut Z,b:&[UnfinishedRun]) where Z:SweepObserver{<Z as SweepObserver>::leave(a,b)}
+fn _447<Z>(a:&mut Z,b:&[UnfinishedRun]) where Z:SweepObserver{<Z as SweepObserver>::wait_for(a,b)}
+fn _448<Z>(a:&mut Z,b:&journal_Record) where Z:SweepObserver{<Z as SweepObserver>::keep(a,b)}
 implements!(&dyn SweepObserver: Copy);
 fields!(SweepPart {begun:SweepState,took:Option<Took>});
 implements!(SweepPart: Clone+Debug+Auto);
 fields!(SweepProgress {done:u64,total:Option<u64>,failed:u64,elapsed:time_Duration});
 implements!(SweepProgress: Clone+Copy+Debug+Default+Auto);
 fields!(SweepReport {scenarios:Vec<Tally>,groups:Vec<Group>,beyond:Vec<Group>,thin:Vec<Vec<MissedGoal>>,stopped_early:bool,out_of_time:u64,interrupted:bool,wall:time_Duration,cpu:Option<time_Duration>,is_time_whole:bool,scenario_times:Vec<time_Duration>});
-fn _458(a:&SweepReport)->Option<FailureKind>{SweepReport::gravest(a)}
-fn _459(a:&SweepReport)->Took{SweepReport::took(a)}
+fn _455(a:&SweepReport)->Option<FailureKind>{SweepReport::gravest(a)}
+fn _456(a:&SweepReport)->Took{SweepReport::took(a)}
 implements!(SweepReport: Clone+Debug+Default+Auto);
-fn _461(a:&SweepState)->u64{SweepState::failed(a)}
-fn _462(a:&SweepState)->u64{SweepState::runs(a)}
-fn _463(a:&SweepState,b:usize)->bool{SweepState::is_over(a,b)}
-fn _464(a:&mut SweepState,b:journal_Record)->Result<(),Gap>{SweepState::add(a,b)}
-fn _465(a:usize)->SweepState{SweepState::new(a)}
-fn _466<'s>(a:&'s SweepState)->&'s [Group]{SweepState::groups(a)}
-fn _467<'s>(a:&'s SweepState)->&'s [Tally]{SweepState::tallies(a)}
+fn _458(a:&SweepState)->u64{SweepState::failed(a)}
+fn _459(a:&SweepState)->u64{SweepState::runs(a)}
+fn _460(a:&SweepState,b:usize)->bool{SweepState::is_over(a,b)}
+fn _461(a:&mut SweepState,b:journal_Record)->Result<(),Gap>{SweepState::add(a,b)}
+fn _462(a:usize)->SweepState{SweepState::new(a)}
+fn _463<'s>(a:&'s SweepState)->&'s [Group]{SweepState::groups(a)}
+fn _464<'s>(a:&'s SweepState)->&'s [Tally]{SweepState::tallies(a)}
 implements!(SweepState: Clone+Debug+Auto);
 same!(squall::prelude::SyncToken,simulator::SyncToken);
 same!(squall::sweep::Tally,squall_engine::tally::Tally);
@@ -478,26 +475,26 @@ same!(squall::workloads::script::TextScript,squall_engine::workloads::script::Te
 same!(squall::scenario::Thaw,squall_engine::scenario::Thaw);
 same!(squall::clock::ThreadHandle,squall_engine::clock::ThreadHandle);
 same!(squall::clock::ThreadStopwatch,squall_engine::clock::ThreadStopwatch);
-fields!(@['a][] Timeline<'a> {trace:&'a Trace,events:Vec<&'a TraceEvent>,lanes:Vec<Endpoint>,causes:Vec<Option<Row>>;..});
-fn _479<'a>(a:&'a Trace)->Timeline<'a>{<Timeline<'a>>::new(a)}
-fn _480<'a>(a:&Timeline<'a>)->Option<Row>{<Timeline<'a>>::failing(a)}
-fn _481<'a>(a:&Timeline<'a>)->Option<String>{<Timeline<'a>>::cut_short(a)}
-fn _482<'a>(a:&Timeline<'a>)->Option<Violated>{<Timeline<'a>>::violated(a)}
-fn _483<'a>(a:&Timeline<'a>)->bool{<Timeline<'a>>::failed(a)}
-fn _484<'a>(a:&Timeline<'a>)->bool{<Timeline<'a>>::passed(a)}
-fn _485<'a>(a:&Timeline<'a>)->u64{<Timeline<'a>>::end(a)}
-fn _486<'a>(a:&Timeline<'a>)->usize{<Timeline<'a>>::nodes(a)}
-fn _487<'a>(a:&Timeline<'a>,b:&TraceEvent)->Option<usize>{<Timeline<'a>>::lane_of(a,b)}
-fn _488<'a>(a:&Timeline<'a>,b:&TraceEvent)->Option<usize>{<Timeline<'a>>::peer_of(a,b)}
-fn _489<'a>(a:&Timeline<'a>,b:Endpoint)->Option<usize>{<Timeline<'a>>::lane(a,b)}
-fn _490<'i0>(a:&Timeline<'i0>)->Vec<Passage>{<Timeline<'i0>>::passages(a)}
-fn _491<'i0>(a:&Timeline<'i0>,b:usize,c:Row)->Option<serde_json_Value>{<Timeline<'i0>>::state_at(a,b,c)}
+fields!(@['a][] Timeline<'a> {trace:&'a Trace,events:Vec<&'a TraceEvent>,lanes:Vec<Endpoint>,causes:Vec<Option<timeline_Row>>;..});
+fn _476<'a>(a:&'a Trace)->Timeline<'a>{<Timeline<'a>>::new(a)}
+fn _477<'a>(a:&Timeline<'a>)->Option<String>{<Timeline<'a>>::cut_short(a)}
+fn _478<'a>(a:&Timeline<'a>)->Option<Violated>{<Timeline<'a>>::violated(a)}
+fn _479<'a>(a:&Timeline<'a>)->Option<timeline_Row>{<Timeline<'a>>::failing(a)}
+fn _480<'a>(a:&Timeline<'a>)->bool{<Timeline<'a>>::failed(a)}
+fn _481<'a>(a:&Timeline<'a>)->bool{<Timeline<'a>>::passed(a)}
+fn _482<'a>(a:&Timeline<'a>)->u64{<Timeline<'a>>::end(a)}
+fn _483<'a>(a:&Timeline<'a>)->usize{<Timeline<'a>>::nodes(a)}
+fn _484<'a>(a:&Timeline<'a>,b:&TraceEvent)->Option<usize>{<Timeline<'a>>::lane_of(a,b)}
+fn _485<'a>(a:&Timeline<'a>,b:&TraceEvent)->Option<usize>{<Timeline<'a>>::peer_of(a,b)}
+fn _486<'a>(a:&Timeline<'a>,b:Endpoint)->Option<usize>{<Timeline<'a>>::lane(a,b)}
+fn _487<'i0>(a:&Timeline<'i0>)->Vec<Passage>{<Timeline<'i0>>::passages(a)}
+fn _488<'i0>(a:&Timeline<'i0>,b:usize,c:timeline_Row)->Option<serde_json_Value>{<Timeline<'i0>>::state_at(a,b,c)}
 implements!(@['a][] Timeline<'a>: Debug+Auto);
 same!(squall::prelude::Timers,squall_engine::timers::Timers);
 same!(squall::timers::Timers,squall_engine::timers::Timers);
 fields!(Took {wall_ms:u64,cpu_ms:Option<u64>,is_whole:bool});
 implements!(Took: Clone+Copy+Debug+Default+DeserializeOwned+JsonSchema+Serialize+Auto);
-fields!(TracedOperation {lane:usize,process:u32,call:Row,returned:Option<Row>,asked:String,answer:String,outcome:OperationStatus,point:Option<(u32,u64)>,part:RefusalRole});
+fields!(TracedOperation {lane:usize,process:u32,call:timeline_Row,returned:Option<timeline_Row>,asked:String,answer:String,outcome:OperationStatus,point:Option<(u32,u64)>,part:RefusalRole});
 implements!(TracedOperation: Clone+Debug+Eq+PartialEq+Auto);
 fields!(Trial {first_seed:u64,runs:u64,events:u64,cpu_us:u64,found:Option<bugs_Finding>});
 implements!(Trial: Clone+Debug+DeserializeOwned+PartialEq+Serialize+Auto);
@@ -523,7 +520,7 @@ same!(squall::scenario::Workload,squall_engine::scenario::Workload);
 same!(squall::setup::WorldInputs,squall_engine::setup::WorldInputs);
 same!(squall::workloads::WorldOf,squall_engine::workloads::WorldOf);
 fields!(bugs_Finding {scenario:String,seed:u64,steered:bool,kind:FailureKind,property:String,signature:String});
-fn _523(a:&bugs_Finding)->bool{bugs_Finding::is_conformance(a)}
+fn _520(a:&bugs_Finding)->bool{bugs_Finding::is_conformance(a)}
 implements!(bugs_Finding: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 fields!(campaign_Batch {scenario:String,set:Vec<(String,String)>,first:u64,runs:u64,took:Took,came:journal_Record});
 implements!(campaign_Batch: Clone+Debug+DeserializeOwned+Serialize+Auto);
@@ -533,16 +530,16 @@ same!(squall::capsule::Outcome,squall_engine::capsule::Outcome);
 same!(squall::workloads::client::Client,squall_engine::workloads::client::Client);
 fields!(explain_Change {path:String,before:Option<serde_json_Value>,after:Option<serde_json_Value>;..});
 implements!(explain_Change: Clone+Debug+Eq+From<StateChange>+PartialEq+Serialize+Auto);
-fn _533(a:Candidate)->explore_Batch{explore_Batch::of(a)}
-fn _534(a:explore_Batch,b:&Scenario,c:RunOptions)->Vec<CandidateOutcome>{explore_Batch::run(a,b,c)}
-fn _535(a:explore_Batch,b:u64)->explore_Batch{explore_Batch::at_most(a,b)}
-fn _536<'s>(a:&'s explore_Batch)->&'s Candidate{explore_Batch::first(a)}
+fn _530(a:Candidate)->explore_Batch{explore_Batch::of(a)}
+fn _531(a:explore_Batch,b:&Scenario,c:RunOptions)->Vec<CandidateOutcome>{explore_Batch::run(a,b,c)}
+fn _532(a:explore_Batch,b:u64)->explore_Batch{explore_Batch::at_most(a,b)}
+fn _533<'s>(a:&'s explore_Batch)->&'s Candidate{explore_Batch::first(a)}
 implements!(explore_Batch: Clone+Debug+Auto);
-fn _538<'a>(a:&'a [Scenario],b:Strategy,c:u64)->explore_Search<'a>{<explore_Search<'a>>::new(a,b,c)}
-fn _539<'a>(a:&explore_Search<'a>)->usize{<explore_Search<'a>>::seen(a)}
-fn _540<'a>(a:&mut explore_Search<'a>)->explore_Batch{<explore_Search<'a>>::propose(a)}
-fn _541<'a>(a:&mut explore_Search<'a>,b:&CandidateOutcome){<explore_Search<'a>>::learn(a,b)}
-fn _542<'a>(a:explore_Search<'a>,b:Option<u64>)->explore_Search<'a>{<explore_Search<'a>>::steering_after(a,b)}
+fn _535<'a>(a:&'a [Scenario],b:Strategy,c:u64)->explore_Search<'a>{<explore_Search<'a>>::new(a,b,c)}
+fn _536<'a>(a:&explore_Search<'a>)->usize{<explore_Search<'a>>::seen(a)}
+fn _537<'a>(a:&mut explore_Search<'a>)->explore_Batch{<explore_Search<'a>>::propose(a)}
+fn _538<'a>(a:&mut explore_Search<'a>,b:&CandidateOutcome){<explore_Search<'a>>::learn(a,b)}
+fn _539<'a>(a:explore_Search<'a>,b:Option<u64>)->explore_Search<'a>{<explore_Search<'a>>::steering_after(a,b)}
 implements!(@['a][] explore_Search<'a>: Clone+Debug+Auto);
 implements!(export_Format: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(export_Format {Perfetto,Shiviz,Jsonl,Csv,Edn,Mermaid});
@@ -552,9 +549,9 @@ implements!(isolate_Isolation: Clone+Debug+Auto);
 const _:isolate_Limits=isolate_Limits::DEFAULT;
 fields!(isolate_Limits {time:time_Duration,memory:u64});
 implements!(isolate_Limits: Clone+Copy+Debug+DeserializeOwned+Display+Eq+JsonSchema+PartialEq+Serialize+Auto);
-fn _552(a:&SweepReport)->journal_Record{journal_Record::of(a)}
-fn _553(a:&journal_Record)->bool{journal_Record::is_finding(a)}
-fn _554(a:journal_Record)->journal_Record{journal_Record::without_unknown_counters(a)}
+fn _549(a:&SweepReport)->journal_Record{journal_Record::of(a)}
+fn _550(a:&journal_Record)->bool{journal_Record::is_finding(a)}
+fn _551(a:journal_Record)->journal_Record{journal_Record::without_unknown_counters(a)}
 implements!(journal_Record: Clone+Debug+DeserializeOwned+JsonSchema+Serialize+Auto);
 variants!(journal_Record {Progressed(Progressed),Early(Box<Early>),End(Took)});
 same!(squall::kit::Change,squall_engine::kit::Change);
@@ -598,104 +595,104 @@ same!(squall::prelude::NodeId,simulator::NodeId);
 same!(squall::prelude::Payload,simulator::Payload);
 same!(squall::prelude::Time,simulator::Time);
 const _:&str=squall::TOOL;
-fn _598(){squall::atomic_file::abandon()}
-fn _599(a:&Path)->io_Result<()>{squall::atomic_file::create_folder(a)}
-fn _600(a:fault_Call)->io_Result<()>{squall::atomic_file::fault::gate(a)}
-fn _601(a:fault_Call,b:&[u8])->io_Result<&[u8]>{squall::atomic_file::fault::gate_write(a,b)}
-fn _602()->bool{squall::atomic_file::fault::has_struck()}
-fn _603(a:Injected){squall::atomic_file::fault::inject(a)}
-fn _604(a:&Path)->io_Result<()>{squall::atomic_file::remove(a)}
-fn _605(a:&Path,b:&Path)->io_Result<()>{squall::atomic_file::rename(a,b)}
-fn _606(a:&Path,b:&[u8])->io_Result<PathBuf>{squall::atomic_file::write(a,b)}
-fn _607(a:&Path,b:&[u8])->io_Result<()>{squall::atomic_file::write_new(a,b)}
+fn _595(){squall::atomic_file::abandon()}
+fn _596(a:&Path)->io_Result<()>{squall::atomic_file::create_folder(a)}
+fn _597(a:fault_Call)->io_Result<()>{squall::atomic_file::fault::gate(a)}
+fn _598(a:fault_Call,b:&[u8])->io_Result<&[u8]>{squall::atomic_file::fault::gate_write(a,b)}
+fn _599()->bool{squall::atomic_file::fault::has_struck()}
+fn _600(a:Injected){squall::atomic_file::fault::inject(a)}
+fn _601(a:&Path)->io_Result<()>{squall::atomic_file::remove(a)}
+fn _602(a:&Path,b:&Path)->io_Result<()>{squall::atomic_file::rename(a,b)}
+fn _603(a:&Path,b:&[u8])->io_Result<PathBuf>{squall::atomic_file::write(a,b)}
+fn _604(a:&Path,b:&[u8])->io_Result<()>{squall::atomic_file::write_new(a,b)}
 const _:&[Ablation]=squall::bugs::ABLATIONS;
 const _:u64=squall::bugs::RANGE;
-fn _610(a:&Plan<'_>,b:&AtomicBool,c:impl FnMut(TrialProgress))->Vec<BugReport>{squall::bugs::measure(a,b,c)}
-fn _611<'a>(a:impl IntoIterator<Item=&'a BugReport>)->Option<Quantile>{squall::bugs::median_of_medians(a)}
-fn _612(a:&Plan<'_>,b:&[FinishedTrial],c:&AtomicBool,d:impl FnMut(TrialProgress,Option<&FinishedTrial>))->Vec<BugReport>{squall::bugs::resume(a,b,c,d)}
-fn _613(a:&Plan<'_>,b:&[FinishedTrial],c:&AtomicBool,d:impl FnMut(TrialProgress,Option<&FinishedTrial>,Option<&Failure>),e:impl FnMut(&bugs_Finding))->Vec<BugReport>{squall::bugs::resume_in_full(a,b,c,d,e)}
-fn _614(a:&[Share])->Option<usize>{squall::campaign::choice::next(a)}
-fn _615(a:&Ledger,b:&str)->Vec<Reason>{squall::campaign::choice::reasons(a,b)}
+fn _607(a:&Plan<'_>,b:&AtomicBool,c:impl FnMut(TrialProgress))->Vec<BugReport>{squall::bugs::measure(a,b,c)}
+fn _608<'a>(a:impl IntoIterator<Item=&'a BugReport>)->Option<Quantile>{squall::bugs::median_of_medians(a)}
+fn _609(a:&Plan<'_>,b:&[FinishedTrial],c:&AtomicBool,d:impl FnMut(TrialProgress,Option<&FinishedTrial>))->Vec<BugReport>{squall::bugs::resume(a,b,c,d)}
+fn _610(a:&Plan<'_>,b:&[FinishedTrial],c:&AtomicBool,d:impl FnMut(TrialProgress,Option<&FinishedTrial>,Option<&Failure>),e:impl FnMut(&bugs_Finding))->Vec<BugReport>{squall::bugs::resume_in_full(a,b,c,d,e)}
+fn _611(a:&[Share])->Option<usize>{squall::campaign::choice::next(a)}
+fn _612(a:&Ledger,b:&str)->Vec<Reason>{squall::campaign::choice::reasons(a,b)}
 const _:usize=squall::capsule::BYTES_MAX;
 const _:usize=squall::capsule::FAULTS_MAX;
 const _:&str=squall::capsule::SCHEMA;
-fn _619(a:&Capsule,b:RunOptions)->(Comparison,RunReport){squall::capsule::compare(a,b)}
-fn _620(a:&Capsule,b:RunOptions,c:Option<Box<dyn TraceSink>>)->(Comparison,RunReport){squall::capsule::compare_recorded(a,b,c)}
-fn _621(a:&FaultAction)->bool{squall::capsule::ends_a_fault(a)}
-fn _622()->serde_json_Value{squall::capsule::json_schema()}
-fn _623(a:&Capsule,b:&Path)->String{squall::capsule::to_rust_test(a,b)}
-fn _624(a:&Capsule)->String{squall::capsule::to_scenario(a)}
+fn _616(a:&Capsule,b:RunOptions)->(Comparison,RunReport){squall::capsule::compare(a,b)}
+fn _617(a:&Capsule,b:RunOptions,c:Option<Box<dyn TraceSink>>)->(Comparison,RunReport){squall::capsule::compare_recorded(a,b,c)}
+fn _618(a:&FaultAction)->bool{squall::capsule::ends_a_fault(a)}
+fn _619()->serde_json_Value{squall::capsule::json_schema()}
+fn _620(a:&Capsule,b:&Path)->String{squall::capsule::to_rust_test(a,b)}
+fn _621(a:&Capsule)->String{squall::capsule::to_scenario(a)}
 const _:time_Duration=squall::clock::SAMPLE_MAX;
 const _:u32=squall::clock::SLEEP_DISCOUNT;
-fn _627(a:u32)->Option<time_Duration>{squall::clock::cpu_time_of(a)}
-fn _628()->u64{squall::clock::fresh_seed()}
-fn _629(a:u32)->Option<bool>{squall::clock::is_asleep(a)}
-fn _630()->String{squall::clock::now()}
-fn _631(a:NaiveTime)->time_Duration{squall::clock::until(a)}
+fn _624(a:u32)->Option<time_Duration>{squall::clock::cpu_time_of(a)}
+fn _625()->u64{squall::clock::fresh_seed()}
+fn _626(a:u32)->Option<bool>{squall::clock::is_asleep(a)}
+fn _627()->String{squall::clock::now()}
+fn _628(a:NaiveTime)->time_Duration{squall::clock::until(a)}
 const _:u64=squall::expectation::ACCIDENT;
-fn _633(a:&Scenario,b:&Tally)->Coverage{squall::expectation::coverage(a,b)}
-fn _634(a:&Scenario)->Vec<RatedGoal>{squall::expectation::due(a)}
-fn _635(a:&Scenario,b:Option<Failure>)->Option<Failure>{squall::expectation::judged(a,b)}
-fn _636(a:Rate)->u64{squall::expectation::runs_needed(a)}
-fn _637(a:&Scenario)->BTreeSet<&'static str>{squall::expectation::tags(a)}
+fn _630(a:&Scenario,b:&Tally)->Coverage{squall::expectation::coverage(a,b)}
+fn _631(a:&Scenario)->Vec<RatedGoal>{squall::expectation::due(a)}
+fn _632(a:&Scenario,b:Option<Failure>)->Option<Failure>{squall::expectation::judged(a,b)}
+fn _633(a:Rate)->u64{squall::expectation::runs_needed(a)}
+fn _634(a:&Scenario)->BTreeSet<&'static str>{squall::expectation::tags(a)}
 const _:usize=squall::explain::LINES;
-fn _639(a:&Timeline<'_>,b:u64,c:u64)->Vec<Sentence>{squall::explain::between(a,b,c)}
-fn _640(a:&Timeline<'_>,b:&Explanation)->Reported{squall::explain::collect_reported(a,b)}
-fn _641(a:&Timeline<'_>,b:Question)->Result<Explanation,NoSuchEvent>{squall::explain::explain(a,b)}
-fn _642(a:&Timeline<'_>,b:Question,c:usize)->Result<(Explanation,Reported),NoSuchEvent>{squall::explain::explain_within(a,b,c)}
-fn _643(a:&Timeline<'_>)->Option<u64>{squall::explain::failed_at(a)}
-fn _644(a:u64)->String{squall::explain::span(a)}
-fn _645(a:&Timeline<'_>,b:u64)->Result<(Vec<Sentence>,bool),NoSuchEvent>{squall::explain::why(a,b)}
-fn _646(a:&Exploration<'_>,b:&AtomicBool,c:impl FnMut(ExplorationProgress,&[ExplorationFailure]))->ExplorationReport{squall::explore::explore(a,b,c)}
-fn _647(a:&Exploration<'_>,b:&AtomicBool,c:impl FnMut(ExplorationProgress,&[ExplorationFailure]))->EndedExploration{squall::explore::explore_in_full(a,b,c)}
-fn _648(a:&mut dyn Write)->io_Result<()>{squall::export::csv_head(a)}
-fn _649(a:&TraceEvent,b:&mut dyn Write)->io_Result<()>{squall::export::csv_line(a,b)}
-fn _650(a:&Trace,b:export_Format,c:Option<&str>,d:&mut dyn Write)->Result<(),ExportError>{squall::export::write(a,b,c,d)}
-fn _651(a:&str,b:&str)->Option<&'static str>{squall::features::exclusion(a,b)}
-fn _652(a:&[&str])->Option<&'static str>{squall::features::triple_exclusion(a)}
+fn _636(a:&Timeline<'_>,b:u64,c:u64)->Vec<Sentence>{squall::explain::between(a,b,c)}
+fn _637(a:&Timeline<'_>,b:&Explanation)->Reported{squall::explain::collect_reported(a,b)}
+fn _638(a:&Timeline<'_>,b:Question)->Result<Explanation,NoSuchEvent>{squall::explain::explain(a,b)}
+fn _639(a:&Timeline<'_>,b:Question,c:usize)->Result<(Explanation,Reported),NoSuchEvent>{squall::explain::explain_within(a,b,c)}
+fn _640(a:&Timeline<'_>)->Option<u64>{squall::explain::failed_at(a)}
+fn _641(a:u64)->String{squall::explain::span(a)}
+fn _642(a:&Timeline<'_>,b:u64)->Result<(Vec<Sentence>,bool),NoSuchEvent>{squall::explain::why(a,b)}
+fn _643(a:&Exploration<'_>,b:&AtomicBool,c:impl FnMut(ExplorationProgress,&[ExplorationFailure]))->ExplorationReport{squall::explore::explore(a,b,c)}
+fn _644(a:&Exploration<'_>,b:&AtomicBool,c:impl FnMut(ExplorationProgress,&[ExplorationFailure]))->EndedExploration{squall::explore::explore_in_full(a,b,c)}
+fn _645(a:&mut dyn Write)->io_Result<()>{squall::export::csv_head(a)}
+fn _646(a:&TraceEvent,b:&mut dyn Write)->io_Result<()>{squall::export::csv_line(a,b)}
+fn _647(a:&Trace,b:export_Format,c:Option<&str>,d:&mut dyn Write)->Result<(),ExportError>{squall::export::write(a,b,c,d)}
+fn _648(a:&str,b:&str)->Option<&'static str>{squall::features::exclusion(a,b)}
+fn _649(a:&[&str])->Option<&'static str>{squall::features::triple_exclusion(a)}
 const _:Setting=squall::kit::SNAPSHOT_EVERY;
-fn _654(a:&system_Cluster<'_>)->Assumptions{squall::kit::assume_peers(a)}
-fn _655<P>(a:&BTreeSet<simulator_NodeId>,b:&Survivors<'_,P>,c:(&BTreeSet<Vec<u16>>,&[operation_Operation]),d:impl Fn(&P)->Vec<logbook_Members>)->bool where P:Process{squall::kit::can_lose::<P>(a,b,c,d)}
-fn _656<T>(a:&[u8])->T where T:de_DeserializeOwned{squall::kit::decode::<T>(a)}
-fn _657(a:&impl Serialize)->Vec<u8>{squall::kit::encode(a)}
-fn _658<T>(a:Result<T,impl Display>,b:&str)->T{squall::kit::require::<T>(a,b)}
-fn _659()->Vec<(&'static str,&'static str)>{squall::kit::scenarios_with_peers()}
-const fn _660(a:FaultClass)->&'static str{squall::knobs::knobs(a)}
+fn _651(a:&system_Cluster<'_>)->Assumptions{squall::kit::assume_peers(a)}
+fn _652<P>(a:&BTreeSet<simulator_NodeId>,b:&Survivors<'_,P>,c:(&BTreeSet<Vec<u16>>,&[operation_Operation]),d:impl Fn(&P)->Vec<logbook_Members>)->bool where P:Process{squall::kit::can_lose::<P>(a,b,c,d)}
+fn _653<T>(a:&[u8])->T where T:de_DeserializeOwned{squall::kit::decode::<T>(a)}
+fn _654(a:&impl Serialize)->Vec<u8>{squall::kit::encode(a)}
+fn _655<T>(a:Result<T,impl Display>,b:&str)->T{squall::kit::require::<T>(a,b)}
+fn _656()->Vec<(&'static str,&'static str)>{squall::kit::scenarios_with_peers()}
+const fn _657(a:FaultClass)->&'static str{squall::knobs::knobs(a)}
 const _:[&str;13]=squall::logbook::PROPERTIES;
-fn _662(a:&[u8],b:u64)->u64{squall::logbook::digest(a,b)}
-fn _663(a:&Scenario,b:&Parameters,c:u64)->Vec<(PlannedFault,Option<FaultOrigin>)>{squall::nemesis::attributed(a,b,c)}
-fn _664(a:&Scenario,b:&Parameters,c:u64)->Vec<PlannedFault>{squall::nemesis::plan(a,b,c)}
+fn _659(a:&[u8],b:u64)->u64{squall::logbook::digest(a,b)}
+fn _660(a:&Scenario,b:&Parameters,c:u64)->Vec<(PlannedFault,Option<FaultOrigin>)>{squall::nemesis::attributed(a,b,c)}
+fn _661(a:&Scenario,b:&Parameters,c:u64)->Vec<PlannedFault>{squall::nemesis::plan(a,b,c)}
 const _:i64=squall::operation::objects::ACCOUNTS;
 const _:i64=squall::operation::objects::OPENING_BALANCE;
 const _:&str=squall::panics::HARNESS;
 const _:&str=squall::panics::PANIC;
-fn _669<T>(a:impl FnOnce()->T)->Result<T,Box<Failure>>{squall::panics::caught::<T>(a)}
-fn _670(a:&Failure)->Option<String>{squall::panics::find_backtrace(a)}
-fn _671(a:&str)->Cow<'_,str>{squall::plain::block(a)}
-fn _672(a:&str)->Cow<'_,str>{squall::plain::line(a)}
-fn _673(a:&str)->String{squall::plain::output(a)}
+fn _666<T>(a:impl FnOnce()->T)->Result<T,Box<Failure>>{squall::panics::caught::<T>(a)}
+fn _667(a:&Failure)->Option<String>{squall::panics::find_backtrace(a)}
+fn _668(a:&str)->Cow<'_,str>{squall::plain::block(a)}
+fn _669(a:&str)->Cow<'_,str>{squall::plain::line(a)}
+fn _670(a:&str)->String{squall::plain::output(a)}
 const _:i64=squall::prelude::objects::ACCOUNTS;
 const _:i64=squall::prelude::objects::OPENING_BALANCE;
-fn _676()->Option<String>{squall::program::host()}
-fn _677()->&'static str{squall::program::name()}
+fn _673()->Option<String>{squall::program::host()}
+fn _674()->&'static str{squall::program::name()}
 const _:&str=squall::recovery::RECOVERS;
-fn _679<S>(a:&S,b:&WorldOf<S>,c:&[FaultAction])->Vec<FaultAction> where S:system_System{squall::recovery::affordable::<S>(a,b,c)}
-fn _680<S>(a:&S,b:&WorldOf<S>,c:&[simulator_NodeId],d:PermanentLoss,e:u64)->Vec<FaultAction> where S:system_System{squall::recovery::losses::<S>(a,b,c,d,e)}
-fn _681<S>(a:&S,b:&WorldOf<S>,c:&BTreeSet<simulator_NodeId>,d:&Scenario,e:(Milestone,simulator_Time,simulator_Time))->Failure where S:system_System{squall::recovery::why_not::<S>(a,b,c,d,e)}
-fn _682<S>(a:S)->&'static Info where S:system_System{squall::register::<S>(a)}
+fn _676<S>(a:&S,b:&WorldOf<S>,c:&[FaultAction])->Vec<FaultAction> where S:system_System{squall::recovery::affordable::<S>(a,b,c)}
+fn _677<S>(a:&S,b:&WorldOf<S>,c:&[simulator_NodeId],d:PermanentLoss,e:u64)->Vec<FaultAction> where S:system_System{squall::recovery::losses::<S>(a,b,c,d,e)}
+fn _678<S>(a:&S,b:&WorldOf<S>,c:&BTreeSet<simulator_NodeId>,d:&Scenario,e:(Milestone,simulator_Time,simulator_Time))->Failure where S:system_System{squall::recovery::why_not::<S>(a,b,c,d,e)}
+fn _679<S>(a:S)->&'static Info where S:system_System{squall::register::<S>(a)}
 const _:&str=squall::run::LINEARIZABLE;
 const _:&str=squall::run::MUST_NOT_HAPPEN;
-fn _685(a:&Scenario,b:u64,c:RunOptions)->RunReport{squall::run::guarded(a,b,c)}
-fn _686(a:&Scenario,b:u64,c:RunOptions,d:Option<Box<dyn TraceSink>>)->(RunReport,Vec<Deviation>){squall::run::guarded_with_deviations(a,b,c,d)}
-fn _687(a:&Scenario,b:u64,c:RunOptions,d:Option<Box<dyn TraceSink>>)->RunReport{squall::run::guarded_with_sink(a,b,c,d)}
-fn _688<S>(a:S)->&'static Info where S:system_System{squall::run::register::<S>(a)}
-fn _689(a:&Scenario,b:u64,c:RunOptions)->RunReport{squall::run::run(a,b,c)}
-fn _690(a:&Scenario,b:u64,c:RunOptions,d:&[Branch])->RunReport{squall::run::run_branched(a,b,c,d)}
-fn _691(a:&Scenario,b:u64,c:RunOptions,d:(&[Branch],&[Branch]))->Vec<RunReport>{squall::run::run_futures(a,b,c,d)}
-fn _692(a:&Scenario,b:u64,c:RunOptions,d:Steering<'_>)->RunReport{squall::run::run_steered(a,b,c,d)}
-fn _693(a:&Scenario,b:u64,c:&RunPlan,d:&DecisionSource,e:(RunOptions,Option<Box<dyn TraceSink>>))->Result<RunReport,simulator_ConfigError>{squall::run::run_with_plan(a,b,c,d,e)}
+fn _682(a:&Scenario,b:u64,c:RunOptions)->RunReport{squall::run::guarded(a,b,c)}
+fn _683(a:&Scenario,b:u64,c:RunOptions,d:Option<Box<dyn TraceSink>>)->(RunReport,Vec<Deviation>){squall::run::guarded_with_deviations(a,b,c,d)}
+fn _684(a:&Scenario,b:u64,c:RunOptions,d:Option<Box<dyn TraceSink>>)->RunReport{squall::run::guarded_with_sink(a,b,c,d)}
+fn _685<S>(a:S)->&'static Info where S:system_System{squall::run::register::<S>(a)}
+fn _686(a:&Scenario,b:u64,c:RunOptions)->RunReport{squall::run::run(a,b,c)}
+fn _687(a:&Scenario,b:u64,c:RunOptions,d:&[Branch])->RunReport{squall::run::run_branched(a,b,c,d)}
+fn _688(a:&Scenario,b:u64,c:RunOptions,d:(&[Branch],&[Branch]))->Vec<RunReport>{squall::run::run_futures(a,b,c,d)}
+fn _689(a:&Scenario,b:u64,c:RunOptions,d:Steering<'_>)->RunReport{squall::run::run_steered(a,b,c,d)}
+fn _690(a:&Scenario,b:u64,c:&RunPlan,d:&DecisionSource,e:(RunOptions,Option<Box<dyn TraceSink>>))->Result<RunReport,simulator_ConfigError>{squall::run::run_with_plan(a,b,c,d,e)}
 const _:usize=squall::run_plan::FAULTS_MAX;
-fn _695(a:&FaultAction)->bool{squall::run_plan::ends_a_fault(a)}
+fn _692(a:&FaultAction)->bool{squall::run_plan::ends_a_fault(a)}
 const _:[&str;5]=squall::scenario::CLUSTER_KEYS;
 const _:&[(&str,&str)]=squall::scenario::FOR_ANY_SYSTEM;
 const _:usize=squall::scenario::MAX_CHOICES;
@@ -704,10 +701,10 @@ const _:u32=squall::scenario::MAX_NODES;
 const _:usize=squall::scenario::MAX_ORDERS;
 const _:usize=squall::scenario::MAX_TEXT;
 const _:&str=squall::scenario::SCHEMA;
-fn _704(a:&Scenario)->Vec<Warning>{squall::scenario::find_warnings(a)}
-fn _705(a:&Scenario)->Vec<Ineffective>{squall::scenario::idle(a)}
-fn _706(a:&KnownNames)->serde_json_Value{squall::scenario::json_schema(a)}
-fn _707(a:&KnownNames)->Vec<SchemaKey>{squall::scenario::keys(a)}
+fn _701(a:&Scenario)->Vec<Warning>{squall::scenario::find_warnings(a)}
+fn _702(a:&Scenario)->Vec<Ineffective>{squall::scenario::idle(a)}
+fn _703(a:&KnownNames)->serde_json_Value{squall::scenario::json_schema(a)}
+fn _704(a:&KnownNames)->Vec<SchemaKey>{squall::scenario::keys(a)}
 const _:&[Setting]=squall::scenario::log::ALL;
 const _:Setting=squall::scenario::log::CHECK_QUORUM;
 const _:Setting=squall::scenario::log::CODEC;
@@ -723,52 +720,54 @@ const _:Setting=squall::scenario::log::QUIESCE;
 const _:Setting=squall::scenario::log::SNAPSHOT_CHUNK;
 const _:Setting=squall::scenario::log::SNAPSHOT_TAIL;
 const _:Setting=squall::scenario::log::SNAPSHOT_THRESHOLD;
-fn _723<'a>(a:&str,b:&[&'a str])->Option<&'a str>{squall::scenario::nearest(a,b)}
-fn _724(a:&str,b:&str,c:&[(String,String)],d:&KnownNames)->Result<Scenario,ScenarioError>{squall::scenario::parse(a,b,c,d)}
-fn _725(a:&Scenario,b:Option<&RunPlan>)->Option<Flips>{squall::setup::flips(a,b)}
-fn _726(a:&Scenario)->NetworkConfig{squall::setup::network(a)}
-fn _727<S>(a:&'static S,b:(&Scenario,&Parameters),c:Vec<PlannedFault>,d:WorldInputs<'_>,e:Option<Box<dyn TraceSink>>)->Result<WorldOf<S>,simulator_ConfigError> where S:system_System{squall::setup::world::<S>(a,b,c,d,e)}
-fn _728(a:&Capsule,b:&shrink_Options,c:&AtomicBool,d:&mut dyn ShrinkObserver)->Result<Shrunk,ShrinkError>{squall::shrink::shrink(a,b,c,d)}
-fn _729(){let _:&[_]=squall::swarm::CLASSES;}
-fn _730(a:&Scenario,b:&Scenario)->Vec<String>{squall::swarm::difference(a,b)}
-fn _731(a:&Scenario,b:u64)->Result<Cow<'_,Scenario>,ScenarioError>{squall::swarm::resolve(a,b)}
-fn _732(a:impl FnMut()->Option<String>+Send+'static,b:impl FnOnce(Box<dyn TraceSink>))->Option<String>{squall::sweep::divergence::of_run(a,b)}
-fn _733(a:impl FnOnce(Box<dyn TraceSink>)+Send,b:impl FnOnce(Box<dyn TraceSink>))->Option<String>{squall::sweep::divergence::of_runs(a,b)}
+fn _720<'a>(a:&str,b:&[&'a str])->Option<&'a str>{squall::scenario::nearest(a,b)}
+fn _721(a:&str,b:&str,c:&[(String,String)],d:&KnownNames)->Result<Scenario,ScenarioError>{squall::scenario::parse(a,b,c,d)}
+fn _722(a:&Scenario,b:Option<&RunPlan>)->Option<Flips>{squall::setup::flips(a,b)}
+fn _723(a:&Scenario)->NetworkConfig{squall::setup::network(a)}
+fn _724<S>(a:&'static S,b:(&Scenario,&Parameters),c:Vec<PlannedFault>,d:WorldInputs<'_>,e:Option<Box<dyn TraceSink>>)->Result<WorldOf<S>,simulator_ConfigError> where S:system_System{squall::setup::world::<S>(a,b,c,d,e)}
+fn _725(a:&Capsule,b:&shrink_Options,c:&AtomicBool,d:&mut dyn ShrinkObserver)->Result<Shrunk,ShrinkError>{squall::shrink::shrink(a,b,c,d)}
+fn _726(){let _:&[_]=squall::swarm::CLASSES;}
+fn _727(a:&Scenario,b:&Scenario)->Vec<String>{squall::swarm::difference(a,b)}
+fn _728(a:&Scenario,b:u64)->Result<Cow<'_,Scenario>,ScenarioError>{squall::swarm::resolve(a,b)}
+fn _729(a:impl FnMut()->Option<String>+Send+'static,b:impl FnOnce(Box<dyn TraceSink>))->Option<String>{squall::sweep::divergence::of_run(a,b)}
+fn _730(a:impl FnOnce(Box<dyn TraceSink>)+Send,b:impl FnOnce(Box<dyn TraceSink>))->Option<String>{squall::sweep::divergence::of_runs(a,b)}
 const _:&str=squall::sweep::isolate::NOT_STARTED;
 const _:&str=squall::sweep::isolate::PROCESS;
-fn _736(a:&Sweep<'_>)->Option<Failure>{squall::sweep::isolate::one(a)}
-fn _737(a:&Sweep<'_>,b:impl BufRead+Send,c:impl Write+Send)->io_Result<()>{squall::sweep::isolate::work(a,b,c)}
-fn _738(a:&[Scenario],b:Vec<(usize,SweepReport)>)->SweepReport{squall::sweep::merge::in_turn(a,b)}
-fn _739(a:&Sweep<'_>,b:SweepState,c:&AtomicBool,d:&mut dyn SweepObserver)->SweepReport{squall::sweep::resume(a,b,c,d)}
-fn _740(a:&Sweep<'_>,b:&AtomicBool,c:&mut dyn SweepObserver)->SweepReport{squall::sweep::sweep(a,b,c)}
+fn _733(a:&sweep_Sweep<'_>)->Option<Failure>{squall::sweep::isolate::one(a)}
+fn _734(a:&sweep_Sweep<'_>,b:impl BufRead+Send,c:impl Write+Send)->io_Result<()>{squall::sweep::isolate::work(a,b,c)}
+fn _735(a:&[Scenario],b:Vec<(usize,SweepReport)>)->SweepReport{squall::sweep::merge::in_turn(a,b)}
+fn _736(a:&sweep_Sweep<'_>,b:SweepState,c:&AtomicBool,d:&mut dyn SweepObserver)->SweepReport{squall::sweep::resume(a,b,c,d)}
+fn _737(a:&sweep_Sweep<'_>,b:&AtomicBool,c:&mut dyn SweepObserver)->SweepReport{squall::sweep::sweep(a,b,c)}
 const _:u32=squall::system::SHARE_MAX;
-fn _742()->Vec<&'static Info>{squall::system::all()}
-fn _743()->&'static Info{squall::system::default()}
-fn _744(a:&str)->Result<&'static Info,UnknownSystem>{squall::system::find(a)}
-fn _745(a:&Scenario)->&'static Info{squall::system::of(a)}
-fn _746<S>(a:&S)->&'static Info where S:system_System{squall::system::register::<S>(a)}
+fn _739()->Vec<&'static Info>{squall::system::all()}
+fn _740()->&'static Info{squall::system::default()}
+fn _741(a:&str)->Result<&'static Info,UnknownSystem>{squall::system::find(a)}
+fn _742(a:&Scenario)->&'static Info{squall::system::of(a)}
+fn _743<S>(a:&S)->&'static Info where S:system_System{squall::system::register::<S>(a)}
 const _:[u64;9]=squall::tally::RECOVERY_BOUNDS;
-fn _748(a:&TraceFooter,b:Option<u64>)->Option<String>{squall::timeline::cut_short(a,b)}
-fn _749(a:&Timeline<'_>)->Vec<Band>{squall::timeline::faults::bands(a)}
-fn _750(a:&Timeline<'_>)->Option<History>{squall::timeline::operations::history(a)}
-fn _751(a:&Timeline<'_>)->Operations{squall::timeline::operations::operations(a)}
-fn _752(a:&TraceEvent)->Option<Endpoint>{squall::timeline::place(a)}
-fn _753(a:u64)->String{squall::timeline::seconds(a)}
-fn _754(a:&Timeline<'_>)->Vec<NodeLife>{squall::timeline::state::lives(a)}
-fn _755(a:&RetainedLog,b:u64)->Option<u64>{squall::timeline::state::term_at(a,b)}
+fn _745(a:&TraceFooter,b:Option<u64>)->Option<String>{squall::timeline::cut_short(a,b)}
+fn _746(a:&Timeline<'_>)->Vec<Band>{squall::timeline::faults::bands(a)}
+fn _747(a:&Timeline<'_>)->Option<History>{squall::timeline::operations::history(a)}
+fn _748(a:&Timeline<'_>)->Operations{squall::timeline::operations::operations(a)}
+fn _749(a:&TraceEvent)->Option<Endpoint>{squall::timeline::place(a)}
+fn _750(a:u64)->String{squall::timeline::seconds(a)}
+fn _751(a:&Timeline<'_>)->Vec<NodeLife>{squall::timeline::state::lives(a)}
+fn _752(a:&RetainedLog,b:u64)->Option<u64>{squall::timeline::state::term_at(a,b)}
 const _:&str=squall::verdict::LINEARIZABLE;
 const _:&str=squall::verdict::LINE_PROTOCOL;
 const _:u8=squall::verdict::OUR_PANIC;
 const _:&str=squall::verdict::RECOVERS;
 const _:usize=squall::view::SIZE_LEAST;
 const _:usize=squall::view::SIZE_MAX;
-fn _762(a:&Trace,b:&Trace,c:usize)->Page{squall::view::comparison(a,b,c)}
-fn _763(a:&Trace,b:usize)->Page{squall::view::page(a,b)}
-fn _764(a:Vec<&OperationRecord>,b:&EffectIndexes)->ClientHistory{squall::workloads::history::history(a,b)}
-fn _765(a:scenario_Model,b:&ClientHistory,c:&linearizability_Options)->Result<linearizability_Report,ModelMismatch>{squall::workloads::history::judge(a,b,c)}
+fn _759(a:&Trace,b:&Trace,c:usize)->Page{squall::view::comparison(a,b,c)}
+fn _760(a:&Trace,b:usize)->Page{squall::view::page(a,b)}
+fn _761(a:Vec<&OperationRecord>,b:&EffectIndexes)->ClientHistory{squall::workloads::history::history(a,b)}
+fn _762(a:scenario_Model,b:&ClientHistory,c:&linearizability_Options)->Result<linearizability_Report,ModelMismatch>{squall::workloads::history::judge(a,b,c)}
 fields!(state_Node {state:NodeState,log:RetainedLog,members:ActiveMembers});
-fn _767(a:&mut state_Node,b:&TraceEvent){state_Node::take(a,b)}
+fn _764(a:&mut state_Node,b:&TraceEvent){state_Node::take(a,b)}
 implements!(state_Node: Clone+Debug+Default+Eq+PartialEq+Auto);
+fields!(@['a][] sweep_Sweep<'a> {scenarios:&'a [Scenario],seeds:Seeds,bug:Option<&'static PlantedBug>,jobs:usize,time:Option<time_Duration>,max_fail:usize,verify_every:u64,isolation:Option<&'a isolate_Isolation>});
+implements!(@['a][] sweep_Sweep<'a>: Clone+Debug+Auto);
 same!(squall::prelude::Answer,squall_engine::system::Answer);
 same!(squall::system::Answer,squall_engine::system::Answer);
 same!(squall::prelude::Attempt,squall_engine::system::Attempt);
@@ -777,6 +776,7 @@ same!(squall::prelude::Cluster,squall_engine::system::Cluster);
 same!(squall::system::Cluster,squall_engine::system::Cluster);
 same!(squall::prelude::System,squall_engine::system::System);
 same!(squall::system::System,squall_engine::system::System);
+alias!(timeline_Row = usize);
 #[cfg(feature="squall-cli")] pub use squall::command::{CommandContext,CommandOutcome,CustomCommand,Ending as command_Ending};
 #[cfg(feature="squall-cli")] use anstyle::{Style};
 #[cfg(feature="squall-cli")] use clap::{ArgMatches,Command as clap_Command};

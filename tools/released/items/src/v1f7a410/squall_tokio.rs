@@ -44,7 +44,7 @@ same!(squall_tokio::time::Duration,std::time::Duration);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] pub use squall_tokio::fs::{DirEntry,File as fs_File,FileType as fs_FileType,Metadata as fs_Metadata,OpenOptions,ReadDir};
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] pub use squall_tokio::net::tcp::{OwnedReadHalf,OwnedWriteHalf,ReadHalf,ReuniteError,WriteHalf};
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] pub use squall_tokio::net::{TcpListener as net_TcpListener,TcpStream as net_TcpStream,ToSocketAddrs,UdpSocket as net_UdpSocket};
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] pub use squall_tokio::sim::{Description,Error as sim_Error,Host,Node as sim_Node,Service as sim_Service};
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] pub use squall_tokio::sim::{Description,Error as sim_Error,Host as sim_Host,Node as sim_Node,Service as sim_Service};
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] use serde::{Serialize};
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] use squall_tokio::time::{advance as _,pause as _,resume as _};
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] use squall_tokio::{sim as _};
@@ -79,35 +79,22 @@ same!(squall_tokio::time::Duration,std::time::Duration);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _76(a:&DirEntry)->OsString{DirEntry::file_name(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _77(a:&DirEntry)->PathBuf{DirEntry::path(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(DirEntry: Debug+Auto);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _79(a:&Host)->bool{Host::is_wiped(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _80(a:&Host)->u16{Host::id(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _81(a:&Host,b:&'static str){Host::sometimes(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _82(a:&Host,b:&'static str,c:impl Serialize){Host::trace(a,b,c)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _83(a:&Host,b:NodeProgress){Host::set_progress(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _84(a:&Host,b:NodeStatus){Host::set_status(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _85(a:&Host,b:RecoveredState){Host::open_logbook(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _86(a:&Host,b:impl FnOnce(&mut Logbook,&mut simulator_Context<'_,sim_Node>)+Send+'static){Host::log(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _87(a:&Host,b:impl Serialize+Send+Sync+'static){Host::set_state(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _88(a:&Host,b:simulator_NodeId,c:u16)->SocketAddr{Host::address(a,b,c)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _89(a:&Host,b:u16)->Vec<SocketAddr>{Host::addresses(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _90<'s>(a:&'s Host)->system_Cluster<'s>{Host::cluster(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(Host: Clone+Auto);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _92(a:&OpenOptions,b:impl AsRef<Path>)->io_Result<fs_File>{OpenOptions::open(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _93()->OpenOptions{OpenOptions::new()}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _94<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::append(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _95<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::create(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _96<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::create_new(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _97<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::read(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _98<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::truncate(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _99<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::write(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _100<'s>(a:&'s mut OpenOptions,b:u32)->&'s mut OpenOptions{OpenOptions::mode(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _79(a:&OpenOptions,b:impl AsRef<Path>)->io_Result<fs_File>{OpenOptions::open(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _80()->OpenOptions{OpenOptions::new()}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _81<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::append(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _82<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::create(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _83<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::create_new(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _84<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::read(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _85<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::truncate(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _86<'s>(a:&'s mut OpenOptions,b:bool)->&'s mut OpenOptions{OpenOptions::write(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _87<'s>(a:&'s mut OpenOptions,b:u32)->&'s mut OpenOptions{OpenOptions::mode(a,b)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(OpenOptions: Clone+Debug+Default+Auto);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _102(a:OwnedReadHalf,b:OwnedWriteHalf)->Result<net_TcpStream,ReuniteError>{OwnedReadHalf::reunite(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _89(a:OwnedReadHalf,b:OwnedWriteHalf)->Result<net_TcpStream,ReuniteError>{OwnedReadHalf::reunite(a,b)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(OwnedReadHalf: AsRef<net_TcpStream>+AsyncRead+Debug+Deref<Target=net_TcpStream>+Auto);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _104(a:OwnedWriteHalf){OwnedWriteHalf::forget(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _105(a:OwnedWriteHalf,b:OwnedReadHalf)->Result<net_TcpStream,ReuniteError>{OwnedWriteHalf::reunite(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _91(a:OwnedWriteHalf){OwnedWriteHalf::forget(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _92(a:OwnedWriteHalf,b:OwnedReadHalf)->Result<net_TcpStream,ReuniteError>{OwnedWriteHalf::reunite(a,b)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(OwnedWriteHalf: AsRef<net_TcpStream>+AsyncWrite+Debug+Deref<Target=net_TcpStream>+Auto);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _107(a:&mut ReadDir)->io_Result<Option<DirEntry>>{ReadDir::next_entry(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _94(a:&mut ReadDir)->io_Result<Option<DirEntry>>{ReadDir::next_entry(a).await}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(ReadDir: Debug+Send+Sync+Unpin);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(@['a][] ReadHalf<'a>: Debug+Auto);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(@['i0][] ReadHalf<'i0>: AsRef<net_TcpStream>+AsyncRead+Deref<Target=net_TcpStream>);
@@ -121,93 +108,106 @@ same!(squall_tokio::time::Duration,std::time::Duration);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(@['a][] WriteHalf<'a>: Debug+Auto);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(@['i0][] WriteHalf<'i0>: AsRef<net_TcpStream>+AsyncWrite+Deref<Target=net_TcpStream>);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!([SocketAddr]: ToSocketAddrs);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _121(a:&fs_File)->io_Result<()>{fs_File::sync_all(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _122(a:&fs_File)->io_Result<()>{fs_File::sync_data(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _123(a:&fs_File)->io_Result<fs_File>{fs_File::try_clone(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _124(a:&fs_File)->io_Result<fs_Metadata>{fs_File::metadata(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _125(a:&fs_File,b:u64)->io_Result<()>{fs_File::set_len(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _126(a:impl AsRef<Path>)->io_Result<fs_File>{fs_File::create(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _127(a:impl AsRef<Path>)->io_Result<fs_File>{fs_File::create_new(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _128(a:impl AsRef<Path>)->io_Result<fs_File>{fs_File::open(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _129()->OpenOptions{fs_File::options()}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _130(a:std_fs_File)->fs_File{fs_File::from_std(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _108(a:&fs_File)->io_Result<()>{fs_File::sync_all(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _109(a:&fs_File)->io_Result<()>{fs_File::sync_data(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _110(a:&fs_File)->io_Result<fs_File>{fs_File::try_clone(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _111(a:&fs_File)->io_Result<fs_Metadata>{fs_File::metadata(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _112(a:&fs_File,b:u64)->io_Result<()>{fs_File::set_len(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _113(a:impl AsRef<Path>)->io_Result<fs_File>{fs_File::create(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _114(a:impl AsRef<Path>)->io_Result<fs_File>{fs_File::create_new(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _115(a:impl AsRef<Path>)->io_Result<fs_File>{fs_File::open(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _116()->OpenOptions{fs_File::options()}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _117(a:std_fs_File)->fs_File{fs_File::from_std(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(fs_File: AsyncRead+AsyncSeek+AsyncWrite+Debug+From<tokio_fs_File>+Send+Sync+Unpin);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _132(a:&fs_FileType)->bool{fs_FileType::is_dir(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _133(a:&fs_FileType)->bool{fs_FileType::is_file(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _119(a:&fs_FileType)->bool{fs_FileType::is_dir(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _120(a:&fs_FileType)->bool{fs_FileType::is_file(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(fs_FileType: Clone+Copy+Debug+Eq+From<std_fs_FileType>+PartialEq+Auto);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _135(a:&fs_Metadata)->bool{fs_Metadata::is_dir(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _136(a:&fs_Metadata)->bool{fs_Metadata::is_file(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _137(a:&fs_Metadata)->fs_FileType{fs_Metadata::file_type(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _138(a:&fs_Metadata)->io_Result<SystemTime>{fs_Metadata::modified(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _139(a:&fs_Metadata)->u64{fs_Metadata::len(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _122(a:&fs_Metadata)->bool{fs_Metadata::is_dir(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _123(a:&fs_Metadata)->bool{fs_Metadata::is_file(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _124(a:&fs_Metadata)->fs_FileType{fs_Metadata::file_type(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _125(a:&fs_Metadata)->io_Result<SystemTime>{fs_Metadata::modified(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _126(a:&fs_Metadata)->u64{fs_Metadata::len(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(fs_Metadata: Clone+Debug+From<std_fs_Metadata>+Auto);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _141(a:&net_TcpListener)->io_Result<(net_TcpStream,SocketAddr)>{net_TcpListener::accept(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _142<A>(a:A)->io_Result<net_TcpListener> where A:ToSocketAddrs{net_TcpListener::bind::<A>(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _143(a:&net_TcpListener)->io_Result<SocketAddr>{net_TcpListener::local_addr(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _144(a:&net_TcpListener)->io_Result<u32>{net_TcpListener::ttl(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _145(a:&net_TcpListener,b:&mut task_Context<'_>)->Poll<io_Result<(net_TcpStream,SocketAddr)>>{net_TcpListener::poll_accept(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _146(a:&net_TcpListener,b:u32)->io_Result<()>{net_TcpListener::set_ttl(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _147(a:net_TcpListener)->io_Result<std_net_TcpListener>{net_TcpListener::into_std(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _148(a:std_net_TcpListener)->io_Result<net_TcpListener>{net_TcpListener::from_std(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _128(a:&net_TcpListener)->io_Result<(net_TcpStream,SocketAddr)>{net_TcpListener::accept(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _129<A>(a:A)->io_Result<net_TcpListener> where A:ToSocketAddrs{net_TcpListener::bind::<A>(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _130(a:&net_TcpListener)->io_Result<SocketAddr>{net_TcpListener::local_addr(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _131(a:&net_TcpListener)->io_Result<u32>{net_TcpListener::ttl(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _132(a:&net_TcpListener,b:&mut task_Context<'_>)->Poll<io_Result<(net_TcpStream,SocketAddr)>>{net_TcpListener::poll_accept(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _133(a:&net_TcpListener,b:u32)->io_Result<()>{net_TcpListener::set_ttl(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _134(a:net_TcpListener)->io_Result<std_net_TcpListener>{net_TcpListener::into_std(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _135(a:std_net_TcpListener)->io_Result<net_TcpListener>{net_TcpListener::from_std(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(net_TcpListener: Debug+From<tokio_net_TcpListener>+Auto);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _150(a:&net_TcpStream)->io_Result<()>{net_TcpStream::readable(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _151(a:&net_TcpStream)->io_Result<()>{net_TcpStream::writable(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _152(a:&net_TcpStream,b:&mut [u8])->io_Result<usize>{net_TcpStream::peek(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _153(a:&net_TcpStream,b:Interest)->io_Result<Ready>{net_TcpStream::ready(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _154<A>(a:A)->io_Result<net_TcpStream> where A:ToSocketAddrs{net_TcpStream::connect::<A>(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _155(a:&net_TcpStream)->io_Result<Option<io_Error>>{net_TcpStream::take_error(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _156(a:&net_TcpStream)->io_Result<SocketAddr>{net_TcpStream::local_addr(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _157(a:&net_TcpStream)->io_Result<SocketAddr>{net_TcpStream::peer_addr(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _158(a:&net_TcpStream)->io_Result<bool>{net_TcpStream::nodelay(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _159(a:&net_TcpStream)->io_Result<u32>{net_TcpStream::ttl(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _160(a:&net_TcpStream,b:&[u8])->io_Result<usize>{net_TcpStream::try_write(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _161(a:&net_TcpStream,b:&mut [u8])->io_Result<usize>{net_TcpStream::try_read(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _162(a:&net_TcpStream,b:&mut task_Context<'_>)->Poll<io_Result<()>>{net_TcpStream::poll_read_ready(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _163(a:&net_TcpStream,b:&mut task_Context<'_>)->Poll<io_Result<()>>{net_TcpStream::poll_write_ready(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _164(a:&net_TcpStream,b:&mut task_Context<'_>,c:&mut ReadBuf<'_>)->Poll<io_Result<usize>>{net_TcpStream::poll_peek(a,b,c)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _165(a:&net_TcpStream,b:bool)->io_Result<()>{net_TcpStream::set_nodelay(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _166(a:&net_TcpStream,b:u32)->io_Result<()>{net_TcpStream::set_ttl(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _167(a:net_TcpStream)->(OwnedReadHalf,OwnedWriteHalf){net_TcpStream::into_split(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _168(a:net_TcpStream)->io_Result<std_net_TcpStream>{net_TcpStream::into_std(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _169(a:std_net_TcpStream)->io_Result<net_TcpStream>{net_TcpStream::from_std(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _170<'s>(a:&'s mut net_TcpStream)->(ReadHalf<'s>,WriteHalf<'s>){net_TcpStream::split(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _137(a:&net_TcpStream)->io_Result<()>{net_TcpStream::readable(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _138(a:&net_TcpStream)->io_Result<()>{net_TcpStream::writable(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _139(a:&net_TcpStream,b:&mut [u8])->io_Result<usize>{net_TcpStream::peek(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _140(a:&net_TcpStream,b:Interest)->io_Result<Ready>{net_TcpStream::ready(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _141<A>(a:A)->io_Result<net_TcpStream> where A:ToSocketAddrs{net_TcpStream::connect::<A>(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _142(a:&net_TcpStream)->io_Result<Option<io_Error>>{net_TcpStream::take_error(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _143(a:&net_TcpStream)->io_Result<SocketAddr>{net_TcpStream::local_addr(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _144(a:&net_TcpStream)->io_Result<SocketAddr>{net_TcpStream::peer_addr(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _145(a:&net_TcpStream)->io_Result<bool>{net_TcpStream::nodelay(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _146(a:&net_TcpStream)->io_Result<u32>{net_TcpStream::ttl(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _147(a:&net_TcpStream,b:&[u8])->io_Result<usize>{net_TcpStream::try_write(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _148(a:&net_TcpStream,b:&mut [u8])->io_Result<usize>{net_TcpStream::try_read(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _149(a:&net_TcpStream,b:&mut task_Context<'_>)->Poll<io_Result<()>>{net_TcpStream::poll_read_ready(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _150(a:&net_TcpStream,b:&mut task_Context<'_>)->Poll<io_Result<()>>{net_TcpStream::poll_write_ready(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _151(a:&net_TcpStream,b:&mut task_Context<'_>,c:&mut ReadBuf<'_>)->Poll<io_Result<usize>>{net_TcpStream::poll_peek(a,b,c)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _152(a:&net_TcpStream,b:bool)->io_Result<()>{net_TcpStream::set_nodelay(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _153(a:&net_TcpStream,b:u32)->io_Result<()>{net_TcpStream::set_ttl(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _154(a:net_TcpStream)->(OwnedReadHalf,OwnedWriteHalf){net_TcpStream::into_split(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _155(a:net_TcpStream)->io_Result<std_net_TcpStream>{net_TcpStream::into_std(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _156(a:std_net_TcpStream)->io_Result<net_TcpStream>{net_TcpStream::from_std(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _157<'s>(a:&'s mut net_TcpStream)->(ReadHalf<'s>,WriteHalf<'s>){net_TcpStream::split(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(net_TcpStream: AsRef<net_TcpStream>+AsyncRead+AsyncWrite+Debug+From<tokio_net_TcpStream>+Auto);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _172(a:&net_UdpSocket)->io_Result<()>{net_UdpSocket::readable(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _173(a:&net_UdpSocket)->io_Result<()>{net_UdpSocket::writable(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _174(a:&net_UdpSocket,b:&[u8])->io_Result<usize>{net_UdpSocket::send(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _175(a:&net_UdpSocket,b:&mut [u8])->io_Result<(usize,SocketAddr)>{net_UdpSocket::peek_from(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _176(a:&net_UdpSocket,b:&mut [u8])->io_Result<(usize,SocketAddr)>{net_UdpSocket::recv_from(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _177(a:&net_UdpSocket,b:&mut [u8])->io_Result<usize>{net_UdpSocket::recv(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _178<A>(a:&net_UdpSocket,b:&[u8],c:A)->io_Result<usize> where A:ToSocketAddrs{net_UdpSocket::send_to::<A>(a,b,c).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _179<A>(a:&net_UdpSocket,b:A)->io_Result<()> where A:ToSocketAddrs{net_UdpSocket::connect::<A>(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _180<A>(a:A)->io_Result<net_UdpSocket> where A:ToSocketAddrs{net_UdpSocket::bind::<A>(a).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _181(a:&net_UdpSocket)->io_Result<SocketAddr>{net_UdpSocket::local_addr(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _182(a:&net_UdpSocket)->io_Result<SocketAddr>{net_UdpSocket::peer_addr(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _183(a:&net_UdpSocket)->io_Result<bool>{net_UdpSocket::broadcast(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _184(a:&net_UdpSocket)->io_Result<u32>{net_UdpSocket::ttl(a)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _185(a:&net_UdpSocket,b:&[u8])->io_Result<usize>{net_UdpSocket::try_send(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _186(a:&net_UdpSocket,b:&[u8],c:SocketAddr)->io_Result<usize>{net_UdpSocket::try_send_to(a,b,c)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _187(a:&net_UdpSocket,b:&mut [u8])->io_Result<(usize,SocketAddr)>{net_UdpSocket::try_recv_from(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _188(a:&net_UdpSocket,b:&mut [u8])->io_Result<usize>{net_UdpSocket::try_recv(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _189(a:&net_UdpSocket,b:&mut task_Context<'_>)->Poll<io_Result<()>>{net_UdpSocket::poll_recv_ready(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _190(a:&net_UdpSocket,b:&mut task_Context<'_>)->Poll<io_Result<()>>{net_UdpSocket::poll_send_ready(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _191(a:&net_UdpSocket,b:&mut task_Context<'_>,c:&[u8])->Poll<io_Result<usize>>{net_UdpSocket::poll_send(a,b,c)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _192(a:&net_UdpSocket,b:&mut task_Context<'_>,c:&[u8],d:SocketAddr)->Poll<io_Result<usize>>{net_UdpSocket::poll_send_to(a,b,c,d)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _193(a:&net_UdpSocket,b:&mut task_Context<'_>,c:&mut ReadBuf<'_>)->Poll<io_Result<()>>{net_UdpSocket::poll_recv(a,b,c)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _194(a:&net_UdpSocket,b:&mut task_Context<'_>,c:&mut ReadBuf<'_>)->Poll<io_Result<SocketAddr>>{net_UdpSocket::poll_recv_from(a,b,c)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _195(a:&net_UdpSocket,b:bool)->io_Result<()>{net_UdpSocket::set_broadcast(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _196(a:&net_UdpSocket,b:u32)->io_Result<()>{net_UdpSocket::set_ttl(a,b)}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _197(a:std_net_UdpSocket)->io_Result<net_UdpSocket>{net_UdpSocket::from_std(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _159(a:&net_UdpSocket)->io_Result<()>{net_UdpSocket::readable(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _160(a:&net_UdpSocket)->io_Result<()>{net_UdpSocket::writable(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _161(a:&net_UdpSocket,b:&[u8])->io_Result<usize>{net_UdpSocket::send(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _162(a:&net_UdpSocket,b:&mut [u8])->io_Result<(usize,SocketAddr)>{net_UdpSocket::peek_from(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _163(a:&net_UdpSocket,b:&mut [u8])->io_Result<(usize,SocketAddr)>{net_UdpSocket::recv_from(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _164(a:&net_UdpSocket,b:&mut [u8])->io_Result<usize>{net_UdpSocket::recv(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _165<A>(a:&net_UdpSocket,b:&[u8],c:A)->io_Result<usize> where A:ToSocketAddrs{net_UdpSocket::send_to::<A>(a,b,c).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _166<A>(a:&net_UdpSocket,b:A)->io_Result<()> where A:ToSocketAddrs{net_UdpSocket::connect::<A>(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _167<A>(a:A)->io_Result<net_UdpSocket> where A:ToSocketAddrs{net_UdpSocket::bind::<A>(a).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _168(a:&net_UdpSocket)->io_Result<SocketAddr>{net_UdpSocket::local_addr(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _169(a:&net_UdpSocket)->io_Result<SocketAddr>{net_UdpSocket::peer_addr(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _170(a:&net_UdpSocket)->io_Result<bool>{net_UdpSocket::broadcast(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _171(a:&net_UdpSocket)->io_Result<u32>{net_UdpSocket::ttl(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _172(a:&net_UdpSocket,b:&[u8])->io_Result<usize>{net_UdpSocket::try_send(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _173(a:&net_UdpSocket,b:&[u8],c:SocketAddr)->io_Result<usize>{net_UdpSocket::try_send_to(a,b,c)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _174(a:&net_UdpSocket,b:&mut [u8])->io_Result<(usize,SocketAddr)>{net_UdpSocket::try_recv_from(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _175(a:&net_UdpSocket,b:&mut [u8])->io_Result<usize>{net_UdpSocket::try_recv(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _176(a:&net_UdpSocket,b:&mut task_Context<'_>)->Poll<io_Result<()>>{net_UdpSocket::poll_recv_ready(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _177(a:&net_UdpSocket,b:&mut task_Context<'_>)->Poll<io_Result<()>>{net_UdpSocket::poll_send_ready(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _178(a:&net_UdpSocket,b:&mut task_Context<'_>,c:&[u8])->Poll<io_Result<usize>>{net_UdpSocket::poll_send(a,b,c)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _179(a:&net_UdpSocket,b:&mut task_Context<'_>,c:&[u8],d:SocketAddr)->Poll<io_Result<usize>>{net_UdpSocket::poll_send_to(a,b,c,d)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _180(a:&net_UdpSocket,b:&mut task_Context<'_>,c:&mut ReadBuf<'_>)->Poll<io_Result<()>>{net_UdpSocket::poll_recv(a,b,c)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _181(a:&net_UdpSocket,b:&mut task_Context<'_>,c:&mut ReadBuf<'_>)->Poll<io_Result<SocketAddr>>{net_UdpSocket::poll_recv_from(a,b,c)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _182(a:&net_UdpSocket,b:bool)->io_Result<()>{net_UdpSocket::set_broadcast(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _183(a:&net_UdpSocket,b:u32)->io_Result<()>{net_UdpSocket::set_ttl(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _184(a:std_net_UdpSocket)->io_Result<net_UdpSocket>{net_UdpSocket::from_std(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(net_UdpSocket: Debug+Auto);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] alias!(sim_Error = Box<dyn error_Error>);
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _187(a:&sim_Host)->bool{sim_Host::is_wiped(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _188(a:&sim_Host)->u16{sim_Host::id(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _189(a:&sim_Host,b:&'static str){sim_Host::sometimes(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _190(a:&sim_Host,b:&'static str,c:impl Serialize){sim_Host::trace(a,b,c)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _191(a:&sim_Host,b:NodeProgress){sim_Host::set_progress(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _192(a:&sim_Host,b:NodeStatus){sim_Host::set_status(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _193(a:&sim_Host,b:RecoveredState){sim_Host::open_logbook(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _194(a:&sim_Host,b:impl FnOnce(&mut Logbook,&mut simulator_Context<'_,sim_Node>)+Send+'static){sim_Host::log(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _195(a:&sim_Host,b:impl Serialize+Send+Sync+'static){sim_Host::set_state(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _196(a:&sim_Host,b:simulator_NodeId,c:u16)->SocketAddr{sim_Host::address(a,b,c)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _197(a:&sim_Host,b:u16)->Vec<SocketAddr>{sim_Host::addresses(a,b)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _198<'s>(a:&'s sim_Host)->system_Cluster<'s>{sim_Host::cluster(a)}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(sim_Host: Clone+Auto);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _200<'s,T>(a:&'s sim_Node)->Option<&'s T> where T:Any{sim_Node::state::<T>(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] implements!(sim_Node: Process+Unpin);
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _202<Z>(a:&Z,b:&mut Z::Client,c:operation_Operation,d:system_Attempt)->Result<Reply,sim_Error> where Z:sim_Service{<Z as sim_Service>::call(a,b,c,d).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _203<Z>(a:&Z,b:Host)->Result<(),sim_Error> where Z:sim_Service{<Z as sim_Service>::serve(a,b).await}
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _204<Z>(a:&Z,b:Host,c:simulator_NodeId)->Result<Z::Client,sim_Error> where Z:sim_Service{<Z as sim_Service>::connect(a,b,c).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _203<Z>(a:&Z,b:sim_Host)->Result<(),sim_Error> where Z:sim_Service{<Z as sim_Service>::serve(a,b).await}
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] async fn _204<Z>(a:&Z,b:sim_Host,c:simulator_NodeId)->Result<Z::Client,sim_Error> where Z:sim_Service{<Z as sim_Service>::connect(a,b,c).await}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] bounded!(@[Z][Z:sim_Service] <Z as sim_Service>::Client: 'static);
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] const _:()={struct New<ZClient,Z>(ZClient,Z);impl<ZClient,Z> sim_Service for New<ZClient,Z> where Self:Send+Sync+RefUnwindSafe+'static,ZClient:'static{type Client=ZClient;fn name(self:&Self)->&'static str{loop{}}fn models(self:&Self)->&'static [scenario_Model]{loop{}}async fn serve(self:&Self,_:Host)->Result<(),sim_Error>{loop{}}async fn connect(self:&Self,_:Host,_:simulator_NodeId)->Result<ZClient,sim_Error>{loop{}}async fn call(self:&Self,_:&mut ZClient,_:operation_Operation,_:system_Attempt)->Result<Reply,sim_Error>{loop{}}fn is_single(self:&Self)->bool{loop{}}fn survives_minority(self:&Self)->bool{loop{}}fn keeps_clients(self:&Self)->bool{loop{}}fn is_supervised(self:&Self)->bool{loop{}}fn is_idempotent(self:&Self,_:&operation_Operation)->bool{loop{}}fn takes_command(self:&Self,_:&operation_Operation)->bool{loop{}}fn describe(_:&[u8])->Option<Description>{loop{}}fn resolve(_:&str)->Option<simulator_NodeId>{loop{}}fn about(self:&Self)->&'static str{loop{}}fn message_kinds(self:&Self)->&'static [&'static str]{loop{}}fn scenarios(self:&Self)->Vec<(&'static str,&'static str)>{loop{}}fn settings(self:&Self)->&'static [Setting]{loop{}}fn assumptions(self:&Self,_:&system_Cluster<'_>)->Assumptions{loop{}}fn catch_up(self:&Self,_:&system_Cluster<'_>)->simulator_Duration{loop{}}fn obstacle(self:&Self,_:&Survivors<'_,sim_Node>)->Option<Obstacle>{loop{}}fn properties(self:&Self)->Vec<OwnProperty<sim_Node>>{loop{}}fn log_properties(self:&Self)->Vec<&'static str>{loop{}}fn sometimes(self:&Self)->&'static [Sometimes]{loop{}}fn bugs(self:&Self)->&'static [PlantedBug]{loop{}}}};
-#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] const _:()={struct New<ZClient,Z>(ZClient,Z);impl<ZClient,Z> sim_Service for New<ZClient,Z> where Self:Send+Sync+RefUnwindSafe+'static,ZClient:'static{type Client=ZClient;fn name(self:&Self)->&'static str{loop{}}fn models(self:&Self)->&'static [scenario_Model]{loop{}}async fn serve(self:&Self,_:Host)->Result<(),sim_Error>{loop{}}async fn connect(self:&Self,_:Host,_:simulator_NodeId)->Result<ZClient,sim_Error>{loop{}}async fn call(self:&Self,_:&mut ZClient,_:operation_Operation,_:system_Attempt)->Result<Reply,sim_Error>{loop{}}}};
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] const _:()={struct New<ZClient,Z>(ZClient,Z);impl<ZClient,Z> sim_Service for New<ZClient,Z> where Self:Send+Sync+RefUnwindSafe+'static,ZClient:'static{type Client=ZClient;fn name(self:&Self)->&'static str{loop{}}fn models(self:&Self)->&'static [scenario_Model]{loop{}}async fn serve(self:&Self,_:sim_Host)->Result<(),sim_Error>{loop{}}async fn connect(self:&Self,_:sim_Host,_:simulator_NodeId)->Result<ZClient,sim_Error>{loop{}}async fn call(self:&Self,_:&mut ZClient,_:operation_Operation,_:system_Attempt)->Result<Reply,sim_Error>{loop{}}fn is_single(self:&Self)->bool{loop{}}fn survives_minority(self:&Self)->bool{loop{}}fn keeps_clients(self:&Self)->bool{loop{}}fn is_supervised(self:&Self)->bool{loop{}}fn is_idempotent(self:&Self,_:&operation_Operation)->bool{loop{}}fn takes_command(self:&Self,_:&operation_Operation)->bool{loop{}}fn describe(_:&[u8])->Option<Description>{loop{}}fn resolve(_:&str)->Option<simulator_NodeId>{loop{}}fn about(self:&Self)->&'static str{loop{}}fn message_kinds(self:&Self)->&'static [&'static str]{loop{}}fn scenarios(self:&Self)->Vec<(&'static str,&'static str)>{loop{}}fn settings(self:&Self)->&'static [Setting]{loop{}}fn assumptions(self:&Self,_:&system_Cluster<'_>)->Assumptions{loop{}}fn catch_up(self:&Self,_:&system_Cluster<'_>)->simulator_Duration{loop{}}fn obstacle(self:&Self,_:&Survivors<'_,sim_Node>)->Option<Obstacle>{loop{}}fn properties(self:&Self)->Vec<OwnProperty<sim_Node>>{loop{}}fn log_properties(self:&Self)->Vec<&'static str>{loop{}}fn sometimes(self:&Self)->&'static [Sometimes]{loop{}}fn bugs(self:&Self)->&'static [PlantedBug]{loop{}}}};
+#[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] const _:()={struct New<ZClient,Z>(ZClient,Z);impl<ZClient,Z> sim_Service for New<ZClient,Z> where Self:Send+Sync+RefUnwindSafe+'static,ZClient:'static{type Client=ZClient;fn name(self:&Self)->&'static str{loop{}}fn models(self:&Self)->&'static [scenario_Model]{loop{}}async fn serve(self:&Self,_:sim_Host)->Result<(),sim_Error>{loop{}}async fn connect(self:&Self,_:sim_Host,_:simulator_NodeId)->Result<ZClient,sim_Error>{loop{}}async fn call(self:&Self,_:&mut ZClient,_:operation_Operation,_:system_Attempt)->Result<Reply,sim_Error>{loop{}}}};
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _208<Z>(a:&Z)->&'static [&'static str] where Z:sim_Service{<Z as sim_Service>::message_kinds(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _209<Z>(a:&Z)->&'static [PlantedBug] where Z:sim_Service{<Z as sim_Service>::bugs(a)}
 #[cfg(any(feature="squall-tokio-sim",feature="squall-tokio-sim-signal"))] fn _210<Z>(a:&Z)->&'static [Setting] where Z:sim_Service{<Z as sim_Service>::settings(a)}
