@@ -1,7 +1,7 @@
 //! The log file that the server of a release wrote opens in this one.
 //!
-//! The file is node 2's. It joined node 1, and then became the only voter. Its first record has a snapshot, and the later
-//! ones have a command of each kind. It never changes: a test that fails here needs a migration.
+//! The file is node 2's. It joined node 1, and then became the only voter. Its first record has a snapshot, and the
+//! later ones have a command of each kind. It never changes: a test that fails here needs a migration.
 
 use super::Cluster;
 use std::fs;

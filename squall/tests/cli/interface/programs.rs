@@ -1,6 +1,7 @@
 //! The command line of a build with the feature `programs`.
 //!
-//! `make test-programs` leaves such a binary. This test is given its path, so that the tests need not be compiled again.
+//! `make test-programs` leaves such a binary. This test is given its path, so that the tests need not be compiled
+//! again.
 
 use super::{calls, help, require_of};
 use std::path::Path;

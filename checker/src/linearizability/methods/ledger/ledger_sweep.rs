@@ -1,6 +1,6 @@
 //! Decides ledgers with a sweep over calls and returns that keeps every non-dominated configuration.
 //!
-//! As in [`just_in_time`](checker_core::linearizability::methods::register::just_in_time), a configuration consists of the
+//! As in `just_in_time`, a configuration consists of the
 //! current state and the effects that in-flight operations still *owe*, and nothing is posted until a return requires
 //! it. The difference is that postings commute:
 //!

@@ -1,7 +1,7 @@
 //! Decides sets that are read as a whole, with a sweep over calls and returns that keeps every non-dominated
 //! configuration.
 //!
-//! The rules of [`just_in_time`](checker_core::linearizability::methods::register::just_in_time) apply to each element. A
+//! The rules of `just_in_time` apply to each element. A
 //! configuration consists of the set's contents, the effects that in-flight operations still *owe*, and the operations
 //! that are still *usable*. There are three additions.
 //!
@@ -317,7 +317,7 @@ impl<'a> SetSweep<'a> {
     }
 
     /// Advances every configuration until `due` owes nothing, as in
-    /// [`just_in_time`](checker_core::linearizability::methods::register::just_in_time).
+    /// `just_in_time`.
     fn settle(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
         let place = self.at.iter().position(|&at| at == due);
         let slot: Slots = 1 << place.expect("an operation that returns is in flight");
