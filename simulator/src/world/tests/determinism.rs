@@ -1,8 +1,8 @@
 //! A seed determines its run, regardless of observation and forking.
 
 use super::*;
-use std::collections::BTreeMap;
 use crate::digest::Digest;
+use std::collections::BTreeMap;
 
 fn digest_of(config: WorldConfig) -> Digest {
     let mut world = storm(config);
