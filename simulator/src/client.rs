@@ -7,8 +7,8 @@ use crate::decision::Topic;
 use crate::id::{ClientId, Endpoint, NodeId, NodeIds};
 use crate::kernel::Kernel;
 use crate::process::{Never, Payload, Polled, Process};
-use crate::random::Stream;
-use crate::time::Time;
+use crate::random::{Ratio, Stream};
+use crate::time::{Duration, Time};
 use crate::trace::events::TypedEvent;
 use crate::trace::own;
 use serde_json::Value;
@@ -51,7 +51,7 @@ impl<P: Process, C: Client<Request = P::Request, Response = P::Response>> Client
 pub(crate) trait ClientHost<Request> {
     fn now(&self) -> Time;
     fn nodes(&self) -> NodeIds;
-    fn send(&mut self, from: ClientId, to: NodeId, request: Request);
+    fn send(&mut self, from: ClientId, to: NodeId, request: Request, stall: Duration);
     fn set_timer(&mut self, client: ClientId, at: Option<Time>);
     fn stream(&mut self, client: ClientId) -> &mut Stream;
     fn tracing(&self) -> bool;
@@ -67,8 +67,8 @@ impl<M: Payload, Q: Payload, R: Payload> ClientHost<Q> for Kernel<M, Q, R> {
         self.node_ids()
     }
 
-    fn send(&mut self, from: ClientId, to: NodeId, request: Q) {
-        self.send_request(from, to, request);
+    fn send(&mut self, from: ClientId, to: NodeId, request: Q, stall: Duration) {
+        self.send_request(from, to, request, stall);
     }
 
     fn set_timer(&mut self, client: ClientId, at: Option<Time>) {
@@ -120,7 +120,29 @@ impl<'a, C: Client> ClientContext<'a, C> {
     ///
     /// Panics if the node does not exist.
     pub fn send(&mut self, to: NodeId, request: C::Request) {
-        self.host.send(self.client, to, request);
+        self.send_stalled(to, request, Duration::ZERO);
+    }
+
+    /// Sends a request that arrives `stall` later than it would, even over a connection. Later requests overtake it, as
+    /// they do when a client has given up on one connection and opened another.
+    #[doc(hidden)]
+    pub fn send_stalled(&mut self, to: NodeId, request: C::Request, stall: Duration) {
+        self.host.send(self.client, to, request, stall);
+    }
+
+    /// Returns a time of up to `longest` with the probability `share`, and otherwise zero. That is one decision, so
+    /// that a shrinker can drop it without shifting the later ones.
+    #[doc(hidden)]
+    pub fn draw_stall(&mut self, share: Ratio, longest: Duration) -> Duration {
+        Duration(self.stream().on(Topic::Behind, |stream| {
+            stream.decide(0, |stream| {
+                if stream.chance(share) {
+                    stream.range(1, longest.0)
+                } else {
+                    0
+                }
+            })
+        }))
     }
 
     /// Sets, moves or clears this client's single timer. A time in the past fires immediately, as a separate event.

@@ -93,12 +93,22 @@ impl FaultClass {
     }
 }
 
+/// The name under which second copies of clients' requests are counted.
+#[doc(hidden)]
+pub const DUPLICATED_REQUESTS: &str = "duplicated-requests";
+/// The name under which clients' requests are counted that were stalled, or overtaken by later ones.
+#[doc(hidden)]
+pub const LATE_REQUESTS: &str = "late-requests";
+
 /// One counter for each class of faults, and one for the faults that were skipped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Exposure {
     counts: [u64; FaultClass::ALL.len()],
     skipped: u64,
     undetected: u64,
+    /// Further counts, sorted by name. Users can match [`FaultClass`] exhaustively and write a harness's reports as
+    /// literals, so neither can grow. These travel with a run's exposure instead.
+    named: Vec<(String, u64)>,
 }
 
 impl Default for Exposure {
@@ -107,6 +117,7 @@ impl Default for Exposure {
             counts: [0; FaultClass::ALL.len()],
             skipped: 0,
             undetected: 0,
+            named: Vec::new(),
         }
     }
 }
@@ -157,6 +168,7 @@ impl Exposure {
             counts: self.counts.map(|count| count.min(1)),
             skipped: self.skipped.min(1),
             undetected: self.undetected.min(1),
+            named: Vec::new(),
         }
     }
 
@@ -167,6 +179,32 @@ impl Exposure {
         }
         self.skipped = self.skipped.saturating_add(other.skipped);
         self.undetected = self.undetected.saturating_add(other.undetected);
+        for (name, more) in &other.named {
+            self.add_named(name, *more);
+        }
+    }
+
+    /// Adds to a count that is no class of faults.
+    #[doc(hidden)]
+    #[cold]
+    pub fn add_named(&mut self, name: &str, more: u64) {
+        match self.named.binary_search_by(|(known, _)| known.as_str().cmp(name)) {
+            Ok(index) => self.named[index].1 = self.named[index].1.saturating_add(more),
+            Err(index) => self.named.insert(index, (name.to_owned(), more)),
+        }
+    }
+
+    /// Returns what [`add_named`](Self::add_named) has counted, sorted by name.
+    #[doc(hidden)]
+    pub fn named(&self) -> &[(String, u64)] {
+        &self.named
+    }
+
+    /// Returns one of those counts.
+    #[doc(hidden)]
+    pub fn count_named(&self, name: &str) -> u64 {
+        let found = self.named.iter().find(|(known, _)| known == name);
+        found.map_or(0, |(_, count)| *count)
     }
 
     #[inline]

@@ -172,6 +172,11 @@ pub(crate) struct Kernel<M, Q, R> {
     pub holds: Holds<M, Q, R>,
     /// The messages between nodes that set out since the harness last asked, if it watches them.
     pub departures: Option<Vec<Departure>>,
+    /// The nodes to which others have sent since the harness last asked, if it watches that. Unlike `departures`, this
+    /// includes messages that were dropped at once.
+    pub recipients: Option<Vec<NodeId>>,
+    /// The node that faults take for the primary while none says that it is.
+    pub presumed_primary: Option<NodeId>,
     /// Messages delayed by impaired links.
     pub late: LateMessages<M, Q, R>,
     /// Old messages retained for redelivery.
@@ -262,6 +267,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             ),
             holds: Holds::default(),
             departures: None,
+            recipients: None,
+            presumed_primary: None,
             late: LateMessages::default(),
             memory: Memory::new(stream(StreamName::Replay)),
             armed_crashes: 0,

@@ -9,7 +9,7 @@ mod fate;
 mod impairment;
 mod links;
 
-use crate::exposure::{Exposure, FaultClass};
+use crate::exposure::{DUPLICATED_REQUESTS, Exposure, FaultClass, LATE_REQUESTS};
 use crate::id::{Endpoint, NodeId};
 use crate::latency::Latency;
 use crate::random::{Ratio, Stream};
@@ -410,6 +410,17 @@ impl Network {
             seen.add(FaultClass::Reorder);
         } else {
             link.arrived = order;
+            return;
+        }
+        if matches!(from, Endpoint::Client(_)) {
+            seen.add_named(
+                if tag.is_copy() {
+                    DUPLICATED_REQUESTS
+                } else {
+                    LATE_REQUESTS
+                },
+                1,
+            );
         }
     }
 

@@ -4,12 +4,12 @@ use super::Kernel;
 use crate::decision::{DecisionScope, Topic};
 use crate::digest::Entry;
 use crate::event::{Event, InFlightMessage, Message, party};
-use crate::exposure::FaultClass;
+use crate::exposure::{FaultClass, LATE_REQUESTS};
 use crate::id::{ClientId, NodeId};
 use crate::network::{DropReason, MessageTag, Sent};
 use crate::process::Payload;
 use crate::step::Departure;
-use crate::time::Time;
+use crate::time::{Duration, Time};
 use serde_json::json;
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
@@ -19,16 +19,20 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             to.index() < self.nodes.len(),
             "process: {from} sends to {to}, which does not exist"
         );
-        self.transmit(Message::Peer { from, to, message });
+        if let Some(recipients) = &mut self.recipients {
+            std::hint::cold_path();
+            recipients.push(to);
+        }
+        self.transmit(Message::Peer { from, to, message }, Duration::ZERO);
     }
 
     #[inline]
-    pub fn send_request(&mut self, from: ClientId, to: NodeId, request: Q) {
+    pub fn send_request(&mut self, from: ClientId, to: NodeId, request: Q, stall: Duration) {
         assert!(
             to.index() < self.nodes.len(),
             "client: {from} sends to {to}, which does not exist"
         );
-        self.transmit_with_client(Message::Request { from, to, request });
+        self.transmit_with_client(Message::Request { from, to, request }, stall);
     }
 
     #[inline]
@@ -37,17 +41,18 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             to.index() < self.clients.len(),
             "process: {from} responds to {to}, which does not exist"
         );
-        self.transmit_with_client(Message::Response { from, to, response });
+        self.transmit_with_client(Message::Response { from, to, response }, Duration::ZERO);
     }
 
     /// Requests and responses share one copy of `transmit`, to spare the instruction cache.
     #[inline(never)]
-    fn transmit_with_client(&mut self, message: Message<M, Q, R>) {
-        self.transmit(message);
+    fn transmit_with_client(&mut self, message: Message<M, Q, R>, stall: Duration) {
+        self.transmit(message, stall);
     }
 
+    /// `stall` delays this message alone: the link does not know of it, so later messages pass.
     #[inline(always)]
-    fn transmit(&mut self, message: Message<M, Q, R>) {
+    fn transmit(&mut self, message: Message<M, Q, R>, stall: Duration) {
         if self.fired_crash.is_some() {
             return;
         }
@@ -64,12 +69,18 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 self.drop_message(&message, cause, reason);
             }
             Sent::Passes {
-                arrival,
-                late,
+                mut arrival,
+                mut late,
                 copy,
                 order,
                 damaged,
             } => {
+                if stall != Duration::ZERO {
+                    self.exposure.add(FaultClass::DelayTail);
+                    self.exposure.add_named(LATE_REQUESTS, 1);
+                    arrival += stall;
+                    late = late.map(|late| late + stall);
+                }
                 if let (Some(departures), Message::Peer { from, to, message }) = (&mut self.departures, &message) {
                     let (from, to, kind) = (*from, *to, message.kind());
                     departures.push(Departure { from, to, kind });

@@ -280,7 +280,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             return Some(node);
         }
         let live = |world: &Self, node: NodeId| world.is_up(node) && !world.is_paused(node);
-        let primary = |world: &Self, node: NodeId| world.process(node).is_some_and(P::is_primary);
+        let primary = |world: &Self, node: NodeId| {
+            world.process(node).is_some_and(P::is_primary) || world.kernel.presumed_primary == Some(node)
+        };
         let all: Vec<NodeId> = self.nodes().filter(|node| live(self, *node)).collect();
         let (primaries, backups): (Vec<NodeId>, Vec<NodeId>) = all.iter().partition(|node| primary(self, **node));
         let candidates = match target {

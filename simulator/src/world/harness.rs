@@ -19,6 +19,24 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.departures.iter_mut().flat_map(|all| all.drain(..))
     }
 
+    /// Starts or stops collecting nodes for [`take_recipients`](Self::take_recipients).
+    #[doc(hidden)]
+    pub fn watch_recipients(&mut self, is_on: bool) {
+        self.kernel.recipients = is_on.then(Vec::new);
+    }
+
+    /// Returns the receiver of each message that a node has sent since the last call, whatever became of it.
+    #[doc(hidden)]
+    pub fn take_recipients(&mut self) -> Vec<NodeId> {
+        self.kernel.recipients.as_mut().map(std::mem::take).unwrap_or_default()
+    }
+
+    /// Makes faults that aim at the primary hit `node`, and those that aim at a backup spare it.
+    #[doc(hidden)]
+    pub fn presume_primary(&mut self, node: Option<NodeId>) {
+        self.kernel.presumed_primary = node;
+    }
+
     /// Returns the durable bytes of all of a node's files, without what it has discarded.
     pub fn count_stored_bytes(&self, node: NodeId) -> u64 {
         let state = &self.kernel.nodes[node.index()];
