@@ -41,6 +41,8 @@ pub use squall_scenario::scenario;
 
 // No system needs the rest, so the documentation leaves it out.
 #[doc(hidden)]
+pub mod account;
+#[doc(hidden)]
 pub mod capsule;
 #[doc(hidden)]
 pub mod divergence;

@@ -2,6 +2,7 @@
 
 use crate::pairs::Pairs;
 use crate::run::RunReport;
+use crate::run::activity::Counter;
 use crate::situations::Situations;
 use simulator::Exposure;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -56,6 +57,12 @@ pub struct Tally {
 impl Tally {
     /// Tallies one run. The verdict and feature pairs are left unset because they depend on the scenario.
     pub fn of(report: &RunReport) -> Self {
+        let mut exposure = report.exposure.clone();
+        let size = report.draw.all_nodes();
+        Counter::Size.add(&mut exposure, &size.to_string(), 1);
+        if let Some(failure) = &report.failure {
+            Counter::Failed.add(&mut exposure, &format!("{size}/{}", failure.signature), 1);
+        }
         Self {
             runs: 1,
             failed: 0,
@@ -66,7 +73,7 @@ impl Tally {
             unknown_outcomes: report.unknown_outcomes as u64,
             committed: report.committed,
             digests: xxh3_64_with_seed(report.digest.as_bytes(), report.seed),
-            exposure: report.exposure.clone(),
+            exposure,
             situations: report.situations,
             slowest: report.recovered.map(Option::unwrap_or_default),
             recoveries: report.recovered.map(recovery),

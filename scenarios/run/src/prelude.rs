@@ -7,7 +7,7 @@ pub use crate::scenario::{Model, Setting, SettingValue};
 pub use crate::situations::{ServiceSignal, Situation, Sometimes};
 pub use crate::system::{
     Answer, Assumptions, Attempt, Broken, Cluster, DataLoss, Footprint, Moment, NodeProgress, NodeStatus, Obstacle,
-    OwnProperty, PlantedBug, Property, Reporter, Steadiness, Survivors, System, Watched,
+    OwnProperty, PlantedBug, Property, Reporter, Steadiness, Survivors, System, SystemShape, Watched,
 };
 pub use crate::timers::Timers;
 pub use checker::properties::{EntryMark, Observation};

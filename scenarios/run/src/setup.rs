@@ -4,7 +4,7 @@ use crate::parameters::small;
 use crate::run_plan::RunPlan;
 use crate::scenario::{self, DurationRange, Fault, FaultKind, Flips, Pace, Scenario};
 use crate::system::{Cluster, PlantedBug, System};
-use crate::workloads::client::ClientConfig;
+use crate::workloads::client::{Client, ClientConfig};
 use crate::workloads::operator::OperatorConfig;
 use crate::workloads::script::{Script, ScriptConfig};
 use crate::workloads::{Actor, WorldOf};
@@ -75,14 +75,21 @@ pub fn world<S: System>(
         ..Cluster::new(scenario, draw)
     };
     let (nodes, own_workload) = (system.boot_all(&cluster), system.own_workload(scenario));
+    let has_clients = system.shape().has_clients();
     let client = |id: u16| {
         let given = run_plan.map(|run_plan| run_plan.tasks_of(id));
         let work = ClientConfig {
             given,
             ..work(scenario, draw)
         };
-        let client = Actor::client_of(system, work).with_final_refusals(scenario.strictness().is_refusal_final);
-        client.with_own_script(own_workload.as_ref().map(|own| own.script(ClientId(id), draw)))
+        let mut client = Client::new(work);
+        client.configure(scenario);
+        if !has_clients {
+            client.make_idle();
+        } else if let Some(own) = &own_workload {
+            client.follow(own.script(ClientId(id), draw));
+        }
+        Actor::of_client(system, client)
     };
     let clients = (0..draw.clients).map(client);
     let operator = scenario.operator.as_ref().map(|operator| {

@@ -45,7 +45,11 @@ fn a_sweep_without_failures_counts_and_passes() {
     assert!(json["scenarios"][1]["faults"]["crash"].as_u64().unwrap() > 20);
     let text = squall(&TWO).out;
     let labels: Vec<&str> = text.lines().filter_map(|line| line.split(' ').next()).collect();
-    assert_eq!(labels, ["PASS", "ran", "faults", "situations", "slowest"], "{text}");
+    assert_eq!(
+        labels,
+        ["PASS", "ran", "faults", "not", "succeeded", "situations", "slowest"],
+        "{text}"
+    );
     assert!(
         text.starts_with("PASS 40 runs of 2 scenarios, 2 of them twice\n"),
         "{text}"
@@ -376,12 +380,16 @@ fn a_sweep_that_is_given_only_a_time_shares_it_by_yield() {
         let runs: Vec<u64> = json["scenarios"].as_array().unwrap().iter().map(runs).collect();
         (runs, json["failures"][0]["replay"].as_str().unwrap().to_owned(), out)
     };
-    let (runs, replay, out) = sweep("shared", &["-j", "1"]);
-    assert!(runs.contains(&0) && runs.iter().any(|runs| *runs > 2), "{runs:?}");
+    // The second signature comes after every scenario has had its first run.
+    let (runs, replay, out) = sweep("shared", &["-j", "1", "--max-fail", "2"]);
+    assert!(
+        runs.iter().min() == Some(&1) && runs.iter().any(|runs| *runs > 2),
+        "{runs:?}"
+    );
     assert_eq!(run_printed(&replay).code, Some(100), "{replay}");
 
     // Workers and later readers learn the shares from the sweep's header.
-    let isolated = sweep("shared-isolated", &["--isolate", "-j", "2"]);
+    let isolated = sweep("shared-isolated", &["--isolate", "-j", "2", "--max-fail", "2"]);
     assert_eq!((&isolated.0, &isolated.1), (&runs, &replay));
     let resumed = squall_unsaved(&["sweep", "--resume", out.to_str().unwrap(), "--format", "json"]).json();
     assert_eq!(resumed["failures"][0]["replay"], *replay);

@@ -15,6 +15,7 @@ mod named;
 mod page_cache;
 mod regressions;
 mod scripted;
+mod shapes;
 mod strictness;
 mod triggers;
 mod verdicts;

@@ -34,10 +34,11 @@ macro_rules! scenarios {
     ($($name:literal),+) => { [$(($name, include_str!(concat!("../scenarios/", $name, ".toml")))),+] };
 }
 
-const SCENARIOS: [(&str, &str); 9] = scenarios![
+const SCENARIOS: [(&str, &str); 10] = scenarios![
     "calm",
     "slow-links",
     "partitions",
+    "swarm",
     "bad-network",
     "pauses",
     "clocks",
@@ -73,7 +74,7 @@ impl System for Program {
     }
 
     fn shares(&self) -> &'static [(&'static str, u32)] {
-        &[("partitions", 4)]
+        &[("partitions", 2), ("swarm", 30), ("crashes", 8)]
     }
 
     fn settings(&self) -> &'static [Setting] {
@@ -85,7 +86,7 @@ impl System for Program {
     }
 
     fn runs_by_default(&self, scenario: &Scenario) -> bool {
-        Settings::read(scenario).is_ok_and(|settings| settings.service.must_survive(&scenario.name))
+        Settings::read(scenario).is_ok_and(|settings| settings.must_survive(&scenario.name))
     }
 
     fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {

@@ -50,7 +50,17 @@ const WORK: Setting = Setting::count(
 )
 .fixed();
 
-pub(crate) const ALL: [Setting; 8] = [PROGRAM, WORKLOAD, SHA256, ISOLATION, TOPOLOGY, CONVERGE, MEMORY, WORK];
+const DURABLE: Setting = Setting::flag(
+    "durable",
+    false,
+    "whether the program recovers from its files, so that a sweep also runs `crashes` and `failing-disks` by default",
+)
+.fixed()
+.added_later();
+
+pub(crate) const ALL: [Setting; 9] = [
+    PROGRAM, WORKLOAD, SHA256, ISOLATION, TOPOLOGY, CONVERGE, MEMORY, WORK, DURABLE,
+];
 
 /// The settings of one scenario.
 #[derive(Clone, Copy, Debug)]
@@ -61,6 +71,7 @@ pub(crate) struct Settings {
     pub topology: &'static str,
     pub limits: Limits,
     converge: Duration,
+    is_durable: bool,
 }
 
 fn read_word(scenario: &Scenario, setting: &Setting) -> &'static str {
@@ -117,7 +128,19 @@ impl Settings {
                 work: read_number(scenario, &WORK) * 1_000_000,
             },
             converge: Duration(read_number(scenario, &CONVERGE)),
+            is_durable: scenario.setting(&DURABLE) == SettingValue::Flag(true),
         })
+    }
+
+    /// Returns whether a correct program with these settings passes the built-in scenario of this name.
+    pub(crate) fn must_survive(&self, scenario: &str) -> bool {
+        match scenario {
+            "calm" => true,
+            "slow-links" => !matches!(self.service, Service::Echo | Service::UniqueIds),
+            "partitions" | "swarm" => !matches!(self.service, Service::Echo | Service::Kafka),
+            "crashes" | "failing-disks" => self.is_durable,
+            _ => false,
+        }
     }
 
     /// Returns how long the clients wait after the faults.

@@ -21,6 +21,9 @@ const FINDS: u64 = 10;
 const COMMON: u64 = 126_000;
 /// The share of a scenario with `expect.steady`. It checks what no other does, so no votes need to speak for it.
 const STEADY: u64 = 12;
+/// The share of the generic `swarm`, which is over half of the time. It is there for systems that report nothing, whose
+/// bugs must reach a client to be seen. The example systems do report, so their votes cannot speak for it.
+const SWARM: u64 = 400;
 /// The parts of a vote.
 const VOTE: u64 = 1_000;
 
@@ -60,7 +63,13 @@ pub fn print_table(arguments: &Arguments) {
         round += scenarios.iter().map(work).sum::<u64>() / systems.len() as u64;
         let is_steady = |scenario: &mut Scenario| scenario.strictness().is_steady;
         steady.extend(scenarios.extract_if(.., is_steady).map(|scenario| scenario.name));
-        scenarios.retain(|scenario| arguments.generic || scenario.swarm.is_some());
+        scenarios.retain(|scenario| {
+            if arguments.generic {
+                scenario.name != "swarm"
+            } else {
+                scenario.swarm.is_some()
+            }
+        });
         for bug in system.bugs.iter().filter(|bug| bug.is_harmful()) {
             let accounts = seek(bug, &scenarios, arguments.events);
             let sum = |of: fn(&Account) -> u64| accounts.iter().map(of).sum::<u64>();
@@ -89,6 +98,9 @@ pub fn print_table(arguments: &Arguments) {
     }
     for name in steady {
         println!("    ({name:?}, {STEADY}),");
+    }
+    if arguments.generic {
+        println!("    (\"swarm\", {SWARM}),");
     }
     println!("]");
 }

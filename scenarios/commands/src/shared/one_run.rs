@@ -65,7 +65,7 @@ pub(crate) fn run_seed(subject: &Subject, seed: u64, outputs: &Outputs, global: 
         &format_args!("seed {}  {}", format_seed(seed), subject.scenario.name),
     );
     // An override may not fit what this seed draws.
-    swarm::resolve(&subject.scenario, seed)?;
+    swarm::check_overrides(&subject.scenario, seed)?;
     let drafts = outputs.reports.drafts(global);
     let (run, theirs) = (name_run(subject, seed, outputs), subject.clone());
     let harm = match subject.isolated {

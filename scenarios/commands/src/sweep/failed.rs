@@ -52,8 +52,9 @@ pub(super) fn rerun(
         let mut report = sweep(&plan, &interrupted, &mut display);
         display.finish();
         unfinished.append(&mut display.unfinished);
-        // Missing coverage means nothing in so few runs.
-        report.groups.retain(|group| group.seed.is_some());
+        // Missing coverage means nothing in so few runs. But a failure that was not run again has not passed.
+        let has_run = report.scenarios[0].runs > 0;
+        report.groups.retain(|group| group.seed.is_some() || !has_run);
         report.thin = vec![Vec::new()];
         report.groups.iter_mut().for_each(|group| group.scenario = number);
         match &mut all {

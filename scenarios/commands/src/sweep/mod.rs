@@ -14,6 +14,7 @@ use crate::terminal::progress::SweepDisplay;
 use crate::terminal::signals::{self, interruption};
 use clap::Args;
 use squall_base::text::{counted, grouped};
+use squall_engine::account::NOT_EXERCISED;
 use squall_engine::scenario::Scenario;
 use squall_report::cut::UnfinishedRow;
 use squall_report::sweep::document::SweepResult;
@@ -150,8 +151,17 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         isolation: isolation.as_ref(),
     };
     let mut display = SweepDisplay::new(global, &subjects, journal.as_mut(), args.time);
-    let report = resume(&plan, begun, &interrupted, &mut display);
+    let mut report = resume(&plan, begun, &interrupted, &mut display);
     display.finish();
+    // Another shard may have exercised what this one has not, so only the merge can tell.
+    if header.whole.as_ref().is_some_and(|whole| *whole != header.seeds) {
+        for group in report
+            .groups
+            .extract_if(.., |group| group.failure.property == NOT_EXERCISED)
+        {
+            output::notice(global, &format_args!("in this shard, {}", group.failure.message));
+        }
+    }
     let unfinished = display.unfinished;
     let runs = || report.scenarios.iter().map(|tally| tally.runs);
     if !report.interrupted && runs().all(|runs| runs == 0) && unfinished.is_empty() {

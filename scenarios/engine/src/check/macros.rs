@@ -38,7 +38,7 @@ macro_rules! check_seeds {
             };
             let holds = |seed| check.seed(seed).map_err(TestCaseError::fail);
             match TestRunner::new(config).run(&seeds, holds) {
-                Ok(()) => Ok(()),
+                Ok(()) => check.conclude().map(|account| ::std::eprintln!("{account}")),
                 Err(TestError::Fail(why, seed)) => Err(format!("seed {seed:#018x}: {why}\n{}", check.keep(seed))),
                 Err(error) => Err(error.to_string()),
             }

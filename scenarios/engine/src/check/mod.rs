@@ -35,9 +35,10 @@ use crate::run::{Conformance, RunOptions, RunReport, screen};
 use crate::scenario::{self, Scenario};
 use crate::shrink::{Options, ShrinkError, Shrunk, shrink};
 use crate::system::{self, PlantedBug};
+use crate::tally::Tally;
 use crate::verdict::Failure;
 use crate::watchdog::{self, Cut, Orders};
-use crate::{divergence, expectation, optimisation};
+use crate::{account, divergence, expectation, optimisation};
 use checker::sort;
 use squall_base::atomic_file;
 use squall_base::counts::{counted, grouped};
@@ -46,6 +47,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
+use std::slice;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -91,6 +93,8 @@ struct Memory {
     unsteady: BTreeSet<u64>,
     /// The number of seeds that have been run.
     seeds: u64,
+    /// What those runs have exercised.
+    tally: Tally,
     /// How long a run takes before it is named.
     notice_after: Duration,
 }
@@ -131,6 +135,7 @@ impl Check {
                 stuck: BTreeSet::new(),
                 unsteady: BTreeSet::new(),
                 seeds: 0,
+                tally: Tally::default(),
                 notice_after: NOTICE_FIRST,
             })),
         }
@@ -235,6 +240,7 @@ impl Check {
             _ => usize::from(number < REPEATED_FIRST || number.is_multiple_of(REPEATED_EVERY)),
         };
         let judge = |report: RunReport| {
+            self.memory().tally.merge(&Tally::of(&report));
             let failure = expectation::judged(&self.scenario, report.failure.clone());
             Ok(self.repeat(report, repeats)?.or(failure))
         };
@@ -246,6 +252,32 @@ impl Check {
                 Err(describe(&stuck))
             }
         }
+    }
+
+    /// Checks that the seeds so far have earned a pass: there was one, and every kind of operation has succeeded. Call
+    /// it after the last [`seed`](Self::seed). Returns a line that names the kinds of fault which no run had.
+    ///
+    /// # Errors
+    /// Says what was never exercised, and how to get it.
+    pub fn conclude(&self) -> Result<String, String> {
+        let tally = self.memory().tally.clone();
+        if tally.runs == 0 {
+            return Err(format!(
+                "inconclusive: no seed of {} was run; raise `cases` or PROPTEST_CASES",
+                self.name
+            ));
+        }
+        let omissions = account::find_omissions(slice::from_ref(&*self.scenario), slice::from_ref(&tally));
+        if !omissions.is_empty() {
+            let texts: Vec<String> = omissions.iter().map(|omission| describe(&omission.failure)).collect();
+            return Err(format!("inconclusive: {}", texts.join("\n")));
+        }
+        let mut line = format!("{} of {} passed", counted(tally.runs, "run"), self.name);
+        let unapplied = account::list_unapplied_faults(&tally);
+        if !unapplied.is_empty() {
+            line += &format!("; not applied: {}", unapplied.join(", "));
+        }
+        Ok(line)
     }
 
     /// Shrinks a failing seed within the time limit and saves the capsule. Returns a summary with the replay command.

@@ -92,6 +92,11 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
             coverage.findings.push(failure);
         }
     }
+    // Its rates assume files, peers, timers and clients, and a correct system may lack any of them. The sweep's
+    // account names the faults that hit nothing.
+    if scenario.is_generic() {
+        return coverage;
+    }
     for RatedGoal { what, rate } in due(scenario) {
         let name = what.name();
         if occurred(what, tally) || idle.iter().any(|idle| idle.subject == name) {

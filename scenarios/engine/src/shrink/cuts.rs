@@ -8,6 +8,7 @@ use super::effort::Effort::{self, Coarse, Fine, Medium};
 use super::settings::{plainer, quieter, sooner_snapshots};
 use crate::capsule::{Capsule, ScheduledFault};
 use crate::setup::Parameters;
+use crate::verdict::RECOVERS;
 use checker::sort;
 use simulator::{Duration, FaultAction, Subject, Time};
 
@@ -190,8 +191,27 @@ fn fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
     let nodes = Parameters::new(&capsule.scenario, 0).all_nodes();
     (0..nodes)
         .rev()
-        .filter_map(|node| without_node(capsule, node))
+        .filter_map(|node| to_supported_size(without_node(capsule, node)?))
         .collect()
+}
+
+/// Removes further nodes until the system supports their number. Otherwise the size itself could become the cause of
+/// the failure.
+fn to_supported_size(mut capsule: Capsule) -> Option<Capsule> {
+    let shape = capsule.scenario.system_shape();
+    let mut draw = Parameters::new(&capsule.scenario, 0);
+    while !shape.supports(draw.nodes.into()) {
+        capsule = without_node(&capsule, draw.nodes - 1)?;
+        draw = Parameters::new(&capsule.scenario, 0);
+    }
+    // Many systems serve nobody without a peer and do not say so, which looks like any other failure to recover.
+    let is_of_recovery = capsule
+        .signature()
+        .is_some_and(|signature| signature.starts_with(RECOVERS));
+    if is_of_recovery && draw.all_nodes() == 1 && !shape.declares_sizes() {
+        return None;
+    }
+    Some(capsule)
 }
 
 /// Removes one client, trying the idlest first.

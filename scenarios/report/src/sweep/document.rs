@@ -13,6 +13,7 @@ use squall_base::seed::format_seed;
 use squall_base::text::style::strip_str;
 use squall_base::text::{counted, grouped};
 use squall_base::{TOOL, exit, program};
+use squall_engine::account::{self, NOT_EXERCISED, OperationCount};
 use squall_engine::expectation::{self, Goal};
 use squall_engine::pairs::Pairs;
 use squall_engine::scenario::Scenario;
@@ -37,7 +38,8 @@ pub struct SweepResult {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub run_by: Option<String>,
-    /// `pass`, `fail`, `interrupted`, or `incomplete` where parts are missing or unfinished.
+    /// `pass`, `fail`, `interrupted`, or `incomplete` where parts are missing or unfinished, or something was never
+    /// exercised.
     pub(super) verdict: &'static str,
     /// The process exit code.
     pub exit_code: u8,
@@ -72,6 +74,12 @@ pub struct SweepResult {
     is_conformance_mixed: bool,
     /// The totals over all scenarios.
     pub(super) total: ScenarioRow,
+    /// How often each kind of operation was tried, and how often it succeeded.
+    #[serde(default)]
+    pub(super) operation_kinds: Vec<OperationCount>,
+    /// The kinds of fault that had no effect in any run.
+    #[serde(default)]
+    pub(super) not_applied: Vec<&'static str>,
     /// How many runs had each feature together with others, with fault classes and with situations.
     pub(super) pairs: Pairs,
     /// The results per scenario.
@@ -171,6 +179,9 @@ pub struct FailureGroup {
     pub(super) artefacts: Option<PathBuf>,
     /// The result of shrinking the first failure.
     pub(super) shrunk: Option<ShrinkSummary>,
+    /// Says that the failure was seen only with one number of nodes, if that stands out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) size: Option<String>,
 }
 
 /// A failure in a run beyond the sweep's `--max-fail` cutoff.
@@ -210,6 +221,9 @@ impl SweepResult {
         report.scenarios.iter().for_each(|tally| total.merge(tally));
         let rows = subjects.iter().zip(&report.scenarios);
         let musts = |subject: &Subject| {
+            if subject.scenario.is_generic() {
+                return Vec::new();
+            }
             let expect = &subject.scenario.expect;
             let fired = expect.fired.iter().flatten();
             fired
@@ -236,6 +250,7 @@ impl SweepResult {
             verdict: match (report.interrupted, failures.is_empty()) {
                 (true, _) => "interrupted",
                 (false, true) => "pass",
+                (false, false) if failures.iter().all(FailureGroup::is_omission) => "incomplete",
                 (false, false) => "fail",
             },
             exit_code: if report.interrupted {
@@ -253,6 +268,8 @@ impl SweepResult {
             known: Vec::new(),
             is_merged: false,
             scenario_times: report.scenario_times.clone(),
+            operation_kinds: account::count_operations(&total),
+            not_applied: account::list_unapplied_faults(&total),
             pairs: total.pairs.clone(),
             beyond: report.beyond.iter().map(|group| Beyond::new(group, subjects)).collect(),
             thin_coverage: ScenarioGaps::of(report, subjects.iter().map(|subject| &subject.scenario)),
@@ -419,6 +436,11 @@ fn classes_due(scenario: &Scenario) -> impl Iterator<Item = &'static str> {
 }
 
 impl FailureGroup {
+    /// Returns whether this says that something was never exercised, and not that something went wrong.
+    pub(super) fn is_omission(&self) -> bool {
+        self.failure.property == NOT_EXERCISED
+    }
+
     /// Builds the group for an earlier night's failure that still fails.
     pub fn known(known: &KnownFailure, replay: String, artefacts: Option<PathBuf>) -> Self {
         Self {
@@ -431,6 +453,7 @@ impl FailureGroup {
             failure: known.failure.clone(),
             artefacts,
             shrunk: None,
+            size: None,
         }
     }
 }

@@ -47,7 +47,7 @@ impl SweepResult {
         let swept = subjects.iter().zip(&self.scenarios).filter(|(_, row)| row.runs > 0);
         let calm = swept
             .map(|(subject, _)| subject)
-            .filter(|subject| subject.scenario.faults.is_empty());
+            .filter(|subject| subject.scenario.faults.is_empty() && subject.scenario.swarm.is_none());
         self.figures = calm.filter_map(measure).collect();
         self
     }

@@ -13,6 +13,7 @@ use crate::sweep::stored::ReplaySpec;
 pub use crate::sweep::stored::SavedFailure;
 use squall_base::notices::{Notices, attempt};
 use squall_base::seed::format_seed;
+use squall_engine::account::describe_size;
 use squall_search::subject::Subject;
 use squall_search::sweep::{Group, SweepReport};
 use std::path::Path;
@@ -47,6 +48,7 @@ pub fn list_failures(
             failure: group.failure.clone(),
             artefacts: saved.folder,
             shrunk: saved.shrunk,
+            size: describe_size(&group.failure.signature, &subject.scenario, &report.scenarios),
         }
     };
     report.groups.iter().map(write).collect()

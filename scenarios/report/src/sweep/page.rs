@@ -52,6 +52,9 @@ impl SweepResult {
                 .map(|missing| format!("<p class=\"bad\">Missing: {}</p>\n", escape(missing))),
         );
         page += &self.numbers();
+        for (label, items) in self.describe_account() {
+            page += &format!("<p class=\"soft\">{label}: {}</p>\n", escape(&items.join(", ")));
+        }
         page += &self
             .risk()
             .map_or_else(String::new, |risk| format!("<p class=\"soft\">{risk}</p>\n"));

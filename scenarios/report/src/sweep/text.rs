@@ -1,14 +1,15 @@
-//! A sweep's terminal output: the failures and a five-line summary, plus tables with `--verbose`.
+//! A sweep's terminal output: the failures and a short summary, plus tables with `--verbose`.
 
 use crate::counts::Counts;
 use crate::cut::UnfinishedRow;
 use crate::run::render_failure;
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
 use crate::sweep::thin;
+use squall_base::plain;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
-use squall_base::text::{compact, counted, grouped, indented, span};
+use squall_base::text::{compact, counted, grouped, indented, span, wrapped};
 use squall_search::store::failures;
 use squall_search::subject::format_command;
 use std::fmt::Write as _;
@@ -89,6 +90,13 @@ impl SweepResult {
                 let failed = grouped(self.total.failed);
                 format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed{sample}")
             }
+            "incomplete" if !self.failures.is_empty() => {
+                let omitted: Vec<&str> = self.failures.iter().map(|group| group.failure.rule()).collect();
+                format!(
+                    "{BAD}INCOMPLETE{BAD:#} {runs}, none failed; not exercised: {}{sample}",
+                    omitted.join(", ")
+                )
+            }
             "incomplete" => format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed; the rest is missing{sample}"),
             _ => format!("{BAD}FAIL{BAD:#} {}{more}{sample}", self.reasons()),
         }
@@ -146,6 +154,9 @@ impl SweepResult {
         if due > 0 {
             text += &layout.label("faults", &coverage_summary(fired, &of));
         }
+        for (label, items) in self.describe_account() {
+            text += &layout.label(label, &items);
+        }
         if !self.has_own_workload {
             text += &layout.label("situations", &coverage_summary(reached, &situations));
         }
@@ -163,6 +174,39 @@ impl SweepResult {
         }
         text.extend(self.figures.iter().map(|figures| figures.text(layout)));
         text
+    }
+
+    /// Returns what the verdict rests on, as lines with a label. After a failed run that is of no interest.
+    pub(super) fn describe_account(&self) -> Vec<(&'static str, Vec<String>)> {
+        if self.total.failed > 0 || self.total.runs == 0 {
+            return Vec::new();
+        }
+        let operations = self.operation_kinds.iter().map(|count| {
+            format!(
+                "{} {} of {}",
+                count.kind,
+                grouped(count.succeeded),
+                grouped(count.tried)
+            )
+        });
+        let mut lines: Vec<(&str, Vec<String>)> = vec![
+            (
+                "not applied",
+                self.not_applied.iter().map(|kind| (*kind).to_owned()).collect(),
+            ),
+            ("succeeded", operations.collect()),
+        ];
+        // A failure would already say so, if chance did not explain it.
+        if self.failures.is_empty() {
+            let unchecked = self.operation_kinds.iter().filter(|count| count.succeeded == 0);
+            let unchecked = unchecked.map(|count| format!("{}, which never succeeded: run more seeds", count.kind));
+            lines.push(("unchecked", unchecked.collect()));
+        }
+        if self.total.operations == 0 && self.operation_kinds.is_empty() {
+            lines.push(("clients", vec!["none, so no history was checked".to_owned()]));
+        }
+        lines.retain(|(_, items)| !items.is_empty());
+        lines
     }
 
     /// The scenario in which a run took longest to recover.
@@ -286,11 +330,24 @@ impl SweepResult {
 
 impl FailureGroup {
     fn text(&self, layout: Layout) -> String {
+        if self.is_omission() {
+            let message = wrapped(&plain::line(&self.failure.message), layout.width - INDENT).join("\n");
+            return format!(
+                "{BAD}INCONCLUSIVE{BAD:#} {}\n{}\n",
+                self.signature,
+                indented(&message, INDENT)
+            );
+        }
         let seed = self.seed.as_deref().unwrap_or("(whole sweep)");
         let mut text = render_failure(seed, &self.scenario, &self.failure, layout);
         let mut line = |label: &str, said: &str| text += &indented(&format!("{label:<8}{said}"), INDENT);
         if self.count > 0 {
             line("runs:", &format!("{} with this signature", grouped(self.count)));
+        }
+        if let Some(size) = &self.size {
+            for (index, part) in wrapped(size, layout.width - INDENT - 8).iter().enumerate() {
+                line(if index == 0 { "size:" } else { "" }, part);
+            }
         }
         if let Some(shrunk) = &self.shrunk {
             line("shrunk:", &shrunk.text());

@@ -10,6 +10,7 @@ mod cues;
 mod disk;
 mod effects;
 mod impair;
+mod leader;
 mod network;
 mod process;
 mod shape;
@@ -19,6 +20,7 @@ mod until;
 pub(crate) use cues::{CueWatcher, Sign};
 pub(crate) use disk::find_aims;
 pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
+pub(crate) use leader::LeaderGuess;
 pub use trigger::{PendingAction, Triggers};
 
 use crate::scenario::{DurationRange, Fault, FaultExtras, FaultKind, Scenario, Target, When};

@@ -27,6 +27,7 @@ use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use simulator::{ClientId, Duration, NodeId, Time};
+use squall_base::counts::counted;
 use std::collections::BTreeSet;
 
 pub use crate::verdict::RECOVERS;
@@ -90,8 +91,15 @@ pub fn why_not<S: System>(
     let waited = Duration(deadline.0 - faults_end.0);
     let timeouts = waited.0.div_ceil(scenario.cluster.election.max_ns);
     let milestone = milestone.name();
-    let message =
-        format!("`{milestone}` missed: {waited} ({timeouts} election timeouts) after the faults ended, {reason}");
+    let message = if world.exposure().is_zero() {
+        let nodes = counted(world.nodes().count() as u64, "node");
+        format!(
+            "`{milestone}` missed: after {} with {nodes} and no fault, {reason}",
+            Duration(deadline.0)
+        )
+    } else {
+        format!("`{milestone}` missed: {waited} ({timeouts} election timeouts) after the faults ended, {reason}")
+    };
     let failure = Failure::new(
         FailureKind::Liveness,
         RECOVERS,

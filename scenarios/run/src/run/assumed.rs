@@ -5,11 +5,18 @@ use crate::parameters::Parameters;
 use crate::scenario::{Assumptions, Scenario};
 use crate::system::{Cluster, System};
 use crate::verdict::{Failure, FailureKind};
+use simulator::FaultClass;
+
+const VOLATILE: &str = "A node has restarted, and no node has anything on its disk. If the system is not meant to \
+                        survive that, return `SystemShape::default().volatile()` from its `shape`.";
 
 /// Lets swarms and warnings, which know a system only by name, ask for its assumptions.
 pub(super) fn register<S: System>(system: &'static S) {
-    let declare =
-        move |scenario: &Scenario, parameters: &Parameters| system.assumptions(&Cluster::new(scenario, parameters));
+    let declare = move |scenario: &Scenario, parameters: &Parameters| {
+        system
+            .assumptions(&Cluster::new(scenario, parameters))
+            .with_shape(system.shape())
+    };
     Assumptions::register(system.name(), Box::leak(Box::new(declare)));
 }
 
@@ -24,7 +31,10 @@ impl<S: System> Run<'_, S> {
             FailureKind::Inconclusive | FailureKind::Harness | FailureKind::NonDeterminism => return,
         };
         self.describe_disk_losses().for_each(|note| add_sentence(text, &note));
-        let assumptions = self.system.assumptions(&Cluster::new(self.scenario, &self.draw));
+        if self.may_be_volatile() {
+            add_sentence(text, VOLATILE);
+        }
+        let assumptions = Assumptions::find(self.scenario, &self.draw);
         let mut breaches = match self.run_plan {
             None => assumptions.find_breaches(self.scenario, &self.draw),
             Some(run_plan) => {
@@ -43,6 +53,15 @@ impl<S: System> Run<'_, S> {
                 said.push(warning);
             }
         }
+    }
+
+    /// Returns whether a generic scenario has restarted a node of a system that shows no sign of using its disks.
+    fn may_be_volatile(&self) -> bool {
+        let exposure = self.world.exposure();
+        self.scenario.is_generic()
+            && exposure.count(FaultClass::Restart) > 0
+            && self.world.nodes().all(|node| self.world.count_stored_bytes(node) == 0)
+            && exposure.count(FaultClass::LostWrite) + exposure.count(FaultClass::Wipe) == 0
     }
 }
 

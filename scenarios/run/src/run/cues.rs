@@ -21,7 +21,12 @@ impl<S: System> Run<'_, S> {
 
     #[inline(never)]
     fn pass_on_cues(&mut self, step: &Step) {
-        let leads = step.node.is_some_and(|node| self.leads(node));
+        let mut leads = step.node.is_some_and(|node| self.leads(node));
+        if let Some(guess) = &mut self.leader {
+            guess.observe(step, leads, self.world.take_recipients());
+            self.world.presume_primary(guess.leader());
+            leads |= guess.leader() == step.node;
+        }
         let Some(cues) = &mut self.cues else { return };
         cues.find_catches(|id| self.world.is_effective(id));
         match (step.kind, step.node) {

@@ -8,11 +8,14 @@
 // - `watch` feeds each step to the checkers, `node_report` receives the nodes' reports, and `judgement` checks the
 //   history.
 // - `fork` is a paused run that can continue in many ways, and `branch` makes a run leave its seed at given moments.
-// - `cues` times faults by any system's messages and roles.
+// - `cues` times faults by any system's messages and roles, and `pace` measures a system for a swarm.
+// - `activity` counts what a run has exercised.
 // - `growth`, `refusals`, `steady` and `spinning` check bounded logs, final refusals, service and commands without
 //   faults, and runaway timers.
 // - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
 
+#[doc(hidden)]
+pub mod activity;
 mod allowance;
 mod assumed;
 mod branch;
@@ -26,6 +29,7 @@ mod heap;
 mod judgement;
 mod node_report;
 mod own_history;
+mod pace;
 mod phases;
 mod prepare;
 mod refusals;
@@ -50,7 +54,7 @@ pub use runner::{find_own_workload, register, runs_by_default};
 pub use screening::{Conformance, screen};
 pub use steady::gaps::find_steady_warnings;
 
-use crate::nemesis::{self, CueWatcher, Triggers};
+use crate::nemesis::{self, CueWatcher, LeaderGuess, Triggers};
 use crate::panics;
 use crate::parameters::Parameters;
 use crate::recovery::RecoveryProgress;
@@ -343,6 +347,8 @@ struct Run<'a, S: System> {
     triggers: Triggers<'a>,
     /// Present if a fault waits for a cue.
     cues: Option<CueWatcher>,
+    /// Present if the leader is inferred. There are `cues` then too.
+    leader: Option<LeaderGuess>,
     /// Present while the system is held to its steadiness.
     steady: Option<Box<steady::SteadyWatch>>,
     /// How fast each node's timer fires.
@@ -426,6 +432,7 @@ impl<S: System> Run<'_, S> {
             watcher: self.watcher.clone(),
             triggers: self.triggers.clone(),
             cues: self.cues.clone(),
+            leader: self.leader.clone(),
             steady: self.steady.clone(),
             spins: self.spins.clone(),
             run_plan: self.run_plan,

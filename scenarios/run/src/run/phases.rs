@@ -116,6 +116,7 @@ impl<S: System> Run<'_, S> {
         let struck = self.world.applied().len();
         let fallen: Vec<NodeId> = self.world.nodes().filter(|node| !self.world.is_up(*node)).collect();
         self.world.watch_departures(false);
+        self.world.watch_recipients(false);
         self.world.heal();
         let retired = self.world.nodes().filter(|node| self.world.is_retired(*node));
         // The deadlines depend on the size that this seed drew, not on the list: its capsule must have the same ones.

@@ -4,9 +4,9 @@ use super::allowance::Allowance;
 use super::spinning::Spin;
 use super::steady::SteadyWatch;
 use super::{LINEARIZABLE, Phase, Run, RunInputs, RunOptions, Steering};
-use crate::nemesis::{self, CueWatcher, Triggers};
+use crate::nemesis::{self, CueWatcher, LeaderGuess, Triggers};
 use crate::parameters::Parameters;
-use crate::scenario::{Flip, Flips, Scenario};
+use crate::scenario::{Cue, Flip, Flips, Scenario};
 use crate::setup::{self, WorldInputs};
 use crate::situations::{Situation, Watcher};
 use crate::system::{self, Cluster, PlantedBug, System};
@@ -57,7 +57,14 @@ pub(super) fn prepared<'a, S: System>(
         None => Triggers::new(scenario, draw, seed, &mut watcher),
         Some(run_plan) => Triggers::given(scenario, draw, run_plan.afterwards()),
     };
-    let cues = CueWatcher::new(triggers.list_cues(), draw.all_nodes());
+    // A plan names the node that each fault has hit, so its run needs no guess.
+    let infers_leader = scenario.strictness().infers_leader && run_plan.is_none();
+    let mut wanted = triggers.list_cues();
+    if infers_leader {
+        wanted.push(Cue::NewLeader);
+    }
+    let cues = CueWatcher::new(wanted, draw.all_nodes());
+    world.watch_recipients(infers_leader);
     world.watch_departures(cues.is_some());
     let never = scenario.expect.never.iter();
     let never = never.filter_map(|name| Situation::from_name(name));
@@ -80,6 +87,7 @@ pub(super) fn prepared<'a, S: System>(
         watcher,
         triggers,
         cues,
+        leader: infers_leader.then(|| LeaderGuess::new(draw.nodes, draw.all_nodes())),
         steady: SteadyWatch::new(system, &cluster),
         spins: vec![Spin::default(); draw.all_nodes().into()],
         run_plan,

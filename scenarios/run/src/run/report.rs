@@ -83,6 +83,7 @@ impl<S: System> Run<'_, S> {
         history: History,
     ) -> RunReport {
         let effective = self.effective();
+        let exposure = self.count_activity();
         let mut situations = *self.watcher.situations();
         situations.reached(Situation::OutcomeUnknown, history.unknown_outcomes() as u64);
         RunReport {
@@ -93,7 +94,7 @@ impl<S: System> Run<'_, S> {
             run_plan: None,
             marks: self.marks,
             digest: self.world.digest(),
-            exposure: self.world.exposure().clone(),
+            exposure,
             effective,
             situations,
             sightings: self.watcher.take_sightings(),

@@ -165,6 +165,7 @@ pub fn register<S: System>(system: S) -> &'static Info {
         let system: &'static S = Box::leak(Box::new(system));
         runners.push((info.name, Box::leak(Box::new(SystemRunner(system)))));
         super::assumed::register(system);
+        super::pace::install();
     }
     info
 }

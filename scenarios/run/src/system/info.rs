@@ -144,6 +144,16 @@ impl Info {
             .iter()
             .map(|property| (property.name, property.about))
             .collect();
+        let shape = system.shape();
+        let models = match system.models() {
+            // Every scenario has a model, although no operation of it is drawn here.
+            [] if !shape.has_clients() => &[Model::Register],
+            [] => panic!(
+                "the system `{}` names no model: name one in `models`, or say `without_clients` in `shape`",
+                system.name()
+            ),
+            models => models,
+        };
         let settings = system.settings();
         let log_properties = system.log_properties();
         let mut properties = log_properties.clone();
@@ -158,7 +168,7 @@ impl Info {
         let known = KnownNames {
             system: system.name(),
             systems: known_of,
-            models: system.models(),
+            models,
             properties: leak(properties),
             fault_classes: leak(simulator::FaultClass::ALL.iter().map(|class| class.name()).collect()),
             situations: leak(situations.iter().copied().chain(of_disk).map(Situation::name).collect()),
@@ -179,15 +189,20 @@ impl Info {
             cluster_keys: leak(CLUSTER_KEYS.into_iter().chain(keys(settings, true)).collect()),
             client_connections: system.has_client_connections(),
         };
-        let builtin = |(name, text)| Builtin::new(name, text);
+        let mut scenarios = Vec::new();
+        for (name, text) in list_scenarios(system) {
+            if let Some(fitted) = shape.fit(name, text, &known) {
+                scenarios.push(Builtin::new(name, fitted));
+            }
+        }
         Self {
             name: system.name(),
             about: system.about(),
-            models: system.models(),
+            models,
             situations,
             log_properties,
             own_properties,
-            scenarios: list_scenarios(system).map(builtin).collect(),
+            scenarios,
             bugs: system.bugs(),
             ladder: system.ladder(),
             drills: system.drills(),

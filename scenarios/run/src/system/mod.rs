@@ -27,7 +27,7 @@ mod property;
 mod steadiness;
 mod watched;
 
-pub use crate::scenario::{Assumptions, DataLoss};
+pub use crate::scenario::{Assumptions, DataLoss, SystemShape};
 pub use bug::{NotPlanted, PlantedBug, UnknownBug};
 pub use cluster::Cluster;
 pub use footprint::Footprint;
@@ -54,6 +54,10 @@ pub type ResponseOf<S> = <<S as System>::Process as Process>::Response;
 /// The configuration type that a system's nodes boot with.
 pub type ConfigOf<S> = <<S as System>::Process as Process>::Config;
 
+/// The default of [`System::shares`].
+#[doc(hidden)]
+pub const GENERIC_SHARES: &[(&str, u32)] = include!("shares.in");
+
 /// A system under test: connects a protocol that runs on the simulator's nodes to the engine.
 ///
 /// See the [crate documentation](crate) for a complete example.
@@ -69,8 +73,15 @@ pub trait System: Sized + Send + Sync + 'static {
         ""
     }
 
-    /// Returns the supported workload models, default first. There must be at least one.
+    /// Returns the supported workload models, default first. There must be at least one, unless the system is
+    /// [without clients](SystemShape::without_clients).
     fn models(&self) -> &'static [Model];
+
+    /// Returns what the system is: its sizes, whether it survives a restart, and whether it has clients. The built-in
+    /// scenarios are fitted to that, and a scenario of your own that goes beyond it gets a warning.
+    fn shape(&self) -> SystemShape {
+        SystemShape::default()
+    }
 
     /// Returns the configuration that `node` receives each time it boots.
     fn boot(&self, cluster: &Cluster<'_>, node: NodeId) -> ConfigOf<Self>;
@@ -105,6 +116,13 @@ pub trait System: Sized + Send + Sync + 'static {
     fn bind(&self, scenario: &mut Scenario, origin: binding::Origin) -> Result<Option<String>, String> {
         let _ = (scenario, origin);
         Ok(None)
+    }
+
+    /// Returns whether a node, at the end of a run, is still in the middle of a script that holds the only checks.
+    #[doc(hidden)]
+    fn is_mid_script(&self, process: &Self::Process) -> bool {
+        let _ = process;
+        false
     }
 
     /// Returns whether a built-in scenario is among those that run when the user names none.
@@ -153,7 +171,7 @@ pub trait System: Sized + Send + Sync + 'static {
     /// A share outside that range counts as its nearer end, and of a repeated name the first. Other names are ignored,
     /// so that one table can serve systems with different scenarios.
     fn shares(&self) -> &'static [(&'static str, u32)] {
-        include!("shares.in")
+        GENERIC_SHARES
     }
 
     /// Returns the system's message kinds, as named by [`simulator::Payload::kind`]. These are the valid values for
@@ -195,7 +213,8 @@ pub trait System: Sized + Send + Sync + 'static {
     }
 
     /// Returns whether clients use TCP-like connections, unless a scenario overrides it. Defaults to `true`. With
-    /// datagrams, a request may arrive twice or long after it was sent.
+    /// datagrams, the network may also lose a request or deliver it twice. Either way, a request that a client has
+    /// given up on may arrive after its retry and after later requests (`workload.late_requests`).
     fn has_client_connections(&self) -> bool {
         true
     }

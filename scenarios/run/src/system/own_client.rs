@@ -6,7 +6,7 @@
 use super::{Answer, Attempt, ResponseOf, System};
 use crate::operation::Operation;
 use crate::workloads::Actor;
-use simulator::{ClientContext, NodeId, Time};
+use simulator::{ClientContext, Duration, NodeId, Time};
 use std::fmt::Debug;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
@@ -15,8 +15,16 @@ pub type OwnContext<'a, S> = ClientContext<'a, Actor<S>>;
 
 /// Carries out the operations of one client or operator. An `Actor` holds it, and so has only these auto traits.
 pub trait OwnClient<S: System>: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
-    /// Begins an attempt at an operation. An earlier attempt that has no outcome yet must never get one.
-    fn call(&mut self, node: NodeId, operation: Operation, attempt: Attempt, ctx: &mut OwnContext<'_, S>);
+    /// Begins an attempt at an operation. An earlier attempt that has no outcome yet must never get one. What
+    /// the attempt sends first is to arrive `stall` late.
+    fn call(
+        &mut self,
+        node: NodeId,
+        operation: Operation,
+        attempt: Attempt,
+        stall: Duration,
+        ctx: &mut OwnContext<'_, S>,
+    );
 
     /// Handles what a node has sent.
     fn receive(&mut self, from: NodeId, response: ResponseOf<S>, ctx: &mut OwnContext<'_, S>);

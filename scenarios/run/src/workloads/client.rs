@@ -11,14 +11,16 @@
 mod own;
 
 use super::ActorContext;
+use super::edge_values::EdgeValues;
 use super::script::{Ctx, Script, Unique};
 use super::tasks::Tasks;
 use crate::operation::{Operation, Reply};
+use crate::scenario::Scenario;
 use crate::system::{Answer, Attempt, System};
 use serde::Serialize;
 use serde_json::Value;
 use simulator::trace::events::{Invoke, Return};
-use simulator::{Duration, NodeId, Time, Topic};
+use simulator::{Duration, NodeId, Ratio, Time, Topic};
 
 /// The configuration of a client.
 #[derive(Clone, Debug)]
@@ -78,7 +80,10 @@ impl OperationRecord {
 pub struct Client {
     work: ClientConfig,
     /// Whether the refusal of a first attempt ends an operation of the fault phase.
-    pub(super) is_refusal_final: bool,
+    is_refusal_final: bool,
+    /// The share of attempts in the fault phase that stall on their way.
+    late_requests: Ratio,
+    edge_values: EdgeValues,
     /// The node to send requests to.
     node: NodeId,
     /// The round-robin position, which ignores redirects.
@@ -204,6 +209,8 @@ impl Client {
         Self {
             work,
             is_refusal_final: false,
+            late_requests: Ratio::ZERO,
+            edge_values: EdgeValues::default(),
             node: NodeId(0),
             tour: 0,
             session: 0,
@@ -219,6 +226,19 @@ impl Client {
             abandoned: 0,
             own: None,
         }
+    }
+
+    /// Takes over the keys of `[workload]` that [`ClientConfig`] has no fields for.
+    pub(crate) fn configure(&mut self, scenario: &Scenario) {
+        self.is_refusal_final = scenario.strictness().is_refusal_final;
+        self.late_requests = Ratio::from_ppm(scenario.strictness().late_requests_ppm);
+        self.edge_values = EdgeValues::new(scenario);
+    }
+
+    /// Leaves the client nothing to do, in either phase. A world always has a client, even if its system has none.
+    pub(crate) fn make_idle(&mut self) {
+        self.work.operations = 0;
+        self.to_serve = Some(Vec::new());
     }
 
     /// Returns all operations in order. An operation in flight is included with an unknown outcome.
@@ -300,7 +320,9 @@ impl Client {
         let follow_up = self.follow_up.take();
         Some(follow_up.unwrap_or_else(|| {
             let now = ctx.now();
-            self.work.script.draw(unique, &mut Ctx::new(now, ctx.stream()))
+            let mut operation = self.work.script.draw(unique, &mut Ctx::new(now, ctx.stream()));
+            self.edge_values.apply(&mut operation, ctx.id(), ctx.stream());
+            operation
         }))
     }
 
@@ -354,7 +376,15 @@ impl Client {
             session: self.session,
             sequence: self.sequence,
         };
-        let has = ctx.ask(self.node, operation, attempt);
+        let mut stall = Duration::ZERO;
+        if !self.late_requests.is_zero() && ctx.now() < self.work.faults_end {
+            // Long enough that the client may give up, and complete a few more operations, before it arrives.
+            let longest = Duration(2 * (self.work.timeout.0 + self.work.think.1.0));
+            // Like any other fault, it ends with the fault phase.
+            let left = Duration(self.work.faults_end.0 - ctx.now().0);
+            stall = ctx.draw_stall(self.late_requests, longest).min(left);
+        }
+        let has = ctx.ask_stalled(self.node, operation, attempt, stall);
         assert!(has, "a system must support every operation of its workloads");
         let mut patience = self.work.attempt;
         if self.to_serve.is_some() {

@@ -9,6 +9,7 @@
 
 mod boxed_model;
 pub mod client;
+mod edge_values;
 pub mod history;
 mod offsets;
 pub mod online;
@@ -20,13 +21,12 @@ pub mod tasks;
 use crate::operation::Operation;
 use crate::scenario::ScriptedOrder;
 use crate::system::own_client::{Outcome, OwnClient};
-use crate::system::own_workload::OwnScript;
 use crate::system::{Answer, Attempt, RequestOf, ResponseOf, System};
 use client::{Client, ClientConfig};
 use operator::{OperatorConfig, RandomOperator};
 use scripted::Scripted;
 use simulator::process::Polled;
-use simulator::{ClientContext, NodeId, Process, Time, World};
+use simulator::{ClientContext, Duration, NodeId, Process, Time, World};
 use std::ops::{Deref, DerefMut};
 
 /// The world that a system runs in.
@@ -106,17 +106,22 @@ impl<S: System> ActorContext<'_, '_, S> {
 
     /// Sends an operation to a node. Returns `false` if the system does not support it.
     fn ask(&mut self, node: NodeId, operation: Operation, attempt: Attempt) -> bool {
+        self.ask_stalled(node, operation, attempt, Duration::ZERO)
+    }
+
+    /// Like [`ask`](Self::ask), but the request arrives `stall` later.
+    fn ask_stalled(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration) -> bool {
         if let Some(own) = &mut self.own {
             let has = self.system.request(operation.clone(), attempt).is_some();
             if has {
-                own.client.call(node, operation, attempt, self.ctx);
+                own.client.call(node, operation, attempt, stall, self.ctx);
             }
             return has;
         }
         let request = self.system.request(operation, attempt);
         let has = request.is_some();
         if let Some(request) = request {
-            self.ctx.send(node, request);
+            self.ctx.send_stalled(node, request, stall);
         }
         has
     }
@@ -233,29 +238,16 @@ impl<S: System> Actor<S> {
 
     /// Creates a client.
     pub fn client_of(system: &'static S, work: ClientConfig) -> Self {
-        let part = ActorKind::Client(Client::new(work));
-        Self::new(system, part)
+        Self::of_client(system, Client::new(work))
+    }
+
+    pub(crate) fn of_client(system: &'static S, client: Client) -> Self {
+        Self::new(system, ActorKind::Client(client))
     }
 
     /// Lets a system's own client carry out this actor's operations.
     pub(crate) fn with_own_client(mut self, client: Option<Box<dyn OwnClient<S>>>) -> Self {
         self.own = client.map(|client| Hosted { client, alarm: None });
-        self
-    }
-
-    /// Says whether a client takes the refusal of a first attempt as final.
-    pub(crate) fn with_final_refusals(mut self, is_final: bool) -> Self {
-        if let ActorKind::Client(client) = &mut self.part {
-            client.is_refusal_final = is_final;
-        }
-        self
-    }
-
-    /// Makes a client follow the script of a system's own workload.
-    pub(crate) fn with_own_script(mut self, script: Option<Box<dyn OwnScript>>) -> Self {
-        if let (ActorKind::Client(client), Some(script)) = (&mut self.part, script) {
-            client.follow(script);
-        }
         self
     }
 

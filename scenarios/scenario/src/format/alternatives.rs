@@ -214,6 +214,7 @@ impl Scenario {
             chosen.swarm = swarm;
             chosen.settings.is_swarm_unbounded = self.settings.is_swarm_unbounded;
             chosen.settings.swarm_edition = self.settings.swarm_edition;
+            chosen.settings.turnover_ppm = self.settings.turnover_ppm;
         }
         for list in of_system {
             let settings = self.known.settings;

@@ -37,6 +37,11 @@ impl FaultKind {
         )
     }
 
+    /// Returns whether the fault ends processes and starts them again.
+    pub(crate) fn restarts_nodes(&self) -> bool {
+        matches!(self, Self::Crash { .. } | Self::PowerLoss { .. }) || self.has_extra_max_down()
+    }
+
     /// Returns whether the fault takes nodes down within a limit that [`FaultExtras::max_down`] may set.
     pub(crate) fn has_extra_max_down(&self) -> bool {
         matches!(

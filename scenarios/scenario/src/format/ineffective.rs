@@ -123,17 +123,7 @@ fn cuts_links(kind: &FaultKind) -> bool {
 
 /// Returns whether the fault terminates a process, directly or through its disk.
 fn ends_processes(kind: &FaultKind) -> bool {
-    matches!(
-        kind,
-        FaultKind::Crash { .. }
-            | FaultKind::RollingRestart { .. }
-            | FaultKind::PowerLoss { .. }
-            | FaultKind::CrashAtDisk { .. }
-            | FaultKind::CrashLoop { .. }
-            | FaultKind::Wipe { .. }
-            | FaultKind::Upgrade { .. }
-            | FaultKind::Disk(_)
-    )
+    kind.restarts_nodes() || matches!(kind, FaultKind::Disk(_))
 }
 
 fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffective> {

@@ -66,7 +66,7 @@ mod write;
 pub use alternatives::Alternatives;
 #[doc(hidden)]
 pub use assumptions::Breach;
-pub use assumptions::{Assumptions, DataLoss};
+pub use assumptions::{Assumptions, DataLoss, SystemShape};
 pub use catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
 #[doc(hidden)]
 pub use cue::{Cue, Kinds};
@@ -226,6 +226,13 @@ pub fn parse(
             }
         }
         let mut scenario = alternatives::read(&mut document, known)?;
+        // Whoever adds an expectation to a generic scenario knows the system, and wants it met.
+        if overrides
+            .iter()
+            .any(|(path, _)| path == "expect.fired" || path == "expect.reach" || path.ends_with(".fires"))
+        {
+            scenario.settings.is_generic = false;
+        }
         if let Some(swarm) = &mut scenario.swarm {
             let last = overrides.iter().filter(|(path, _)| !is_of_swarm(path));
             swarm.overrides = last.cloned().collect();

@@ -375,6 +375,12 @@ pub struct Settings {
     pub(crate) is_swarm_unbounded: bool,
     /// `swarm.edition`.
     pub(crate) swarm_edition: u32,
+    /// `swarm.turnover`, in parts per million.
+    pub(crate) turnover_ppm: u32,
+    /// While a swarm draws a seed: the time that the system was seen to need for a new leader, in nanoseconds.
+    pub(crate) failover_ns: Option<u64>,
+    /// `expect.generic`.
+    pub(crate) is_generic: bool,
     pub(crate) strictness: Strictness,
 }
 
@@ -396,6 +402,9 @@ pub(super) fn system(top: &Section<'_>, known: &KnownNames) -> Result<(KnownName
         extras: ExtrasTable::new(),
         is_swarm_unbounded: false,
         swarm_edition: 1,
+        turnover_ppm: 0,
+        failover_ns: None,
+        is_generic: false,
         strictness: Strictness::default(),
     };
     Ok((known, settings))

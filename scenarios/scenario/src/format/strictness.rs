@@ -2,6 +2,7 @@
 //! as literals, so these are kept in the scenario's [`Settings`](super::Settings).
 
 use super::error::ReadError;
+use super::read::WHOLE;
 use super::read::section::Section;
 use super::{Network, Result, Scenario};
 
@@ -20,6 +21,12 @@ pub struct Strictness {
     pub is_growth_bounded: bool,
     /// `expect.steady`: until the first fault, the system must be as steady as it promises.
     pub is_steady: bool,
+    /// `workload.late_requests`: the share of requests that stall, in parts per million.
+    pub late_requests_ppm: u32,
+    /// `workload.edge_values`: the share of values that are zero, empty or repeated, in parts per million.
+    pub edge_values_ppm: u32,
+    /// `network.infer_leader`: while no node has reported that it leads, faults find the leader by its messages.
+    pub infers_leader: bool,
 }
 
 impl Scenario {
@@ -28,17 +35,27 @@ impl Scenario {
     pub fn strictness(&self) -> Strictness {
         self.settings.strictness
     }
+
+    /// Returns `expect.generic`: the scenario was written for any system, and so cannot know which faults will hit.
+    #[doc(hidden)]
+    pub fn is_generic(&self) -> bool {
+        self.settings.is_generic
+    }
 }
 
 pub(super) fn read(top: &Section<'_>, network: &Network) -> Result<Strictness> {
     let workload = top.child("workload", "workload.", "[workload]")?;
     let disk = top.child("disk", "disk.", "[disk]")?;
     let expect = top.child("expect", "expect.", "[expect]")?;
+    let links = top.child("network", "network.", "[network]")?;
     let strictness = Strictness {
         is_refusal_final: workload.word("refusals", false, &REFUSALS)?,
         is_wipe_said_once: disk.word("wipe_notice", false, &WIPE_NOTICES)?,
         is_growth_bounded: expect.flag("bounded", false)?,
         is_steady: expect.flag("steady", false)?,
+        late_requests_ppm: workload.ratio("late_requests", 0, 0..=WHOLE)?,
+        edge_values_ppm: workload.ratio("edge_values", 0, 0..=WHOLE)?,
+        infers_leader: links.flag("infer_leader", false)?,
     };
     if strictness.is_refusal_final && !network.client_connections {
         return Err(ReadError::unfit(

@@ -40,6 +40,9 @@ pub struct Header {
     /// How many seeds each scenario gets in a round, if the sweep shares its time by yield. Otherwise each gets one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     shares: Vec<u32>,
+    /// Whether a round with shares begins with one run of each scenario. The numbers of the runs depend on it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    each_first: bool,
     /// The planted bug's id.
     bug: Option<String>,
     /// One in this many seeds is run twice.
@@ -136,6 +139,7 @@ impl Header {
             seeds: seeds.clone(),
             whole: None,
             shares: Vec::new(),
+            each_first: false,
             bug: subjects
                 .iter()
                 .find_map(|subject| subject.bug)
@@ -152,6 +156,7 @@ impl Header {
     pub fn share_by_yield(&mut self, subjects: &[Subject]) {
         let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
         self.shares = look_up_shares(&scenarios);
+        self.each_first = true;
     }
 
     /// Makes the conformance checks of `subjects`, if they have any, on one seed in `every` or in the usual number.
@@ -202,7 +207,7 @@ impl Header {
     /// Returns the state in which the sweep starts.
     pub fn begin(&self) -> SweepState {
         SweepState::new(self.scenarios.len())
-            .with_shares(&self.shares)
+            .with_shares(&self.shares, self.each_first)
             .with_conformance(
                 self.conformance_every.unwrap_or(1),
                 self.whole.as_ref().unwrap_or(&self.seeds),

@@ -255,7 +255,11 @@ impl<'a> Fold<'a> {
     }
 
     pub(super) fn finish(self, watch: Stopwatch, interrupted: bool) -> SweepReport {
-        let report = concluded(self.sweep.scenarios, self.tallies, self.groups);
+        let mut report = concluded(self.sweep.scenarios, self.tallies, self.groups);
+        // An interrupted sweep is no pass anyway.
+        if !interrupted {
+            report.demand_runs(self.sweep.scenarios);
+        }
         let signatures: BTreeSet<&str> = report.groups.iter().map(|group| &*group.failure.signature).collect();
         let known = |group: &Group| signatures.contains(&*group.failure.signature);
         let wanted = self.sweep.seeds.runs(self.sweep.scenarios.len()).unwrap_or(0);

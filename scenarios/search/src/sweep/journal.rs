@@ -197,6 +197,9 @@ struct Counted {
     runs_with_fault: BTreeMap<String, u64>,
     runs_with_situation: BTreeMap<String, u64>,
     runs_with_effect: Vec<u64>,
+    /// What the runs have exercised beside the classes of faults, such as `tried/cas`.
+    #[serde(default)]
+    activity: BTreeMap<String, u64>,
     // Older ledgers have a different table under `pairs`, which is ignored.
     #[serde(default, rename = "pair_counts")]
     pairs: Pairs,
@@ -249,12 +252,17 @@ impl Counted {
             runs_with_fault: faults(&tally.runs_with_fault),
             runs_with_situation: reached(&tally.runs_with_situation),
             runs_with_effect: tally.runs_with_effect.clone(),
+            activity: tally.exposure.named().iter().cloned().collect(),
             pairs: tally.pairs.clone(),
         }
     }
 
     /// `None` if a counter has a name that this version does not know.
     fn tally(&self) -> Option<Tally> {
+        let mut counts = exposure(&self.faults, self.skipped[0], self.undetected[0])?;
+        for (name, count) in &self.activity {
+            counts.add_named(name, *count);
+        }
         Some(Tally {
             runs: self.runs,
             failed: self.failed,
@@ -265,7 +273,7 @@ impl Counted {
             unknown_outcomes: self.unknown_outcomes,
             committed: self.committed,
             digests: self.digests,
-            exposure: exposure(&self.faults, self.skipped[0], self.undetected[0])?,
+            exposure: counts,
             situations: situations(&self.situations)?,
             slowest: self.slowest,
             recoveries: self.recoveries,

@@ -20,6 +20,8 @@ pub struct SweepPart {
 pub struct MergedSweep {
     all: SweepState,
     parts: usize,
+    /// Whether every part came to its end.
+    have_ended: bool,
     /// The longest wall time and the total CPU time of the parts.
     took: Took,
 }
@@ -30,6 +32,7 @@ impl MergedSweep {
         Self {
             all: SweepState::new(scenarios),
             parts: 0,
+            have_ended: true,
             took: Took {
                 wall_ms: 0,
                 cpu_ms: Some(0),
@@ -42,6 +45,7 @@ impl MergedSweep {
     pub fn add(&mut self, seeds: &Seeds, mut part: SweepPart) {
         let took = part.took.unwrap_or_default();
         self.parts += 1;
+        self.have_ended &= part.took.is_some();
         self.took = Took {
             wall_ms: self.took.wall_ms.max(took.wall_ms),
             cpu_ms: self.took.cpu_ms.zip(took.cpu_ms).map(|(all, more)| all + more),
@@ -91,11 +95,16 @@ impl MergedSweep {
 
     /// Returns the merged report. Apart from timings, it equals the report of one sweep over all the seeds.
     pub fn report(self, scenarios: &[Scenario]) -> SweepReport {
+        let mut report = concluded(scenarios, self.all.tallies, self.all.groups);
+        // Otherwise the parts that have not ended are named as missing.
+        if self.have_ended && self.parts > 0 {
+            report.demand_runs(scenarios);
+        }
         SweepReport {
             wall: Duration::from_millis(self.took.wall_ms),
             cpu: self.took.cpu_ms.map(Duration::from_millis),
             is_time_whole: self.took.is_whole && self.parts > 0,
-            ..concluded(scenarios, self.all.tallies, self.all.groups)
+            ..report
         }
     }
 }

@@ -18,6 +18,7 @@ use rota::Rota;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
+use squall_engine::account::{self, Omission};
 pub use squall_engine::divergence;
 use squall_engine::expectation::{self, MissedGoal};
 use squall_engine::scenario::Scenario;
@@ -164,6 +165,17 @@ pub struct Group {
     pub seed: Option<u64>,
 }
 
+impl Group {
+    fn of_omission(omission: Omission) -> Self {
+        Self {
+            failure: omission.failure,
+            count: 0,
+            scenario: omission.scenario,
+            seed: None,
+        }
+    }
+}
+
 /// A run of a sweep that has not ended.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -222,9 +234,10 @@ impl SweepState {
 
     /// Gives the scenarios of a sweep without a last seed these [shares](system::System::shares).
     #[cfg(any(test, feature = "cli"))]
-    pub(crate) fn with_shares(self, shares: &[u32]) -> Self {
+    pub(crate) fn with_shares(self, shares: &[u32], each_first: bool) -> Self {
+        let rota = Rota::new(self.tallies.len(), shares);
         Self {
-            rota: Rota::new(self.tallies.len(), shares),
+            rota: if each_first { rota.with_each_first() } else { rota },
             ..self
         }
     }
@@ -278,6 +291,14 @@ impl SweepReport {
     /// Returns the most severe failure kind, or `None` if all runs passed.
     pub fn gravest(&self) -> Option<FailureKind> {
         self.groups.iter().map(|group| group.failure.kind).max()
+    }
+
+    /// Withholds the pass if one of the `scenarios` has had no run.
+    fn demand_runs(&mut self, scenarios: &[Scenario]) {
+        if self.groups.iter().all(|group| group.seed.is_none()) {
+            let unrun = account::find_unrun_scenarios(scenarios, &self.scenarios);
+            self.groups.extend(unrun.map(Group::of_omission));
+        }
     }
 
     /// Returns the sweep's timings in journal form.
@@ -334,8 +355,16 @@ fn is_enough(signatures: usize, max_fail: usize) -> bool {
     max_fail > 0 && signatures >= max_fail
 }
 
-/// Builds the final report from the failures found and the expectations that no run met.
+/// Builds the final report from the failures found, the expectations that no run met, and what no run exercised.
 fn concluded(scenarios: &[Scenario], mut tallies: Vec<Tally>, mut groups: Vec<Group>) -> SweepReport {
+    // A run that fails ends early, and there is no pass to withhold.
+    if groups.is_empty() {
+        groups.extend(
+            account::find_omissions(scenarios, &tallies)
+                .into_iter()
+                .map(Group::of_omission),
+        );
+    }
     let mut thin = Vec::with_capacity(tallies.len());
     for (scenario, tally) in tallies.iter_mut().enumerate() {
         let of = &scenarios[scenario];

@@ -53,6 +53,15 @@ impl Rota {
         Self(turns.into())
     }
 
+    /// Moves each scenario's first turn to the front of the round, so that all have run once before any runs twice.
+    #[cfg(any(test, feature = "cli"))]
+    pub(crate) fn with_each_first(self) -> Self {
+        let mut turns: Vec<Turn> = self.0.iter().copied().filter(|turn| turn.before == 0).collect();
+        sort::by_any_key(&mut turns, |turn| turn.scenario);
+        turns.extend(self.0.iter().filter(|turn| turn.before > 0));
+        Self(turns.into())
+    }
+
     /// Returns what the job with this number runs.
     pub(crate) fn look_up(&self, index: u64) -> Job {
         let length = self.0.len() as u64;
@@ -76,6 +85,12 @@ mod tests {
     #[test]
     fn without_shares_jobs_go_seed_by_seed_through_all_scenarios() {
         assert_eq!(list(&Rota::new(2, &[]), 5), [(0, 0), (1, 0), (0, 1), (1, 1), (0, 2)]);
+    }
+
+    #[test]
+    fn each_scenario_can_run_once_before_any_runs_twice() {
+        let jobs = list(&Rota::new(3, &[1, 4, 1]).with_each_first(), 8);
+        assert_eq!(jobs, [(0, 0), (1, 0), (2, 0), (1, 1), (1, 2), (1, 3), (0, 1), (1, 4)]);
     }
 
     #[test]

@@ -13,8 +13,7 @@ pub(crate) fn elections(scene: &Scene<'_>, focus: Row) -> Vec<String> {
     if !scene.tells.roles {
         return Vec::new();
     }
-    let events = &scene.timeline.events[..=focus];
-    let healed = events.iter().rposition(|event| event.kind == "heal");
+    let healed = scene.find_end_of_faults(focus);
     let since = healed.map_or("in the whole run", |_| "since the faults ended");
     let of = |node: usize| {
         let state = scene.state(node, focus);

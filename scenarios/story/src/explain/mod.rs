@@ -331,7 +331,7 @@ fn property(signature: &str) -> PropertyDescription {
     let about = match name {
         names::LINEARIZABLE => Some("clients see what a single copy of the data would have shown them"),
         names::MUST_NOT_HAPPEN => Some("no situation that the scenario's `[expect] never` names is reached"),
-        names::RECOVERS => Some("after the faults the cluster recovers and serves every client again within a bound"),
+        names::RECOVERS => Some("once no fault is active, the cluster serves every client within a bound"),
         _ if names::is_conformance(name) => Some(
             "behaviour changed; this conformance check pins down one implementation, so the change need not be a bug",
         ),
@@ -387,6 +387,14 @@ pub(crate) struct Scene<'t> {
 }
 
 impl<'t> Scene<'t> {
+    /// Returns the event up to `focus` at which the faults ended. Every trace has one, even if no fault came before.
+    fn find_end_of_faults(&self, focus: Row) -> Option<Row> {
+        let events = &self.timeline.events[..=focus];
+        let healed = events.iter().rposition(|event| event.kind == "heal")?;
+        let has_random_faults = events.iter().any(|event| matches!(&*event.kind, "drop" | "duplicate"));
+        (has_random_faults || !crate::timeline::faults::list_bands(self.timeline).is_empty()).then_some(healed)
+    }
+
     fn new(timeline: &'t Chronicle) -> Self {
         Self {
             timeline,

@@ -58,7 +58,7 @@ impl Narrative {
 pub(crate) fn select_for_recovery(scene: &Scene<'_>, focus: Row) -> Narrative {
     let (past, members) = (scene.past(focus), latest_members(scene, focus));
     let mut told = Narrative::default();
-    let healed = (0..=focus).rfind(|row| past.event(*row).kind == "heal");
+    let healed = scene.find_end_of_faults(focus);
     told.add(past, Weight::Anchor, healed);
     let evidence = evidence::of_recovery(past, &members);
     told.add(past, Weight::Key, evidence.events);

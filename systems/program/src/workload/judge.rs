@@ -50,7 +50,7 @@ impl Finding {
 pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: &History) -> Option<Failure> {
     let service = workload.settings.service;
     let exchanges = || records.iter().map(|record| Exchange::read(record)).collect::<Vec<_>>();
-    let finding = match service {
+    let mut finding = match service {
         Service::Echo => find_wrong_echo(&exchanges()),
         Service::UniqueIds => find_repeated_id(&exchanges()),
         Service::TxnRegister | Service::TxnList => find_anomaly(workload, history),
@@ -80,6 +80,13 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
         }
     }?;
     let mut shown_by: Vec<&OperationRecord> = finding.shown_by.iter().map(|place| records[*place]).collect();
+    // A slow program and a wrong one look the same at the last reads, and only the user knows which it is.
+    if service.is_eventual() && shown_by.iter().any(|record| record.call >= workload.faults_end) {
+        finding.details += &format!(
+            "The nodes had {} ms to converge. If yours need longer, raise `system.converge`.\n",
+            squall_base::counts::grouped(workload.settings.wait().0 / 1_000_000)
+        );
+    }
     // The run shows the anomaly once the last of them has returned.
     shown_by.sort_by_key(|record| std::cmp::Reverse(record.returned.as_ref().and(record.end)));
     let last = shown_by

@@ -12,7 +12,7 @@ mod script;
 use crate::settings::Settings;
 use checker::history::History;
 use serde_json::{Value, json};
-use simulator::{ClientId, Time};
+use simulator::{ClientId, Ratio, Time};
 use squall_engine::operation::{Operation, Reply};
 use squall_engine::parameters::Parameters;
 use squall_engine::run::RunReport;
@@ -20,6 +20,8 @@ use squall_engine::scenario::Scenario;
 use squall_engine::system::Answer;
 use squall_engine::system::own_workload::{Figures, OperationRecord, OwnScript, OwnWorkload};
 use squall_engine::verdict::Failure;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
 
 /// What a program offers to its clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,16 +67,6 @@ impl Service {
         }
     }
 
-    /// Returns whether any correct solution passes the built-in scenario of this name.
-    pub(crate) fn must_survive(self, scenario: &str) -> bool {
-        match scenario {
-            "calm" => true,
-            "slow-links" => !matches!(self, Self::Echo | Self::UniqueIds),
-            "partitions" => !matches!(self, Self::Echo | Self::Kafka),
-            _ => false,
-        }
-    }
-
     /// Returns whether reads may lag, so that the service is judged by what is read in the end.
     pub(crate) fn is_eventual(self) -> bool {
         self.is_set() || self.is_counter() || self == Self::Kafka
@@ -94,22 +86,30 @@ impl Service {
     }
 }
 
-/// The workload of one scenario.
+/// The workload of one run.
 pub(crate) struct Workload {
     settings: Settings,
     faults_end: Time,
+    edge_values: Ratio,
+    /// For `kafka`, the highest offset of each key that any client has had acknowledged.
+    acknowledged: Arc<Mutex<BTreeMap<String, u64>>>,
 }
 
 impl Workload {
     pub(crate) fn new(settings: Settings, scenario: &Scenario) -> Self {
         let faults_end = Time(scenario.time.chaos_ns);
-        Self { settings, faults_end }
+        Self {
+            settings,
+            faults_end,
+            edge_values: Ratio::from_ppm(scenario.strictness().edge_values_ppm),
+            acknowledged: Arc::default(),
+        }
     }
 }
 
 impl OwnWorkload for Workload {
     fn script(&self, client: ClientId, draw: &Parameters) -> Box<dyn OwnScript> {
-        Box::new(script::Script::new(&self.settings, client, draw))
+        Box::new(script::Script::new(self, client, draw))
     }
 
     fn follows_model(&self) -> bool {

@@ -1,21 +1,26 @@
 //! One client's requests, and the check that each reply has the shape that its request asks for.
 
-use super::{Service, list_items, to_body, to_operation, to_reply, to_response};
+use super::{Service, Workload, list_items, to_body, to_operation, to_reply, to_response};
 use crate::node::services::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
-use crate::settings::Settings;
 use serde_json::{Map, Value, json};
 use simulator::trace::format_value;
-use simulator::{ClientId, Duration, NodeId, Stream};
+use simulator::{ClientId, Duration, NodeId, Ratio, Stream};
 use squall_engine::operation::{Operation, Reply};
 use squall_engine::parameters::Parameters;
 use squall_engine::system::own_workload::OwnScript;
 use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// The codes of errors after which a request has certainly had no effect. Any other leaves that open.
 const DEFINITE: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 
 /// The count from which the last operations take their values. A capsule's own lie below, and are not drawn again.
 const LAST_COUNT: u64 = 900_000;
+
+/// A poll may come back empty although there are messages. So the last polls of a key go on until they have reached
+/// every acknowledged message, with this pause and at most this often.
+const POLL_PAUSE: Duration = Duration::from_millis(100);
+const EMPTY_POLLS_MAX: u32 = 100;
 
 #[derive(Clone, Debug)]
 pub(super) struct Script {
@@ -32,10 +37,19 @@ pub(super) struct Script {
     /// The nodes or keys that this client is still to ask after the faults, and whether it has begun to.
     left: Vec<u16>,
     is_ending: bool,
+    edge_values: Ratio,
+    /// See [`Workload::acknowledged`].
+    acknowledged: Arc<Mutex<BTreeMap<String, u64>>>,
+    /// How often the last polls of the current key have come back empty too soon.
+    empty_polls: u32,
+    /// The number of nodes, and the one that was last polled again.
+    nodes: u16,
+    polled_node: u16,
 }
 
 impl Script {
-    pub(super) fn new(settings: &Settings, client: ClientId, draw: &Parameters) -> Self {
+    pub(super) fn new(workload: &Workload, client: ClientId, draw: &Parameters) -> Self {
+        let settings = &workload.settings;
         let service = settings.service;
         let all = if service.asks_every_node() {
             draw.all_nodes()
@@ -55,6 +69,11 @@ impl Script {
             positions: BTreeMap::new(),
             left: share.flat_map(|one| std::iter::repeat_n(one, twice)).collect(),
             is_ending: false,
+            edge_values: workload.edge_values,
+            acknowledged: Arc::clone(&workload.acknowledged),
+            empty_polls: 0,
+            nodes: draw.all_nodes(),
+            polled_node: 0,
         }
     }
 
@@ -62,6 +81,31 @@ impl Script {
     fn make_value(&mut self) -> u64 {
         self.count += 1;
         self.count * 100 + self.client
+    }
+
+    /// Without edge values this draws nothing, so that the seed's other operations stay the same.
+    fn draws_edge_value(&self, stream: &mut Stream) -> bool {
+        !self.edge_values.is_zero() && stream.chance(self.edge_values)
+    }
+
+    /// Returns a new number, or as an edge value 0 or 1, which then repeat.
+    fn draw_value(&mut self, stream: &mut Stream) -> u64 {
+        if self.draws_edge_value(stream) {
+            stream.below(2)
+        } else {
+            self.make_value()
+        }
+    }
+
+    /// The checks of transactions and logs must tell all writes apart, so their only edge value is one zero in a run.
+    fn make_unique_value(&mut self) -> u64 {
+        let is_first = self.client == 0 && self.count == 0;
+        let value = self.make_value();
+        if is_first && !self.edge_values.is_zero() {
+            0
+        } else {
+            value
+        }
     }
 
     fn draw_key(&self, stream: &mut Stream) -> u16 {
@@ -77,11 +121,14 @@ impl Script {
         let key = self.draw_key(stream);
         match stream.below(4) {
             0 | 1 => Operation::Read { key },
-            2 => self.write_key(key),
+            2 => Operation::Write {
+                key,
+                value: self.draw_value(stream).to_string().into(),
+            },
             _ => Operation::Cas {
                 key,
                 from: self.seen.get(&key).map_or("0", String::as_str).into(),
-                to: self.make_value().to_string().into(),
+                to: self.draw_value(stream).to_string().into(),
             },
         }
     }
@@ -92,7 +139,7 @@ impl Script {
         } else {
             "w"
         };
-        json!([name, key, self.make_value()])
+        json!([name, key, self.make_unique_value()])
     }
 
     fn draw_transaction(&mut self, stream: &mut Stream) -> Value {
@@ -116,7 +163,7 @@ impl Script {
     fn draw_of_logs(&mut self, stream: &mut Stream) -> Value {
         let (key, other) = (self.draw_key(stream), self.draw_key(stream));
         match stream.below(20) {
-            0..10 => json!({ "type": "send", "key": key.to_string(), "msg": self.make_value() }),
+            0..10 => json!({ "type": "send", "key": key.to_string(), "msg": self.make_unique_value() }),
             10 | 11 if !self.positions.is_empty() => {
                 let polled = self
                     .positions
@@ -148,12 +195,32 @@ impl Script {
         has_moved
     }
 
+    /// Records the offset that a `send` has got.
+    fn note_sent(&self, request: &Value, response: &Value) {
+        if let (Some(key), Some(offset)) = (request["key"].as_str(), response["offset"].as_u64()) {
+            let mut acknowledged = self.acknowledged.lock().unwrap_or_else(PoisonError::into_inner);
+            let highest = acknowledged.entry(key.to_owned()).or_default();
+            *highest = offset.max(*highest);
+        }
+    }
+
+    /// Returns whether the last polls have not yet reached an acknowledged message of the current key.
+    fn is_behind(&self) -> bool {
+        let Some(key) = self.left.last().map(u16::to_string) else {
+            return false;
+        };
+        let position = self.positions.get(&key).copied().unwrap_or(0);
+        let acknowledged = self.acknowledged.lock().unwrap_or_else(PoisonError::into_inner);
+        acknowledged.get(&key).is_some_and(|highest| position <= *highest)
+    }
+
     /// Converts a response of `lin-kv` that has a result into the engine's reply.
     fn read_of_store(&mut self, operation: &Operation, response: &Value) -> Reply {
         let is_ok = response["type"] != "error";
         match operation {
             Operation::Read { key } => {
-                let value = Some(&response["value"]).filter(|value| !value.is_null());
+                // An error may have any spare field, as when one struct serves for all bodies.
+                let value = Some(&response["value"]).filter(|value| is_ok && !value.is_null());
                 let value = value.map(Value::to_string);
                 self.seen.extend(value.clone().map(|value| (*key, value)));
                 let value = value.unwrap_or_default().into();
@@ -177,10 +244,12 @@ impl OwnScript for Script {
         let is_read = (self.service.is_set() || self.service.is_counter()) && stream.below(2) == 0;
         to_operation(&match self.service {
             _ if is_read => json!({ "type": "read" }),
+            Service::Echo if self.draws_edge_value(stream) => json!({ "type": "echo", "echo": "" }),
             Service::Echo => json!({ "type": "echo", "echo": format!("hello {}", self.make_value()) }),
             Service::UniqueIds => json!({ "type": "generate" }),
-            Service::Broadcast => json!({ "type": "broadcast", "message": self.make_value() }),
-            Service::GSet => json!({ "type": "add", "element": self.make_value() }),
+            Service::Broadcast => json!({ "type": "broadcast", "message": self.draw_value(stream) }),
+            Service::GSet => json!({ "type": "add", "element": self.draw_value(stream) }),
+            Service::GCounter if self.draws_edge_value(stream) => json!({ "type": "add", "delta": 0 }),
             Service::GCounter => json!({ "type": "add", "delta": stream.range(1, 9) }),
             Service::PnCounter => json!({ "type": "add", "delta": stream.range(0, 18) as i64 - 9 }),
             Service::LinKv => return self.draw_of_store(stream),
@@ -208,6 +277,11 @@ impl OwnScript for Script {
             Service::TxnRegister | Service::TxnList => {
                 json!({ "type": "txn", "txn": [["r", next, null], self.write_step(next)] })
             }
+            // It is enough that some node has the message.
+            Service::Kafka if self.empty_polls > 0 => {
+                self.polled_node = (self.polled_node + 1) % self.nodes;
+                return Some((to_operation(&self.poll([next])), Some(NodeId(self.polled_node))));
+            }
             Service::Kafka => self.poll([next]),
         };
         Some((
@@ -234,8 +308,17 @@ impl OwnScript for Script {
             return Err(format!("must have {lack}, but is {}", format_value(&response, 200)));
         }
         let has_more = request["type"] == "poll" && self.take_messages(&request, &response);
+        if request["type"] == "send" {
+            self.note_sent(&request, &response);
+        }
         if self.is_ending && !has_more {
-            self.left.pop();
+            if self.is_behind() && self.empty_polls < EMPTY_POLLS_MAX {
+                self.empty_polls += 1;
+                self.wait = self.wait + POLL_PAUSE;
+            } else {
+                self.empty_polls = 0;
+                self.left.pop();
+            }
         }
         Ok(match self.service {
             Service::LinKv => self.read_of_store(operation, &response),

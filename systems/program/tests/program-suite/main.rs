@@ -14,5 +14,6 @@ mod loading;
 mod lockstep;
 mod reports;
 mod sandbox;
+mod shapes;
 mod time;
 mod workloads;

@@ -174,13 +174,19 @@ impl TcpStream {
     pub fn poll_read_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match &self.0 {
             Either::Real(real) => real.poll_read_ready(context),
-            Either::Simulated(stream) => stream.with(|connection| {
-                if connection.is_readable() {
-                    return Poll::Ready(Ok(()));
+            Either::Simulated(stream) => {
+                let polled = stream.with(|connection| {
+                    if connection.is_readable() {
+                        return Poll::Ready(Ok(()));
+                    }
+                    connection.readers.add(context.waker());
+                    Poll::Pending
+                });
+                if polled.is_pending() {
+                    stream.machine.lock().blocked_reads += 1;
                 }
-                connection.readers.add(context.waker());
-                Poll::Pending
-            }),
+                polled
+            }
         }
     }
 

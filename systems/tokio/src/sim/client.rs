@@ -5,6 +5,7 @@ use super::machine::Machine;
 use super::node::format_error;
 use super::packet::Packet;
 use super::runtime::{Port, Runtime};
+use super::stalls::Stalls;
 use super::system::{Run, Simulated};
 use send_wrapper::SendWrapper;
 use serde_json::{Value, json};
@@ -31,6 +32,7 @@ type Idle = Rc<RefCell<BTreeMap<NodeId, Box<dyn Any>>>>;
 pub(crate) struct Client {
     run: Arc<Run>,
     id: ClientId,
+    stalls: Stalls,
     /// Started by the first call. A run stays on one thread, but the engine's types do not say so.
     started: Option<AssertUnwindSafe<SendWrapper<Started>>>,
 }
@@ -50,12 +52,24 @@ struct Call {
 impl Client {
     pub(crate) fn new(run: Arc<Run>, id: ClientId) -> Self {
         let started = None;
-        Self { run, id, started }
+        Self {
+            run,
+            id,
+            stalls: Stalls::default(),
+            started,
+        }
     }
 
     fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
         if let Some(started) = &mut self.started {
-            started.runtime.run(ctx.now().0, packet, &mut ClientPort(ctx));
+            started.runtime.run(
+                ctx.now().0,
+                packet,
+                &mut ClientPort {
+                    ctx,
+                    stalls: &mut self.stalls,
+                },
+            );
             if let Some(panic) = started.runtime.panic.take() {
                 panic.resume();
             }
@@ -64,7 +78,8 @@ impl Client {
 }
 
 impl OwnClient<Simulated> for Client {
-    fn call(&mut self, node: NodeId, operation: Operation, attempt: Attempt, ctx: &mut Ctx<'_>) {
+    fn call(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration, ctx: &mut Ctx<'_>) {
+        self.stalls.begin_call(ctx.now(), stall);
         let (run, me, began) = (Arc::clone(&self.run), self.id.into(), ctx.now());
         let started = self.started.get_or_insert_with(|| {
             let seed = ctx.stream().on(Topic::Process, Stream::next_u64);
@@ -188,20 +203,24 @@ impl fmt::Debug for Client {
     }
 }
 
-struct ClientPort<'a, 'c>(&'a mut Ctx<'c>);
+struct ClientPort<'a, 'c> {
+    ctx: &'a mut Ctx<'c>,
+    stalls: &'a mut Stalls,
+}
 
 impl Port for ClientPort<'_, '_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
-        self.0
-            .send(to.node().expect("a client has no route to another"), packet);
+        let stall = self.stalls.find_delay(&packet, self.ctx.now());
+        self.ctx
+            .send_stalled(to.node().expect("a client has no route to another"), packet, stall);
     }
 
     fn note(&mut self, kind: &'static str, fields: Value) {
-        self.0.trace(kind, || fields);
+        self.ctx.trace(kind, || fields);
     }
 
     fn stream(&mut self) -> &mut Stream {
-        self.0.stream()
+        self.ctx.stream()
     }
 
     fn report(&mut self, report: Report) {

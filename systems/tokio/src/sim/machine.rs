@@ -34,6 +34,8 @@ pub(crate) struct State {
     pub reports: Vec<Report>,
     /// Events for the trace.
     pub notes: Vec<(&'static str, Value)>,
+    /// How often a task has had to wait for a connection to have something to read.
+    pub blocked_reads: u64,
 }
 
 impl State {

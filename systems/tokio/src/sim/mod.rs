@@ -11,6 +11,7 @@
 //   service without a model.
 // - `node` and `client` each own a `runtime`, which runs on a `clock`, and whose tasks reach a `machine` and a `host`.
 // - `sockets`, `connection`, `packet` and `addresses` are its network, `disk` is its files, and `chance` their faults.
+//   `stalls` makes a client's requests late.
 mod addresses;
 mod calls;
 mod chance;
@@ -25,6 +26,7 @@ pub(crate) mod packet;
 mod runtime;
 mod service;
 pub(crate) mod sockets;
+mod stalls;
 mod system;
 
 pub use host::Host;

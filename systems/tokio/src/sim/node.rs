@@ -15,8 +15,10 @@ use squall_engine::verdict::FailureKind;
 use squall_files::FileError;
 use std::any::Any;
 use std::cell::Cell;
+use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use tokio::task::JoinHandle;
 
 /// How long a supervisor waits before it restarts a process that has stopped.
@@ -36,6 +38,8 @@ pub struct Node {
     main: Option<JoinHandle<()>>,
     /// What `serve` has returned.
     result: Rc<Cell<Option<Result<(), String>>>>,
+    /// Whether `serve` itself, and not a task that it has spawned, waits to read from a connection.
+    is_reading: Rc<Cell<bool>>,
     disk: Disk,
     pub(crate) told: Told,
     /// Why the node has stopped, if it should not have.
@@ -79,10 +83,11 @@ impl Process for Node {
         };
         let result = Rc::<Cell<_>>::default();
         let (service, returned) = (run.service, Rc::clone(&result));
+        let is_reading = Rc::<Cell<bool>>::default();
+        let watched = Rc::clone(&is_reading);
         let main = runtime.spawn(async move {
-            returned.set(Some(
-                service.serve(host.clone()).await.map_err(|error| format_error(&*error)),
-            ));
+            let ended = watch_reads(service.serve(host.clone()), &host.machine, &watched).await;
+            returned.set(Some(ended.map_err(|error| format_error(&*error))));
             host.report(Report::End);
         });
         let mut node = Self {
@@ -91,6 +96,7 @@ impl Process for Node {
             runtime,
             main: Some(main),
             result,
+            is_reading,
             disk: Disk::new(Arc::clone(&run.lasting(id).names)),
             told: Told::default(),
             fault: None,
@@ -114,6 +120,7 @@ impl Process for Node {
     }
 
     fn on_request(&mut self, from: ClientId, packet: Packet, ctx: &mut Ctx<'_>) {
+        self.run.has_requests.store(true, Ordering::Relaxed);
         self.advance(Some((from.into(), packet)), ctx);
     }
 
@@ -150,6 +157,11 @@ impl Node {
     /// Returns what the node has last given to [`Host::set_state`], if that is a `T`.
     pub fn state<T: Any>(&self) -> Option<&T> {
         (self.told.state.as_deref()? as &dyn Any).downcast_ref()
+    }
+
+    /// Returns whether `serve` waits to read, while the node has published no state and no client has reached any node.
+    pub(crate) fn is_waiting_unobserved(&self) -> bool {
+        self.is_reading.get() && self.told.state.is_none() && !self.run.has_requests.load(Ordering::Relaxed)
     }
 
     fn set_timer(&mut self, ctx: &mut Ctx<'_>) {
@@ -200,6 +212,17 @@ impl Drop for Node {
             self.run.lasting(self.id).resets = self.runtime.machine.lock().sockets.list_resets();
         }
     }
+}
+
+/// Runs `future`, and keeps in `is_reading` whether its latest turn has ended in a read from a connection.
+async fn watch_reads<F: Future + Unpin>(mut future: F, machine: &Machine, is_reading: &Cell<bool>) -> F::Output {
+    std::future::poll_fn(|context| {
+        let before = machine.lock().blocked_reads;
+        let polled = Pin::new(&mut future).poll(context);
+        is_reading.set(polled.is_pending() && machine.lock().blocked_reads > before);
+        polled
+    })
+    .await
 }
 
 /// Returns an error with its causes, on one line.

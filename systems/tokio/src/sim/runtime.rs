@@ -109,6 +109,7 @@ impl Runtime {
                 sockets: Sockets::new(start.wiring),
                 reports: Vec::new(),
                 notes: Vec::new(),
+                blocked_reads: 0,
             }),
             idle,
             reached: 0,

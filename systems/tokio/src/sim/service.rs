@@ -56,6 +56,12 @@ pub trait Service: Send + Sync + RefUnwindSafe + 'static {
         false
     }
 
+    /// Returns what the program is: its sizes, whether it survives a restart, and whether it has clients. Without
+    /// clients, [`connect`](Self::connect) and [`call`](Self::call) are never called. See [`System::shape`].
+    fn shape(&self) -> SystemShape {
+        SystemShape::default()
+    }
+
     /// Returns whether the cluster goes on serving if any minority of its nodes never comes back. By default it needs
     /// them all, and every node that crashes is restarted in the end.
     fn survives_minority(&self) -> bool {
@@ -209,6 +215,7 @@ any_service! {
     fn name() -> &'static str;
     fn models() -> &'static [Model];
     fn is_single() -> bool;
+    fn shape() -> SystemShape;
     fn keeps_clients() -> bool;
     fn is_supervised() -> bool;
     fn is_idempotent(operation: &Operation) -> bool;

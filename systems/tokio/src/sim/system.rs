@@ -31,8 +31,7 @@ macro_rules! scenarios {
 
 /// What a cluster gets beside the generic scenarios.
 const OF_CLUSTER: &[(&str, &str)] = scenarios!("": "broken-connections", "unsynced-names");
-const OF_SINGLE: &[(&str, &str)] =
-    scenarios!("single/": "calm", "broken-connections", "pauses", "crashes", "failing-disks", "unsynced-names");
+const OF_SINGLE: &[(&str, &str)] = scenarios!("single/": "calm", "broken-connections", "pauses", "crashes", "failing-disks", "unsynced-names", "swarm");
 
 /// The shortest pause before TCP sends something again, in nanoseconds.
 const RETRY_MIN: u64 = 20_000_000;
@@ -82,6 +81,8 @@ pub(crate) struct Run {
     connections: Arc<AtomicU64>,
     /// For the nodes and for the clients, whether an unannounced timer has had an effect.
     surprises: [Arc<AtomicBool>; 2],
+    /// Whether a client's packet has reached a node.
+    pub has_requests: AtomicBool,
 }
 
 /// What outlives a node's crash without being on its disk.
@@ -156,6 +157,22 @@ impl System for Simulated {
             .unwrap_or(&[Model::Register])
     }
 
+    fn shape(&self) -> SystemShape {
+        let shape = self.service.shape();
+        if self.service.is_single() && !shape.declares_sizes() {
+            return shape.nodes([1]);
+        }
+        shape
+    }
+
+    /// A server may rightly wait for ever. But if Squall has nothing of its own to check, `serve` is a script.
+    fn is_mid_script(&self, node: &Node) -> bool {
+        let service = self.service;
+        let has_checks =
+            !service.models().is_empty() || !service.properties().is_empty() || !service.log_properties().is_empty();
+        !has_checks && node.is_waiting_unobserved()
+    }
+
     fn own_workload(&self, _: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
         self.service.models().is_empty().then(|| Arc::new(Calls) as _)
     }
@@ -171,6 +188,7 @@ impl System for Simulated {
             clients: Arc::default(),
             connections: Arc::default(),
             surprises: Default::default(),
+            has_requests: AtomicBool::new(false),
         }))
     }
 
@@ -221,6 +239,15 @@ impl System for Simulated {
             .filter(|(name, _)| own.iter().all(|it| it.0 != *name))
             .collect();
         [kept, own].concat()
+    }
+
+    /// A single server has no leader to depose, so its swarm is worth no more than its other scenarios.
+    fn shares(&self) -> &'static [(&'static str, u32)] {
+        if self.service.is_single() {
+            &[]
+        } else {
+            squall_engine::system::GENERIC_SHARES
+        }
     }
 
     fn message_kinds(&self) -> &'static [&'static str] {

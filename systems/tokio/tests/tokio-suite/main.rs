@@ -14,6 +14,7 @@ mod http;
 mod lab;
 mod real;
 mod reports;
+mod shapes;
 mod tcp;
 mod time;
 mod udp;

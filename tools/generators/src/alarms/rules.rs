@@ -106,6 +106,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("network.reorder", 20, SHARE),
     ("network.reorder_delay", 10, DELAY),
     ("network.client_latency", 20, Rarely(&Span(200, 100 * MS), &Span(0, SECOND))),
+    ("network.infer_leader", 20, OfSchema),
     ("network.clients", 30, OfSchema),
     ("network.shape", 15, OfSchema),
     ("network.slow_links", 10, SHARE),
@@ -147,6 +148,8 @@ const RULES: &[(&str, u64, Value)] = &[
     ("workload.value_bytes", 20, Rarely(&Amount(1, 1_024, "B"), &Amount(1, 64, "KiB"))),
     ("workload.sticky", 40, OfSchema),
     ("workload.refusals", 40, OfSchema),
+    ("workload.late_requests", 20, Amount(1, 20, "%")),
+    ("workload.edge_values", 20, Amount(1, 30, "%")),
 
     ("operator.every", 90, Span(50 * MS, SECOND)),
     ("operator.mix.change", 60, WEIGHT),
@@ -176,6 +179,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("swarm.classes", 30, Value::SwarmClasses(30)),
     ("swarm.pairwise", 50, OfSchema),
     ("swarm.beyond_assumptions", 15, OfSchema),
+    ("swarm.turnover", 30, Amount(5, 100, "%")),
     ("swarm.edition", 60, Count(2, 2)),
     ("swarm.favour", 25, Value::SwarmClasses(5)),
 
@@ -188,6 +192,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("expect.verdict", 2, OfSchema),
     ("expect.online", 15, OfSchema),
     ("expect.bounded", 60, OfSchema),
+    ("expect.generic", 10, OfSchema),
     ("expect.steady", 60, OfSchema),
 
     ("fault.*.kind", 100, Value::Kind),

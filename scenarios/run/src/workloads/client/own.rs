@@ -7,6 +7,7 @@ use crate::system::own_workload::OwnScript;
 use serde_json::Value;
 use simulator::trace::events::Return;
 use simulator::{Duration, Topic};
+use std::borrow::Cow;
 
 /// The pause before one of the last operations is tried again.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -56,11 +57,25 @@ impl Client {
             Some(&last.operation)
         })?;
         Some(match &self.own {
-            Some(own) => {
-                let shown = own.script.show_operation(operation);
-                shown["op"].as_str().unwrap_or("?").to_owned()
-            }
+            Some(_) => self.name_kind(operation).into_owned(),
             None => operation.to_string(),
+        })
+    }
+
+    /// Returns the kind of an operation, such as `cas`.
+    #[inline]
+    pub(crate) fn name_kind(&self, operation: &Operation) -> Cow<'static, str> {
+        if let Some(own) = &self.own {
+            let shown = own.script.show_operation(operation);
+            return Cow::Owned(shown["op"].as_str().unwrap_or("?").to_owned());
+        }
+        Cow::Borrowed(match operation {
+            Operation::Read { .. } => "read",
+            Operation::Write { .. } => "write",
+            Operation::Cas { .. } => "cas",
+            Operation::Append { .. } => "append",
+            Operation::Call { call, .. } => call.name(),
+            _ => "command",
         })
     }
 

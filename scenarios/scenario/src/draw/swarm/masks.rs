@@ -55,13 +55,14 @@ pub(super) fn apply(scenario: &mut Scenario, on: &[&str], draws: &mut Draws, lat
 }
 
 fn cluster(scenario: &mut Scenario, on: &[&str], mask: SwarmMask, draws: &mut Draws) {
+    let shape = scenario.system_shape();
     let cluster = &mut scenario.cluster;
     let has_changes = ["membership", "joint", "past-members"]
         .iter()
         .any(|class| on.contains(class));
     let may_replace = on.contains(&"wipe") && draws.flag();
     // Include even sizes and single-node clusters.
-    let nodes = draws.of(&[1, 2, 3, 3, 3, 4, 5, 5, 6, 7]);
+    let nodes = shape.nearest_size(draws.of(&[1, 2, 3, 3, 3, 4, 5, 5, 6, 7]));
     let spares = draws.of(&[1, 2, 3]);
     let has_changes = has_changes || may_replace;
     let spares = if has_changes { spares } else { 0 };

@@ -11,6 +11,9 @@
 //!
 //! Which classes there are depends on the swarm's edition (`editions`).
 //!
+//! Bugs that need several changes of leader in a row are rare in such a mix. So some seeds are drawn for a high
+//! `turnover` of leaders instead, at a pace that a `probe` of the system has measured.
+//!
 //! Each class and the masks draw from separate streams, so adding a class does not shift the others. What goes
 //! beyond the system's assumptions is taken back (`within`). The exception is removing members without pre-vote, which
 //! is safe but need not be live.
@@ -24,7 +27,10 @@ pub mod ingredients;
 mod masks;
 mod pairwise;
 #[doc(hidden)]
+pub mod probe;
+#[doc(hidden)]
 pub mod scales;
+mod turnover;
 mod within;
 
 pub use classes::CLASSES;
@@ -37,6 +43,8 @@ use draws::Draws;
 use simulator::{Ratio, Stream};
 use squall_base::names::RECOVERS;
 use std::borrow::Cow;
+
+type FindPace = fn(&Scenario) -> probe::SystemPace;
 
 /// Returns the scenario that `seed` runs, by drawing one value from each list of alternatives and expanding `[swarm]`.
 ///
@@ -67,11 +75,26 @@ pub fn resolve_with<'a>(
     seed: u64,
     added: &[usize],
 ) -> Result<Cow<'a, Scenario>, ScenarioError> {
+    resolve_at_pace(scenario, seed, added, probe::measure)
+}
+
+/// Fails as [`resolve`] does, but runs none of the system's code, which might hang or abort.
+#[doc(hidden)]
+pub fn check_overrides(scenario: &Scenario, seed: u64) -> Result<(), ScenarioError> {
+    resolve_at_pace(scenario, seed, &[], probe::assume).map(drop)
+}
+
+fn resolve_at_pace<'a>(
+    scenario: &'a Scenario,
+    seed: u64,
+    added: &[usize],
+    find_pace: FindPace,
+) -> Result<Cow<'a, Scenario>, ScenarioError> {
     let chosen = scenario.of_seed(seed)?;
     let Some(swarm) = &scenario.swarm else {
         return Ok(chosen);
     };
-    let mut drawn = draw(&chosen, swarm, seed, added);
+    let mut drawn = draw(&chosen, swarm, seed, added, find_pace);
     if !swarm.overrides.is_empty() {
         fit_min_voters(&mut drawn, &chosen, swarm);
         fit_delays(&mut drawn, &chosen, swarm);
@@ -180,10 +203,12 @@ fn keep_check_quorum(drawn: &mut Scenario, overrides: &[(String, String)]) {
     }
 }
 
-fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize]) -> Scenario {
+fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize], find_pace: FindPace) -> Scenario {
     let mut drawn = scenario.clone();
     drawn.swarm = None;
-    if swarm.pairwise {
+    if Stream::new(seed, "swarm-turnover", 0).chance(Ratio::from_ppm(scenario.settings.turnover_ppm)) {
+        turnover::draw(&mut drawn, swarm, seed, find_pace(scenario));
+    } else if swarm.pairwise {
         pairwise::draw(&mut drawn, swarm, seed, added);
     } else {
         draw_independently(&mut drawn, swarm, seed);
@@ -202,6 +227,8 @@ fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize]) -> Scena
     // The classes have read these keys of `[swarm]`, which the drawn scenario does not have.
     drawn.settings.is_swarm_unbounded = false;
     drawn.settings.swarm_edition = 1;
+    drawn.settings.turnover_ppm = 0;
+    drawn.settings.failover_ns = None;
     drawn
 }
 
@@ -216,6 +243,11 @@ fn draw_independently(drawn: &mut Scenario, swarm: &Swarm, seed: u64) {
     let mut draws = Draws::new(seed, "swarm-masks", 0);
     let mask = masks::apply(drawn, &on, &mut draws, &mut Draws::new(seed, "swarm-masks", 1));
     apply_classes(drawn, &on, mask, seed);
+    draw_own_settings(drawn, seed);
+}
+
+/// Draws the settings of `[system]`.
+fn draw_own_settings(drawn: &mut Scenario, seed: u64) {
     let known = drawn.known;
     for setting in known.settings.iter().filter(|setting| !setting.is_in_cluster()) {
         if let Some(value) = setting.draw(seed) {

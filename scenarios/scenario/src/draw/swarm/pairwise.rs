@@ -119,6 +119,7 @@ fn enable(feature: Feature, scenario: &mut Scenario, orders: &mut OrderMix, chos
 }
 
 fn resize(scenario: &mut Scenario, nodes: u32) {
+    let nodes = scenario.system_shape().nearest_size(nodes);
     // The file's own faults and operators may depend on any of its nodes.
     let is_free = scenario.faults.is_empty() && scenario.orders.is_empty() && scenario.operator.is_none();
     let cluster = &mut scenario.cluster;

@@ -25,6 +25,15 @@ pub struct Scales {
 impl Scales {
     pub fn of(scenario: &Scenario) -> Self {
         let round_trip = (2 * scenario.network.latency.max_ns + scenario.disk.sync.max_ns).max(MILLISECOND);
+        if let Some(failover) = scenario.settings.failover_ns {
+            return Self {
+                round_trip,
+                heartbeat: failover / 6,
+                timeout: failover * 2 / 3,
+                election: failover + 3 * round_trip,
+                chaos: scenario.time.chaos_ns,
+            };
+        }
         // Edition 1 does not know that a system may have an election timeout of its own.
         let find_own = || Assumptions::find(scenario, &Parameters::new(scenario, 0)).election();
         let own = (scenario.swarm_edition() > 1).then(find_own).flatten();

@@ -38,6 +38,7 @@ enum Hazard {
     Loss(DataLoss),
     Step,
     Freeze,
+    Restart,
 }
 
 impl Hazard {
@@ -49,6 +50,7 @@ impl Hazard {
             FaultKind::Wipe { .. } => Self::Loss(DataLoss::Wipe),
             FaultKind::ClockStep { .. } => Self::Step,
             FaultKind::ClockFreeze { .. } => Self::Freeze,
+            _ if kind.restarts_nodes() => Self::Restart,
             _ => return None,
         })
     }
@@ -64,6 +66,10 @@ impl Hazard {
             FaultAction::Wipe { .. } => Self::Loss(DataLoss::Wipe),
             FaultAction::ClockStep { .. } => Self::Step,
             FaultAction::ClockFreeze { .. } => Self::Freeze,
+            FaultAction::Crash { .. }
+            | FaultAction::CrashAtDisk { .. }
+            | FaultAction::CrashLoop { .. }
+            | FaultAction::Upgrade { .. } => Self::Restart,
             _ => return None,
         })
     }
@@ -86,6 +92,11 @@ impl Hazard {
             Self::Loss(DataLoss::Wipe) => ("wipe", "no node loses its disk", &[]),
             Self::Step => ("clock-step", "no clock jumps", &[FaultClass::ClockStep]),
             Self::Freeze => ("clock-freeze", "no clock stops", &[]),
+            Self::Restart => (
+                "crash",
+                "no node restarts, since it is volatile",
+                &[FaultClass::Restart],
+            ),
         }
     }
 }
@@ -199,6 +210,12 @@ impl<'a> Check<'a> {
         let path = fault.map_or_else(|| "fault".to_owned(), |index| format!("fault.{index}.kind"));
         let breach = match hazard {
             Hazard::Loss(loss) => self.loss(loss, &path)?,
+            Hazard::Restart if self.assumptions.shape.is_volatile() => self.breach(
+                &path,
+                assumption,
+                "remove the fault, or take `volatile` out of the system's `shape`",
+            ),
+            Hazard::Restart => return None,
             Hazard::Step | Hazard::Freeze => {
                 let ClockBound { key, .. } = self.assumptions.clocks.as_ref()?;
                 let assumption = format!("{assumption} while `{key}` is on, and `{kind}` breaks that");
@@ -289,7 +306,25 @@ impl<'a> Check<'a> {
     fn settings(&self) -> impl Iterator<Item = Breach> {
         let unmet = self.assumptions.unmet.iter();
         let unmet = unmet.map(|unmet| self.breach(&unmet.path, &unmet.what, &unmet.remedy));
-        unmet.chain(self.elections()).chain(self.disk_model())
+        unmet
+            .chain(self.elections())
+            .chain(self.disk_model())
+            .chain(self.shape())
+    }
+
+    fn shape(&self) -> Vec<Breach> {
+        let shape = &self.assumptions.shape;
+        let mut breaches = Vec::new();
+        if !shape.supports(self.parameters.nodes.into()) {
+            let assumption = format!("the number of nodes is {}", shape.describe_sizes());
+            let remedy = "change `cluster.nodes`, or the sizes in the system's `shape`";
+            breaches.push(self.breach("cluster.nodes", &assumption, remedy));
+        }
+        if shape.needs_unique_values() && self.scenario.strictness().edge_values_ppm > 0 {
+            let assumption = "no value is zero, empty or repeated";
+            breaches.push(self.breach("workload.edge_values", assumption, "remove `workload.edge_values`"));
+        }
+        breaches
     }
 
     fn disk_model(&self) -> Vec<Breach> {

@@ -5,8 +5,12 @@
 //! the engine demands recovery only as far as it promises.
 
 mod breach;
+mod fit;
+mod shape;
 
 pub use breach::Breach;
+pub(crate) use shape::FOUNDERS_MAX;
+pub use shape::SystemShape;
 
 use super::spec::{DurationRange, Scenario};
 use super::warnings::Warning;
@@ -33,7 +37,8 @@ pub enum DataLoss {
 
 /// The conditions under which a system promises to be safe and to recover. `System::assumptions` returns them.
 ///
-/// Every system must survive any network, crashes, pauses, and syncs that are slow or report an error.
+/// Every system must survive any network, pauses, and syncs that are slow or report an error. It must survive crashes
+/// too, unless it is [volatile](SystemShape::volatile).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assumptions {
     /// Groups of nodes, each with the number of them that may be lost.
@@ -48,6 +53,7 @@ pub struct Assumptions {
     election: Option<DurationRange>,
     /// The system's own requirements that the scenario does not meet.
     unmet: Vec<Warning>,
+    shape: SystemShape,
 }
 
 /// The most by which the rates of two clocks may differ, and the key that makes the system depend on it.
@@ -78,6 +84,7 @@ impl Assumptions {
             }),
             election: None,
             unmet: Vec::new(),
+            shape: SystemShape::default(),
         }
     }
 
@@ -154,6 +161,13 @@ impl Assumptions {
         self
     }
 
+    /// Adds what the system is.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_shape(self, shape: SystemShape) -> Self {
+        Self { shape, ..self }
+    }
+
     /// Returns the assumptions of the scenario's system in a run with these parameters.
     #[doc(hidden)]
     pub fn find(scenario: &Scenario, parameters: &Parameters) -> Self {
@@ -202,6 +216,14 @@ impl Assumptions {
 
     pub(crate) fn needs_clocks(&self) -> bool {
         self.clocks.is_some()
+    }
+}
+
+impl Scenario {
+    /// Returns the shape of the scenario's system.
+    #[doc(hidden)]
+    pub fn system_shape(&self) -> SystemShape {
+        Assumptions::find(self, &Parameters::new(self, 0)).shape
     }
 }
 

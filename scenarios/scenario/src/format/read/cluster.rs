@@ -2,6 +2,7 @@
 
 use super::section::Section;
 use super::{MILLISECOND, MINUTE, SECOND, duration, millis};
+use crate::format::assumptions::FOUNDERS_MAX;
 use crate::format::error::ReadError;
 use crate::format::spec::Cluster;
 use crate::format::{LogRules, Result};
@@ -15,7 +16,7 @@ pub const CLUSTER_KEYS: [&str; 5] = ["nodes", "spares", "election", "heartbeat",
 /// Reads the `[cluster]` keys common to all systems.
 pub(crate) fn cluster(section: &Section<'_>) -> Result<Cluster> {
     let cluster = Cluster {
-        nodes: section.counts("nodes", 3, 1..=7)?,
+        nodes: section.counts("nodes", 3, 1..=FOUNDERS_MAX)?,
         spares: section.counts("spares", 0, 0..=4)?,
         election: section.durations("election", millis(150, 300), MILLISECOND..=MINUTE)?,
         heartbeat_ns: section.duration("heartbeat", 50 * MILLISECOND, MILLISECOND..=10 * SECOND)?,

@@ -123,6 +123,8 @@ pub(crate) fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scena
     let of_swarm = top.child("swarm", "swarm.", "[swarm]")?;
     scenario.settings.is_swarm_unbounded = of_swarm.flag("beyond_assumptions", false)?;
     scenario.settings.swarm_edition = of_swarm.count("edition", 1, 1..=2)?;
+    scenario.settings.turnover_ppm = of_swarm.ratio("turnover", 0, 0..=WHOLE)?;
+    scenario.settings.is_generic = top.child("expect", "expect.", "[expect]")?.flag("generic", false)?;
     scenario.settings.strictness = strictness::read(&top, &scenario.network)?;
     for (index, extras) in extras.into_iter().enumerate() {
         scenario.set_extras(index, extras);
@@ -203,6 +205,7 @@ fn network(section: Section<'_>, known: &KnownNames) -> Result<Network> {
         "queue",
         "queue_bytes",
         "corrupt",
+        "infer_leader",
     ])?;
     let delays = 0..=10 * MINUTE;
     let latency = section.durations("latency", millis(1, 10), 0..=MINUTE)?;
@@ -290,6 +293,8 @@ fn workload(section: Section<'_>, known: &KnownNames) -> Result<Workload> {
         "value_bytes",
         "sticky",
         "refusals",
+        "late_requests",
+        "edge_values",
     ])?;
     let served: Vec<(&'static str, Model)> = known.models.iter().map(|model| (model.name(), *model)).collect();
     let model = section.word("model", known.models[0], &served)?;
@@ -418,6 +423,7 @@ pub(crate) fn swarm(top: &Section<'_>, known: &KnownNames) -> Result<Option<Swar
         "favour",
         "beyond_assumptions",
         "edition",
+        "turnover",
     ])?;
     let settings = known
         .settings
@@ -469,6 +475,7 @@ fn expect(section: Section<'_>, faults: &[Fault], known: &KnownNames) -> Result<
         "online",
         "bounded",
         "steady",
+        "generic",
     ])?;
     let strikes = faults.iter().filter_map(|fault| match fault.when {
         When::At { ns } => Some(ns),

@@ -66,6 +66,9 @@ impl Scenario {
                 out.raw("edition", self.swarm_edition());
             }
             out.ratio("share", swarm.share_ppm);
+            if self.settings.turnover_ppm > 0 {
+                out.ratio("turnover", self.settings.turnover_ppm);
+            }
             if let Some(classes) = &swarm.classes {
                 out.texts("classes", classes);
             }
@@ -94,6 +97,9 @@ impl Scenario {
         }
         if self.strictness().is_steady || out.has_list("steady") {
             out.raw("steady", self.strictness().is_steady);
+        }
+        if self.is_generic() {
+            out.raw("generic", true);
         }
         out.text
     }
@@ -160,6 +166,9 @@ impl Scenario {
         out.durations("client_latency", network.client_latency);
         out.text("clients", word(&CLIENT_LINKS, &network.client_connections));
         links::write(out, &network.links);
+        if self.strictness().infers_leader || out.has_list("infer_leader") {
+            out.raw("infer_leader", self.strictness().infers_leader);
+        }
         out.section("[disk]");
         out.durations("sync", disk.sync);
         out.ratio("slow", disk.slow_ppm);
@@ -207,6 +216,14 @@ impl Scenario {
         out.choice("sticky", &workload.sticky, bool::to_string);
         if self.strictness().is_refusal_final || out.has_list("refusals") {
             out.text("refusals", word(&REFUSALS, &self.strictness().is_refusal_final));
+        }
+        for (key, ppm) in [
+            ("late_requests", self.strictness().late_requests_ppm),
+            ("edge_values", self.strictness().edge_values_ppm),
+        ] {
+            if ppm > 0 || out.has_list(key) {
+                out.ratio(key, ppm);
+            }
         }
     }
 }

@@ -84,7 +84,8 @@ fn what_repeats_without_progress_is_told_once_with_its_count() {
     let ack = r#""node":0,"kind":"deliver","from":"n1","type":"ack""#;
     let good = (1..=5).map(|count| format!("{ack},{}", change("decided", count)));
     let vain = (1..=1_200).map(|count| format!("{ack},{}", change("retries", count)));
-    let events = good.chain([r#""kind":"heal""#.to_owned()]).chain(vain);
+    let fault = r#""node":2,"kind":"drop","from":"n1","to":"n2","type":"ack""#;
+    let events = good.chain([fault, r#""kind":"heal""#].map(str::to_owned)).chain(vain);
     let lines: Vec<String> = (1..)
         .zip(events)
         .map(|(seq, event)| format!(r#"{{"seq":{seq},"t":{seq},{event}}}"#))

@@ -19,7 +19,7 @@ pub(super) const NO_ORDERS: OrderMix = OrderMix {
 };
 
 /// Returns a trigger that fires at once, `percent` of the time.
-pub(super) fn at_cue(cue: Cue, percent: u32, limit: u32) -> Trigger {
+pub(crate) fn at_cue(cue: Cue, percent: u32, limit: u32) -> Trigger {
     Trigger {
         situation: cue.name(),
         probability_ppm: percent * 10_000,
@@ -40,7 +40,7 @@ pub(super) fn at_message(scenario: &Scenario, draws: &mut Draws, end: fn(Kinds) 
     }
 }
 
-pub(super) fn add(scenario: &mut Scenario, when: When, kind: FaultKind) {
+pub(crate) fn add(scenario: &mut Scenario, when: When, kind: FaultKind) {
     scenario.faults.push(Fault {
         when,
         kind,
@@ -50,12 +50,12 @@ pub(super) fn add(scenario: &mut Scenario, when: When, kind: FaultKind) {
 }
 
 /// Adds a fault that follows its trigger by `after`.
-pub(super) fn add_after(scenario: &mut Scenario, trigger: Trigger, after: DurationRange, kind: FaultKind) {
+pub(crate) fn add_after(scenario: &mut Scenario, trigger: Trigger, after: DurationRange, kind: FaultKind) {
     add(scenario, When::Reached(Trigger { after, ..trigger }), kind);
 }
 
 /// Makes the fault that was added last go on until `linger` after `until`, if the system has that.
-pub(super) fn end_last(scenario: &mut Scenario, until: &'static str, linger: DurationRange) {
+pub(crate) fn end_last(scenario: &mut Scenario, until: &'static str, linger: DurationRange) {
     let last = scenario.faults.len() - 1;
     if scenario.known.can_await(until) {
         scenario.faults[last].until = Some(until);

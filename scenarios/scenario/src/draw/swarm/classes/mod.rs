@@ -3,7 +3,7 @@
 //! This module holds the list, the original classes and shared helpers. The remaining classes are in submodules.
 
 mod aimed;
-mod cued;
+pub(super) mod cued;
 mod disk;
 mod network;
 mod outlived;

@@ -1,0 +1,50 @@
+//! Names the kinds of fault that had no effect in any run. A pass says nothing about them.
+
+use crate::run::activity::Counter;
+use crate::tally::Tally;
+use simulator::FaultClass::{
+    self, BitRot, ClockDrift, ClockFreeze, ClockOffset, ClockStep, DiskFull, Duplicate, Loss, LostWrite, LyingSync,
+    MisdirectedWrite, OneWayPartition, Partition, Pause, Reorder, Replay, Restart, SyncError, TornWrite,
+    UnreadableSector, Wipe,
+};
+use simulator::exposure::{DUPLICATED_REQUESTS, LATE_REQUESTS};
+
+/// The kinds, each with the classes that count as it. They are coarse, so that the list stays short.
+const KINDS: [(&str, &[FaultClass]); 10] = [
+    ("lost messages", &[Loss]),
+    ("duplicated messages", &[Duplicate, Replay]),
+    ("reordering", &[Reorder]),
+    ("partitions", &[Partition, OneWayPartition]),
+    ("pauses", &[Pause]),
+    ("restarts", &[Restart]),
+    ("lost writes", &[LostWrite, TornWrite]),
+    ("disk errors", &[SyncError, DiskFull]),
+    (
+        "damaged disks",
+        &[LyingSync, BitRot, UnreadableSector, MisdirectedWrite, Wipe],
+    ),
+    ("clock faults", &[ClockOffset, ClockDrift, ClockStep, ClockFreeze]),
+];
+
+const OF_REQUESTS: [(&str, &str); 2] = [
+    ("late requests", LATE_REQUESTS),
+    ("duplicated requests", DUPLICATED_REQUESTS),
+];
+
+/// Returns the kinds of fault that none of the tallied runs had.
+pub fn list_unapplied_faults(tally: &Tally) -> Vec<&'static str> {
+    let mut unapplied = Vec::new();
+    for (kind, classes) in KINDS {
+        if classes.iter().all(|class| tally.exposure.count(*class) == 0) {
+            unapplied.push(kind);
+        }
+    }
+    // The journal of an older release has none of the named counts, and so does not tell what became of requests.
+    let counted: u64 = Counter::Size.list(&tally.exposure).map(|(_, runs)| runs).sum();
+    for (kind, name) in OF_REQUESTS {
+        if counted == tally.runs && tally.exposure.count_named(name) == 0 {
+            unapplied.push(kind);
+        }
+    }
+    unapplied
+}

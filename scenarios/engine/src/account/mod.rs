@@ -1,0 +1,181 @@
+//! The account of a sweep or a `check!`: what it set out to exercise, and what it did exercise.
+//!
+//! Runs that do not fail are a pass only if every scenario has run, and every kind of operation has succeeded. This
+//! module decides that from the tallies alone, so a resumed or merged sweep comes to the same result. `faults` names
+//! what was not applied, and `sizes` tells whether a failure belongs to one size of cluster. What a scenario itself
+//! demands in `[expect]` is left to [`crate::expectation`].
+
+mod faults;
+mod sizes;
+
+pub use faults::list_unapplied_faults;
+pub use sizes::describe_size;
+
+use crate::run::activity::Counter;
+use crate::scenario::{Scenario, Verdict};
+use crate::tally::Tally;
+use crate::verdict::{Failure, FailureKind};
+use serde::Serialize;
+use squall_base::counts::{counted, grouped};
+
+/// The property of a failure that says what was never exercised.
+pub const NOT_EXERCISED: &str = "not-exercised";
+
+/// A kind that would have had this many successes, at the rate of the other kinds, has not missed them all by chance:
+/// e to the power of -14 is below one in a million.
+const SUCCESSES_EXPECTED: u128 = 14;
+
+/// This many runs are enough for any kind, even if the others seldom succeed or it is seldom drawn.
+const RUNS_ENOUGH: u64 = 50;
+
+/// Where many clients compete for a key, few compare-and-sets swap, so the rate of the other kinds says nothing of
+/// them. If even one in 64 swaps, this many miss by chance less than once in a million.
+const MISMATCHES_ENOUGH: u64 = 900;
+
+/// The most scenarios that a message names.
+const NAMES_MAX: usize = 30;
+
+/// How one kind of operation has fared.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct OperationCount {
+    /// The kind, such as `cas`.
+    pub kind: String,
+    /// How many of them clients began.
+    pub tried: u64,
+    /// How many got a result. A compare-and-set counts only if it swapped.
+    pub succeeded: u64,
+}
+
+/// Returns the counts of each kind of operation, in alphabetical order.
+pub fn count_operations(tally: &Tally) -> Vec<OperationCount> {
+    let kinds = Counter::Tried.list(&tally.exposure);
+    kinds
+        .map(|(kind, tried)| OperationCount {
+            kind: kind.to_owned(),
+            tried,
+            succeeded: Counter::Succeeded.get(&tally.exposure, kind),
+        })
+        .collect()
+}
+
+/// Something that was never exercised, and keeps the runs from being a pass.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Omission {
+    /// The index of the first scenario that it concerns.
+    pub scenario: usize,
+    /// An inconclusive result that says what is missing, and how to get it.
+    pub failure: Failure,
+}
+
+impl Omission {
+    fn new(scenario: usize, what: &str, message: String) -> Self {
+        let failure = Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, what, message);
+        Self { scenario, failure }
+    }
+}
+
+/// Names the scenarios that have had no run. There is one tally for each scenario.
+pub fn find_unrun_scenarios(scenarios: &[Scenario], tallies: &[Tally]) -> Option<Omission> {
+    let unrun: Vec<usize> = (0..tallies.len()).filter(|index| tallies[*index].runs == 0).collect();
+    let first = *unrun.first()?;
+    let names: Vec<&str> = unrun
+        .iter()
+        .take(NAMES_MAX)
+        .map(|index| &*scenarios[*index].name)
+        .collect();
+    let mut names = names.join(", ");
+    if unrun.len() > NAMES_MAX {
+        names += &format!(" and {} more", unrun.len() - NAMES_MAX);
+    }
+    let message = format!(
+        "{} of {} never ran: {names}. Give the sweep more --time, use --seeds in its place, or name fewer scenarios",
+        unrun.len(),
+        counted(scenarios.len() as u64, "scenario")
+    );
+    Some(Omission::new(first, "scenarios", message))
+}
+
+/// Returns what the runs have left undone, where chance does not explain it. There is one tally for each scenario.
+pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission> {
+    let mut total = Tally::default();
+    for (scenario, tally) in scenarios.iter().zip(tallies) {
+        // A run that is meant to fail may end before anything has succeeded.
+        if scenario.expect.verdict == Verdict::Pass {
+            total.runs += tally.runs;
+            total.exposure.merge(&tally.exposure);
+        }
+    }
+    let mut omissions = Vec::new();
+    let operations = count_operations(&total);
+    for operation in &operations {
+        let runs = Counter::Planned.get(&total.exposure, &operation.kind);
+        let mismatches = Counter::Mismatched.get(&total.exposure, &operation.kind);
+        let was_tried_enough = match mismatches {
+            0 => runs >= RUNS_ENOUGH || is_beyond_chance(operation, &operations),
+            _ => mismatches >= MISMATCHES_ENOUGH,
+        };
+        if operation.succeeded == 0 && was_tried_enough {
+            let first = tallies
+                .iter()
+                .position(|tally| Counter::Planned.get(&tally.exposure, &operation.kind) > 0);
+            let first = first.unwrap_or(0);
+            let message = describe_operation(operation, mismatches, runs, &scenarios[first]);
+            omissions.push(Omission::new(first, &operation.kind, message));
+        }
+    }
+    let mut waiting = Counter::MidScript.list(&total.exposure);
+    if let Some((node, runs)) = waiting.find(|(_, runs)| *runs == total.runs) {
+        let message = format!(
+            "the `serve` of {node} was still waiting to read from a connection at the end of {runs} of {}, so no \
+             assertion after that read has run. Nothing else was checked: there is no model, no property, and no call \
+             that reaches a node. Find out why nothing arrives, or raise `time.chaos`. If it is meant to wait for \
+             ever, move the read into a task of its own, or give the service a property",
+            counted(runs, "run")
+        );
+        omissions.push(Omission::new(0, "script", message));
+    }
+    omissions
+}
+
+/// Returns whether faults and luck fail to explain that `operation` never succeeded, given how `all` kinds fared.
+fn is_beyond_chance(operation: &OperationCount, all: &[OperationCount]) -> bool {
+    let succeeded: u128 = all.iter().map(|other| u128::from(other.succeeded)).sum();
+    if succeeded == 0 {
+        // Not even after the faults, so the history has nothing to check.
+        return operation.tried > 0;
+    }
+    // Kinds that never succeed must not excuse each other.
+    let working = all.iter().filter(|other| other.succeeded > 0);
+    let tried: u128 = working.map(|other| u128::from(other.tried)).sum();
+    u128::from(operation.tried) * succeeded >= SUCCESSES_EXPECTED * tried
+}
+
+fn describe_operation(operation: &OperationCount, mismatches: u64, runs: u64, scenario: &Scenario) -> String {
+    let OperationCount { kind, tried, .. } = operation;
+    let runs = counted(runs, "run");
+    if *tried == 0 {
+        return format!("no `{kind}` was drawn in {runs}. Raise `time.chaos`, or its weight in `workload.mix`");
+    }
+    if mismatches > 0 {
+        return format!(
+            "no `{kind}` swapped: of {} in {runs}, {} found another value, and the rest got no result. \
+             `run --trace FILE` records the answers. If clients only compete too much, raise `workload.keys`",
+            grouped(*tried),
+            grouped(mismatches)
+        );
+    }
+    let mut message = format!(
+        "no `{kind}` succeeded: all {} in {runs} were refused, failed or timed out, so no result of one was checked. \
+         `run --trace FILE` records the answers. If the system is slow, raise `workload.timeout` or `time.chaos`",
+        grouped(*tried)
+    );
+    if crate::run::find_own_workload(scenario).is_some() {
+        message += ". If it has no such operation, implement it: this workload needs all of its kinds";
+    } else if scenario.workload.model.stores_strings() {
+        message += ". If it has no such operation, leave that out of `workload.mix`, or use the model `register`";
+    }
+    message
+}

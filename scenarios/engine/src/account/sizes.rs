@@ -1,0 +1,74 @@
+//! Tells whether a failure belongs to one size of cluster.
+
+use crate::run::activity::Counter;
+use crate::scenario::Scenario;
+use crate::tally::Tally;
+use simulator::Exposure;
+use squall_base::counts::{counted, grouped};
+
+/// The failures that other sizes would have had at the same rate, from which on their absence means something.
+const FAILURES_EXPECTED: u128 = 5;
+/// Fewer failures than this say little about their rate.
+const FAILURES_MIN: u64 = 3;
+
+/// Says that all runs with this signature had one size, if that stands out. `scenario` is that of the first of them.
+pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) -> Option<String> {
+    // Scenarios in which it never fails may lack the faults that it needs, so their sizes prove nothing.
+    let mut counts = Exposure::default();
+    for tally in tallies {
+        if !list_failures(&tally.exposure, signature).is_empty() {
+            counts.merge(&tally.exposure);
+        }
+    }
+    let [(size, failed)] = list_failures(&counts, signature)[..] else {
+        return None;
+    };
+    let runs = Counter::Size.get(&counts, &size.to_string());
+    let others = Counter::Size
+        .list(&counts)
+        .map(|(_, runs)| runs)
+        .sum::<u64>()
+        .saturating_sub(runs);
+    let stands_out =
+        failed >= FAILURES_MIN && u128::from(failed) * u128::from(others) >= FAILURES_EXPECTED * u128::from(runs);
+
+    // A sweep usually stops at its first failure. That one is worth a word if Squall chose a size which many systems
+    // were never meant for, and with which this one has not passed yet.
+    let all_runs: u64 = tallies
+        .iter()
+        .map(|tally| Counter::Size.get(&tally.exposure, &size.to_string()))
+        .sum();
+    let may_be_unsupported =
+        scenario.is_generic() && !scenario.system_shape().declares_sizes() && size != 3 && failed == all_runs;
+    if !stands_out && !may_be_unsupported {
+        return None;
+    }
+    let mut text = format!(
+        "seen only with {}, in {} of {}",
+        counted(size, "node"),
+        grouped(failed),
+        counted(runs, "such run")
+    );
+    if others > 0 {
+        text += &format!(", and not in {} of another size", counted(others, "run"));
+    }
+    if may_be_unsupported {
+        text += ". If the system is not meant for that size, name its sizes in `shape`, as in \
+                 `SystemShape::default().nodes([3])`";
+    }
+    Some(text)
+}
+
+/// Returns each size at which runs have failed with this signature, and their number.
+fn list_failures(counts: &Exposure, signature: &str) -> Vec<(u64, u64)> {
+    let mut failures = Vec::new();
+    for (subject, runs) in Counter::Failed.list(counts) {
+        if let Some((size, failed_with)) = subject.split_once('/')
+            && failed_with == signature
+            && let Ok(size) = size.parse()
+        {
+            failures.push((size, runs));
+        }
+    }
+    failures
+}

@@ -1,0 +1,155 @@
+//! Counts what a run has exercised beside its faults, for the account of a sweep or a test.
+//!
+//! Users can write a run's report and a sweep's tally as literals, so neither can grow. The counts travel in the
+//! [`Exposure`] that both have, under names such as `tried/cas`, and journals store them under those names.
+
+use super::Run;
+use crate::operation::Reply;
+use crate::scenario::Scenario;
+use crate::system::System;
+use crate::workloads::client::Client;
+use simulator::Exposure;
+use std::borrow::Cow;
+
+/// A family of counts, with one for each subject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Counter {
+    /// The runs whose workload had a kind of operation, whether or not they drew it.
+    Planned,
+    /// The operations of a kind that clients began.
+    Tried,
+    /// Those of them that got a result, other than the next.
+    Succeeded,
+    /// The compare-and-sets that found another value. They are answered, but say nothing of the swap.
+    Mismatched,
+    /// The runs that ended while a node was in the middle of its script.
+    MidScript,
+    /// The runs with a number of nodes.
+    Size,
+    /// The runs that failed, by their number of nodes and their signature, as in `3/linearizable/kv`.
+    Failed,
+}
+
+impl Counter {
+    fn prefix(self) -> &'static str {
+        match self {
+            Self::Planned => "planned/",
+            Self::Tried => "tried/",
+            Self::Succeeded => "succeeded/",
+            Self::Mismatched => "mismatched/",
+            Self::MidScript => "mid-script/",
+            Self::Size => "size/",
+            Self::Failed => "failed/",
+        }
+    }
+
+    /// Adds to the count of `subject`.
+    pub fn add(self, counts: &mut Exposure, subject: &str, more: u64) {
+        counts.add_named(&[self.prefix(), subject].concat(), more);
+    }
+
+    /// Returns the count of `subject`.
+    pub fn get(self, counts: &Exposure, subject: &str) -> u64 {
+        counts.count_named(&[self.prefix(), subject].concat())
+    }
+
+    /// Returns each subject with its count, in alphabetical order.
+    pub fn list(self, counts: &Exposure) -> impl Iterator<Item = (&str, u64)> {
+        let all = counts.named().iter();
+        all.filter_map(move |(name, count)| Some((name.strip_prefix(self.prefix())?, *count)))
+    }
+}
+
+impl<S: System> Run<'_, S> {
+    /// Returns the run's faults together with its other counts.
+    pub(super) fn count_activity(&self) -> Exposure {
+        let mut operations = Operations::default();
+        if self.own_workload.is_none() && self.system.shape().has_clients() {
+            operations.plan(self.scenario);
+        }
+        for client in self.world.clients().filter_map(|id| self.world.client(id).client()) {
+            operations.count(client);
+        }
+        let mut counts = self.world.exposure().clone();
+        operations.add_to(&mut counts);
+        for node in self.world.nodes() {
+            if self
+                .world
+                .process(node)
+                .is_some_and(|process| self.system.is_mid_script(process))
+            {
+                Counter::MidScript.add(&mut counts, &node.to_string(), 1);
+            }
+        }
+        counts
+    }
+}
+
+/// The operations of one run, by kind.
+#[derive(Default)]
+struct Operations(Vec<Kind>);
+
+struct Kind {
+    name: Cow<'static, str>,
+    tried: u64,
+    succeeded: u64,
+    mismatched: u64,
+}
+
+impl Operations {
+    fn find_or_add(&mut self, name: Cow<'static, str>) -> &mut Kind {
+        let known = self.0.iter().position(|kind| kind.name == name);
+        let index = known.unwrap_or(self.0.len());
+        if known.is_none() {
+            self.0.push(Kind {
+                name,
+                tried: 0,
+                succeeded: 0,
+                mismatched: 0,
+            });
+        }
+        &mut self.0[index]
+    }
+
+    /// Adds the kinds of `workload.mix`. Other models have no mix, and their kinds are known once they are drawn.
+    fn plan(&mut self, scenario: &Scenario) {
+        let mix = scenario.workload.mix;
+        for (name, weight) in [
+            ("read", mix.read),
+            ("write", mix.write),
+            ("cas", mix.cas),
+            ("append", mix.append),
+        ] {
+            if weight > 0 && scenario.workload.model.stores_strings() {
+                self.find_or_add(name.into());
+            }
+        }
+    }
+
+    fn count(&mut self, client: &Client) {
+        for record in client.recorded() {
+            let kind = self.find_or_add(client.name_kind(&record.operation));
+            kind.tried += 1;
+            match record.returned {
+                Some((_, Reply::Swapped { swapped: false })) => kind.mismatched += 1,
+                Some(_) if !record.is_refused() => kind.succeeded += 1,
+                _ => {}
+            }
+        }
+        if let Some(operation) = client.waits_for() {
+            self.find_or_add(client.name_kind(operation)).tried += 1;
+        }
+    }
+
+    fn add_to(&self, counts: &mut Exposure) {
+        for kind in &self.0 {
+            Counter::Planned.add(counts, &kind.name, 1);
+            Counter::Tried.add(counts, &kind.name, kind.tried);
+            Counter::Succeeded.add(counts, &kind.name, kind.succeeded);
+            if kind.mismatched > 0 {
+                Counter::Mismatched.add(counts, &kind.name, kind.mismatched);
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! `workload.edge_values`: replaces some of a script's unique values by ones that are zero, empty or repeated.
+//!
+//! Unique values make a history quick to check, but hide a system that takes 0 for "nothing", or an equal request for a
+//! retry.
+
+use crate::operation::objects::{
+    Call, CounterCall, ListCall, LogCall, PriorityQueueCall, QueueCall, SetCall, StackCall,
+};
+use crate::operation::{Operation, Value};
+use crate::scenario::Scenario;
+use simulator::{ClientId, Ratio, Stream};
+
+/// The edge values of one client. By default there are none.
+#[derive(Clone, Debug, Default)]
+pub(super) struct EdgeValues {
+    share_ppm: u32,
+    may_be_empty: bool,
+    has_added_zero: bool,
+}
+
+impl EdgeValues {
+    pub(super) fn new(scenario: &Scenario) -> Self {
+        Self {
+            share_ppm: scenario.strictness().edge_values_ppm,
+            // The model takes an absent key for an empty one. A correct store may tell them apart, which would show in
+            // a compare-and-set from the empty value.
+            may_be_empty: scenario.workload.mix.cas == 0,
+            has_added_zero: false,
+        }
+    }
+
+    /// Changes the value of an operation that `client` has just drawn, or leaves it.
+    pub(super) fn apply(&mut self, operation: &mut Operation, client: ClientId, stream: &mut Stream) {
+        // Without edge values nothing is drawn, so that the seed's other operations stay the same.
+        if self.share_ppm == 0 || !stream.chance(Ratio::from_ppm(self.share_ppm)) {
+            return;
+        }
+        match operation {
+            Operation::Write { value, .. } | Operation::Cas { to: value, .. } | Operation::Append { value, .. } => {
+                let is_empty = self.may_be_empty && stream.below(2) == 0;
+                *value = Value::from(if is_empty { "" } else { "0" });
+            }
+            Operation::Call { call, .. } => self.apply_to_call(call, client),
+            _ => {}
+        }
+    }
+
+    fn apply_to_call(&mut self, call: &mut Call, client: ClientId) {
+        match call {
+            Call::Counter(CounterCall::Add(amount)) => *amount = 0,
+            // A long history of a collection can be decided only if its elements differ, so a run has one zero.
+            Call::Set(SetCall::Add(element))
+            | Call::Queue(QueueCall::Enqueue(element))
+            | Call::Stack(StackCall::Push(element))
+            | Call::PriorityQueue(PriorityQueueCall::Insert(element))
+            | Call::List(ListCall::Append(element))
+            | Call::Log(LogCall::Append(element))
+                if client == ClientId(0) && !self.has_added_zero =>
+            {
+                *element = 0;
+                self.has_added_zero = true;
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,269 @@
+//! A pass is earned, and a failure is the system's fault: sweeps of small systems that are not like Raft.
+
+mod systems;
+
+use squall::check::Check;
+use squall::run::{RunOptions, guarded};
+use squall::scenario::{Scenario, find_warnings, parse};
+use squall::simulator::{FaultAction, NodeId, Target};
+use squall::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport};
+use squall::system::Info;
+use squall::tally::Tally;
+use squall_engine::account;
+use std::sync::atomic::AtomicBool;
+use systems::Kind;
+
+const CORRECT: [Kind; 5] = [Kind::Cache, Kind::Single, Kind::Quorum, Kind::Gossip, Kind::SlowGossip];
+const HEAD: &str = "schema = \"squall-scenario/1\"\nname = \"mine\"\n";
+
+struct Silent;
+
+impl SweepObserver for Silent {
+    fn progress(&mut self, _: &SweepProgress) {}
+    fn found(&mut self, _: &Group) {}
+}
+
+fn register(kind: Kind) -> &'static Info {
+    // The first system is the default of all tests in this program.
+    raft_kv::known();
+    squall::register(kind)
+}
+
+fn load(kind: Kind, name: &str, set: &[(&str, &str)]) -> Scenario {
+    let info = register(kind);
+    let set: Vec<_> = set
+        .iter()
+        .map(|(key, value)| (key.to_string(), value.to_string()))
+        .collect();
+    parse(name, info.scenario(name).unwrap().text, &set, &info.known).unwrap()
+}
+
+fn plan(scenarios: &[Scenario], count: u64) -> Sweep<'_> {
+    Sweep {
+        scenarios,
+        seeds: Seeds::Range { first: 0, count },
+        bug: None,
+        jobs: 1,
+        time: None,
+        max_fail: 1,
+        verify_every: 0,
+        isolation: None,
+    }
+}
+
+fn carry_out(plan: &Sweep<'_>) -> SweepReport {
+    squall::sweep::sweep(plan, &AtomicBool::new(false), &mut Silent)
+}
+
+fn sweep(scenario: Scenario, seeds: u64) -> SweepReport {
+    carry_out(&plan(&[scenario], seeds))
+}
+
+fn signatures(report: &SweepReport) -> Vec<&str> {
+    report.groups.iter().map(|group| &*group.failure.signature).collect()
+}
+
+fn pass_default_runs(runs: u64) {
+    for kind in CORRECT {
+        let all = register(kind).scenarios.iter();
+        let all: Vec<Scenario> = all.map(|builtin| load(kind, builtin.name, &[])).collect();
+        for scenario in &all {
+            assert_eq!(find_warnings(scenario), [], "{kind:?} {}", scenario.name);
+        }
+        assert_eq!(
+            carry_out(&plan(&all, runs.div_ceil(all.len() as u64))).groups,
+            [],
+            "{kind:?}"
+        );
+        assert_eq!(sweep(load(kind, "swarm", &[]), runs / 2).groups, [], "{kind:?}");
+    }
+}
+
+#[test]
+fn correct_systems_of_unusual_shape_pass_their_default_scenarios() {
+    pass_default_runs(10);
+}
+
+#[test]
+#[ignore = "takes minutes; `make shapes` runs it"]
+fn correct_systems_of_unusual_shape_pass_a_thousand_runs() {
+    pass_default_runs(1_000);
+}
+
+#[test]
+fn faults_that_hit_nothing_are_named_and_only_demanded_by_who_asks_for_them() {
+    let short = ("time.chaos", "3s");
+    let report = sweep(load(Kind::Gossip, "crashes", &[short]), 100);
+    assert_eq!(report.groups, []);
+    let unapplied = account::list_unapplied_faults(&report.scenarios[0]);
+    assert!(unapplied.contains(&"lost writes") && !unapplied.contains(&"restarts"));
+
+    let asked = load(Kind::Gossip, "crashes", &[short, ("expect.fired", "[\"lost-write\"]")]);
+    assert_eq!(signatures(&sweep(asked, 100)), ["fault-never-fired/lost-write"]);
+}
+
+#[test]
+fn requests_count_as_duplicated_only_if_one_was() {
+    for (links, is_applied) in [("connections", false), ("datagrams", true)] {
+        let report = sweep(load(Kind::Quorum, "bad-network", &[("network.clients", links)]), 1);
+        let unapplied = account::list_unapplied_faults(&report.scenarios[0]);
+        assert!(!unapplied.contains(&"duplicated messages"));
+        assert_eq!(unapplied.contains(&"duplicated requests"), !is_applied);
+    }
+}
+
+#[test]
+fn a_scenario_beyond_the_shape_gets_warnings() {
+    let text = format!("{HEAD}[cluster]\nnodes = 4\n[[fault]]\nkind = \"crash\"\nat = \"1s\"\nfor = \"1s\"");
+    let warnings = find_warnings(&parse("mine", &text, &[], &register(Kind::Quorum).known).unwrap());
+    let paths: Vec<&str> = warnings.iter().map(|warning| &*warning.path).collect();
+    assert_eq!(paths, ["fault.0.kind", "cluster.nodes"]);
+}
+
+#[test]
+fn a_failure_for_want_of_a_declaration_says_what_to_declare() {
+    let alone = load(
+        Kind::Undeclared,
+        "calm",
+        &[("cluster.nodes", "1"), ("workload.clients", "1")],
+    );
+    let report = sweep(alone.clone(), 1);
+    let failure = &report.groups[0].failure;
+    assert!(failure.message.contains("with 1 node and no fault"), "{failure:?}");
+    let size = account::describe_size(&failure.signature, &alone, &report.scenarios).unwrap();
+    assert!(size.contains("only with 1 node") && size.contains("`shape`"), "{size}");
+
+    let report = sweep(load(Kind::Undeclared, "power-loss", &[]), 3);
+    assert!(report.groups[0].failure.message.contains("volatile()"));
+}
+
+#[test]
+fn a_failure_at_one_size_says_so_and_one_at_any_size_does_not() {
+    for (kind, expected) in [(Kind::WrongAtFour, true), (Kind::DropsEmptyValues, false)] {
+        let set = [
+            ("time.chaos", "1s"),
+            ("workload.edge_values", "50%"),
+            ("workload.mix", "{ read = 1, write = 1 }"),
+        ];
+        let calm = [load(kind, "calm", &set)];
+        let report = carry_out(&Sweep {
+            max_fail: 0,
+            ..plan(&calm, 30)
+        });
+        let size = account::describe_size(signatures(&report)[0], &calm[0], &report.scenarios);
+        assert_eq!(size.is_some(), expected, "{size:?}");
+        assert!(size.is_none_or(|size| size.contains("only with 4 nodes")));
+    }
+}
+
+#[test]
+fn an_operation_that_never_succeeds_is_no_pass_unless_chance_explains_it() {
+    assert_eq!(
+        signatures(&sweep(load(Kind::RefusesCas, "calm", &[]), 3)),
+        ["not-exercised/cas"]
+    );
+
+    // The clients are still in their first pause when this ends.
+    let brief = load(
+        Kind::Cache,
+        "calm",
+        &[("time.chaos", "100ms"), ("workload.think", "200ms")],
+    );
+    assert_eq!(sweep(brief.clone(), 5).groups, []);
+    assert_eq!(
+        signatures(&sweep(brief, 50)),
+        ["not-exercised/append", "not-exercised/cas"]
+    );
+}
+
+#[test]
+fn a_compare_and_set_that_only_ever_finds_another_value_has_not_succeeded() {
+    let report = sweep(load(Kind::RefusesToSwap, "calm", &[]), 100);
+    assert_eq!(signatures(&report), ["not-exercised/cas"]);
+}
+
+#[test]
+fn a_scenario_that_never_ran_is_no_pass() {
+    let both = [load(Kind::Cache, "calm", &[]), load(Kind::Cache, "pauses", &[])];
+    let report = carry_out(&Sweep {
+        time: Some(std::time::Duration::ZERO),
+        ..plan(&both, 1)
+    });
+    assert_eq!(signatures(&report), ["not-exercised/scenarios"]);
+
+    let tallies = [
+        Tally {
+            runs: 1,
+            ..Tally::default()
+        },
+        Tally::default(),
+    ];
+    let omission = account::find_unrun_scenarios(&both, &tallies).unwrap();
+    assert!(
+        omission
+            .failure
+            .message
+            .starts_with("1 of 2 scenarios never ran: pauses.")
+    );
+}
+
+#[test]
+fn a_property_test_keeps_the_same_account() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("mine.toml"), HEAD).unwrap();
+    for (kind, expected) in [
+        (Kind::Cache, "Ok(\"1 run"),
+        (Kind::RefusesCas, "Err(\"inconclusive: not-exercised/cas"),
+    ] {
+        register(kind);
+        let check = Check::new(kind, folder.path().to_str().unwrap(), "mine.toml");
+        assert!(check.conclude().is_err(), "nothing has run");
+        check.seed(0).unwrap();
+        let concluded = format!("{:?}", check.conclude());
+        assert!(concluded.starts_with(expected), "{concluded}");
+    }
+}
+
+#[test]
+fn the_swarm_has_late_requests_and_empty_values_and_their_capsules_replay() {
+    for (kind, key) in [
+        (Kind::RepeatsOldRequests, "workload.late_requests"),
+        (Kind::DropsEmptyValues, "workload.edge_values"),
+    ] {
+        let swarm = load(kind, "swarm", &[]);
+        let report = sweep(swarm.clone(), 100);
+        assert_eq!(signatures(&report), ["linearizable/kv"], "{kind:?}");
+        let seed = report.groups[0].seed.unwrap();
+        let capsule = squall::capsule::Capsule::of_seed("swarm", &swarm, seed, None).unwrap();
+        assert_eq!(capsule.signature(), Some("linearizable/kv"));
+        assert_eq!(
+            guarded(&load(kind, "swarm", &[(key, "0%")]), seed, RunOptions::default()).failure,
+            None
+        );
+    }
+}
+
+#[test]
+fn faults_find_a_leader_that_reports_no_role() {
+    let fault = "[[fault]]\nkind = \"isolate\"\ntarget = \"leader\"\nevery = \"4s\"\nfor = \"3500ms\"";
+    let text = format!("{HEAD}[cluster]\nnodes = 5\n[network]\ninfer_leader = true\n{fault}");
+    let scenario = parse("mine", &text, &[], &register(Kind::Elects).known).unwrap();
+    let options = RunOptions {
+        run_plan: true,
+        ..RunOptions::default()
+    };
+    let mut faults = guarded(&scenario, 0, options).run_plan.unwrap().faults;
+    faults.retain(|fault| matches!(fault.action, FaultAction::Isolate { .. }));
+    let hit: Vec<_> = faults.iter().filter_map(|fault| fault.action.target()).collect();
+    // Of the nodes that are not cut off, the lowest has the shortest timeout.
+    assert_eq!(hit, [0, 1, 0, 1].map(|node| Target::Node(NodeId(node))));
+}
+
+#[test]
+fn the_swarm_follows_the_timeouts_that_a_system_really_has() {
+    let [slow, without_leader] = [Kind::Elects, Kind::Cache].map(|kind| {
+        let swarm = load(kind, "swarm", &[("swarm.turnover", "100%")]);
+        squall::swarm::resolve(&swarm, 0).unwrap().time.chaos_ns
+    });
+    assert!(slow >= 10 * without_leader, "{slow} and {without_leader}");
+}
