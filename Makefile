@@ -1,7 +1,12 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shares bugs-table mutants mutants-slice ci
-.PHONY: lint-format test-tokio cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
+.PHONY: lint-format test-tokio cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools lint-scripts package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
+
+# With huge pages, the compiler takes up to a tenth less time. Many Linux systems give them only on request.
+ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
+export MALLOC_CONF ?= thp:always,metadata_thp:always
+endif
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-16s %s\n", $$1, $$2}'
@@ -67,8 +72,8 @@ test-public: ## test against public histories and conformance files, in SQUALL_P
 test-guide: ## test the pages of the guide that need python3, or the programs that `make test` builds
 	$(TEST) --test guide -- --ignored --skip fleets --skip programs --skip tokio
 
-released: ## check that programs written against a release still compile (needs the git history)
-	tools/released/check
+released: ## check that programs written against a release still compile (needs the git history; ARGS=--help for options)
+	tools/released/check $(ARGS)
 
 outside: ## test a crate outside the workspace, and the mutation tool
 	cargo clippy --manifest-path examples/outside/Cargo.toml --target-dir target/apart --all-targets -- -D warnings
@@ -134,12 +139,14 @@ lint-more: ## clippy without the default features, the documentation, and the fu
 	cargo clippy -p squall-cli -p same-features --no-default-features -- -D warnings
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps
 
-lint-tools: ## lint the tools outside the workspace, and their scripts (needs shellcheck)
+lint-tools: lint-scripts ## lint the scripts, and the tools outside the workspace
 	for tool in tools/mutants tools/released/generator; do \
 	    cargo fmt --manifest-path $$tool/Cargo.toml --check && \
 	    cargo clippy --manifest-path $$tool/Cargo.toml --target-dir target/apart --all-targets -- -D warnings || exit; \
 	done
 	cargo fmt --manifest-path tools/fuzz/Cargo.toml --check
+
+lint-scripts: ## lint the shell scripts (needs shellcheck)
 	shellcheck -x .ci/run .ci/rustc tools/rustc-for-tests fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
 	shellcheck tools/demo tools/build-cost/check tools/build-cost/rustc
 	shellcheck examples/server/bench examples/server/cluster examples/server/drill tools/bench/tokio/run
@@ -222,5 +229,5 @@ package: ## write the .crate files and an archive of the fastest binary to targe
 test-install: ## install from those packages and from git, outside the checkout, and try both; LIGHT=1 tries only the packages' binary (needs jq)
 	tools/package/test-install $(if $(LIGHT),--light)
 
-ci: ## what CI runs; ARGS=--all adds the slow tests, the queue's drills, programs, lint, lint-more, two sweeps, outside, all of test-install, mutants-slice, foreign and a campaign over commits
+ci: ## what CI runs; ARGS=--all adds the slow tests, the queue's drills, programs, lint, lint-more, lint-tools, two sweeps, outside, test-install, mutants-slice, foreign and a campaign over commits
 	bash .ci/run $(ARGS)
