@@ -1,6 +1,6 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
-.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shares bugs-table mutants mutants-slice ci
+.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shapes shares bugs-table mutants mutants-slice ci
 .PHONY: lint-format test-tokio cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools lint-scripts package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
 
 # With huge pages, the compiler takes up to a tenth less time. Many Linux systems give them only on request.
@@ -198,6 +198,10 @@ fuzz-checker: ## check 200,000 tiny random histories per model against brute for
 
 alarms: ## look for alarms without a bug in 20,000 generated scenario files, ten seeds each (about a quarter of an hour)
 	cargo run --release -p squall-generators -- alarms 20000
+
+shapes: test-programs ## give correct systems of unusual shape 1,000 default runs each, as state machines, on Tokio and as programs
+	$(CARGO_TEST) $(WITH_TOKIO) --test suite --test tokio-suite -- --ignored unusual_shape
+	SQUALL_BINARY=$(PROGRAMS_SQUALL) $(PROGRAMS) --test program-suite -- --ignored unusual_shape
 
 pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) and write squall/pairs.json
 	cargo build --release -p squall-cli
