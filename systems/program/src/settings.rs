@@ -57,9 +57,15 @@ const DURABLE: Setting = Setting::flag(
 )
 .fixed()
 .added_later();
+const CAS: Setting = Setting::flag("cas", true, "whether a program of `lin-kv` has compare-and-set")
+    .fixed()
+    .added_later();
+const COMMITS: Setting = Setting::flag("commits", true, "whether a program of `kafka` keeps committed offsets")
+    .fixed()
+    .added_later();
 
-pub(crate) const ALL: [Setting; 9] = [
-    PROGRAM, WORKLOAD, SHA256, ISOLATION, TOPOLOGY, CONVERGE, MEMORY, WORK, DURABLE,
+pub(crate) const ALL: [Setting; 11] = [
+    PROGRAM, WORKLOAD, SHA256, ISOLATION, TOPOLOGY, CONVERGE, MEMORY, WORK, DURABLE, CAS, COMMITS,
 ];
 
 /// The settings of one scenario.
@@ -70,6 +76,8 @@ pub(crate) struct Settings {
     pub isolation: Isolation,
     pub topology: &'static str,
     pub limits: Limits,
+    pub has_cas: bool,
+    pub has_commits: bool,
     converge: Duration,
     is_durable: bool,
 }
@@ -127,6 +135,8 @@ impl Settings {
                 memory: read_number(scenario, &MEMORY),
                 work: read_number(scenario, &WORK) * 1_000_000,
             },
+            has_cas: scenario.setting(&CAS) == SettingValue::Flag(true),
+            has_commits: scenario.setting(&COMMITS) == SettingValue::Flag(true),
             converge: Duration(read_number(scenario, &CONVERGE)),
             is_durable: scenario.setting(&DURABLE) == SettingValue::Flag(true),
         })

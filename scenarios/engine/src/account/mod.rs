@@ -161,8 +161,8 @@ fn describe_operation(operation: &OperationCount, mismatches: u64, runs: u64, sc
     }
     if mismatches > 0 {
         return format!(
-            "no `{kind}` swapped: of {} in {runs}, {} found another value, and the rest got no result. \
-             `run --trace FILE` records the answers. If clients only compete too much, raise `workload.keys`",
+            "no `{kind}` swapped: of {} in {runs}, {} changed nothing, and the rest got no result. \
+             `run --trace FILE` records the answers. If clients only compete too much, lower `workload.clients`",
             grouped(*tried),
             grouped(mismatches)
         );
@@ -172,8 +172,10 @@ fn describe_operation(operation: &OperationCount, mismatches: u64, runs: u64, sc
          `run --trace FILE` records the answers. If the system is slow, raise `workload.timeout` or `time.chaos`",
         grouped(*tried)
     );
-    if crate::run::find_own_workload(scenario).is_some() {
-        message += ". If it has no such operation, implement it: this workload needs all of its kinds";
+    if let Some(workload) = crate::run::find_own_workload(scenario) {
+        if let Some(setting) = workload.find_setting_without(kind) {
+            message += &format!(". If it has no such operation, add `--set {setting}`");
+        }
     } else if scenario.workload.model.stores_strings() {
         message += ". If it has no such operation, leave that out of `workload.mix`, or use the model `register`";
     }

@@ -4,7 +4,7 @@
 //! [`Exposure`] that both have, under names such as `tried/cas`, and journals store them under those names.
 
 use super::Run;
-use crate::operation::Reply;
+use crate::operation::{Operation, Reply};
 use crate::scenario::Scenario;
 use crate::system::System;
 use crate::workloads::client::Client;
@@ -21,7 +21,7 @@ pub enum Counter {
     Tried,
     /// Those of them that got a result, other than the next.
     Succeeded,
-    /// The compare-and-sets that found another value. They are answered, but say nothing of the swap.
+    /// The compare-and-sets that changed nothing. They are answered, but say nothing of the swap.
     Mismatched,
     /// The runs that ended while a node was in the middle of its script.
     MidScript,
@@ -131,8 +131,9 @@ impl Operations {
         for record in client.recorded() {
             let kind = self.find_or_add(client.name_kind(&record.operation));
             kind.tried += 1;
+            let is_idle = matches!(&record.operation, Operation::Cas { from, to, .. } if from == to);
             match record.returned {
-                Some((_, Reply::Swapped { swapped: false })) => kind.mismatched += 1,
+                Some((_, Reply::Swapped { swapped })) if !swapped || is_idle => kind.mismatched += 1,
                 Some(_) if !record.is_refused() => kind.succeeded += 1,
                 _ => {}
             }

@@ -25,6 +25,11 @@ pub trait OwnWorkload: Send + Sync {
     /// Returns whether the operations and replies are those of `workload.model`. The engine then checks the history.
     fn follows_model(&self) -> bool;
 
+    /// Returns the setting, as `key=value`, with which no operation of this kind is drawn.
+    fn find_setting_without(&self, _kind: &str) -> Option<&'static str> {
+        None
+    }
+
     /// Returns a history with one operation for each of `records`, in their order. None of them was refused.
     fn record(&self, records: &[&OperationRecord]) -> History;
 

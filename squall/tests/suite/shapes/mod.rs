@@ -178,7 +178,10 @@ fn an_operation_that_never_succeeds_is_no_pass_unless_chance_explains_it() {
 
 #[test]
 fn a_compare_and_set_that_only_ever_finds_another_value_has_not_succeeded() {
-    let report = sweep(load(Kind::RefusesToSwap, "calm", &[]), 100);
+    let report = sweep(
+        load(Kind::RefusesToSwap, "calm", &[("workload.edge_values", "20%")]),
+        100,
+    );
     assert_eq!(signatures(&report), ["not-exercised/cas"]);
 }
 

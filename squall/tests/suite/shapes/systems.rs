@@ -73,7 +73,7 @@ impl Node {
             Operation::Cas { key, from, to } if self.kind != Kind::RefusesCas => {
                 // Like many stores, this one tells an absent key from an empty one.
                 let swapped = self.values.get(&key) == Some(&from).filter(|from| !from.is_empty());
-                if swapped && self.kind == Kind::RefusesToSwap {
+                if swapped && from != to && self.kind == Kind::RefusesToSwap {
                     return Reply::Refused;
                 }
                 if swapped {

@@ -81,7 +81,7 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
     }?;
     let mut shown_by: Vec<&OperationRecord> = finding.shown_by.iter().map(|place| records[*place]).collect();
     // A slow program and a wrong one look the same at the last reads, and only the user knows which it is.
-    if service.is_eventual() && shown_by.iter().any(|record| record.call >= workload.faults_end) {
+    if ["diverged", "wrong-final-read", "unseen"].contains(&finding.rule) {
         finding.details += &format!(
             "The nodes had {} ms to converge. If yours need longer, raise `system.converge`.\n",
             squall_base::counts::grouped(workload.settings.wait().0 / 1_000_000)

@@ -116,6 +116,14 @@ impl OwnWorkload for Workload {
         self.settings.service == Service::LinKv
     }
 
+    fn find_setting_without(&self, kind: &str) -> Option<&'static str> {
+        match kind {
+            "cas" => Some("system.cas=false"),
+            "commit_offsets" | "list_committed_offsets" => Some("system.commits=false"),
+            _ => None,
+        }
+    }
+
     fn record(&self, records: &[&OperationRecord]) -> History {
         history::record(self.settings.service, records)
     }

@@ -25,6 +25,8 @@ const EMPTY_POLLS_MAX: u32 = 100;
 #[derive(Clone, Debug)]
 pub(super) struct Script {
     service: Service,
+    has_cas: bool,
+    has_commits: bool,
     client: u64,
     keys: u16,
     wait: Duration,
@@ -61,6 +63,8 @@ impl Script {
         let twice = if service == Service::LinKv { 2 } else { 1 };
         Self {
             service,
+            has_cas: settings.has_cas,
+            has_commits: settings.has_commits,
             client: client.0.into(),
             keys: draw.keys,
             wait: settings.wait(),
@@ -119,7 +123,8 @@ impl Script {
 
     fn draw_of_store(&mut self, stream: &mut Stream) -> Operation {
         let key = self.draw_key(stream);
-        match stream.below(4) {
+        let kinds = if self.has_cas { 4 } else { 3 };
+        match stream.below(kinds) {
             0 | 1 => Operation::Read { key },
             2 => Operation::Write {
                 key,
@@ -164,14 +169,14 @@ impl Script {
         let (key, other) = (self.draw_key(stream), self.draw_key(stream));
         match stream.below(20) {
             0..10 => json!({ "type": "send", "key": key.to_string(), "msg": self.make_unique_value() }),
-            10 | 11 if !self.positions.is_empty() => {
+            10 | 11 if self.has_commits && !self.positions.is_empty() => {
                 let polled = self
                     .positions
                     .iter()
                     .map(|(key, next)| (key.clone(), (next - 1).into()));
                 json!({ "type": "commit_offsets", "offsets": polled.collect::<Map<_, _>>() })
             }
-            12 => json!({ "type": "list_committed_offsets", "keys": [key.to_string()] }),
+            12 if self.has_commits => json!({ "type": "list_committed_offsets", "keys": [key.to_string()] }),
             13 => {
                 self.positions.remove(&key.to_string());
                 self.poll([key])

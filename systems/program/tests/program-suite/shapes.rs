@@ -101,7 +101,11 @@ fn a_kind_of_request_that_never_succeeds_is_no_pass_of_a_sweep_or_of_its_merged_
     let refuse = r#"cas) field src; client=$value; field msg_id; send "$client" '"type":"error","code":10,"in_reply_to":'$value"#;
     let lab = write_node(&format!("{refuse} ;; {SLOPPY_STORE}"));
     let options = "calm --seeds 0..2 --workload lin-kv";
-    sweep(&lab, options).exits(INCONCLUSIVE).says("no `cas` succeeded");
+    sweep(&lab, options)
+        .exits(INCONCLUSIVE)
+        .says("no `cas` succeeded")
+        .says("system.cas=false");
+    sweep(&lab, &format!("{options} --set system.cas=false")).exits(0);
     for shard in 1..=2 {
         sweep(&lab, &format!("{options} --shard {shard}/2 --out part-{shard}"))
             .exits(0)
@@ -149,4 +153,13 @@ fn a_program_that_is_too_slow_to_converge_is_told_of_the_setting() {
     sweep(&write_node(SLOW_COUNTER), "calm --seeds 0..1 --workload g-counter")
         .exits(exit::SAFETY)
         .says("`system.converge`");
+}
+
+#[test]
+fn a_log_without_committed_offsets_passes_once_it_says_so() {
+    let refuse = r#"*_offsets) field src; client=$value; field msg_id; send "$client" '"type":"error","code":10,"in_reply_to":'$value"#;
+    let lab = write_node(&format!("{refuse} ;; {}", LAZY_LOG.replace("EVERY", "1")));
+    let options = "calm --seeds 0..2 --workload kafka --set workload.keys=1 --set cluster.nodes=1";
+    sweep(&lab, options).exits(INCONCLUSIVE).says("system.commits=false");
+    sweep(&lab, &format!("{options} --set system.commits=false")).exits(0);
 }
