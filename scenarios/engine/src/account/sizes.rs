@@ -38,8 +38,10 @@ pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) ->
         .iter()
         .map(|tally| Counter::Size.get(&tally.exposure, &size.to_string()))
         .sum();
-    let may_be_unsupported =
-        scenario.is_generic() && !scenario.system_shape().declares_sizes() && size != 3 && failed == all_runs;
+    let may_be_unsupported = scenario.is_generic()
+        && !scenario.system_shape().declares_sizes()
+        && !matches!(size, 3 | 5)
+        && failed == all_runs;
     if !stands_out && !may_be_unsupported {
         return None;
     }
