@@ -89,7 +89,7 @@ pub fn world<S: System>(
         } else if let Some(own) = &own_workload {
             client.follow(own.script(ClientId(id), draw));
         }
-        Actor::of_client(system, client)
+        Actor::from_client(system, client)
     };
     let clients = (0..draw.clients).map(client);
     let operator = scenario.operator.as_ref().map(|operator| {

@@ -254,8 +254,9 @@ impl Check {
         }
     }
 
-    /// Checks that the seeds so far have earned a pass: there was one, and every kind of operation has succeeded. Call
-    /// it after the last [`seed`](Self::seed). Returns a line that names the kinds of fault which no run had.
+    /// Checks that the seeds so far have earned a pass: there was one, and every kind of operation has succeeded
+    /// unless chance explains it. Call it after the last [`seed`](Self::seed). Returns a line that names the kinds of
+    /// operation and of fault of which the pass says nothing.
     ///
     /// # Errors
     /// Says what was never exercised, and how to get it.
@@ -273,6 +274,12 @@ impl Check {
             return Err(format!("inconclusive: {}", texts.join("\n")));
         }
         let mut line = format!("{} of {} passed", counted(tally.runs, "run"), self.name);
+        // So few tries are no finding, but the pass says nothing of such a kind.
+        for count in account::count_operations(&tally) {
+            if count.succeeded == 0 {
+                line += &format!("; unchecked: {}, which never succeeded", count.kind);
+            }
+        }
         let unapplied = account::list_unapplied_faults(&tally);
         if !unapplied.is_empty() {
             line += &format!("; not applied: {}", unapplied.join(", "));

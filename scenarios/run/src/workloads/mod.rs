@@ -238,10 +238,10 @@ impl<S: System> Actor<S> {
 
     /// Creates a client.
     pub fn client_of(system: &'static S, work: ClientConfig) -> Self {
-        Self::of_client(system, Client::new(work))
+        Self::from_client(system, Client::new(work))
     }
 
-    pub(crate) fn of_client(system: &'static S, client: Client) -> Self {
+    pub(crate) fn from_client(system: &'static S, client: Client) -> Self {
         Self::new(system, ActorKind::Client(client))
     }
 

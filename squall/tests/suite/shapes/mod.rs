@@ -228,6 +228,21 @@ fn a_property_test_keeps_the_same_account() {
 }
 
 #[test]
+fn a_property_test_names_what_it_tried_too_seldom() {
+    let folder = tempfile::tempdir().unwrap();
+    let brief = "[time]\nchaos = \"100ms\"\n[workload]\nthink = \"200ms\"\n";
+    std::fs::write(folder.path().join("mine.toml"), format!("{HEAD}{brief}")).unwrap();
+    register(Kind::Cache);
+    let check = Check::new(Kind::Cache, folder.path().to_str().unwrap(), "mine.toml");
+    check.seed(0).unwrap();
+    let line = check.conclude().unwrap();
+    assert!(
+        line.contains("unchecked: cas") && !line.contains("unchecked: read"),
+        "{line}"
+    );
+}
+
+#[test]
 fn the_swarm_has_late_requests_and_empty_values_and_their_capsules_replay() {
     for (kind, key) in [
         (Kind::RepeatsOldRequests, "workload.late_requests"),
