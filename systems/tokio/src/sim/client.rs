@@ -1,12 +1,12 @@
 //! A client's runtime: it carries out the engine's operations with the service's own client, one at a time.
 
 use super::host::{Host, Report};
-use super::machine::Machine;
 use super::node::format_error;
-use super::packet::Packet;
-use super::runtime::{Port, Runtime};
+use super::runtime::{Owner, Runtime};
 use super::stalls::Stalls;
 use super::system::{Run, Simulated};
+use crate::machine::packet::Packet;
+use crate::machine::{Machine, Port};
 use send_wrapper::SendWrapper;
 use serde_json::{Value, json};
 use simulator::{ClientId, Endpoint, Topic};
@@ -222,7 +222,9 @@ impl Port for ClientPort<'_, '_> {
     fn stream(&mut self) -> &mut Stream {
         self.ctx.stream()
     }
+}
 
+impl Owner for ClientPort<'_, '_> {
     fn report(&mut self, report: Report) {
         if let Report::Event(kind, fields) = report {
             self.note(kind, fields);

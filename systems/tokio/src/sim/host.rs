@@ -1,9 +1,9 @@
 //! What a simulated node or client knows of its run, and what it can report.
 
-use super::addresses::to_ip;
-use super::machine::Machine;
 use super::node::Node;
 use super::system::Run;
+use crate::machine::Machine;
+use crate::machine::addresses::to_ip;
 use serde::Serialize;
 use serde_json::Value;
 use simulator::{Context, Endpoint, NodeId};
@@ -83,7 +83,7 @@ impl Host {
     }
 
     pub(crate) fn report(&self, report: Report) {
-        self.machine.lock().reports.push(report);
+        self.machine.lock().reports.push(Box::new(report));
     }
 
     /// Reports the node's role. Faults can then aim at the primary, and stories show roles.

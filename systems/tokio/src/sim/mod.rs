@@ -12,26 +12,20 @@
 // - `node` and `client` each own a `runtime`, which runs on a `clock`, and whose tasks reach a `machine` and a `host`.
 // - `sockets`, `connection`, `packet` and `addresses` are its network, `disk` is its files, and `chance` their faults.
 //   `stalls` makes a client's requests late.
-mod addresses;
 mod calls;
-mod chance;
 mod client;
-mod clock;
-pub(crate) mod connection;
-pub(crate) mod disk;
 mod host;
-pub(crate) mod machine;
+mod network;
 mod node;
-pub(crate) mod packet;
 mod runtime;
 mod service;
-pub(crate) mod sockets;
+mod settings;
 mod stalls;
 mod system;
 
+pub use crate::machine::packet::Description;
 pub use host::Host;
 pub use node::Node;
-pub use packet::Description;
 pub use service::{Error, Service};
 
 /// Registers a service as a system, for `squall::main` and `squall::check!`.

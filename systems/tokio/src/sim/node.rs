@@ -1,14 +1,15 @@
 //! The simulator's process around a node's runtime: it turns events into packets and time, and judges how `serve` ends.
 
-use super::disk::Disk;
 use super::host::{Host, Report, State};
-use super::machine::Machine;
-use super::packet::Packet;
-use super::runtime::{Port, Runtime};
+use super::network;
+use super::runtime::{Owner, Runtime};
 use super::system::Run;
+use crate::machine::disk::Disk;
+use crate::machine::packet::Packet;
+use crate::machine::{Machine, Port};
 use serde_json::{Value, json};
+use simulator::Endpoint;
 use simulator::process::Polled;
-use simulator::{Endpoint, Ratio, Topic};
 use squall_engine::logbook::Logbook;
 use squall_engine::prelude::*;
 use squall_engine::verdict::FailureKind;
@@ -97,19 +98,11 @@ impl Process for Node {
             main: Some(main),
             result,
             is_reading,
-            disk: Disk::new(Arc::clone(&run.lasting(id).names)),
+            disk: Disk::new(Arc::clone(&run.file_names[id.index()])),
             told: Told::default(),
             fault: None,
         };
-        // After a kill the peers are told that the connections are gone. After a cut of the power they stay half open.
-        let resets = std::mem::take(&mut run.lasting(id).resets);
-        if !resets.is_empty()
-            && !ctx
-                .stream()
-                .on(Topic::Link, |stream| stream.chance(Ratio::from_ppm(500_000)))
-        {
-            resets.into_iter().for_each(|(to, packet)| send(to, packet, ctx));
-        }
+        run.network.boot(ctx);
         // The tasks start in an event of their own, in which they can fail like in any other.
         node.set_timer(ctx);
         node
@@ -195,9 +188,8 @@ impl Node {
         };
         ctx.trace("stop", || fields);
         self.main = None;
-        let resets = self.runtime.machine.lock().sockets.list_resets();
+        network::exit(&self.runtime.machine, ctx);
         self.runtime.stop();
-        resets.into_iter().for_each(|(to, packet)| send(to, packet, ctx));
         ctx.set_timer(None);
         match has_cause || self.run.service.is_supervised() {
             true => ctx.restart(RESTART_AFTER),
@@ -209,7 +201,7 @@ impl Node {
 impl Drop for Node {
     fn drop(&mut self) {
         if self.main.is_some() {
-            self.run.lasting(self.id).resets = self.runtime.machine.lock().sockets.list_resets();
+            self.run.network.crash(self.id, &self.runtime.machine);
         }
     }
 }
@@ -234,13 +226,6 @@ pub(crate) fn format_error(error: &dyn std::error::Error) -> String {
     squall_engine::plain::line(&text).to_string()
 }
 
-fn send(to: Endpoint, packet: Packet, ctx: &mut Ctx<'_>) {
-    match to {
-        Endpoint::Node(node) => ctx.send(node, packet),
-        Endpoint::Client(client) => ctx.respond(client, packet),
-    }
-}
-
 struct NodePort<'a, 'c> {
     ctx: &'a mut Ctx<'c>,
     disk: &'a mut Disk,
@@ -249,7 +234,7 @@ struct NodePort<'a, 'c> {
 
 impl Port for NodePort<'_, '_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
-        send(to, packet, self.ctx);
+        network::send(to, packet, self.ctx);
     }
 
     fn note(&mut self, kind: &'static str, fields: Value) {
@@ -259,7 +244,9 @@ impl Port for NodePort<'_, '_> {
     fn stream(&mut self) -> &mut Stream {
         self.ctx.stream()
     }
+}
 
+impl Owner for NodePort<'_, '_> {
     fn report(&mut self, report: Report) {
         match report {
             Report::End => {}

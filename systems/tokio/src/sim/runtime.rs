@@ -1,12 +1,11 @@
 //! Runs a paused Tokio runtime from outside: up to a given time, and then until all its tasks wait.
 
-use super::chance::Cuts;
-use super::clock::{Clock, TICK};
 use super::host::Report;
-use super::machine::{Machine, State};
-use super::packet::Packet;
-use super::sockets::{Sockets, Wiring};
-use serde_json::Value;
+use crate::machine::chance::Cuts;
+use crate::machine::clock::{Clock, TICK};
+use crate::machine::packet::Packet;
+use crate::machine::sockets::{Sockets, Wiring};
+use crate::machine::{Machine, Port, State};
 use simulator::{Endpoint, Stream};
 use squall_engine::panics::Swallowed;
 use std::future::poll_fn;
@@ -21,11 +20,8 @@ use tokio::time::{Duration, Instant, advance, sleep_until};
 const NO_THREADS: &str = "a simulation has no threads, but Tokio's own `fs`, `spawn_blocking`, `stdin` or `lookup_host` \
                           wants one: take it from `squall_tokio`, also in dependencies";
 
-/// The context of a node or of a client, as far as they are alike.
-pub(crate) trait Port {
-    fn send(&mut self, to: Endpoint, packet: Packet);
-    fn note(&mut self, kind: &'static str, fields: Value);
-    fn stream(&mut self) -> &mut Stream;
+/// What a runtime needs of its node or client, beside the network.
+pub(crate) trait Owner: Port {
     fn report(&mut self, report: Report);
     /// Carries out file operations, and returns whether that may have woken a task.
     fn serve_disk(&mut self, machine: &Machine) -> bool;
@@ -108,6 +104,7 @@ impl Runtime {
                 jobs: start.wiring.me.node().map(|_| Default::default()),
                 sockets: Sockets::new(start.wiring),
                 reports: Vec::new(),
+                refusal: None,
                 notes: Vec::new(),
                 blocked_reads: 0,
             }),
@@ -153,7 +150,7 @@ impl Runtime {
     }
 
     /// Handles an event: lets time pass, delivers the packet if there is one, and carries out what the tasks then do.
-    pub(crate) fn run(&mut self, local: u64, packet: Option<(Endpoint, Packet)>, port: &mut impl Port) {
+    pub(crate) fn run(&mut self, local: u64, packet: Option<(Endpoint, Packet)>, port: &mut impl Owner) {
         let mut state = self.machine.lock();
         state.clock.follow(local);
         state.clock.note_activity();
@@ -249,9 +246,11 @@ fn leap(nanoseconds: u64) {
 }
 
 /// Carries out the tasks' effects, and returns whether they may have more to do.
-fn flush(machine: &Machine, now: u64, port: &mut impl Port) -> bool {
+fn flush(machine: &Machine, now: u64, port: &mut impl Owner) -> bool {
     let reports = std::mem::take(&mut machine.lock().reports);
-    reports.into_iter().for_each(|report| port.report(report));
+    reports
+        .into_iter()
+        .for_each(|report| port.report(*report.downcast().expect("only a host reports")));
     let mut state = machine.lock();
     state.notes.drain(..).for_each(|(kind, fields)| port.note(kind, fields));
     state.cuts.refill(port.stream());

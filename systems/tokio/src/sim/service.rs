@@ -2,7 +2,7 @@
 
 use super::host::Host;
 use super::node::Node;
-use super::packet::{Describe, Description};
+use crate::machine::packet::{Describe, Description};
 use squall_engine::prelude::*;
 use std::any::Any;
 use std::panic::RefUnwindSafe;

@@ -3,7 +3,7 @@
 //! To delay one packet would not do, because TCP would send it again. A client that gives up opens another connection,
 //! whose requests then overtake the stalled one.
 
-use super::packet::{Body, Packet, Signal};
+use crate::machine::packet::{Body, Packet, Signal};
 use simulator::{Duration, Time};
 
 /// The stalled connections of one client.

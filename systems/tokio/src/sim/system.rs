@@ -1,16 +1,15 @@
 //! Makes one of the engine's systems of a service, and holds what the machines of one run share.
 
-use super::addresses::Directory;
 use super::calls::Calls;
-use super::chance::{PARTIAL_IO, RESETS};
 use super::client::Client;
 use super::host::State;
+use super::network::{self, Network};
 use super::node::{KeepsRunning, Node, NodeConfig, RESTART_AFTER};
-use super::packet::{Body, KINDS, Packet};
 use super::runtime::{Runtime, Start};
 use super::service::AnyService;
-use super::sockets::{RETRY_MAX, Wiring};
-use simulator::{Endpoint, Ratio};
+use super::settings::{EDITION, PARTIAL_IO, RESETS};
+use crate::machine::packet::{Body, KINDS, Packet};
+use simulator::Endpoint;
 use squall_engine::Registered;
 use squall_engine::logbook::Logbook;
 use squall_engine::parameters::Parameters;
@@ -20,8 +19,8 @@ use squall_engine::system::own_client::OwnClient;
 use squall_engine::system::own_workload::OwnWorkload;
 use squall_files::Names;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
 
 macro_rules! scenarios {
     ($folder:literal: $($name:literal),+) => {
@@ -32,9 +31,6 @@ macro_rules! scenarios {
 /// What a cluster gets beside the generic scenarios.
 const OF_CLUSTER: &[(&str, &str)] = scenarios!("": "broken-connections", "unsynced-names");
 const OF_SINGLE: &[(&str, &str)] = scenarios!("single/": "calm", "broken-connections", "pauses", "crashes", "failing-disks", "unsynced-names", "swarm");
-
-/// The shortest pause before TCP sends something again, in nanoseconds.
-const RETRY_MIN: u64 = 20_000_000;
 
 macro_rules! leaks {
     ($($more:literal)?) => {
@@ -64,7 +60,7 @@ pub(crate) struct Simulated {
 pub(crate) fn register(service: &'static dyn AnyService) -> Registered {
     Registered::from(Simulated {
         service,
-        settings: [service.settings(), &[PARTIAL_IO, RESETS]].concat().leak(),
+        settings: [service.settings(), &[PARTIAL_IO, RESETS, EDITION]].concat().leak(),
         message_kinds: [service.message_kinds(), &KINDS].concat().leak(),
     })
 }
@@ -76,21 +72,13 @@ pub(crate) struct Run {
     draw: Parameters,
     flips: Option<Flips>,
     bug: Option<&'static PlantedBug>,
-    lasting: Vec<Mutex<Lasting>>,
-    clients: Arc<AtomicU64>,
-    connections: Arc<AtomicU64>,
+    pub network: Network,
+    /// How each node spells its paths on the disk. That outlives a crash.
+    pub file_names: Vec<Arc<Mutex<Names>>>,
     /// For the nodes and for the clients, whether an unannounced timer has had an effect.
     surprises: [Arc<AtomicBool>; 2],
     /// Whether a client's packet has reached a node.
     pub has_requests: AtomicBool,
-}
-
-/// What outlives a node's crash without being on its disk.
-#[derive(Default)]
-pub(crate) struct Lasting {
-    pub names: Arc<Mutex<Names>>,
-    /// The packets that would end the connections of the last process.
-    pub resets: Vec<(Endpoint, Packet)>,
 }
 
 impl Run {
@@ -102,29 +90,10 @@ impl Run {
         }
     }
 
-    pub(crate) fn lasting(&self, node: NodeId) -> MutexGuard<'_, Lasting> {
-        self.lasting[node.index()]
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Starts a machine whose clock reads `local`.
     pub(crate) fn start(&self, me: Endpoint, local: u64, random: Stream) -> Runtime {
         let cluster = me.node().map_or(self.cluster(), |node| self.cluster().at(node));
-        let read_ratio = |setting: Setting| Ratio::from_ppm(cluster.number(setting.name) as u32);
-        let wiring = Wiring {
-            me,
-            directory: Directory {
-                nodes: cluster.nodes(),
-                resolve: self.service.resolver(),
-            },
-            clients: Arc::clone(&self.clients),
-            connections: Arc::clone(&self.connections),
-            describe: self.service.describer(),
-            retry: choose_retry(&self.scenario),
-            partial: read_ratio(PARTIAL_IO),
-            resets: read_ratio(RESETS),
-        };
+        let wiring = self.network.wire(me, &cluster, self.service);
         Runtime::new(Start {
             wiring,
             local,
@@ -132,12 +101,6 @@ impl Run {
             is_surprised: Arc::clone(&self.surprises[usize::from(me.node().is_none())]),
         })
     }
-}
-
-/// Returns a pause after which an answer is overdue, unless there is a fault.
-fn choose_retry(scenario: &Scenario) -> u64 {
-    let network = &scenario.network;
-    (3 * network.latency.max_ns.max(network.client_latency.max_ns)).max(RETRY_MIN)
 }
 
 impl System for Simulated {
@@ -184,9 +147,8 @@ impl System for Simulated {
             draw: *cluster.draw,
             flips: cluster.flips,
             bug: cluster.bug,
-            lasting: (0..cluster.nodes()).map(|_| Mutex::default()).collect(),
-            clients: Arc::default(),
-            connections: Arc::default(),
+            network: Network::new(cluster.nodes(), &[]),
+            file_names: (0..cluster.nodes()).map(|_| Arc::default()).collect(),
             surprises: Default::default(),
             has_requests: AtomicBool::new(false),
         }))
@@ -198,7 +160,7 @@ impl System for Simulated {
 
     fn own_client(&self, nodes: &[NodeConfig], id: ClientId) -> Option<Box<dyn OwnClient<Self>>> {
         let NodeConfig(run) = nodes.first()?;
-        run.clients.fetch_add(1, Relaxed);
+        run.network.add_client();
         Some(Box::new(Client::new(Arc::clone(run), id)))
     }
 
@@ -304,10 +266,8 @@ impl System for Simulated {
         self.service.obstacle(survivors)
     }
 
-    /// When the faults end, a node may be about to restart, and TCP may have just begun its longest pause. What it
-    /// then sends may find the connection gone, and the first try at a new one may have been lost as well.
+    /// When the faults end, a node may be about to restart.
     fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
-        let pause = RETRY_MAX.max(choose_retry(cluster.scenario));
-        Duration(RESTART_AFTER.0 + 2 * pause + self.service.catch_up(cluster).0)
+        Duration(RESTART_AFTER.0 + network::catch_up(cluster).0 + self.service.catch_up(cluster).0)
     }
 }

@@ -12,6 +12,8 @@ mod failures;
 mod files;
 mod http;
 mod lab;
+mod linux_files;
+mod linux_sockets;
 mod real;
 mod reports;
 mod shapes;

@@ -2,8 +2,8 @@
 
 use super::addresses::{ToSocketAddrs, resolve, try_each};
 use super::{Either, options, poll_with, refuse};
-use crate::sim::machine::{Machine, find_current};
-use crate::sim::sockets::{Bound, Datagram};
+use crate::machine::sockets::{Bound, Datagram};
+use crate::machine::{Machine, find_current};
 use std::future::poll_fn;
 use std::io::{self, Error, ErrorKind};
 use std::net::SocketAddr;

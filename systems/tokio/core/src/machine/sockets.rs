@@ -2,11 +2,11 @@
 //!
 //! Packets to the machine itself do not go through the simulated network, and suffer no faults.
 
+use super::Port;
 use super::addresses::{Directory, to_endpoint, to_ip};
 use super::chance::{draw_break, draw_cut};
 use super::connection::{Connection, Retry, Waiting};
 use super::packet::{Body, Describe, Link, Packet, Signal};
-use super::runtime::Port;
 use serde_json::json;
 use simulator::{Endpoint, Ratio};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// The longest pause before something is sent again. Linux waits longer, which would only make runs longer.
-pub(crate) const RETRY_MAX: u64 = 400_000_000;
+pub const RETRY_MAX: u64 = 400_000_000;
 /// When TCP gives up, as Linux does.
 const PATIENCE: u64 = 900_000_000_000;
 /// The most connections or datagrams that wait at a port.
@@ -24,14 +24,14 @@ const BACKLOG_MAX: usize = 1_024;
 const EPHEMERAL: std::ops::RangeInclusive<u16> = 49_152..=u16::MAX;
 
 /// A connection's number, and which end it is.
-pub(crate) type Key = (u64, usize);
+pub type Key = (u64, usize);
 
 /// The sender and the bytes.
-pub(crate) type Datagram = (SocketAddr, Arc<[u8]>);
+pub type Datagram = (SocketAddr, Arc<[u8]>);
 
 /// How a machine is connected.
 #[derive(Clone, Debug)]
-pub(crate) struct Wiring {
+pub struct Wiring {
     pub me: Endpoint,
     pub directory: Directory,
     /// The number of clients and operators that have started, and of the run's connections.
@@ -42,11 +42,13 @@ pub(crate) struct Wiring {
     pub retry: u64,
     pub partial: Ratio,
     pub resets: Ratio,
+    /// Whether the run follows `system.tokio_edition = 1`, as the capsules of 1f7a410 do.
+    pub is_first_edition: bool,
 }
 
 /// A bound port, and what waits there for the program.
 #[derive(Debug)]
-pub(crate) struct Bound<T> {
+pub struct Bound<T> {
     address: SocketAddr,
     pub queue: VecDeque<T>,
     pub waiting: Waiting,
@@ -64,7 +66,7 @@ impl<T> Bound<T> {
 }
 
 #[derive(Debug)]
-pub(crate) struct Sockets {
+pub struct Sockets {
     pub wiring: Wiring,
     pub listeners: BTreeMap<u16, Bound<Key>>,
     pub mailboxes: BTreeMap<u16, Bound<Datagram>>,
@@ -79,7 +81,7 @@ pub(crate) struct Sockets {
 
 /// The program's side.
 impl Sockets {
-    pub(crate) fn new(wiring: Wiring) -> Self {
+    pub fn new(wiring: Wiring) -> Self {
         Self {
             wiring,
             listeners: BTreeMap::new(),
@@ -103,7 +105,7 @@ impl Sockets {
     }
 
     /// Binds a port in the table that `choose` picks, and returns the address.
-    pub(crate) fn bind<T>(
+    pub fn bind<T>(
         &mut self,
         mut address: SocketAddr,
         choose: fn(&mut Self) -> &mut BTreeMap<u16, Bound<T>>,
@@ -147,13 +149,13 @@ impl Sockets {
         Ok((peer, SocketAddr::new(to_ip(me), port)))
     }
 
-    pub(crate) fn send_datagram(&mut self, port: u16, to: SocketAddr, bytes: &[u8]) -> io::Result<()> {
+    pub fn send_datagram(&mut self, port: u16, to: SocketAddr, bytes: &[u8]) -> io::Result<()> {
         let ((peer, from), bytes) = (self.route(to, port)?, bytes.into());
         self.outbox.push_back((peer, Body::Udp { from, to, bytes }));
         Ok(())
     }
 
-    pub(crate) fn connect(&mut self, to: SocketAddr) -> io::Result<Key> {
+    pub fn connect(&mut self, to: SocketAddr) -> io::Result<Key> {
         let port = self.pick_port()?;
         let (peer, from) = self.route(to, port)?;
         let link = Arc::new(Link {
@@ -170,27 +172,27 @@ impl Sockets {
     }
 
     /// Returns a connection that the program holds. It stays in the table until the program drops it.
-    pub(crate) fn get(&mut self, key: Key) -> &mut Connection {
+    pub fn get(&mut self, key: Key) -> &mut Connection {
         self.connections
             .get_mut(&key)
             .expect("a connection outlives its socket")
     }
 
     /// Like [`get`](Self::get), for a change that the network must hear of.
-    pub(crate) fn touch(&mut self, key: Key) -> &mut Connection {
+    pub fn touch(&mut self, key: Key) -> &mut Connection {
         if self.touched.last() != Some(&key) {
             self.touched.push(key);
         }
         self.get(key)
     }
 
-    pub(crate) fn signal(&mut self, key: Key, signal: Signal) {
+    pub fn signal(&mut self, key: Key, signal: Signal) {
         let Connection { link, peer, .. } = self.get(key);
         let (peer, link, to) = (*peer, Arc::clone(link), 1 - key.1);
         self.outbox.push_back((peer, Body::Tcp { link, to, signal }));
     }
 
-    pub(crate) fn close(&mut self, key: Key) {
+    pub fn close(&mut self, key: Key) {
         let connection = self.touch(key);
         connection.is_dropped = true;
         match connection.is_connecting {
@@ -199,7 +201,7 @@ impl Sockets {
         }
     }
 
-    pub(crate) fn stop_listening(&mut self, port: u16) {
+    pub fn stop_listening(&mut self, port: u16) {
         for key in self
             .listeners
             .remove(&port)
@@ -212,7 +214,7 @@ impl Sockets {
     }
 
     /// Returns the packets with which an operating system ends the connections of a process that is gone.
-    pub(crate) fn list_resets(&self) -> Vec<(Endpoint, Packet)> {
+    pub fn list_resets(&self) -> Vec<(Endpoint, Packet)> {
         let (me, describe) = (self.wiring.me, self.wiring.describe);
         let open = self.connections.values();
         let reset = |it: &Connection| {
@@ -228,16 +230,16 @@ impl Sockets {
 
 /// The network's side.
 impl Sockets {
-    pub(crate) fn has_output(&self) -> bool {
+    pub fn has_output(&self) -> bool {
         !self.touched.is_empty() || !self.outbox.is_empty()
     }
 
-    pub(crate) fn deadline(&self) -> Option<u64> {
+    pub fn deadline(&self) -> Option<u64> {
         self.timers.first().map(|(at, _)| *at)
     }
 
     /// Returns whether [`expire`](Self::expire) has anything to do.
-    pub(crate) fn is_due(&mut self, now: u64) -> bool {
+    pub fn is_due(&mut self, now: u64) -> bool {
         self.prune();
         self.deadline().is_some_and(|at| at <= now)
     }
@@ -267,7 +269,7 @@ impl Sockets {
     }
 
     /// Sends what the program has written. Returns whether the machine has sent anything to itself.
-    pub(crate) fn flush(&mut self, now: u64, port: &mut impl Port) -> bool {
+    pub fn flush(&mut self, now: u64, port: &mut impl Port) -> bool {
         let mut touched = std::mem::take(&mut self.touched);
         for key in touched.drain(..) {
             while let Some(segment) = self.connections.get_mut(&key).and_then(Connection::take_unsent) {
@@ -293,7 +295,7 @@ impl Sockets {
         has_delivered
     }
 
-    pub(crate) fn expire(&mut self, now: u64, port: &mut impl Port) {
+    pub fn expire(&mut self, now: u64, port: &mut impl Port) {
         while self.is_due(now) {
             let Some((at, key)) = self.timers.pop_first() else {
                 return;
@@ -334,7 +336,7 @@ impl Sockets {
         self.signal(key, missing);
     }
 
-    pub(crate) fn receive(&mut self, from: Endpoint, packet: Packet, now: u64, port: &mut impl Port) {
+    pub fn receive(&mut self, from: Endpoint, packet: Packet, now: u64, port: &mut impl Port) {
         let (link, end, signal) = match packet.body {
             Body::Tcp { link, to, signal } => (link, to, signal),
             Body::Udp { from, to, bytes } => {

@@ -1,6 +1,6 @@
 //! Turns what a program gives as an address into addresses.
 
-use crate::sim::machine::find_current;
+use crate::machine::find_current;
 use std::io::{self, Error, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6};
 

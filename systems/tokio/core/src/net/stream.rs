@@ -3,10 +3,10 @@
 use super::addresses::{ToSocketAddrs, lack_address, resolve};
 use super::tcp::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, WriteHalf};
 use super::{Either, options, poll_with, refuse};
-use crate::sim::connection::Connection;
-use crate::sim::machine::{Machine, find_current};
-use crate::sim::packet::Signal;
-use crate::sim::sockets::Key;
+use crate::machine::connection::Connection;
+use crate::machine::packet::Signal;
+use crate::machine::sockets::Key;
+use crate::machine::{Machine, find_current};
 use serde_json::json;
 use std::future::poll_fn;
 use std::io;

@@ -14,8 +14,8 @@ pub use file::File;
 pub use options::OpenOptions;
 pub use tokio::fs::*;
 
-use crate::sim::disk::Ticket;
-use crate::sim::machine::find_current;
+use crate::machine::disk::Ticket;
+use crate::machine::find_current;
 use squall_files::{Directory, Entry, FileError, Files, Opening};
 use std::io::{self, ErrorKind};
 use std::path::Path;

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 /// The kinds of packets that have no [`Description`].
-pub(crate) const KINDS: [&str; 8] = [
+pub const KINDS: [&str; 8] = [
     "connect", "accept", "refuse", "data", "close", "reset", "window", "datagram",
 ];
 
@@ -22,7 +22,7 @@ const BYTES_SHOWN: usize = 1_000;
 const DATE: &[u8] = b"\r\ndate: ";
 const DATE_BYTES: usize = "Wed, 01 Jan 2025 00:00:00 GMT".len();
 
-/// What some bytes mean, for stories and the page: see [`Service::describe`](super::Service::describe).
+/// What some bytes mean, for stories and the page: see `Service::describe`.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Description {
@@ -38,11 +38,11 @@ impl Description {
     }
 }
 
-pub(crate) type Describe = fn(&[u8]) -> Option<Description>;
+pub type Describe = fn(&[u8]) -> Option<Description>;
 
 /// What the two ends of a connection share. End 0 has connected, and end 1 has accepted.
 #[derive(Debug)]
-pub(crate) struct Link {
+pub struct Link {
     pub id: u64,
     pub addresses: [SocketAddr; 2],
     /// What each end has got.
@@ -51,7 +51,7 @@ pub(crate) struct Link {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Intake {
+pub struct Intake {
     /// The bytes that have arrived in order, plus one for the end of the stream.
     pub received: AtomicU64,
     /// The bytes that the program has read.
@@ -63,7 +63,7 @@ pub(crate) struct Intake {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Segment {
+pub struct Segment {
     pub offset: u64,
     pub bytes: Arc<[u8]>,
     pub is_last: bool,
@@ -71,13 +71,13 @@ pub(crate) struct Segment {
 }
 
 impl Segment {
-    pub(crate) fn end(&self) -> u64 {
+    pub fn end(&self) -> u64 {
         self.offset + self.bytes.len() as u64 + u64::from(self.is_last)
     }
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Signal {
+pub enum Signal {
     Connect,
     Accept,
     Refuse,
@@ -88,7 +88,7 @@ pub(crate) enum Signal {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Body {
+pub enum Body {
     /// For end `to` of a connection.
     Tcp { link: Arc<Link>, to: usize, signal: Signal },
     Udp {
@@ -101,8 +101,8 @@ pub(crate) enum Body {
 /// A message on the simulated network.
 #[derive(Clone, Debug)]
 pub struct Packet {
-    pub(crate) body: Body,
-    pub(crate) describe: Describe,
+    pub body: Body,
+    pub describe: Describe,
 }
 
 impl Packet {

@@ -10,7 +10,7 @@ where
     F: FnOnce() -> R + Send + 'static,
     R: Send + 'static,
 {
-    match crate::sim::machine::find_current() {
+    match crate::machine::find_current() {
         Some(_) => spawn(async move { work() }),
         None => tokio::task::spawn_blocking(work),
     }

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use tokio::time::{Duration, Instant};
 
 /// The resolution of Tokio's timers, in nanoseconds like all times here.
-pub(crate) const TICK: u64 = 1_000_000;
+pub const TICK: u64 = 1_000_000;
 const QUIET_PER_POLL: u64 = 32;
 /// Nothing that is due after ten years can matter, and sums must not overflow.
 const HORIZON: u64 = 10 * 365 * 86_400 * 1_000 * TICK;
@@ -25,7 +25,7 @@ const EPOCH: Duration = Duration::from_secs(1_735_689_600);
 const INTERVALS_MAX: usize = 32;
 
 #[derive(Debug)]
-pub(crate) struct Clock {
+pub struct Clock {
     /// Tokio's clock when the process started.
     pub origin: Instant,
     /// The monotonic time since then.
@@ -42,7 +42,7 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    pub(crate) fn new(origin: Instant, local: u64, is_surprised: Arc<AtomicBool>) -> Self {
+    pub fn new(origin: Instant, local: u64, is_surprised: Arc<AtomicBool>) -> Self {
         Self {
             origin,
             now: 0,
@@ -55,20 +55,20 @@ impl Clock {
     }
 
     /// Follows the simulator's clock. A step back counts as no time.
-    pub(crate) fn follow(&mut self, local: u64) {
+    pub fn follow(&mut self, local: u64) {
         self.now += local.saturating_sub(std::mem::replace(&mut self.local, local));
     }
 
-    pub(crate) fn to_local(&self, at: u64) -> u64 {
+    pub fn to_local(&self, at: u64) -> u64 {
         self.local.saturating_add(at.saturating_sub(self.now))
     }
 
     /// Returns the time since 1970 for a task, which may still be catching up with `now`.
-    pub(crate) fn read_wall(&self) -> Duration {
+    pub fn read_wall(&self) -> Duration {
         EPOCH + Duration::from_nanos(self.local) + self.origin.elapsed() - Duration::from_nanos(self.now)
     }
 
-    pub(crate) fn announce(&mut self, deadline: Instant, period: Option<Duration>) {
+    pub fn announce(&mut self, deadline: Instant, period: Option<Duration>) {
         let to_nanos = |span: Duration| u64::try_from(span.as_nanos()).ok().filter(|span| *span < HORIZON);
         let Some(at) = to_nanos(deadline.saturating_duration_since(self.origin)) else {
             return;
@@ -80,14 +80,14 @@ impl Clock {
     }
 
     /// Returns whether an announced deadline has passed.
-    pub(crate) fn is_due(&self) -> bool {
+    pub fn is_due(&self) -> bool {
         self.announced
             .first()
             .is_some_and(|(at, _)| *at <= self.now - self.now % TICK)
     }
 
     /// Forgets the announced deadlines that have passed, and returns whether there were any.
-    pub(crate) fn pass_deadlines(&mut self) -> bool {
+    pub fn pass_deadlines(&mut self) -> bool {
         let (tick, mut has_passed) = (self.now - self.now % TICK, false);
         while let Some((at, period)) = self.announced.first().copied().filter(|(at, _)| *at <= tick) {
             self.announced.pop_first();
@@ -99,20 +99,20 @@ impl Clock {
         has_passed
     }
 
-    pub(crate) fn note_activity(&mut self) {
+    pub fn note_activity(&mut self) {
         self.active_at = self.now;
     }
 
-    pub(crate) fn is_surprised(&self) -> bool {
+    pub fn is_surprised(&self) -> bool {
         self.is_surprised.load(Relaxed)
     }
 
-    pub(crate) fn note_surprise(&self) {
+    pub fn note_surprise(&self) {
         self.is_surprised.store(true, Relaxed);
     }
 
     /// Returns when the runtime must next run, if nothing arrives.
-    pub(crate) fn plan(&self) -> Option<u64> {
+    pub fn plan(&self) -> Option<u64> {
         let quiet_since = if self.is_surprised() { self.active_at } else { 0 };
         let pause = ((self.now - quiet_since) / QUIET_PER_POLL).max(TICK);
         let poll = (self.now + pause) / TICK * TICK;

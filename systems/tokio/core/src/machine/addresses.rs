@@ -10,13 +10,15 @@ const CLIENTS: u32 = Ipv4Addr::new(198, 19, 0, 1).to_bits();
 
 /// Who exists in a run.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Directory {
+pub struct Directory {
     pub nodes: u16,
     /// The program's own names.
     pub resolve: fn(&str) -> Option<NodeId>,
+    /// The names of a test's hosts and clients.
+    pub names: &'static [(String, Endpoint)],
 }
 
-pub(crate) fn to_ip(endpoint: Endpoint) -> IpAddr {
+pub fn to_ip(endpoint: Endpoint) -> IpAddr {
     IpAddr::V4(Ipv4Addr::from_bits(match endpoint {
         Endpoint::Node(node) => NODES + u32::from(node.0),
         Endpoint::Client(client) => CLIENTS + u32::from(client.0),
@@ -24,7 +26,7 @@ pub(crate) fn to_ip(endpoint: Endpoint) -> IpAddr {
 }
 
 /// Returns whose address `ip` would be.
-pub(crate) fn to_endpoint(ip: IpAddr) -> Option<Endpoint> {
+pub fn to_endpoint(ip: IpAddr) -> Option<Endpoint> {
     let IpAddr::V4(ip) = ip.to_canonical() else { return None };
     let count_from = |first: u32| u16::try_from(ip.to_bits().checked_sub(first)?).ok();
     let client = count_from(CLIENTS).map(|id| ClientId(id).into());
@@ -32,9 +34,12 @@ pub(crate) fn to_endpoint(ip: IpAddr) -> Option<Endpoint> {
 }
 
 impl Directory {
-    pub(crate) fn look_up(&self, name: &str) -> Option<IpAddr> {
+    pub fn look_up(&self, name: &str) -> Option<IpAddr> {
         if name == "localhost" {
             return Some(Ipv4Addr::LOCALHOST.into());
+        }
+        if let Some((_, owner)) = self.names.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
+            return Some(to_ip(*owner));
         }
         let node = (self.resolve)(name).or_else(|| Some(NodeId(name.strip_prefix('n')?.parse().ok()?)));
         node.filter(|node| node.0 < self.nodes).map(|node| to_ip(node.into()))

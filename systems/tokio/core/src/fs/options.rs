@@ -51,7 +51,7 @@ impl OpenOptions {
     }
 
     pub async fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
-        let Some(machine) = crate::sim::machine::find_current() else {
+        let Some(machine) = crate::machine::find_current() else {
             return self.to_real().open(path).await.map(File::from);
         };
         let writes = self.write || self.append;

@@ -2,7 +2,7 @@
 
 use super::addresses::{ToSocketAddrs, resolve, try_each};
 use super::{Either, TcpStream, options, refuse};
-use crate::sim::machine::{Machine, find_current};
+use crate::machine::{Machine, find_current};
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;

@@ -18,23 +18,23 @@ const PACKET_BYTES_MAX: u64 = 64 << 10;
 
 /// The tasks that wait for something.
 #[derive(Debug, Default)]
-pub(crate) struct Waiting(Vec<Waker>);
+pub struct Waiting(Vec<Waker>);
 
 impl Waiting {
-    pub(crate) fn add(&mut self, waker: &Waker) {
+    pub fn add(&mut self, waker: &Waker) {
         if !self.0.iter().any(|known| known.will_wake(waker)) {
             self.0.push(waker.clone());
         }
     }
 
-    pub(crate) fn wake(&mut self) {
+    pub fn wake(&mut self) {
         self.0.drain(..).for_each(Waker::wake);
     }
 }
 
 /// The wait for what was sent to arrive.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Retry {
+pub struct Retry {
     pub at: u64,
     pub pause: u64,
     /// When the wait began, and how much had been sent then.
@@ -43,7 +43,7 @@ pub(crate) struct Retry {
 }
 
 #[derive(Debug)]
-pub(crate) struct Connection {
+pub struct Connection {
     pub link: Arc<Link>,
     pub end: usize,
     pub peer: Endpoint,
@@ -70,7 +70,7 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    pub(crate) fn new(link: Arc<Link>, end: usize, peer: Endpoint) -> Self {
+    pub fn new(link: Arc<Link>, end: usize, peer: Endpoint) -> Self {
         Self {
             link,
             end,
@@ -93,7 +93,7 @@ impl Connection {
         }
     }
 
-    pub(crate) fn ours(&self) -> &Intake {
+    pub fn ours(&self) -> &Intake {
         &self.link.intakes[self.end]
     }
 
@@ -101,7 +101,7 @@ impl Connection {
         &self.link.intakes[1 - self.end]
     }
 
-    pub(crate) fn fail(&mut self, error: ErrorKind) {
+    pub fn fail(&mut self, error: ErrorKind) {
         self.error.get_or_insert(error);
         self.outgoing.clear();
         self.release();
@@ -111,12 +111,12 @@ impl Connection {
 
 /// The program's side.
 impl Connection {
-    pub(crate) fn is_readable(&self) -> bool {
+    pub fn is_readable(&self) -> bool {
         self.incoming.len() > self.held || self.held == 0 && (self.has_ended || self.error.is_some())
     }
 
     /// Passes up to `most` bytes to `take`, in two pieces, and returns their number. They stay until consumed.
-    pub(crate) fn peek(&self, most: usize, mut take: impl FnMut(&[u8])) -> io::Result<usize> {
+    pub fn peek(&self, most: usize, mut take: impl FnMut(&[u8])) -> io::Result<usize> {
         match self.error {
             _ if !self.is_readable() => return Err(ErrorKind::WouldBlock.into()),
             Some(error) if self.incoming.is_empty() && !self.has_ended => return Err(error.into()),
@@ -129,7 +129,7 @@ impl Connection {
     }
 
     /// Returns whether the other end must be told that there is room.
-    pub(crate) fn consume(&mut self, len: usize) -> bool {
+    pub fn consume(&mut self, len: usize) -> bool {
         self.incoming.drain(..len);
         self.ours().consumed.fetch_add(len as u64, Relaxed);
         len > 0 && self.ours().is_awaited.swap(false, Relaxed)
@@ -144,13 +144,13 @@ impl Connection {
     }
 
     /// If it is not, the other end will say when it is.
-    pub(crate) fn is_writable(&self) -> bool {
+    pub fn is_writable(&self) -> bool {
         let is_writable = self.error.is_some() || self.is_shut || self.measure_room() > 0;
         self.theirs().is_awaited.store(!is_writable, Relaxed);
         is_writable
     }
 
-    pub(crate) fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+    pub fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match self.error {
             Some(error) => return Err(error.into()),
             None if self.is_shut => return Err(ErrorKind::BrokenPipe.into()),
@@ -162,7 +162,7 @@ impl Connection {
         Ok(len)
     }
 
-    pub(crate) fn shut(&mut self) {
+    pub fn shut(&mut self) {
         self.is_shut = true;
     }
 }
@@ -191,7 +191,7 @@ impl Connection {
     }
 
     /// Returns the next piece that has not been sent.
-    pub(crate) fn take_unsent(&mut self) -> Option<Segment> {
+    pub fn take_unsent(&mut self) -> Option<Segment> {
         if self.error.is_some() || self.sent >= self.measure_written() + u64::from(self.is_shut) {
             return None;
         }
@@ -204,12 +204,12 @@ impl Connection {
     }
 
     /// Returns whether there is nothing to wait for.
-    pub(crate) fn is_settled(&self) -> bool {
+    pub fn is_settled(&self) -> bool {
         let is_waiting = self.is_connecting || self.theirs().received.load(Relaxed) < self.sent;
         self.error.is_some() || !is_waiting && (self.is_dropped || self.writers.0.is_empty())
     }
 
-    pub(crate) fn begin_retry(&mut self, now: u64, pause: u64) -> Retry {
+    pub fn begin_retry(&mut self, now: u64, pause: u64) -> Retry {
         *self.retry.insert(Retry {
             at: now + pause,
             pause,
@@ -219,7 +219,7 @@ impl Connection {
     }
 
     /// Returns what to send again when `retry` is over, if anything.
-    pub(crate) fn find_missing(&mut self, retry: Retry) -> Option<Signal> {
+    pub fn find_missing(&mut self, retry: Retry) -> Option<Signal> {
         let arrived = self.theirs().received.load(Relaxed);
         if self.is_connecting {
             return Some(Signal::Connect);
@@ -236,7 +236,7 @@ impl Connection {
     }
 
     /// Takes a segment, of which `cut` may hold back a part until later. Returns false if it has overtaken others.
-    pub(crate) fn receive(&mut self, segment: Segment, cut: Option<Cut>, now: u64) -> bool {
+    pub fn receive(&mut self, segment: Segment, cut: Option<Cut>, now: u64) -> bool {
         if segment.offset > self.ours().received.load(Relaxed) {
             self.ahead.insert((segment.offset, segment.end()), segment);
             return false;
@@ -272,12 +272,12 @@ impl Connection {
         }
     }
 
-    pub(crate) fn count_held(&self) -> usize {
+    pub fn count_held(&self) -> usize {
         self.held
     }
 
     /// Makes the bytes that were held back readable.
-    pub(crate) fn release(&mut self) {
+    pub fn release(&mut self) {
         (self.held, self.held_until) = (0, None);
         self.readers.wake();
     }

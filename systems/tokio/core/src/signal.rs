@@ -5,7 +5,7 @@
 #[cfg(windows)]
 pub use tokio::signal::windows;
 
-use crate::sim::machine::find_current;
+use crate::machine::find_current;
 
 pub async fn ctrl_c() -> std::io::Result<()> {
     match find_current() {

@@ -2,7 +2,7 @@
 
 pub use tokio::time::*;
 
-use crate::sim::machine::with_current;
+use crate::machine::with_current;
 
 fn announce(deadline: Instant, period: Option<Duration>) {
     with_current(|machine| machine.lock().clock.announce(deadline, period));

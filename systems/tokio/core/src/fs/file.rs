@@ -4,9 +4,9 @@
 //! the write but does not report that error.
 
 use super::{Metadata, OpenOptions, measure};
+use crate::machine::Machine;
+use crate::machine::disk::{Ticket, to_io_error};
 use crate::net::Either;
-use crate::sim::disk::{Ticket, to_io_error};
-use crate::sim::machine::Machine;
 use serde_json::json;
 use squall_files::{Entry, FileError, Handle};
 use std::io::{self, Error, ErrorKind, SeekFrom};

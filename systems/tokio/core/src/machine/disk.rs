@@ -3,7 +3,7 @@
 //! As on Tokio's pool of threads, an operation goes on if its future is dropped. Others overtake a sync, but no other
 //! operation, since those that take several steps must not be interleaved.
 
-use super::machine::Machine;
+use super::Machine;
 use simulator::{Context, Process, SyncToken};
 use squall_files::{Controller, Device, FileError, Files, Names, SCRATCH};
 use std::collections::VecDeque;
@@ -16,14 +16,14 @@ use tokio::sync::oneshot;
 type Work = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// A file operation that has not begun.
-pub(crate) struct Job {
+pub struct Job {
     is_sync: bool,
     begin: Box<dyn FnOnce(Files) -> Work + Send>,
 }
 
 /// The result of a [`Job`].
 #[derive(Debug)]
-pub(crate) struct Ticket<T>(oneshot::Receiver<Result<T, FileError>>);
+pub struct Ticket<T>(oneshot::Receiver<Result<T, FileError>>);
 
 impl<T> Future for Ticket<T> {
     type Output = io::Result<T>;
@@ -36,7 +36,7 @@ impl<T> Future for Ticket<T> {
     }
 }
 
-pub(crate) fn to_io_error(error: FileError) -> Error {
+pub fn to_io_error(error: FileError) -> Error {
     match error {
         FileError::Missing => ErrorKind::NotFound.into(),
         FileError::Exists => ErrorKind::AlreadyExists.into(),
@@ -51,14 +51,14 @@ pub(crate) fn to_io_error(error: FileError) -> Error {
 }
 
 impl Machine {
-    pub(crate) fn submit<T: Send + 'static, F: Future<Output = Result<T, FileError>> + Send + 'static>(
+    pub fn submit<T: Send + 'static, F: Future<Output = Result<T, FileError>> + Send + 'static>(
         &self,
         work: impl FnOnce(Files) -> F + Send + 'static,
     ) -> Ticket<T> {
         self.queue(false, work)
     }
 
-    pub(crate) fn queue<T: Send + 'static, F: Future<Output = Result<T, FileError>> + Send + 'static>(
+    pub fn queue<T: Send + 'static, F: Future<Output = Result<T, FileError>> + Send + 'static>(
         &self,
         is_sync: bool,
         work: impl FnOnce(Files) -> F + Send + 'static,
@@ -79,7 +79,7 @@ struct Begun {
 }
 
 /// A node's side of its file operations.
-pub(crate) struct Disk {
+pub struct Disk {
     names: Arc<Mutex<Names>>,
     pub controller: Controller,
     /// The operations that wait for a sync.
@@ -88,7 +88,7 @@ pub(crate) struct Disk {
 }
 
 impl Disk {
-    pub(crate) fn new(names: Arc<Mutex<Names>>) -> Self {
+    pub fn new(names: Arc<Mutex<Names>>) -> Self {
         Self {
             names,
             controller: Controller::default(),
@@ -97,13 +97,13 @@ impl Disk {
         }
     }
 
-    pub(crate) fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>) {
+    pub fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>) {
         self.waiting.iter().for_each(|job| job.device.complete(token, result));
         self.has_news = true;
     }
 
     /// Works until every operation is over or waits, and returns whether any is over.
-    pub(crate) fn serve<P: Process>(&mut self, machine: &Machine, ctx: &mut Context<'_, P>) -> bool {
+    pub fn serve<P: Process>(&mut self, machine: &Machine, ctx: &mut Context<'_, P>) -> bool {
         let mut has_finished = false;
         let mut advance = |job: &mut Begun| {
             while !ctx.has_lost_power() {

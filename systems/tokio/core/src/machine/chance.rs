@@ -4,74 +4,51 @@
 //! not matter.
 
 use simulator::{Ratio, Stream, Topic};
-use squall_engine::scenario::{Setting, SettingValue};
-
-const RATES: &[SettingValue] = &[
-    SettingValue::Number(0),
-    SettingValue::Number(50_000),
-    SettingValue::Number(500_000),
-];
-
-pub(crate) const PARTIAL_IO: Setting = Setting::ratio(
-    "partial_io",
-    50_000,
-    (0, 1_000_000),
-    "the share of reads and writes, of sockets and files, that handle only a part of the bytes",
-)
-.drawn(RATES);
-
-pub(crate) const RESETS: Setting = Setting::ratio(
-    "resets",
-    50_000,
-    (0, 1_000_000),
-    "the chance that a connection breaks, each time that TCP has to send something again",
-)
-.drawn(RATES);
 
 /// Draws where to cut something short, or `None` to leave it whole.
-pub(crate) fn draw_cut(rate: Ratio, stream: &mut Stream) -> Option<Cut> {
+pub fn draw_cut(rate: Ratio, stream: &mut Stream) -> Option<Cut> {
     let draw = |stream: &mut Stream| stream.chance(rate).then(|| Cut(stream.range(0, u32::MAX.into())));
     (!rate.is_zero()).then(|| stream.on(Topic::Frame, draw)).flatten()
 }
 
-pub(crate) fn draw_break(rate: Ratio, stream: &mut Stream) -> bool {
+pub fn draw_break(rate: Ratio, stream: &mut Stream) -> bool {
     stream.on(Topic::Link, |stream| stream.chance(rate))
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Cut(u64);
+pub struct Cut(u64);
 
 impl Cut {
     /// Returns how many of `len` bytes come before the cut. At least one does.
-    pub(crate) fn keep(self, len: usize) -> usize {
+    pub fn keep(self, len: usize) -> usize {
         (self.0 as usize)
             .checked_rem(len.saturating_sub(1))
             .map_or(len, |rest| rest + 1)
     }
 
     /// Returns the nanoseconds until the rest of a packet arrives.
-    pub(crate) fn delay(self) -> u64 {
+    pub fn delay(self) -> u64 {
         (self.0 >> 11) + 1
     }
 }
 
 /// The fate of a task's next call. It is drawn ahead, because a task cannot reach the simulator's stream.
 #[derive(Debug)]
-pub(crate) struct Cuts {
+pub struct Cuts {
     rate: Ratio,
     next: Option<Option<Cut>>,
 }
 
 impl Cuts {
-    pub(crate) fn new(rate: Ratio) -> Self {
+    pub fn new(rate: Ratio) -> Self {
         Self { rate, next: None }
     }
 
-    pub(crate) fn shorten(&mut self, len: usize) -> usize {
+    pub fn shorten(&mut self, len: usize) -> usize {
         self.next.take().flatten().map_or(len, |cut| cut.keep(len))
     }
 
-    pub(crate) fn refill(&mut self, stream: &mut Stream) {
+    pub fn refill(&mut self, stream: &mut Stream) {
         self.next.get_or_insert_with(|| draw_cut(self.rate, stream));
     }
 }

@@ -1,0 +1,136 @@
+//! What the tasks of one node or client share with the simulator: its clock, sockets, files and reports.
+//!
+//! A task cannot keep the simulator's context across an `await`. So it leaves its effects here, and the node or the
+//! client carries them out once all tasks wait.
+
+pub mod addresses;
+pub mod chance;
+pub mod clock;
+pub mod connection;
+pub mod disk;
+pub mod packet;
+pub mod sockets;
+
+use chance::Cuts;
+use clock::Clock;
+use disk::Job;
+use packet::Packet;
+use serde_json::Value;
+use simulator::{Endpoint, Stream};
+use sockets::Sockets;
+use std::any::Any;
+use std::backtrace::Backtrace;
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::fmt;
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+thread_local! {
+    /// The machine whose tasks are running.
+    static CURRENT: RefCell<Option<Machine>> = const { RefCell::new(None) };
+}
+
+/// The simulator's context of a node or of a client, as far as they are alike.
+pub trait Port {
+    fn send(&mut self, to: Endpoint, packet: Packet);
+    fn note(&mut self, kind: &'static str, fields: Value);
+    fn stream(&mut self) -> &mut Stream;
+}
+
+/// A call that cannot be simulated. It ends the run as unsupported, whatever the program makes of its error.
+#[derive(Debug)]
+pub struct Refusal {
+    /// The name of the function.
+    pub call: &'static str,
+    /// Why it cannot be simulated, and what to do.
+    pub advice: String,
+    pub backtrace: Backtrace,
+}
+
+/// Only one thread uses it. The lock is there because tasks must be `Send`. No code under test runs under it.
+#[derive(Clone)]
+pub struct Machine(Arc<Mutex<State>>);
+
+pub struct State {
+    pub clock: Clock,
+    pub random: Stream,
+    pub cuts: Cuts,
+    pub sockets: Sockets,
+    /// The file operations that have not begun, or `None` on a client, which has no disk.
+    pub jobs: Option<VecDeque<Job>>,
+    /// What the tasks have told their `Host`. Only `squall-tokio` knows the type.
+    pub reports: Vec<Box<dyn Any + Send>>,
+    /// The first call that could not be simulated.
+    pub refusal: Option<Refusal>,
+    /// Events for the trace.
+    pub notes: Vec<(&'static str, Value)>,
+    /// How often a task has had to wait for a connection to have something to read.
+    pub blocked_reads: u64,
+}
+
+impl State {
+    /// Returns whether the tasks have left anything for the simulator.
+    pub fn has_effects(&self) -> bool {
+        let has_jobs = self.jobs.as_ref().is_some_and(|jobs| !jobs.is_empty());
+        has_jobs
+            || self.sockets.has_output()
+            || !self.reports.is_empty()
+            || !self.notes.is_empty()
+            || self.refusal.is_some()
+    }
+}
+
+impl Machine {
+    pub fn new(state: State) -> Self {
+        Self(Arc::new(Mutex::new(state)))
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Makes this the current machine until the result is dropped.
+    pub fn enter(&self) -> Entered {
+        Entered(CURRENT.replace(Some(self.clone())))
+    }
+}
+
+impl fmt::Debug for Machine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("simulated")
+    }
+}
+
+pub struct Entered(Option<Machine>);
+
+impl Drop for Entered {
+    fn drop(&mut self) {
+        CURRENT.set(self.0.take());
+    }
+}
+
+/// Calls `act` with the current machine, or returns `None` outside a simulation.
+pub fn with_current<T>(act: impl FnOnce(&Machine) -> T) -> Option<T> {
+    CURRENT.try_with(|current| current.borrow().as_ref().map(act)).ok()?
+}
+
+pub fn find_current() -> Option<Machine> {
+    with_current(Machine::clone)
+}
+
+/// Refuses the function named `call` on the current machine, and returns the error for its caller.
+pub fn refuse_call(call: &'static str, advice: &str) -> io::Error {
+    if let Some(machine) = find_current().filter(|machine| machine.lock().refusal.is_none()) {
+        let refusal = Refusal {
+            call,
+            advice: advice.to_owned(),
+            backtrace: Backtrace::force_capture(),
+        };
+        machine.lock().refusal = Some(refusal);
+    }
+    io::Error::new(
+        io::ErrorKind::Unsupported,
+        format!("`{call}` cannot be simulated: {advice}"),
+    )
+}

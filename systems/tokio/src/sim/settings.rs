@@ -1,0 +1,34 @@
+//! The keys of `[system]` that every Tokio service has.
+
+use squall_engine::scenario::{Setting, SettingValue};
+
+const RATES: &[SettingValue] = &[
+    SettingValue::Number(0),
+    SettingValue::Number(50_000),
+    SettingValue::Number(500_000),
+];
+
+pub(crate) const PARTIAL_IO: Setting = Setting::ratio(
+    "partial_io",
+    50_000,
+    (0, 1_000_000),
+    "the share of reads and writes, of sockets and files, that handle only a part of the bytes",
+)
+.drawn(RATES);
+
+pub(crate) const RESETS: Setting = Setting::ratio(
+    "resets",
+    50_000,
+    (0, 1_000_000),
+    "the chance that a connection breaks, each time that TCP has to send something again",
+)
+.drawn(RATES);
+
+pub(crate) const EDITION: Setting = Setting::count(
+    "tokio_edition",
+    2,
+    (1, 2),
+    "1 simulates tasks, timers and connections as release 1f7a410 did, whose capsules imply it",
+)
+.fixed()
+.added_later();

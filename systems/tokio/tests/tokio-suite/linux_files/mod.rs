@@ -1,0 +1,1 @@
+//! Files behave as those of Tokio on Linux do.

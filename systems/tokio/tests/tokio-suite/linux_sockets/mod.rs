@@ -1,0 +1,1 @@
+//! Sockets behave as those of Tokio on Linux do.
