@@ -7,10 +7,12 @@ use super::chance::Cut;
 use super::packet::{Intake, Link, Segment, Signal};
 use simulator::Endpoint;
 use std::collections::{BTreeMap, VecDeque};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, IoSlice};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::task::Waker;
+use std::task::{Poll, Waker};
+use tokio::io::Ready;
 
 /// The most bytes that a writer may be ahead of its reader.
 const WINDOW: u64 = 256 << 10;
@@ -111,7 +113,41 @@ impl Connection {
 
 /// The program's side.
 impl Connection {
-    pub fn is_readable(&self) -> bool {
+    pub fn poll_connected(&mut self, waker: &Waker) -> Poll<io::Result<()>> {
+        if !self.is_connecting {
+            return Poll::Ready(Ok(()));
+        }
+        if let Some(error) = self.take_error() {
+            return Poll::Ready(Err(error));
+        }
+        self.writers.add(waker);
+        Poll::Pending
+    }
+
+    pub fn peer_address(&self) -> io::Result<SocketAddr> {
+        Ok(self.link.addresses[1 - self.end])
+    }
+
+    pub fn take_error(&mut self) -> Option<io::Error> {
+        self.error.map(io::Error::from)
+    }
+
+    pub fn readiness(&self) -> Ready {
+        let mut flags = Ready::EMPTY;
+        if self.is_readable() {
+            flags |= Ready::READABLE;
+        }
+        if self.is_writable() {
+            flags |= Ready::WRITABLE;
+        }
+        flags
+    }
+
+    pub fn wait_for_room(&mut self, waker: &Waker) {
+        self.writers.add(waker);
+    }
+
+    fn is_readable(&self) -> bool {
         self.incoming.len() > self.held || self.held == 0 && (self.has_ended || self.error.is_some())
     }
 
@@ -150,15 +186,21 @@ impl Connection {
         is_writable
     }
 
-    pub fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+    /// Writes the first `most` bytes of `pieces`, as far as there is room.
+    pub fn write(&mut self, pieces: &[IoSlice<'_>], most: usize) -> io::Result<usize> {
         match self.error {
             Some(error) => return Err(error.into()),
             None if self.is_shut => return Err(ErrorKind::BrokenPipe.into()),
             None if !self.is_writable() => return Err(ErrorKind::WouldBlock.into()),
             None => {}
         }
-        let len = bytes.len().min(self.measure_room());
-        self.outgoing.extend(&bytes[..len]);
+        let len = most.min(self.measure_room());
+        let mut left = len;
+        for piece in pieces {
+            let taken = left.min(piece.len());
+            self.outgoing.extend(&piece[..taken]);
+            left -= taken;
+        }
         Ok(len)
     }
 

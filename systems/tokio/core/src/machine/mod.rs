@@ -9,6 +9,7 @@ pub mod clock;
 pub mod connection;
 pub mod disk;
 pub mod packet;
+pub mod ports;
 pub mod sockets;
 
 use chance::Cuts;

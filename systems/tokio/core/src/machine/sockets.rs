@@ -5,13 +5,14 @@
 use super::Port;
 use super::addresses::{Directory, to_endpoint, to_ip};
 use super::chance::{draw_break, draw_cut};
-use super::connection::{Connection, Retry, Waiting};
+use super::connection::{Connection, Retry};
 use super::packet::{Body, Describe, Link, Packet, Signal};
+use super::ports::{Backlog, Mailbox, Table};
 use serde_json::json;
 use simulator::{Endpoint, Ratio};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, Error, ErrorKind};
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
@@ -19,15 +20,11 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 pub const RETRY_MAX: u64 = 400_000_000;
 /// When TCP gives up, as Linux does.
 const PATIENCE: u64 = 900_000_000_000;
-/// The most connections or datagrams that wait at a port.
-const BACKLOG_MAX: usize = 1_024;
+const DATAGRAM_BYTES_MAX: usize = 65_507;
 const EPHEMERAL: std::ops::RangeInclusive<u16> = 49_152..=u16::MAX;
 
 /// A connection's number, and which end it is.
 pub type Key = (u64, usize);
-
-/// The sender and the bytes.
-pub type Datagram = (SocketAddr, Arc<[u8]>);
 
 /// How a machine is connected.
 #[derive(Clone, Debug)]
@@ -46,30 +43,11 @@ pub struct Wiring {
     pub is_first_edition: bool,
 }
 
-/// A bound port, and what waits there for the program.
-#[derive(Debug)]
-pub struct Bound<T> {
-    address: SocketAddr,
-    pub queue: VecDeque<T>,
-    pub waiting: Waiting,
-}
-
-impl<T> Bound<T> {
-    fn admits(&self, to: SocketAddr) -> bool {
-        self.address.ip().is_unspecified() || self.address.ip().is_loopback() == to.ip().is_loopback()
-    }
-
-    fn push(&mut self, item: T) {
-        self.queue.push_back(item);
-        self.waiting.wake();
-    }
-}
-
 #[derive(Debug)]
 pub struct Sockets {
     pub wiring: Wiring,
-    pub listeners: BTreeMap<u16, Bound<Key>>,
-    pub mailboxes: BTreeMap<u16, Bound<Datagram>>,
+    listeners: Table<Backlog>,
+    mailboxes: Table<Mailbox>,
     connections: BTreeMap<Key, Connection>,
     /// The connections that the program has touched since the last flush.
     touched: Vec<Key>,
@@ -84,8 +62,8 @@ impl Sockets {
     pub fn new(wiring: Wiring) -> Self {
         Self {
             wiring,
-            listeners: BTreeMap::new(),
-            mailboxes: BTreeMap::new(),
+            listeners: Table::default(),
+            mailboxes: Table::default(),
             connections: BTreeMap::new(),
             touched: Vec::new(),
             outbox: VecDeque::new(),
@@ -97,44 +75,51 @@ impl Sockets {
     fn pick_port(&mut self) -> io::Result<u16> {
         for _ in EPHEMERAL {
             self.last_port = self.last_port.wrapping_add(1).max(*EPHEMERAL.start());
-            if !self.listeners.contains_key(&self.last_port) && !self.mailboxes.contains_key(&self.last_port) {
+            let mut bound = self
+                .listeners
+                .list(self.last_port)
+                .chain(self.mailboxes.list(self.last_port));
+            if bound.next().is_none() {
                 return Ok(self.last_port);
             }
         }
         Err(ErrorKind::AddrInUse.into())
     }
 
-    /// Binds a port in the table that `choose` picks, and returns the address.
-    pub fn bind<T>(
-        &mut self,
-        mut address: SocketAddr,
-        choose: fn(&mut Self) -> &mut BTreeMap<u16, Bound<T>>,
-    ) -> io::Result<SocketAddr> {
-        let (ip, me) = (address.ip(), self.wiring.me);
+    /// Checks that `address` is one of this machine's, and gives it a port if it has none.
+    fn complete(&mut self, mut address: SocketAddr) -> io::Result<SocketAddr> {
+        let ip = address.ip();
+        let me = self.wiring.me;
         if !ip.is_unspecified() && !ip.is_loopback() && ip != to_ip(me) {
             let why = format!("{me} has the address {}, not {ip}: bind to 0.0.0.0", to_ip(me));
             return Err(Error::new(ErrorKind::AddrNotAvailable, why));
         } else if address.port() == 0 {
             address.set_port(self.pick_port()?);
-        } else if choose(self).contains_key(&address.port()) {
-            return Err(ErrorKind::AddrInUse.into());
         }
-        let (queue, waiting) = Default::default();
-        choose(self).insert(
-            address.port(),
-            Bound {
-                address,
-                queue,
-                waiting,
-            },
-        );
         Ok(address)
+    }
+
+    /// Returns where a TCP socket could listen that asks for `address`.
+    pub fn find_tcp_address(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
+        let address = self.complete(address)?;
+        self.listeners.check_free(address)?;
+        Ok(address)
+    }
+
+    pub fn listen(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
+        let address = self.find_tcp_address(address)?;
+        self.listeners.insert(address, Backlog::default());
+        Ok(address)
+    }
+
+    pub fn backlog(&mut self, address: SocketAddr) -> &mut Backlog {
+        self.listeners.get(address)
     }
 
     /// Returns who has the address `to`, and the address from which this machine sends there.
     fn route(&self, to: SocketAddr, port: u16) -> io::Result<(Endpoint, SocketAddr)> {
         let Wiring { me, directory, .. } = self.wiring;
-        if to.ip().is_loopback() || to.ip().is_unspecified() {
+        if to.ip().is_loopback() {
             return Ok((me, SocketAddr::new(to.ip(), port)));
         }
         let is_reachable = |peer: &Endpoint| match peer {
@@ -149,14 +134,56 @@ impl Sockets {
         Ok((peer, SocketAddr::new(to_ip(me), port)))
     }
 
-    pub fn send_datagram(&mut self, port: u16, to: SocketAddr, bytes: &[u8]) -> io::Result<()> {
-        let ((peer, from), bytes) = (self.route(to, port)?, bytes.into());
+    pub fn open_mailbox(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
+        let address = self.complete(address)?;
+        self.mailboxes.check_free(address)?;
+        self.mailboxes.insert(address, Mailbox::new(address));
+        Ok(address)
+    }
+
+    pub fn mailbox(&mut self, address: SocketAddr) -> &mut Mailbox {
+        self.mailboxes.get(address)
+    }
+
+    pub fn close_mailbox(&mut self, address: SocketAddr) {
+        self.mailboxes.remove(address);
+    }
+
+    pub fn connect_mailbox(&mut self, address: SocketAddr, peer: SocketAddr) {
+        let peer = specify(peer);
+        let source = if peer.ip().is_loopback() {
+            peer.ip()
+        } else {
+            to_ip(self.wiring.me)
+        };
+        let mailbox = self.mailbox(address);
+        mailbox.peer = Some(peer);
+        // Programs learn their own address this way, with a peer to which they never send.
+        if mailbox.local.ip().is_unspecified() {
+            mailbox.local.set_ip(source);
+        }
+    }
+
+    /// Sends from the socket at `address`, to its connected peer if `to` is `None`.
+    pub fn send_datagram(&mut self, address: SocketAddr, to: Option<SocketAddr>, bytes: &[u8]) -> io::Result<()> {
+        let mailbox = self.mailbox(address);
+        let to = specify(to.or(mailbox.peer).ok_or(ErrorKind::NotConnected)?);
+        if bytes.len() > DATAGRAM_BYTES_MAX {
+            return Err(ErrorKind::InvalidInput.into());
+        }
+        if let Some(error) = mailbox.take_error() {
+            return Err(error);
+        }
+        let (peer, from) = self.route(to, address.port())?;
+        let bytes = bytes.into();
         self.outbox.push_back((peer, Body::Udp { from, to, bytes }));
         Ok(())
     }
 
-    pub fn connect(&mut self, to: SocketAddr) -> io::Result<Key> {
-        let port = self.pick_port()?;
+    /// Begins to connect from `port`, or from any port if that is 0.
+    pub fn connect(&mut self, port: u16, to: SocketAddr) -> io::Result<Key> {
+        let port = if port == 0 { self.pick_port()? } else { port };
+        let to = specify(to);
         let (peer, from) = self.route(to, port)?;
         let link = Arc::new(Link {
             id: self.wiring.connections.fetch_add(1, Relaxed) + 1,
@@ -201,13 +228,8 @@ impl Sockets {
         }
     }
 
-    pub fn stop_listening(&mut self, port: u16) {
-        for key in self
-            .listeners
-            .remove(&port)
-            .into_iter()
-            .flat_map(|listener| listener.queue)
-        {
+    pub fn stop_listening(&mut self, address: SocketAddr) {
+        for (key, _) in self.listeners.remove(address).queue {
             self.signal(key, Signal::Reset);
             self.connections.remove(&key);
         }
@@ -340,9 +362,10 @@ impl Sockets {
         let (link, end, signal) = match packet.body {
             Body::Tcp { link, to, signal } => (link, to, signal),
             Body::Udp { from, to, bytes } => {
-                let mailbox = self.mailboxes.get_mut(&to.port());
-                let mailbox = mailbox.filter(|it| it.admits(to) && it.queue.len() < BACKLOG_MAX);
-                return mailbox.into_iter().for_each(|it| it.push((from, Arc::clone(&bytes))));
+                if let Some(mailbox) = self.mailboxes.find_receiver(to).filter(|it| it.admits(from)) {
+                    mailbox.deliver((from, bytes));
+                }
+                return;
             }
         };
         let key = (link.id, end);
@@ -391,20 +414,22 @@ impl Sockets {
         let (intake, address) = (&link.intakes[end], link.addresses[1]);
         let signal = match signal {
             Signal::Reset | Signal::Refuse => return,
-            Signal::Connect if !link.is_accepted.load(Relaxed) => match self.listeners.get_mut(&address.port()) {
-                Some(listener) if listener.queue.len() >= BACKLOG_MAX => return,
-                Some(listener) if listener.admits(address) => {
+            Signal::Connect if !link.is_accepted.load(Relaxed) => match self.listeners.find_receiver(address) {
+                Some(listener) if listener.queue.len() >= listener.capacity => return,
+                Some(listener) => {
                     link.is_accepted.store(true, Relaxed);
-                    listener.push((link.id, end));
+                    listener.queue.push_back(((link.id, end), link.addresses[0]));
+                    listener.waiting.wake();
                     self.connections
                         .insert((link.id, end), Connection::new(Arc::clone(&link), end, from));
                     Signal::Accept
                 }
-                Some(listener) => {
-                    port.note("listens-only-at", json!({ "address": listener.address.to_string() }));
+                None => {
+                    if let Some(bound) = self.listeners.list(address.port()).next() {
+                        port.note("listens-only-at", json!({ "address": bound.to_string() }));
+                    }
                     Signal::Refuse
                 }
-                None => Signal::Refuse,
             },
             // A program that has closed its end needs neither a copy nor the end of the stream.
             Signal::Data(segment)
@@ -426,4 +451,13 @@ struct Stray {
     link: Arc<Link>,
     end: usize,
     signal: Signal,
+}
+
+/// Replaces an unspecified destination by the loopback address, as Linux does.
+fn specify(to: SocketAddr) -> SocketAddr {
+    match to.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => (Ipv4Addr::LOCALHOST, to.port()).into(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => (Ipv6Addr::LOCALHOST, to.port()).into(),
+        _ => to,
+    }
 }

@@ -1,27 +1,18 @@
 //! A socket that accepts connections.
 
 use super::addresses::{ToSocketAddrs, resolve, try_each};
-use super::{Either, TcpStream, options, refuse};
-use crate::machine::{Machine, find_current};
+use super::options::{Options, descriptor, options};
+use super::simulated::Listener;
+use super::{Either, NO_STD, TcpStream, either};
+use crate::machine::{Machine, find_current, refuse_call};
+use socket2::Type;
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
 use std::task::{Context, Poll};
 
 #[derive(Debug)]
-pub struct TcpListener(Either<tokio::net::TcpListener, Listener>);
-
-#[derive(Debug)]
-struct Listener {
-    machine: Machine,
-    address: SocketAddr,
-}
-
-impl Drop for Listener {
-    fn drop(&mut self) {
-        self.machine.lock().sockets.stop_listening(self.address.port());
-    }
-}
+pub struct TcpListener(pub(super) Either<tokio::net::TcpListener, Listener>);
 
 impl TcpListener {
     pub async fn bind<A: ToSocketAddrs>(address: A) -> io::Result<Self> {
@@ -29,22 +20,26 @@ impl TcpListener {
         let Some(machine) = find_current() else {
             return Ok(Self(Either::Real(tokio::net::TcpListener::bind(&*addresses).await?)));
         };
-        let bind = |address| machine.lock().sockets.bind(address, |sockets| &mut sockets.listeners);
-        let address = try_each(&addresses, bind)?;
-        Ok(Self(Either::Simulated(Listener { machine, address })))
+        try_each(&addresses, |address| Self::simulate(&machine, address))
     }
 
+    fn simulate(machine: &Machine, address: SocketAddr) -> io::Result<Self> {
+        let listener = Listener::bind(machine, address, Options::new(address, Type::STREAM))?;
+        Ok(Self(Either::Simulated(listener)))
+    }
+
+    #[track_caller]
     pub fn from_std(listener: std::net::TcpListener) -> io::Result<Self> {
         match find_current() {
-            None => Ok(Self(Either::Real(tokio::net::TcpListener::from_std(listener)?))),
-            Some(_) => refuse("a socket of `std`"),
+            None => tokio::net::TcpListener::from_std(listener).map(Self::from),
+            Some(machine) => Self::simulate(&machine, listener.local_addr()?),
         }
     }
 
     pub fn into_std(self) -> io::Result<std::net::TcpListener> {
         match self.0 {
             Either::Real(real) => real.into_std(),
-            Either::Simulated(_) => refuse("a socket of `std`"),
+            Either::Simulated(_) => Err(refuse_call("TcpListener::into_std", NO_STD)),
         }
     }
 
@@ -57,38 +52,38 @@ impl TcpListener {
     }
 
     pub fn poll_accept(&self, context: &mut Context<'_>) -> Poll<io::Result<(TcpStream, SocketAddr)>> {
-        let Listener { machine, address } = match &self.0 {
+        let listener = match &self.0 {
             Either::Real(real) => return real.poll_accept(context).map_ok(|(stream, peer)| (stream.into(), peer)),
             Either::Simulated(listener) => listener,
         };
-        let mut state = machine.lock();
-        let port = state
-            .sockets
-            .listeners
-            .get_mut(&address.port())
-            .expect("it is bound until dropped");
-        let Some(key) = port.queue.pop_front() else {
-            port.waiting.add(context.waker());
-            return Poll::Pending;
-        };
-        let peer = state.sockets.get(key).link.addresses[0];
-        Poll::Ready(Ok((TcpStream::adopt(machine.clone(), key), peer)))
+        listener
+            .poll_accept(context)
+            .map_ok(|(stream, peer)| (TcpStream(Either::Simulated(stream)), peer))
     }
 
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
-        match &self.0 {
-            Either::Real(real) => real.local_addr(),
-            Either::Simulated(listener) => Ok(listener.address),
-        }
+        either!(self.local_addr(), |listener| Ok(listener.address))
     }
 
-    options! {
-        ttl, set_ttl: u32 = 64;
+    pub fn take_error(&self) -> io::Result<Option<io::Error>> {
+        either!(self.take_error(), |_| Ok(None))
     }
+
+    options! { ttl, set_ttl: u32; }
 }
+
+descriptor!(TcpListener);
 
 impl From<tokio::net::TcpListener> for TcpListener {
     fn from(real: tokio::net::TcpListener) -> Self {
         Self(Either::Real(real))
+    }
+}
+
+impl TryFrom<std::net::TcpListener> for TcpListener {
+    type Error = io::Error;
+
+    fn try_from(socket: std::net::TcpListener) -> io::Result<Self> {
+        Self::from_std(socket)
     }
 }

@@ -1,22 +1,30 @@
-//! Tokio's `net`. [`TcpListener`], [`TcpStream`], [`UdpSocket`] and [`lookup_host`] are simulated, and the other items
-//! panic in a simulation. Each method does what Tokio's of that name does.
+//! Tokio's `net`. TCP, UDP and [`lookup_host`] are simulated. Unix sockets are Tokio's own, and cannot be used in a
+//! simulation. Each method does what Tokio's of that name does.
 
 #![expect(missing_docs, reason = "the methods are Tokio's")]
 
 mod addresses;
 mod listener;
+mod options;
+mod simulated;
+mod socket;
 mod stream;
 pub mod tcp;
 mod udp;
 
 pub use addresses::{ToSocketAddrs, lookup_host};
 pub use listener::TcpListener;
+pub use socket::TcpSocket;
 pub use stream::TcpStream;
 pub use tokio::net::*;
 pub use udp::UdpSocket;
 
 use std::io::{self, Error, ErrorKind};
-use std::task::{Context, Poll};
+
+const NO_STD: &str =
+    "a socket of `std` uses the real network. Keep Tokio's socket, and set options with `socket2::SockRef`";
+const NO_SYSTEM_CALLS: &str = "a simulated socket's descriptor carries no data. Use the socket's own methods";
+const NO_GROUPS: &str = "the simulated network has no broadcast or multicast. Send to each peer's address";
 
 /// A socket or a file, in the world in which it was opened.
 #[derive(Debug)]
@@ -33,37 +41,13 @@ pub(crate) fn refuse<T>(what: &str) -> io::Result<T> {
     ))
 }
 
-/// Tries an operation whenever `poll_ready` says so, until it does not block.
-fn poll_with<T>(
-    context: &mut Context<'_>,
-    poll_ready: impl Fn(&mut Context<'_>) -> Poll<io::Result<()>>,
-    mut attempt: impl FnMut() -> io::Result<T>,
-) -> Poll<io::Result<T>> {
-    loop {
-        std::task::ready!(poll_ready(context))?;
-        match attempt() {
-            Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-            result => return Poll::Ready(result),
+/// Makes the call on Tokio's socket if this one is real, and otherwise evaluates the expression after it.
+macro_rules! either {
+    ($this:ident.$method:ident($($argument:expr),*) $(.$wait:tt)?, |$socket:pat_param| $simulated:expr) => {
+        match &$this.0 {
+            Either::Real(real) => real.$method($($argument),*)$(.$wait)?,
+            Either::Simulated($socket) => $simulated,
         }
-    }
+    };
 }
-
-/// Declares options that a simulated socket accepts and ignores, with the value that it reports.
-macro_rules! options {
-    ($($get:ident, $set:ident: $type:ty = $value:expr;)*) => {$(
-        pub fn $get(&self) -> io::Result<$type> {
-            match &self.0 {
-                Either::Real(real) => real.$get(),
-                Either::Simulated(_) => Ok($value),
-            }
-        }
-
-        pub fn $set(&self, value: $type) -> io::Result<()> {
-            match &self.0 {
-                Either::Real(real) => real.$set(value),
-                Either::Simulated(_) => Ok(()),
-            }
-        }
-    )*};
-}
-use options;
+use either;

@@ -1,62 +1,24 @@
 //! A TCP connection. All its work is done through a shared reference, so that its halves need nothing of their own.
 
 use super::addresses::{ToSocketAddrs, lack_address, resolve};
+use super::options::{Options, descriptor, linger_options, options};
+use super::simulated::{Mode, Stream, would_block};
 use super::tcp::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, WriteHalf};
-use super::{Either, options, poll_with, refuse};
+use super::{Either, NO_STD, NO_SYSTEM_CALLS, either};
 use crate::machine::connection::Connection;
-use crate::machine::packet::Signal;
-use crate::machine::sockets::Key;
-use crate::machine::{Machine, find_current};
-use serde_json::json;
+use crate::machine::{find_current, refuse_call};
+use bytes::BufMut;
+use socket2::{SockRef, Type};
 use std::future::poll_fn;
-use std::io;
+use std::io::{self, ErrorKind, IoSlice, IoSliceMut};
 use std::net::{Shutdown, SocketAddr};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 
 #[derive(Debug)]
-pub struct TcpStream(Either<tokio::net::TcpStream, Stream>);
-
-#[derive(Debug)]
-struct Stream {
-    machine: Machine,
-    key: Key,
-}
-
-impl Stream {
-    fn with<T>(&self, act: impl FnOnce(&mut Connection) -> T) -> T {
-        act(self.machine.lock().sockets.get(self.key))
-    }
-
-    fn read(&self, most: usize, take: impl FnMut(&[u8])) -> io::Result<usize> {
-        let sockets = &mut self.machine.lock().sockets;
-        let connection = sockets.get(self.key);
-        let len = connection.peek(most, take)?;
-        if connection.consume(len) {
-            sockets.signal(self.key, Signal::Window);
-        }
-        Ok(len)
-    }
-
-    fn write(&self, bytes: &[u8]) -> io::Result<usize> {
-        let state = &mut *self.machine.lock();
-        let kept = state.cuts.shorten(bytes.len());
-        let len = state.sockets.touch(self.key).write(&bytes[..kept])?;
-        if kept < bytes.len() {
-            let fields = json!({ "tcp": self.key.0, "bytes": len, "of": bytes.len() });
-            state.notes.push(("partial-write", fields));
-        }
-        Ok(len)
-    }
-}
-
-impl Drop for Stream {
-    fn drop(&mut self) {
-        self.machine.lock().sockets.close(self.key);
-    }
-}
+pub struct TcpStream(pub(super) Either<tokio::net::TcpStream, Stream>);
 
 impl TcpStream {
     pub async fn connect<A: ToSocketAddrs>(address: A) -> io::Result<Self> {
@@ -66,72 +28,52 @@ impl TcpStream {
         };
         let mut last = Err(lack_address());
         for address in addresses {
-            last = Self::connect_once(machine.clone(), address).await;
+            last = Stream::connect(machine.clone(), 0, address, Options::new(address, Type::STREAM)).await;
             if last.is_ok() {
                 break;
             }
         }
-        last
+        Ok(Self(Either::Simulated(last?)))
     }
 
-    async fn connect_once(machine: Machine, address: SocketAddr) -> io::Result<Self> {
-        let key = machine.lock().sockets.connect(address)?;
-        let stream = Stream { machine, key };
-        let poll = |connection: &mut Connection, context: &mut Context<'_>| match connection.error {
-            _ if !connection.is_connecting => Poll::Ready(Ok(())),
-            Some(error) => Poll::Ready(Err(error)),
-            None => {
-                connection.writers.add(context.waker());
-                Poll::Pending
-            }
-        };
-        poll_fn(|context| stream.with(|connection| poll(connection, context))).await?;
-        Ok(Self(Either::Simulated(stream)))
-    }
-
-    pub(super) fn adopt(machine: Machine, key: Key) -> Self {
-        Self(Either::Simulated(Stream { machine, key }))
-    }
-
+    #[track_caller]
     pub fn from_std(stream: std::net::TcpStream) -> io::Result<Self> {
-        match find_current() {
-            None => tokio::net::TcpStream::from_std(stream).map(Self::from),
-            Some(_) => refuse("a socket of `std`"),
+        if find_current().is_some() {
+            let advice = "a stream of `std` uses the real network. Connect with Tokio's `TcpStream` or `TcpSocket`";
+            return Err(refuse_call("TcpStream::from_std", advice));
         }
+        tokio::net::TcpStream::from_std(stream).map(Self::from)
     }
 
     pub fn into_std(self) -> io::Result<std::net::TcpStream> {
         match self.0 {
             Either::Real(real) => real.into_std(),
-            Either::Simulated(_) => refuse("a socket of `std`"),
+            Either::Simulated(_) => Err(refuse_call("TcpStream::into_std", NO_STD)),
         }
     }
 
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
-        match &self.0 {
-            Either::Real(real) => real.local_addr(),
-            Either::Simulated(stream) => Ok(stream.with(|it| it.link.addresses[it.end])),
-        }
+        either!(self.local_addr(), |stream| Ok(
+            stream.with(|it| it.link.addresses[it.end])
+        ))
     }
 
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        match &self.0 {
-            Either::Real(real) => real.peer_addr(),
-            Either::Simulated(stream) => Ok(stream.with(|it| it.link.addresses[1 - it.end])),
-        }
+        either!(self.peer_addr(), |stream| stream.with(|it| it.peer_address()))
     }
 
     pub fn take_error(&self) -> io::Result<Option<io::Error>> {
-        match &self.0 {
-            Either::Real(real) => real.take_error(),
-            Either::Simulated(stream) => Ok(stream.with(|it| it.error.map(io::Error::from))),
-        }
+        either!(self.take_error(), |stream| Ok(stream.with(Connection::take_error)))
     }
 
     options! {
-        nodelay, set_nodelay: bool = true;
-        ttl, set_ttl: u32 = 64;
+        nodelay, set_nodelay: bool;
+        #[cfg(any(target_os = "android", target_os = "cygwin", target_os = "fuchsia", target_os = "linux"))]
+        quickack, set_quickack: bool;
+        ttl, set_ttl: u32;
     }
+
+    linger_options!();
 
     pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
         (ReadHalf(self), WriteHalf(self))
@@ -143,24 +85,7 @@ impl TcpStream {
     }
 
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
-        if let Either::Real(real) = &self.0 {
-            return real.ready(interest).await;
-        }
-        poll_fn(|context| {
-            let mut ready = Ready::EMPTY;
-            if interest.is_readable() && self.poll_read_ready(context).is_ready() {
-                ready |= Ready::READABLE;
-            }
-            if interest.is_writable() && self.poll_write_ready(context).is_ready() {
-                ready |= Ready::WRITABLE;
-            }
-            if ready.is_empty() {
-                Poll::Pending
-            } else {
-                Poll::Ready(Ok(ready))
-            }
-        })
-        .await
+        either!(self.ready(interest).await, |stream| stream.ready(interest).await)
     }
 
     pub async fn readable(&self) -> io::Result<()> {
@@ -172,103 +97,137 @@ impl TcpStream {
     }
 
     pub fn poll_read_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match &self.0 {
-            Either::Real(real) => real.poll_read_ready(context),
-            Either::Simulated(stream) => {
-                let polled = stream.with(|connection| {
-                    if connection.is_readable() {
-                        return Poll::Ready(Ok(()));
-                    }
-                    connection.readers.add(context.waker());
-                    Poll::Pending
-                });
-                if polled.is_pending() {
-                    stream.machine.lock().blocked_reads += 1;
-                }
-                polled
-            }
-        }
+        either!(self.poll_read_ready(context), |stream| stream
+            .poll_ready(context, Interest::READABLE))
     }
 
     pub fn poll_write_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let Stream { machine, key } = match &self.0 {
-            Either::Real(real) => return real.poll_write_ready(context),
-            Either::Simulated(stream) => stream,
-        };
-        let sockets = &mut machine.lock().sockets;
-        if sockets.get(*key).is_writable() {
-            return Poll::Ready(Ok(()));
-        }
-        sockets.touch(*key).writers.add(context.waker());
-        Poll::Pending
+        either!(self.poll_write_ready(context), |stream| stream
+            .poll_ready(context, Interest::WRITABLE))
     }
 
-    pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        match &self.0 {
-            Either::Real(real) => real.try_read(buffer),
-            Either::Simulated(stream) => {
-                let mut buffer = ReadBuf::new(buffer);
-                stream.read(buffer.remaining(), |bytes| buffer.put_slice(bytes))
-            }
-        }
+    pub fn try_read(&self, mut buffer: &mut [u8]) -> io::Result<usize> {
+        either!(self.try_read(buffer), |stream| stream
+            .try_read(buffer.len(), |bytes| buffer.put_slice(bytes)))
+    }
+
+    pub fn try_read_buf<B: BufMut>(&self, buffer: &mut B) -> io::Result<usize> {
+        either!(self.try_read_buf(buffer), |stream| stream
+            .try_read(buffer.chunk_mut().len(), |bytes| buffer.put_slice(bytes)))
+    }
+
+    pub fn try_read_vectored(&self, buffers: &mut [IoSliceMut<'_>]) -> io::Result<usize> {
+        either!(self.try_read_vectored(buffers), |stream| {
+            let most = buffers.iter().map(|buffer| buffer.len()).sum();
+            let mut places = buffers.iter_mut().flat_map(|buffer| buffer.iter_mut());
+            stream.try_read(most, |bytes| {
+                for (byte, place) in bytes.iter().zip(&mut places) {
+                    *place = *byte;
+                }
+            })
+        })
     }
 
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
-        match &self.0 {
-            Either::Real(real) => real.try_write(bytes),
-            Either::Simulated(stream) => stream.write(bytes),
-        }
+        either!(self.try_write(bytes), |stream| stream.try_write(&[IoSlice::new(bytes)]))
+    }
+
+    pub fn try_write_vectored(&self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
+        either!(self.try_write_vectored(pieces), |stream| stream.try_write(pieces))
     }
 
     pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        let mut buffer = ReadBuf::new(buffer);
-        poll_fn(|context| self.poll_peek(context, &mut buffer)).await
+        either!(self.peek(buffer).await, |_| {
+            let mut buffer = ReadBuf::new(buffer);
+            poll_fn(|context| self.poll_peek(context, &mut buffer)).await
+        })
     }
 
     pub fn poll_peek(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<usize>> {
-        match &self.0 {
-            Either::Real(real) => real.poll_peek(context, buffer),
-            Either::Simulated(stream) => {
-                let peek = || stream.with(|it| it.peek(buffer.remaining(), |bytes| buffer.put_slice(bytes)));
-                poll_with(context, |context| self.poll_read_ready(context), peek)
+        either!(self.poll_peek(context, buffer), |stream| stream.poll_read(
+            context,
+            buffer,
+            Mode::Peek
+        ))
+    }
+
+    pub fn try_io<R>(&self, interest: Interest, call: impl FnOnce() -> io::Result<R>) -> io::Result<R> {
+        either!(self.try_io(interest, call), |_| Err(refuse_call(
+            "TcpStream::try_io",
+            NO_SYSTEM_CALLS
+        )))
+    }
+
+    pub async fn async_io<R>(&self, interest: Interest, call: impl FnMut() -> io::Result<R>) -> io::Result<R> {
+        either!(self.async_io(interest, call).await, |_| Err(refuse_call(
+            "TcpStream::async_io",
+            NO_SYSTEM_CALLS
+        )))
+    }
+}
+
+/// What the traits of I/O need. Tokio's own implementations want a stream that is not shared.
+impl TcpStream {
+    fn poll_read_shared(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let real = match &self.0 {
+            Either::Real(real) => real,
+            Either::Simulated(stream) => return stream.poll_read(context, buffer, Mode::Take).map_ok(drop),
+        };
+        loop {
+            ready!(real.poll_read_ready(context))?;
+            let result = real.try_read_buf(buffer);
+            if !would_block(&result) {
+                return Poll::Ready(result.map(drop));
             }
         }
     }
 
-    pub(super) fn poll_read_shared(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let read = || match &self.0 {
-            Either::Real(real) => real
-                .try_read(buffer.initialize_unfilled())
-                .map(|len| buffer.advance(len)),
-            Either::Simulated(stream) => stream
-                .read(buffer.remaining(), |bytes| buffer.put_slice(bytes))
-                .map(drop),
+    fn poll_write_shared(&self, context: &mut Context<'_>, pieces: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
+        let real = match &self.0 {
+            Either::Real(real) => real,
+            Either::Simulated(stream) => return stream.poll_write(context, pieces),
         };
-        poll_with(context, |context| self.poll_read_ready(context), read)
-    }
-
-    pub(super) fn poll_write_shared(&self, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        poll_with(
-            context,
-            |context| self.poll_write_ready(context),
-            || self.try_write(bytes),
-        )
+        loop {
+            ready!(real.poll_write_ready(context))?;
+            let result = match pieces {
+                // Unlike a vectored write, this never raises `SIGPIPE`.
+                [bytes] => real.try_write(bytes),
+                _ => real.try_write_vectored(pieces),
+            };
+            if !would_block(&result) {
+                return Poll::Ready(result);
+            }
+        }
     }
 
     pub(super) fn shut_down(&self) -> io::Result<()> {
         match &self.0 {
-            Either::Real(real) => socket2::SockRef::from(real).shutdown(Shutdown::Write),
-            Either::Simulated(Stream { machine, key }) => {
-                machine.lock().sockets.touch(*key).shut();
+            Either::Real(real) => match SockRef::from(real).shutdown(Shutdown::Write) {
+                // The peer has reset the connection, which Tokio counts as shut down.
+                Err(error) if error.kind() == ErrorKind::NotConnected => Ok(()),
+                result => result,
+            },
+            Either::Simulated(stream) => {
+                stream.shut_down();
                 Ok(())
             }
         }
     }
 }
 
+descriptor!(TcpStream);
+
 impl From<tokio::net::TcpStream> for TcpStream {
     fn from(real: tokio::net::TcpStream) -> Self {
         Self(Either::Real(real))
+    }
+}
+
+impl TryFrom<std::net::TcpStream> for TcpStream {
+    type Error = io::Error;
+
+    fn try_from(socket: std::net::TcpStream) -> io::Result<Self> {
+        Self::from_std(socket)
     }
 }
 
@@ -289,7 +248,20 @@ macro_rules! stream_io {
 
         $(impl AsyncWrite for $writer {
             fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-                <Self as AsRef<TcpStream>>::as_ref(&self).poll_write_shared(context, bytes)
+                <Self as AsRef<TcpStream>>::as_ref(&self).poll_write_shared(context, &[IoSlice::new(bytes)])
+            }
+
+            fn poll_write_vectored(
+                self: Pin<&mut Self>,
+                context: &mut Context<'_>,
+                pieces: &[IoSlice<'_>],
+            ) -> Poll<io::Result<usize>> {
+                <Self as AsRef<TcpStream>>::as_ref(&self).poll_write_shared(context, pieces)
+            }
+
+            fn is_write_vectored(&self) -> bool {
+                let whole: &TcpStream = self.as_ref();
+                either!(whole.is_write_vectored(), |stream| stream.is_write_vectored())
             }
 
             fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -1,241 +1,299 @@
 //! A UDP socket. Its datagrams suffer whatever their link does.
 
 use super::addresses::{ToSocketAddrs, resolve, try_each};
-use super::{Either, options, poll_with, refuse};
-use crate::machine::sockets::{Bound, Datagram};
-use crate::machine::{Machine, find_current};
-use std::future::poll_fn;
-use std::io::{self, Error, ErrorKind};
-use std::net::SocketAddr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use super::options::{descriptor, ip_options, options};
+use super::simulated::Datagrams;
+use super::simulated::Mode::{Peek, Take};
+use super::{Either, NO_GROUPS, NO_STD, NO_SYSTEM_CALLS, either};
+use crate::machine::ports::Mailbox;
+use crate::machine::{find_current, refuse_call};
+use bytes::BufMut;
+use std::io::{self, ErrorKind};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::task::{Context, Poll};
-use tokio::io::ReadBuf;
-
-const DATAGRAM_BYTES_MAX: usize = 65_507;
+use tokio::io::{Interest, ReadBuf, Ready};
 
 #[derive(Debug)]
-pub struct UdpSocket(Either<tokio::net::UdpSocket, Socket>);
-
-#[derive(Debug)]
-struct Socket {
-    machine: Machine,
-    address: SocketAddr,
-    peer: Mutex<Option<SocketAddr>>,
-}
-
-impl Socket {
-    fn peer(&self) -> MutexGuard<'_, Option<SocketAddr>> {
-        self.peer.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Calls `act` with the mailbox, whose first datagram is one that this socket takes.
-    fn with<T>(&self, act: impl FnOnce(&mut Bound<Datagram>) -> T) -> T {
-        let (peer, sockets) = (*self.peer(), &mut self.machine.lock().sockets);
-        let mailbox = sockets
-            .mailboxes
-            .get_mut(&self.address.port())
-            .expect("it is bound until dropped");
-        while mailbox
-            .queue
-            .pop_front_if(|(from, _)| peer.is_some_and(|peer| peer != *from))
-            .is_some()
-        {}
-        act(mailbox)
-    }
-
-    /// Copies the first datagram, as far as it fits.
-    fn peek(&self, buffer: &mut ReadBuf<'_>) -> io::Result<SocketAddr> {
-        let (from, bytes) = self.with(|it| it.queue.front().cloned()).ok_or(ErrorKind::WouldBlock)?;
-        buffer.put_slice(&bytes[..bytes.len().min(buffer.remaining())]);
-        Ok(from)
-    }
-
-    fn receive(&self, buffer: &mut ReadBuf<'_>) -> io::Result<SocketAddr> {
-        self.peek(buffer).inspect(|_| _ = self.with(|it| it.queue.pop_front()))
-    }
-}
-
-impl Drop for Socket {
-    fn drop(&mut self) {
-        self.machine.lock().sockets.mailboxes.remove(&self.address.port());
-    }
-}
+pub struct UdpSocket(Either<tokio::net::UdpSocket, Datagrams>);
 
 impl UdpSocket {
     pub async fn bind<A: ToSocketAddrs>(address: A) -> io::Result<Self> {
         let addresses = resolve(address.to_target()).await?;
         let Some(machine) = find_current() else {
-            return Ok(Self(Either::Real(tokio::net::UdpSocket::bind(&*addresses).await?)));
+            return tokio::net::UdpSocket::bind(&*addresses).await.map(Self::from);
         };
-        let bind = |address| machine.lock().sockets.bind(address, |sockets| &mut sockets.mailboxes);
-        let (address, peer) = (try_each(&addresses, bind)?, Mutex::default());
-        Ok(Self(Either::Simulated(Socket { machine, address, peer })))
+        let socket = try_each(&addresses, |address| Datagrams::bind(&machine, address))?;
+        Ok(Self(Either::Simulated(socket)))
     }
 
+    #[track_caller]
     pub fn from_std(socket: std::net::UdpSocket) -> io::Result<Self> {
-        match find_current() {
-            None => Ok(Self(Either::Real(tokio::net::UdpSocket::from_std(socket)?))),
-            Some(_) => refuse("a socket of `std`"),
+        let Some(machine) = find_current() else {
+            return tokio::net::UdpSocket::from_std(socket).map(Self::from);
+        };
+        let socket = Datagrams::bind(&machine, socket.local_addr()?)?;
+        Ok(Self(Either::Simulated(socket)))
+    }
+
+    pub fn into_std(self) -> io::Result<std::net::UdpSocket> {
+        match self.0 {
+            Either::Real(real) => real.into_std(),
+            Either::Simulated(_) => Err(refuse_call("UdpSocket::into_std", NO_STD)),
         }
     }
 
     pub async fn connect<A: ToSocketAddrs>(&self, address: A) -> io::Result<()> {
         let addresses = resolve(address.to_target()).await?;
-        match &self.0 {
-            Either::Real(real) => real.connect(&*addresses).await,
-            Either::Simulated(socket) => try_each(&addresses, Ok).map(|peer| *socket.peer() = Some(peer)),
-        }
+        either!(self.connect(&*addresses).await, |socket| {
+            socket.connect(try_each(&addresses, Ok)?);
+            Ok(())
+        })
     }
 
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
-        match &self.0 {
-            Either::Real(real) => real.local_addr(),
-            Either::Simulated(socket) => Ok(socket.address),
-        }
+        either!(self.local_addr(), |socket| Ok(socket.with(|it| it.local)))
     }
 
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        match &self.0 {
-            Either::Real(real) => real.peer_addr(),
-            Either::Simulated(socket) => socket.peer().ok_or(ErrorKind::NotConnected.into()),
-        }
+        either!(self.peer_addr(), |socket| socket
+            .with(|it| it.peer)
+            .ok_or(ErrorKind::NotConnected.into()))
     }
 
-    options! {
-        broadcast, set_broadcast: bool = false;
-        ttl, set_ttl: u32 = 64;
+    pub fn take_error(&self) -> io::Result<Option<io::Error>> {
+        either!(self.take_error(), |socket| Ok(socket.with(Mailbox::take_error)))
     }
 
-    pub fn poll_send_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match &self.0 {
-            Either::Real(real) => real.poll_send_ready(context),
-            Either::Simulated(_) => Poll::Ready(Ok(())),
-        }
-    }
-
-    pub async fn writable(&self) -> io::Result<()> {
-        match &self.0 {
-            Either::Real(real) => real.writable().await,
-            Either::Simulated(_) => Ok(()),
-        }
-    }
-
-    pub fn try_send_to(&self, bytes: &[u8], to: SocketAddr) -> io::Result<usize> {
-        match &self.0 {
-            Either::Real(real) => real.try_send_to(bytes, to),
-            Either::Simulated(_) if bytes.len() > DATAGRAM_BYTES_MAX => Err(Error::new(
-                ErrorKind::InvalidInput,
-                "a datagram holds at most 65,507 bytes",
-            )),
-            Either::Simulated(Socket { machine, address, .. }) => {
-                machine.lock().sockets.send_datagram(address.port(), to, bytes)?;
-                Ok(bytes.len())
-            }
-        }
-    }
-
-    pub fn try_send(&self, bytes: &[u8]) -> io::Result<usize> {
-        match &self.0 {
-            Either::Real(real) => real.try_send(bytes),
-            Either::Simulated(_) => self.try_send_to(bytes, self.peer_addr()?),
-        }
-    }
-
-    pub fn poll_send_to(&self, context: &mut Context<'_>, bytes: &[u8], to: SocketAddr) -> Poll<io::Result<usize>> {
-        poll_with(
-            context,
-            |context| self.poll_send_ready(context),
-            || self.try_send_to(bytes, to),
-        )
-    }
-
-    pub fn poll_send(&self, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        poll_with(
-            context,
-            |context| self.poll_send_ready(context),
-            || self.try_send(bytes),
-        )
-    }
-
-    pub async fn send_to<A: ToSocketAddrs>(&self, bytes: &[u8], to: A) -> io::Result<usize> {
-        let to = try_each(&resolve(to.to_target()).await?, Ok)?;
-        match &self.0 {
-            Either::Real(real) => real.send_to(bytes, to).await,
-            Either::Simulated(_) => self.try_send_to(bytes, to),
-        }
-    }
-
-    pub async fn send(&self, bytes: &[u8]) -> io::Result<usize> {
-        match &self.0 {
-            Either::Real(real) => real.send(bytes).await,
-            Either::Simulated(_) => self.try_send(bytes),
-        }
-    }
-
-    pub fn poll_recv_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match &self.0 {
-            Either::Real(real) => real.poll_recv_ready(context),
-            Either::Simulated(socket) => socket.with(|mailbox| {
-                if !mailbox.queue.is_empty() {
-                    return Poll::Ready(Ok(()));
-                }
-                mailbox.waiting.add(context.waker());
-                Poll::Pending
-            }),
-        }
+    pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
+        either!(self.ready(interest).await, |socket| socket.ready(interest).await)
     }
 
     pub async fn readable(&self) -> io::Result<()> {
-        match &self.0 {
-            Either::Real(real) => real.readable().await,
-            Either::Simulated(_) => poll_fn(|context| self.poll_recv_ready(context)).await,
-        }
+        either!(self.readable().await, |socket| socket
+            .ready(Interest::READABLE)
+            .await
+            .map(drop))
     }
 
-    pub fn try_recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
-        match &self.0 {
-            Either::Real(real) => real.try_recv_from(buffer),
-            Either::Simulated(socket) => {
-                let mut buffer = ReadBuf::new(buffer);
-                socket.receive(&mut buffer).map(|from| (buffer.filled().len(), from))
-            }
-        }
+    pub async fn writable(&self) -> io::Result<()> {
+        either!(self.writable().await, |_| Ok(()))
     }
 
-    pub fn try_recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.try_recv_from(buffer).map(|(len, _)| len)
+    pub fn poll_recv_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        either!(self.poll_recv_ready(context), |socket| socket
+            .poll_ready(context, Interest::READABLE))
     }
 
-    pub fn poll_recv_from(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<SocketAddr>> {
-        match &self.0 {
-            Either::Real(real) => real.poll_recv_from(context, buffer),
-            Either::Simulated(socket) => poll_with(context, |it| self.poll_recv_ready(it), || socket.receive(buffer)),
-        }
+    pub fn poll_send_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        either!(self.poll_send_ready(context), |socket| socket
+            .poll_ready(context, Interest::WRITABLE))
     }
 
-    pub fn poll_recv(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        self.poll_recv_from(context, buffer).map_ok(drop)
+    pub fn try_io<R>(&self, interest: Interest, call: impl FnOnce() -> io::Result<R>) -> io::Result<R> {
+        either!(self.try_io(interest, call), |_| Err(refuse_call(
+            "UdpSocket::try_io",
+            NO_SYSTEM_CALLS
+        )))
+    }
+
+    pub async fn async_io<R>(&self, interest: Interest, call: impl FnMut() -> io::Result<R>) -> io::Result<R> {
+        either!(self.async_io(interest, call).await, |_| Err(refuse_call(
+            "UdpSocket::async_io",
+            NO_SYSTEM_CALLS
+        )))
+    }
+
+    pub fn join_multicast_v4(&self, group: Ipv4Addr, interface: Ipv4Addr) -> io::Result<()> {
+        either!(self.join_multicast_v4(group, interface), |_| Err(refuse_call(
+            "UdpSocket::join_multicast_v4",
+            NO_GROUPS
+        )))
+    }
+
+    pub fn join_multicast_v6(&self, group: &Ipv6Addr, interface: u32) -> io::Result<()> {
+        either!(self.join_multicast_v6(group, interface), |_| Err(refuse_call(
+            "UdpSocket::join_multicast_v6",
+            NO_GROUPS
+        )))
+    }
+
+    pub fn leave_multicast_v4(&self, group: Ipv4Addr, interface: Ipv4Addr) -> io::Result<()> {
+        either!(self.leave_multicast_v4(group, interface), |_| Err(refuse_call(
+            "UdpSocket::leave_multicast_v4",
+            NO_GROUPS
+        )))
+    }
+
+    pub fn leave_multicast_v6(&self, group: &Ipv6Addr, interface: u32) -> io::Result<()> {
+        either!(self.leave_multicast_v6(group, interface), |_| Err(refuse_call(
+            "UdpSocket::leave_multicast_v6",
+            NO_GROUPS
+        )))
+    }
+
+    options! {
+        broadcast, set_broadcast: bool;
+        multicast_loop_v4, set_multicast_loop_v4: bool;
+        multicast_loop_v6, set_multicast_loop_v6: bool;
+        multicast_ttl_v4, set_multicast_ttl_v4: u32;
+        ttl, set_ttl: u32;
+    }
+}
+
+/// Sending.
+impl UdpSocket {
+    pub async fn send_to<A: ToSocketAddrs>(&self, bytes: &[u8], to: A) -> io::Result<usize> {
+        let to = try_each(&resolve(to.to_target()).await?, Ok)?;
+        either!(self.send_to(bytes, to).await, |socket| socket
+            .send(bytes, Some(to))
+            .await)
+    }
+
+    pub async fn send(&self, bytes: &[u8]) -> io::Result<usize> {
+        either!(self.send(bytes).await, |socket| socket.send(bytes, None).await)
+    }
+
+    pub fn try_send(&self, bytes: &[u8]) -> io::Result<usize> {
+        either!(self.try_send(bytes), |socket| socket.try_send(bytes, None))
+    }
+
+    pub fn try_send_to(&self, bytes: &[u8], to: SocketAddr) -> io::Result<usize> {
+        either!(self.try_send_to(bytes, to), |socket| socket.try_send(bytes, Some(to)))
+    }
+
+    pub fn poll_send(&self, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        either!(self.poll_send(context, bytes), |socket| socket
+            .poll_send(context, bytes, None))
+    }
+
+    pub fn poll_send_to(&self, context: &mut Context<'_>, bytes: &[u8], to: SocketAddr) -> Poll<io::Result<usize>> {
+        either!(self.poll_send_to(context, bytes, to), |socket| socket.poll_send(
+            context,
+            bytes,
+            Some(to)
+        ))
+    }
+}
+
+/// Receiving.
+impl UdpSocket {
+    pub async fn recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
+        either!(self.recv(buffer).await, |socket| Ok(socket
+            .receive(buffer, Take)
+            .await?
+            .0))
     }
 
     pub async fn recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
-        if let Either::Real(real) = &self.0 {
-            return real.recv_from(buffer).await;
-        }
-        self.readable().await?;
-        self.try_recv_from(buffer)
+        either!(self.recv_from(buffer).await, |socket| socket
+            .receive(buffer, Take)
+            .await)
     }
 
-    pub async fn recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.recv_from(buffer).await.map(|(len, _)| len)
+    pub fn try_recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
+        either!(self.try_recv(buffer), |socket| Ok(socket.try_receive(buffer, Take)?.0))
+    }
+
+    pub fn try_recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
+        either!(self.try_recv_from(buffer), |socket| socket.try_receive(buffer, Take))
+    }
+
+    pub async fn recv_buf<B: BufMut>(&self, buffer: &mut B) -> io::Result<usize> {
+        either!(self.recv_buf(buffer).await, |socket| Ok(socket
+            .receive(buffer, Take)
+            .await?
+            .0))
+    }
+
+    pub async fn recv_buf_from<B: BufMut>(&self, buffer: &mut B) -> io::Result<(usize, SocketAddr)> {
+        either!(self.recv_buf_from(buffer).await, |socket| socket
+            .receive(buffer, Take)
+            .await)
+    }
+
+    pub fn try_recv_buf<B: BufMut>(&self, buffer: &mut B) -> io::Result<usize> {
+        either!(self.try_recv_buf(buffer), |socket| Ok(socket
+            .try_receive(buffer, Take)?
+            .0))
+    }
+
+    pub fn try_recv_buf_from<B: BufMut>(&self, buffer: &mut B) -> io::Result<(usize, SocketAddr)> {
+        either!(self.try_recv_buf_from(buffer), |socket| socket
+            .try_receive(buffer, Take))
+    }
+
+    pub fn poll_recv(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        either!(self.poll_recv(context, buffer), |socket| socket
+            .poll_receive(context, buffer, Take)
+            .map_ok(drop))
+    }
+
+    pub fn poll_recv_from(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<SocketAddr>> {
+        either!(self.poll_recv_from(context, buffer), |socket| socket
+            .poll_receive(context, buffer, Take)
+            .map_ok(|(_, from)| from))
+    }
+
+    pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
+        either!(self.peek(buffer).await, |socket| Ok(socket
+            .receive(buffer, Peek)
+            .await?
+            .0))
     }
 
     pub async fn peek_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
-        let socket = match &self.0 {
-            Either::Real(real) => return real.peek_from(buffer).await,
-            Either::Simulated(socket) => socket,
-        };
-        self.readable().await?;
-        let mut buffer = ReadBuf::new(buffer);
-        socket.peek(&mut buffer).map(|from| (buffer.filled().len(), from))
+        either!(self.peek_from(buffer).await, |socket| socket
+            .receive(buffer, Peek)
+            .await)
+    }
+
+    pub fn try_peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
+        either!(self.try_peek(buffer), |socket| Ok(socket.try_receive(buffer, Peek)?.0))
+    }
+
+    pub fn try_peek_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
+        either!(self.try_peek_from(buffer), |socket| socket.try_receive(buffer, Peek))
+    }
+
+    pub fn poll_peek(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        either!(self.poll_peek(context, buffer), |socket| socket
+            .poll_receive(context, buffer, Peek)
+            .map_ok(drop))
+    }
+
+    pub fn poll_peek_from(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<SocketAddr>> {
+        either!(self.poll_peek_from(context, buffer), |socket| socket
+            .poll_receive(context, buffer, Peek)
+            .map_ok(|(_, from)| from))
+    }
+
+    pub async fn peek_sender(&self) -> io::Result<SocketAddr> {
+        either!(self.peek_sender().await, |_| Ok(self.peek_from(&mut []).await?.1))
+    }
+
+    pub fn try_peek_sender(&self) -> io::Result<SocketAddr> {
+        either!(self.try_peek_sender(), |_| Ok(self.try_peek_from(&mut [])?.1))
+    }
+
+    pub fn poll_peek_sender(&self, context: &mut Context<'_>) -> Poll<io::Result<SocketAddr>> {
+        either!(self.poll_peek_sender(context), |_| self
+            .poll_peek_from(context, &mut ReadBuf::new(&mut [])))
+    }
+}
+
+ip_options!(UdpSocket);
+descriptor!(UdpSocket);
+
+impl From<tokio::net::UdpSocket> for UdpSocket {
+    fn from(real: tokio::net::UdpSocket) -> Self {
+        Self(Either::Real(real))
+    }
+}
+
+impl TryFrom<std::net::UdpSocket> for UdpSocket {
+    type Error = io::Error;
+
+    fn try_from(socket: std::net::UdpSocket) -> io::Result<Self> {
+        Self::from_std(socket)
     }
 }

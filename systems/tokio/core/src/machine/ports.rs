@@ -1,0 +1,182 @@
+//! A machine's bound ports, and the connections and datagrams that wait there for the program.
+
+use super::connection::Waiting;
+use super::sockets::Key;
+use std::collections::VecDeque;
+use std::io::{self, ErrorKind};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::task::{Poll, Waker};
+use tokio::io::Ready;
+
+/// The most connections or datagrams that wait at a port.
+const QUEUE_MAX: usize = 1_024;
+
+/// The sender and the bytes.
+pub type Datagram = (SocketAddr, Arc<[u8]>);
+
+/// The bound sockets of one protocol. A machine has few, so they are searched in order.
+#[derive(Debug)]
+pub struct Table<T>(Vec<(SocketAddr, T)>);
+
+impl<T> Default for Table<T> {
+    fn default() -> Self {
+        Self(Vec::new())
+    }
+}
+
+impl<T> Table<T> {
+    /// Returns the addresses that are bound with this port.
+    pub fn list(&self, port: u16) -> impl Iterator<Item = SocketAddr> {
+        self.0
+            .iter()
+            .map(|(address, _)| *address)
+            .filter(move |address| address.port() == port)
+    }
+
+    pub fn check_free(&self, address: SocketAddr) -> io::Result<()> {
+        let mut bound = self.list(address.port());
+        if bound.any(|other| covers(other.ip(), address.ip()) || covers(address.ip(), other.ip())) {
+            return Err(ErrorKind::AddrInUse.into());
+        }
+        Ok(())
+    }
+
+    pub fn insert(&mut self, address: SocketAddr, socket: T) {
+        self.0.push((address, socket));
+    }
+
+    fn locate(&self, address: SocketAddr) -> usize {
+        self.0
+            .iter()
+            .position(|(bound, _)| *bound == address)
+            .expect("a socket is bound until it is dropped")
+    }
+
+    pub fn get(&mut self, address: SocketAddr) -> &mut T {
+        let index = self.locate(address);
+        &mut self.0[index].1
+    }
+
+    pub fn remove(&mut self, address: SocketAddr) -> T {
+        self.0.remove(self.locate(address)).1
+    }
+
+    /// Returns the socket that gets what is sent to `to`.
+    pub fn find_receiver(&mut self, to: SocketAddr) -> Option<&mut T> {
+        // `localhost` stands for the loopback addresses of both families, but resolves to only one here.
+        let is_localhost = to.ip() == Ipv4Addr::LOCALHOST;
+        let exact = self
+            .list(to.port())
+            .find(|bound| covers(bound.ip(), to.ip().to_canonical()));
+        let bound = exact.or_else(|| {
+            self.list(to.port())
+                .find(|bound| is_localhost && bound.is_ipv6() && bound.ip().is_loopback())
+        })?;
+        Some(self.get(bound))
+    }
+}
+
+/// Returns whether a socket that is bound to `bound` also has the address `other`. `[::]` has those of both families.
+fn covers(bound: IpAddr, other: IpAddr) -> bool {
+    bound == other || bound.is_unspecified() && (bound.is_ipv6() || other.is_ipv4())
+}
+
+/// The connections of a listener that the program has not accepted yet.
+#[derive(Debug)]
+pub struct Backlog {
+    pub capacity: usize,
+    /// Each with the address of its peer.
+    pub queue: VecDeque<(Key, SocketAddr)>,
+    pub waiting: Waiting,
+}
+
+impl Default for Backlog {
+    fn default() -> Self {
+        Self {
+            capacity: QUEUE_MAX,
+            queue: VecDeque::new(),
+            waiting: Waiting::default(),
+        }
+    }
+}
+
+impl Backlog {
+    pub fn poll_accept(&mut self, waker: &Waker) -> Poll<io::Result<(Key, SocketAddr)>> {
+        let Some(first) = self.queue.pop_front() else {
+            self.waiting.add(waker);
+            return Poll::Pending;
+        };
+        Poll::Ready(Ok(first))
+    }
+}
+
+/// The state of a UDP socket.
+#[derive(Debug)]
+pub struct Mailbox {
+    /// Its own address, which `connect` makes specific.
+    pub local: SocketAddr,
+    pub peer: Option<SocketAddr>,
+    /// What Tokio believes. It clears a flag only when a call would block.
+    pub readiness: Ready,
+    pub waiting: Waiting,
+    queue: VecDeque<Datagram>,
+    /// The error that the next call gets.
+    error: Option<ErrorKind>,
+}
+
+impl Mailbox {
+    pub fn new(local: SocketAddr) -> Self {
+        Self {
+            local,
+            peer: None,
+            readiness: Ready::WRITABLE,
+            waiting: Waiting::default(),
+            queue: VecDeque::new(),
+            error: None,
+        }
+    }
+
+    pub fn admits(&self, from: SocketAddr) -> bool {
+        self.peer.is_none_or(|peer| peer == from)
+    }
+
+    pub fn deliver(&mut self, datagram: Datagram) {
+        if self.queue.len() < QUEUE_MAX {
+            self.queue.push_back(datagram);
+            self.readiness |= Ready::READABLE;
+            self.waiting.wake();
+        }
+    }
+
+    /// Notes that a datagram has found no socket at the peer's port.
+    pub fn refuse(&mut self) {
+        self.error = Some(ErrorKind::ConnectionRefused);
+        // mio takes an error on a writable socket for a closed one.
+        self.readiness |= Ready::ERROR | Ready::WRITE_CLOSED;
+        self.waiting.wake();
+    }
+
+    pub fn take_error(&mut self) -> Option<io::Error> {
+        self.error.take().map(io::Error::from)
+    }
+
+    /// Returns the first datagram. Tokio asks the system for it only while one of `flags` is set.
+    pub fn read(&mut self, flags: Ready, removes: bool) -> io::Result<Datagram> {
+        if (self.readiness & flags).is_empty() {
+            return Err(ErrorKind::WouldBlock.into());
+        }
+        if let Some(error) = self.take_error() {
+            return Err(error);
+        }
+        let first = if removes {
+            self.queue.pop_front()
+        } else {
+            self.queue.front().cloned()
+        };
+        if first.is_none() {
+            self.readiness = self.readiness - flags;
+        }
+        first.ok_or(ErrorKind::WouldBlock.into())
+    }
+}

@@ -1,0 +1,66 @@
+//! What the public sockets hold in a simulation: handles to entries in the tables of their machine.
+//!
+//! A handle takes the machine's lock once for each call, makes its task wait, and frees its entry when it is dropped.
+
+mod datagrams;
+mod listener;
+mod stream;
+
+pub(super) use datagrams::Datagrams;
+pub(super) use listener::{Listener, Unconnected};
+pub(super) use stream::Stream;
+
+use crate::machine::Machine;
+use std::io::{self, ErrorKind};
+use std::task::{Context, Poll, ready};
+use tokio::io::{Interest, Ready};
+
+/// Whether a call takes what it reads, or leaves it for the next.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Mode {
+    Take,
+    Peek,
+}
+
+/// Spends Tokio's cooperative budget, so that a task whose socket is always ready lets the others run.
+#[derive(Clone, Copy, Debug)]
+struct Budget {
+    is_unlimited: bool,
+}
+
+impl Budget {
+    fn of(machine: &Machine) -> Self {
+        let is_unlimited = machine.lock().sockets.wiring.is_first_edition;
+        Self { is_unlimited }
+    }
+
+    /// Calls `poll` unless the task must yield. Only a call that completes costs anything.
+    fn spend<T>(self, context: &mut Context<'_>, poll: impl FnOnce(&Context<'_>) -> Poll<T>) -> Poll<T> {
+        if self.is_unlimited {
+            return poll(context);
+        }
+        let permit = ready!(tokio::task::coop::poll_proceed(context));
+        let result = ready!(poll(context));
+        permit.made_progress();
+        Poll::Ready(result)
+    }
+}
+
+pub(super) fn would_block<T>(result: &io::Result<T>) -> bool {
+    matches!(result, Err(error) if error.kind() == ErrorKind::WouldBlock)
+}
+
+/// Returns the flags that Tokio reports to a task with this interest.
+fn select_flags(interest: Interest) -> Ready {
+    let mut flags = Ready::EMPTY;
+    if interest.is_readable() {
+        flags |= Ready::READABLE | Ready::READ_CLOSED;
+    }
+    if interest.is_writable() {
+        flags |= Ready::WRITABLE | Ready::WRITE_CLOSED;
+    }
+    if interest.is_error() {
+        flags |= Ready::ERROR;
+    }
+    flags
+}

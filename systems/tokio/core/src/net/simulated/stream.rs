@@ -1,0 +1,152 @@
+//! The handle of one end of a connection.
+
+use super::{Budget, Mode, select_flags, would_block};
+use crate::machine::connection::Connection;
+use crate::machine::packet::Signal;
+use crate::machine::sockets::Key;
+use crate::machine::{Machine, State};
+use crate::net::options::Options;
+use serde_json::json;
+use std::future::poll_fn;
+use std::io::{self, IoSlice};
+use std::net::SocketAddr;
+use std::task::{Context, Poll};
+use tokio::io::{Interest, ReadBuf, Ready};
+
+#[derive(Debug)]
+pub(in crate::net) struct Stream {
+    machine: Machine,
+    budget: Budget,
+    key: Key,
+    pub options: Box<Options>,
+}
+
+impl Stream {
+    pub fn new(machine: Machine, key: Key, options: Options) -> Self {
+        Self {
+            budget: Budget::of(&machine),
+            machine,
+            key,
+            options: Box::new(options),
+        }
+    }
+
+    /// Connects from `port`, or from any port if that is 0.
+    pub async fn connect(machine: Machine, port: u16, to: SocketAddr, options: Options) -> io::Result<Self> {
+        let key = machine.lock().sockets.connect(port, to)?;
+        let stream = Self::new(machine, key, options);
+        poll_fn(|context| stream.with(|connection| connection.poll_connected(context.waker()))).await?;
+        Ok(stream)
+    }
+
+    pub fn with<T>(&self, act: impl FnOnce(&mut Connection) -> T) -> T {
+        act(self.machine.lock().sockets.get(self.key))
+    }
+
+    /// Like Tokio's `ready`, this spends no budget.
+    pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
+        Ok(poll_fn(|context| self.poll_flags(context, interest)).await)
+    }
+
+    pub fn poll_ready(&self, context: &mut Context<'_>, interest: Interest) -> Poll<io::Result<()>> {
+        self.budget
+            .spend(context, |context| self.poll_flags(context, interest))
+            .map(|_| Ok(()))
+    }
+
+    fn poll_flags(&self, context: &Context<'_>, interest: Interest) -> Poll<Ready> {
+        let state = &mut *self.machine.lock();
+        let flags = state.sockets.get(self.key).readiness() & select_flags(interest);
+        if !flags.is_empty() {
+            return Poll::Ready(flags);
+        }
+        if interest.is_readable() || interest.is_error() {
+            state.sockets.get(self.key).readers.add(context.waker());
+            state.blocked_reads += 1;
+        }
+        if interest.is_writable() {
+            state.sockets.touch(self.key).wait_for_room(context.waker());
+        }
+        Poll::Pending
+    }
+
+    /// Passes up to `most` bytes to `take`, in pieces, and returns their number.
+    pub fn try_read(&self, most: usize, take: impl FnMut(&[u8])) -> io::Result<usize> {
+        let sockets = &mut self.machine.lock().sockets;
+        let connection = sockets.get(self.key);
+        let len = connection.peek(most, take)?;
+        if connection.consume(len) {
+            sockets.signal(self.key, Signal::Window);
+        }
+        Ok(len)
+    }
+
+    pub fn poll_read(
+        &self,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+        mode: Mode,
+    ) -> Poll<io::Result<usize>> {
+        self.budget.spend(context, |context| {
+            let state = &mut *self.machine.lock();
+            let connection = state.sockets.get(self.key);
+            let result = connection.peek(buffer.remaining(), |bytes| buffer.put_slice(bytes));
+            if would_block(&result) {
+                connection.readers.add(context.waker());
+                state.blocked_reads += 1;
+                return Poll::Pending;
+            }
+            let len = result?;
+            if mode == Mode::Take && connection.consume(len) {
+                state.sockets.signal(self.key, Signal::Window);
+            }
+            Poll::Ready(Ok(len))
+        })
+    }
+
+    pub fn is_write_vectored(&self) -> bool {
+        !self.machine.lock().sockets.wiring.is_first_edition
+    }
+
+    pub fn try_write(&self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
+        self.write(&mut self.machine.lock(), pieces)
+    }
+
+    pub fn poll_write(&self, context: &mut Context<'_>, pieces: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
+        self.budget.spend(context, |context| {
+            let state = &mut *self.machine.lock();
+            let connection = state.sockets.touch(self.key);
+            if !connection.is_writable() {
+                connection.wait_for_room(context.waker());
+                return Poll::Pending;
+            }
+            Poll::Ready(self.write(state, pieces))
+        })
+    }
+
+    fn write(&self, state: &mut State, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
+        let mut lengths = pieces.iter().map(|piece| piece.len());
+        let offered = if state.sockets.wiring.is_first_edition {
+            lengths.find(|len| *len > 0).unwrap_or(0)
+        } else {
+            lengths.sum()
+        };
+        let kept = state.cuts.shorten(offered);
+        let len = state.sockets.touch(self.key).write(pieces, kept)?;
+        if kept < offered {
+            let fields = json!({ "tcp": self.key.0, "bytes": len, "of": offered });
+            state.notes.push(("partial-write", fields));
+        }
+        Ok(len)
+    }
+
+    pub fn shut_down(&self) {
+        self.machine.lock().sockets.touch(self.key).shut();
+    }
+}
+
+impl Drop for Stream {
+    fn drop(&mut self) {
+        self.machine.lock().sockets.close(self.key);
+    }
+}
