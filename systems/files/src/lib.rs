@@ -97,6 +97,19 @@ impl Place {
     }
 }
 
+/// Returns the names that lead from the root to `path`, without `.` and `..`. There are no links to follow.
+pub fn normalize(path: &str) -> Vec<&str> {
+    let mut names = Vec::new();
+    for name in path.split('/') {
+        match name {
+            "" | "." => {}
+            ".." => _ = names.pop(),
+            _ => names.push(name),
+        }
+    }
+    names
+}
+
 /// The numbers of one node's names.
 #[derive(Debug, Default)]
 pub struct Names {
@@ -114,6 +127,32 @@ pub struct Names {
 pub const SCRATCH: [FileId; 2] = [FileId(u16::MAX - 1), FileId(u16::MAX)];
 
 impl Names {
+    /// Returns whether the node has ever created something at `path`, which starts at the root. The root and `/tmp`
+    /// do not count, since every machine has them.
+    pub fn knows(&self, path: &str) -> bool {
+        let mut names = normalize(path);
+        if names == ["tmp"] {
+            return false;
+        }
+        let Some(last) = names.pop() else { return false };
+        // Several directories can have had one name, one after the other.
+        let mut parents = BTreeSet::from([Directory::ROOT]);
+        for name in names {
+            for parent in std::mem::take(&mut parents) {
+                let place = Place(parent, name.to_owned());
+                if place.is_tmp() {
+                    parents.insert(Directory::TMP);
+                }
+                if let Some(numbers) = self.numbers.get(&place) {
+                    parents.extend(numbers.keys().flatten());
+                }
+            }
+        }
+        parents
+            .into_iter()
+            .any(|parent| self.numbers.contains_key(&Place(parent, last.to_owned())))
+    }
+
     fn allocate(&mut self) -> Result<FileId> {
         self.last = Some(self.last + 1)
             .filter(|next| *next < SCRATCH[0].0)
