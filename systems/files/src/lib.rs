@@ -17,7 +17,7 @@ mod device;
 pub use device::{Controller, Device};
 
 use device::{Operation, Outcome};
-use simulator::FileId;
+use simulator::{FileId, LocalTime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -121,6 +121,8 @@ pub struct Names {
     open: BTreeMap<FileId, Weak<AtomicU16>>,
     /// The copies of files that were removed while they were open.
     orphans: BTreeSet<FileId>,
+    /// When each [inode](Entry::inode) last changed. A crash that undoes the change does not undo this.
+    modified: BTreeMap<u64, LocalTime>,
 }
 
 /// The numbers of the copies that are made to shorten a file. Views that may do so at once need one each.
@@ -181,6 +183,9 @@ impl Names {
 
     /// Points the handles of the file `from` at `to`.
     fn follow(&mut self, from: FileId, to: FileId) {
+        if let Some(time) = self.modified.get(&from.0.into()).copied() {
+            self.modified.insert(to.0.into(), time);
+        }
         if let Some(shared) = self.open.remove(&from).as_ref().and_then(Weak::upgrade) {
             shared.store(to.0, Ordering::Relaxed);
             self.open.insert(to, Arc::downgrade(&shared));
@@ -197,6 +202,7 @@ pub struct Files {
     pub device: Device,
     names: Arc<Mutex<Names>>,
     scratch: FileId,
+    now: Option<LocalTime>,
 }
 
 impl Files {
@@ -205,6 +211,23 @@ impl Files {
             device: Device::default(),
             names: Arc::clone(names),
             scratch,
+            now: None,
+        }
+    }
+
+    /// Makes this view record `now` as the time of its changes.
+    pub fn at(self, now: LocalTime) -> Self {
+        Self { now: Some(now), ..self }
+    }
+
+    /// Returns the recorded time of the last change to a file, or to the names in a directory.
+    pub fn modified(&self, entry: &Entry) -> Option<LocalTime> {
+        self.names().modified.get(&entry.inode()).copied()
+    }
+
+    fn touch(&self, entry: &Entry) {
+        if let Some(now) = self.now {
+            self.names().modified.insert(entry.inode(), now);
         }
     }
 
@@ -220,8 +243,11 @@ impl Files {
             Some(found) => found,
             None if place.is_tmp() && !how.creates => return Ok(Entry::Directory(Directory::TMP)),
             None if how.creates => {
+                self.touch(&Entry::Directory(place.0));
                 let id = self.number(place, None, path).await?;
                 self.create(id, Vec::new()).await?;
+                let entry = self.names().open(id, None);
+                self.touch(&entry);
                 (id, None)
             }
             None => return Err(FileError::Missing),
@@ -268,6 +294,7 @@ impl Files {
         let end = end.ok_or(FileError::TooLarge)?;
         if !bytes.is_empty() {
             self.names().count_write(end - offset.min(size))?;
+            self.touch(&Entry::File(file.clone()));
             self.device
                 .ask(Operation::Write(file.id(), HEADER_BYTES + offset, bytes))
                 .await?;
@@ -286,6 +313,7 @@ impl Files {
 
     pub async fn resize(&self, file: &Handle, size: u64) -> Result<()> {
         let now = self.measure(&Entry::File(file.clone())).await;
+        self.touch(&Entry::File(file.clone()));
         if size > now {
             self.write(file, Some(size - 1), vec![0]).await?;
         } else if size < now {
@@ -314,6 +342,8 @@ impl Files {
         } else {
             Directory(self.names().allocate()?.0)
         };
+        self.touch(&Entry::Directory(place.0));
+        self.touch(&Entry::Directory(identity));
         let id = self.number(place, Some(identity), path).await?;
         self.create(id, Vec::new()).await?;
         let synced = self.device.ask(Operation::Sync(Some(id))).await;
@@ -344,6 +374,7 @@ impl Files {
         let place = self.resolve(base, path).await?.1.ok_or(FileError::BadName)?;
         let found = self.find(&place).await.ok_or(FileError::Missing)?;
         self.vacate(found, is_directory).await?;
+        self.touch(&Entry::Directory(place.0));
         self.device.ask(Operation::Remove(found.0)).await.map(drop)
     }
 
@@ -364,6 +395,8 @@ impl Files {
                 self.device.ask(Operation::Remove(replaced.0)).await?;
             }
         }
+        self.touch(&Entry::Directory(place.0));
+        self.touch(&Entry::Directory(other.0));
         let target = self.number(other, identity, to.1).await?;
         self.names().follow(id, target);
         self.device.ask(Operation::Rename(id, target)).await.map(drop)
