@@ -4,6 +4,7 @@ use crate::lab::*;
 use squall_tokio::fs::{self, File};
 use squall_tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 use squall_tokio::sim::{Error, Host};
+use squall_tokio::time::{Duration, sleep};
 use std::collections::BTreeSet;
 use std::io::{self, SeekFrom};
 use std::path::Path;
@@ -117,7 +118,7 @@ fn a_node_that_stops_after_a_failed_sync_is_restarted() {
         loop {
             file.write_all(b"x").await?;
             file.sync_data().await.expect("a sync");
-            squall_tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+            sleep(Duration::from_millis(20)).await;
         }
     });
     assert_eq!(said(&pass(&scenario, 1)), [0, 1, 0]);
@@ -154,4 +155,146 @@ fn a_log_that_is_emptied_before_its_snapshots_name_is_synced_can_lose_both() {
         forever().await
     });
     assert_eq!(Vec::from_iter(found), ["", "data"]);
+}
+
+/// Says what it reads right after a write, and waits for the rest without letting time pass.
+async fn read_back<const FLUSHES: bool>(host: Host) -> Result<(), Error> {
+    let mut file = File::create("file").await?;
+    file.write_all(b"x").await?;
+    if FLUSHES {
+        file.flush().await?;
+    }
+    drop(file);
+    say(&host, fs::read_to_string("file").await?);
+    while fs::read("file").await?.is_empty() {}
+    forever().await
+}
+
+#[test]
+fn a_write_that_is_dropped_without_a_flush_races_with_a_read() {
+    let scenario = nodes(&[("cluster.nodes", "1")], "", read_back::<false>);
+    let mut stale = 0;
+    for seed in 0..20 {
+        let report = pass(&scenario, seed);
+        if said(&report) == [""] {
+            assert_eq!(list(&report, "late-write").count(), 1);
+            stale += 1;
+        }
+    }
+    assert!((1..20).contains(&stale), "{stale}");
+}
+
+#[test]
+fn no_write_is_late_after_a_flush_or_in_the_first_edition() {
+    let first_edition = nodes(&[("system.tokio_edition", "1")], "", read_back::<false>);
+    for scenario in [first_edition, nodes(&[], "", read_back::<true>)] {
+        for seed in 0..10 {
+            let report = pass(&scenario, seed);
+            assert_eq!(said(&report), ["x", "x"]);
+            assert_eq!(list(&report, "late-write").count(), 0);
+        }
+    }
+}
+
+#[test]
+fn a_late_write_lands_while_the_node_sleeps() {
+    let scenario = nodes(&[], "", |host| async move {
+        File::create("file").await?.write_all(b"x").await?;
+        fs::try_exists("other").await?;
+        sleep(Duration::from_millis(1)).await;
+        say(&host, fs::read_to_string("file").await?);
+        forever().await
+    });
+    for seed in 0..10 {
+        assert_eq!(said(&pass(&scenario, seed)), ["x", "x"]);
+    }
+}
+
+#[test]
+fn a_sync_through_another_handle_can_miss_an_unflushed_write() {
+    let found = survive(|host| async move {
+        if let Ok(found) = fs::read_to_string("file").await {
+            say(&host, found);
+            return forever().await;
+        }
+        File::create("file").await?.write_all(b"x").await?;
+        File::open("file").await?.sync_all().await?;
+        File::open(".").await?.sync_all().await?;
+        forever().await
+    });
+    assert_eq!(Vec::from_iter(found), ["", "x"]);
+}
+
+#[test]
+fn writing_a_whole_file_goes_on_if_it_is_cancelled() {
+    let scenario = nodes(&[], "", |host| async move {
+        squall_tokio::select! {
+            biased;
+            _ = fs::write("file", "whole") => {}
+            () = async {} => {}
+        }
+        sleep(Duration::from_millis(500)).await;
+        say(&host, fs::read_to_string("file").await?);
+        forever().await
+    });
+    assert_eq!(said(&pass(&scenario, 1)), ["whole", "whole"]);
+}
+
+#[test]
+fn clones_that_read_at_once_get_different_bytes() {
+    let scenario = nodes(&[], "", |host| async move {
+        fs::write("file", [1, 2]).await?;
+        let mut file = File::open("file").await?;
+        let mut clone = file.try_clone().await?;
+        let (first, second) = squall_tokio::try_join!(file.read_u8(), clone.read_u8())?;
+        say(&host, first + second);
+        forever().await
+    });
+    assert_eq!(said(&pass(&scenario, 1)), [3, 3]);
+}
+
+#[test]
+fn a_files_time_is_that_of_its_last_write_on_the_nodes_clock() {
+    let scenario = nodes(&[], "", |host| async move {
+        fs::write("draft", "").await?;
+        sleep(Duration::from_millis(100)).await;
+        let before = squall_tokio::wall_clock();
+        fs::write("draft", "x").await?;
+        let writing = before..=squall_tokio::wall_clock();
+        sleep(Duration::from_millis(100)).await;
+        fs::rename("draft", "file").await?;
+        say(&host, writing.contains(&fs::metadata("file").await?.modified()?));
+        forever().await
+    });
+    assert_eq!(said(&pass(&scenario, 1)), [true, true]);
+}
+
+/// Returns the name of the call that has just been refused, and lets the run go on.
+fn take_refusal<T>(result: io::Result<T>) -> &'static str {
+    assert_eq!(result.err().unwrap().kind(), io::ErrorKind::Unsupported);
+    let machine = squall_tokio::machine::find_current().unwrap();
+    machine.lock().refusal.take().unwrap().call
+}
+
+#[test]
+fn what_cannot_be_simulated_is_refused_by_name() {
+    static REAL: std::sync::Mutex<Option<std::fs::File>> = std::sync::Mutex::new(None);
+    *REAL.lock().unwrap() = Some(tempfile::tempfile().unwrap());
+    let scenario = nodes(&[("cluster.nodes", "1")], "", |host| async move {
+        let file = File::create("file").await?;
+        let mut real = File::from_std(REAL.lock().unwrap().take().unwrap());
+        let options = fs::OpenOptions::from(std::fs::OpenOptions::new());
+        say(&host, take_refusal(fs::hard_link("file", "link").await));
+        say(&host, take_refusal(file.set_times(fs::FileTimes::new()).await));
+        say(&host, take_refusal(real.write_all(b"x").await));
+        say(&host, take_refusal(options.open("file").await));
+        forever().await
+    });
+    let calls = [
+        "fs::hard_link",
+        "fs::File::set_times",
+        "fs::File::from_std",
+        "fs::OpenOptions::from",
+    ];
+    assert_eq!(said(&pass(&scenario, 1)), calls);
 }

@@ -1,117 +1,69 @@
-//! Listings and metadata. Only the operating system can make `std`'s types for them, so these take their place.
+//! Listing directories, and the builder that creates them.
 
-use super::{ROOT, measure, submit};
-use crate::net::{Either, refuse};
-use squall_files::{Entry, FileError, Files, Opening};
+use super::refused::{REAL_DISK, require_real};
+use super::{Metadata, create_dir, create_dir_all, paths, reported};
+use crate::machine::{Machine, find_current};
+use crate::net::Either;
+use squall_files::{Directory, Entry, FileError, Opening};
 use std::ffi::OsString;
+use std::future::poll_fn;
 use std::io;
 use std::path::{Path, PathBuf};
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FileType {
-    is_dir: bool,
-    is_file: bool,
-}
-
-impl FileType {
-    pub fn is_dir(&self) -> bool {
-        self.is_dir
-    }
-
-    pub fn is_file(&self) -> bool {
-        self.is_file
-    }
-}
-
-impl From<std::fs::FileType> for FileType {
-    fn from(real: std::fs::FileType) -> Self {
-        let (is_dir, is_file) = (real.is_dir(), real.is_file());
-        Self { is_dir, is_file }
-    }
-}
-
-#[derive(Clone, Debug)]
-pub struct Metadata {
-    file_type: FileType,
-    len: u64,
-    real: Option<std::fs::Metadata>,
-}
-
-#[expect(clippy::len_without_is_empty, reason = "as in `std`")]
-impl Metadata {
-    pub(super) fn simulate(is_dir: bool, len: u64) -> Self {
-        let (is_file, real) = (!is_dir, None);
-        let file_type = FileType { is_dir, is_file };
-        Self { file_type, len, real }
-    }
-
-    pub fn file_type(&self) -> FileType {
-        self.file_type
-    }
-
-    pub fn is_dir(&self) -> bool {
-        self.file_type.is_dir
-    }
-
-    pub fn is_file(&self) -> bool {
-        self.file_type.is_file
-    }
-
-    pub fn len(&self) -> u64 {
-        self.len
-    }
-
-    #[expect(clippy::disallowed_types, reason = "only a real file has one")]
-    pub fn modified(&self) -> io::Result<std::time::SystemTime> {
-        self.real
-            .as_ref()
-            .map_or_else(|| refuse("a file's time"), std::fs::Metadata::modified)
-    }
-}
-
-impl From<std::fs::Metadata> for Metadata {
-    fn from(real: std::fs::Metadata) -> Self {
-        Self {
-            file_type: real.file_type().into(),
-            len: real.len(),
-            real: Some(real),
-        }
-    }
-}
+use std::task::{Context, Poll, ready};
 
 #[derive(Debug)]
 pub struct ReadDir(Either<tokio::fs::ReadDir, std::vec::IntoIter<DirEntry>>);
 
 #[derive(Debug)]
-pub struct DirEntry(Either<tokio::fs::DirEntry, (PathBuf, Metadata)>);
+pub struct DirEntry(Either<tokio::fs::DirEntry, Listed>);
+
+#[derive(Debug)]
+struct Listed {
+    machine: Machine,
+    directory: Directory,
+    name: String,
+    path: PathBuf,
+    /// As it was when the directory was listed.
+    metadata: Metadata,
+}
 
 pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
+    let Some(machine) = find_current() else {
+        return Ok(ReadDir(Either::Real(tokio::fs::read_dir(path).await?)));
+    };
     let base = path.as_ref().to_owned();
-    let work = |files: Files, path: String| async move {
-        let Entry::Directory(directory) = files.open(ROOT, &path, Opening::default()).await? else {
-            return Err(FileError::NoDirectory);
+    let ticket = machine.clone().submit(|files| async move {
+        let Entry::Directory(directory) = paths::find(&files, &super::to_text(&base)).await? else {
+            return Err(FileError::NoDirectory.into());
         };
         let mut entries = Vec::new();
         for (_, name, entry) in files.list(directory).await {
-            entries.push(DirEntry(Either::Simulated((
-                base.join(name),
-                measure(&files, &entry).await,
-            ))));
+            entries.push(DirEntry(Either::Simulated(Listed {
+                machine: machine.clone(),
+                directory,
+                path: base.join(&name),
+                name,
+                metadata: Metadata::measure(&files, &entry).await,
+            })));
         }
         Ok(entries.into_iter())
-    };
-    Ok(ReadDir(match submit(path.as_ref(), work) {
-        Some(ticket) => Either::Simulated(ticket.await?),
-        None => Either::Real(tokio::fs::read_dir(path).await?),
-    }))
+    });
+    Ok(ReadDir(Either::Simulated(ticket.await?)))
 }
 
 impl ReadDir {
     pub async fn next_entry(&mut self) -> io::Result<Option<DirEntry>> {
-        match &mut self.0 {
-            Either::Real(real) => Ok(real.next_entry().await?.map(|entry| DirEntry(Either::Real(entry)))),
-            Either::Simulated(entries) => Ok(entries.next()),
-        }
+        poll_fn(|context| self.poll_next_entry(context)).await
+    }
+
+    pub fn poll_next_entry(&mut self, context: &mut Context<'_>) -> Poll<io::Result<Option<DirEntry>>> {
+        Poll::Ready(Ok(match &mut self.0 {
+            Either::Real(real) => {
+                require_real("fs::ReadDir::next_entry", REAL_DISK)?;
+                ready!(real.poll_next_entry(context))?.map(|entry| DirEntry(Either::Real(entry)))
+            }
+            Either::Simulated(entries) => entries.next(),
+        }))
     }
 }
 
@@ -119,7 +71,7 @@ impl DirEntry {
     pub fn path(&self) -> PathBuf {
         match &self.0 {
             Either::Real(real) => real.path(),
-            Either::Simulated((path, _)) => path.clone(),
+            Either::Simulated(listed) => listed.path.clone(),
         }
     }
 
@@ -127,14 +79,85 @@ impl DirEntry {
         self.path().file_name().unwrap_or_default().to_owned()
     }
 
-    pub async fn metadata(&self) -> io::Result<Metadata> {
+    pub async fn metadata(&self) -> io::Result<reported::Metadata> {
+        reported::convert(match &self.0 {
+            Either::Real(real) => {
+                require_real("fs::DirEntry::metadata", REAL_DISK)?;
+                real.metadata().await?.into()
+            }
+            Either::Simulated(listed) => listed.measure().await?,
+        })
+    }
+
+    pub async fn file_type(&self) -> io::Result<reported::FileType> {
         match &self.0 {
-            Either::Real(real) => real.metadata().await.map(Metadata::from),
-            Either::Simulated((_, metadata)) => Ok(metadata.clone()),
+            Either::Real(real) => {
+                require_real("fs::DirEntry::file_type", REAL_DISK)?;
+                real.file_type().await.map(reported::convert_type)
+            }
+            Either::Simulated(listed) => Ok(reported::convert(listed.metadata.clone())?.file_type()),
         }
     }
 
-    pub async fn file_type(&self) -> io::Result<FileType> {
-        self.metadata().await.map(|metadata| metadata.file_type)
+    #[cfg(unix)]
+    pub fn ino(&self) -> u64 {
+        match &self.0 {
+            Either::Real(real) => real.ino(),
+            Either::Simulated(_) => {
+                crate::machine::refuse_call("fs::DirEntry::ino", super::refused::NO_INODE);
+                0
+            }
+        }
+    }
+}
+
+impl Listed {
+    /// Looks the name up again: the file may have changed or gone since the listing.
+    async fn measure(&self) -> io::Result<Metadata> {
+        if self.machine.has_first_edition_files() {
+            return Ok(self.metadata.clone());
+        }
+        let directory = self.directory;
+        let name = self.name.clone();
+        let ticket = self.machine.submit(move |files| async move {
+            let entry = files.open(directory, &name, Opening::default()).await?;
+            Ok(Metadata::measure(&files, &entry).await)
+        });
+        ticket.await
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct DirBuilder {
+    real: tokio::fs::DirBuilder,
+    is_recursive: bool,
+}
+
+impl DirBuilder {
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    pub fn recursive(&mut self, recursive: bool) -> &mut Self {
+        self.real.recursive(recursive);
+        self.is_recursive = recursive;
+        self
+    }
+
+    /// A simulated directory has no permissions.
+    #[cfg(unix)]
+    pub fn mode(&mut self, mode: u32) -> &mut Self {
+        self.real.mode(mode);
+        self
+    }
+
+    pub async fn create(&self, path: impl AsRef<Path>) -> io::Result<()> {
+        if find_current().is_none() {
+            self.real.create(path).await
+        } else if self.is_recursive {
+            create_dir_all(path).await
+        } else {
+            create_dir(path).await
+        }
     }
 }

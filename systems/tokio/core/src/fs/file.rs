@@ -1,54 +1,51 @@
-//! An open file or directory.
-//!
-//! As in Tokio, a write returns before it is made, and its error is that of the next write or flush. A sync waits for
-//! the write but does not report that error.
+//! Tokio's `File`, which passes each call to a real file or to a simulated one.
 
-use super::{Metadata, OpenOptions, measure};
-use crate::machine::Machine;
-use crate::machine::disk::{Ticket, to_io_error};
+use super::open_file::OpenFile;
+use super::refused::{NO_DESCRIPTOR, NO_PERMISSIONS, NO_TIMES, REAL_DISK, require_real};
+use super::{FileTimes, Metadata, OpenOptions, reported};
+use crate::machine::refuse_call;
 use crate::net::Either;
-use serde_json::json;
-use squall_files::{Entry, FileError, Handle};
-use std::io::{self, Error, ErrorKind, SeekFrom};
+use std::fs::Permissions;
+use std::io::{self, IoSlice, SeekFrom};
 use std::path::Path;
 use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
-/// The most that Tokio reads or writes at once.
-const BYTES_MAX: usize = 2 << 20;
+type Inner = Either<tokio::fs::File, OpenFile>;
 
 #[derive(Debug)]
-pub struct File(Either<tokio::fs::File, Simulated>);
-
-#[derive(Debug)]
-struct Simulated {
-    machine: Machine,
-    entry: Entry,
-    /// The path by which it was opened, for the trace.
-    path: Arc<str>,
-    options: OpenOptions,
-    /// Operations read it when their turn comes.
-    position: Arc<AtomicU64>,
-    reading: Option<Ticket<Vec<u8>>>,
-    writing: Option<Ticket<()>>,
-    seeking: Option<Ticket<u64>>,
-}
+pub struct File(Inner);
 
 impl File {
-    pub(super) fn simulate(machine: Machine, entry: Entry, path: &str, options: OpenOptions) -> Self {
-        Self(Either::Simulated(Simulated {
-            machine,
-            entry,
-            path: path.into(),
-            options,
-            position: Arc::default(),
-            reading: None,
-            writing: None,
-            seeking: None,
-        }))
+    pub(super) fn simulate(file: OpenFile) -> Self {
+        Self(Either::Simulated(file))
+    }
+
+    /// Refuses a real file that has found its way into a simulation.
+    fn inner(&self) -> io::Result<&Inner> {
+        if let Either::Real(_) = self.0 {
+            require_real("fs::File::from_std", REAL_DISK)?;
+        }
+        Ok(&self.0)
+    }
+
+    fn inner_mut(&mut self) -> io::Result<&mut Inner> {
+        self.inner()?;
+        Ok(&mut self.0)
+    }
+
+    /// Returns the real file, for a call that cannot be simulated.
+    fn real(&self, call: &'static str, advice: &str) -> io::Result<&tokio::fs::File> {
+        match self.inner()? {
+            Either::Real(real) => Ok(real),
+            Either::Simulated(_) => Err(refuse_call(call, advice)),
+        }
+    }
+
+    /// The same for a call that cannot return an error. The refusal is recorded before the panic.
+    fn expect_real(&self, call: &'static str) -> &tokio::fs::File {
+        self.real(call, NO_DESCRIPTOR).unwrap_or_else(|error| panic!("{error}"))
     }
 
     pub fn options() -> OpenOptions {
@@ -63,67 +60,101 @@ impl File {
         Self::options().write(true).create(true).truncate(true).open(path).await
     }
 
-    pub async fn create_new(path: impl AsRef<Path>) -> io::Result<Self> {
+    pub async fn create_new<P: AsRef<Path>>(path: P) -> io::Result<Self> {
         Self::options().read(true).write(true).create_new(true).open(path).await
     }
 
-    /// The file stays real, and so panics when it is used in a simulation.
+    /// The file stays real, and so is refused when it is used in a simulation.
     pub fn from_std(file: std::fs::File) -> Self {
         tokio::fs::File::from_std(file).into()
     }
 
-    pub async fn try_clone(&self) -> io::Result<Self> {
-        let it = match &self.0 {
-            Either::Real(real) => return real.try_clone().await.map(Self::from),
-            Either::Simulated(it) => it,
-        };
-        let mut clone = Self::simulate(it.machine.clone(), it.entry.clone(), &it.path, it.options.clone());
-        if let Either::Simulated(clone) = &mut clone.0 {
-            clone.position = Arc::clone(&it.position);
+    pub async fn into_std(self) -> std::fs::File {
+        match self.0 {
+            Either::Real(real) => real.into_std().await,
+            Either::Simulated(_) => panic!("{}", refuse_call("fs::File::into_std", NO_DESCRIPTOR)),
         }
-        Ok(clone)
+    }
+
+    #[allow(clippy::result_large_err, reason = "as in Tokio")]
+    pub fn try_into_std(self) -> Result<std::fs::File, Self> {
+        match self.0 {
+            Either::Real(real) => real.try_into_std().map_err(Self::from),
+            Either::Simulated(_) => {
+                refuse_call("fs::File::try_into_std", NO_DESCRIPTOR);
+                Err(self)
+            }
+        }
+    }
+
+    pub async fn try_clone(&self) -> io::Result<Self> {
+        match self.inner()? {
+            Either::Real(real) => real.try_clone().await.map(Self::from),
+            Either::Simulated(file) => Ok(Self::simulate(file.duplicate())),
+        }
     }
 
     pub async fn sync_all(&self) -> io::Result<()> {
-        match &self.0 {
+        match self.inner()? {
             Either::Real(real) => real.sync_all().await,
-            Either::Simulated(Simulated { machine, entry, .. }) => {
-                let entry = entry.clone();
-                machine
-                    .queue(true, |files| async move { files.sync(&entry).await })
-                    .await
-            }
+            Either::Simulated(file) => file.sync().await,
         }
     }
 
     pub async fn sync_data(&self) -> io::Result<()> {
-        match &self.0 {
+        match self.inner()? {
             Either::Real(real) => real.sync_data().await,
-            Either::Simulated(_) => self.sync_all().await,
+            Either::Simulated(file) => file.sync().await,
         }
     }
 
     pub async fn set_len(&self, size: u64) -> io::Result<()> {
-        match &self.0 {
+        match self.inner()? {
             Either::Real(real) => real.set_len(size).await,
-            Either::Simulated(it) => {
-                let file = it.find_handle(it.options.write || it.options.append)?;
-                it.machine
-                    .submit(move |files| async move { files.resize(&file, size).await })
-                    .await
+            Either::Simulated(file) => file.set_len(size).await,
+        }
+    }
+
+    pub(super) async fn measure(&self) -> io::Result<Metadata> {
+        match self.inner()? {
+            Either::Real(real) => real.metadata().await.map(Metadata::from),
+            Either::Simulated(file) => file.measure().await,
+        }
+    }
+
+    pub async fn metadata(&self) -> io::Result<reported::Metadata> {
+        reported::convert(self.measure().await?)
+    }
+
+    pub async fn set_permissions(&self, permissions: Permissions) -> io::Result<()> {
+        let real = self.real("fs::File::set_permissions", NO_PERMISSIONS)?;
+        real.set_permissions(permissions).await
+    }
+
+    pub async fn set_times(&self, times: FileTimes) -> io::Result<()> {
+        self.real("fs::File::set_times", NO_TIMES)?.set_times(times).await
+    }
+
+    #[expect(clippy::disallowed_types, reason = "as in Tokio")]
+    pub async fn set_modified(&self, time: std::time::SystemTime) -> io::Result<()> {
+        self.real("fs::File::set_modified", NO_TIMES)?.set_modified(time).await
+    }
+
+    #[track_caller]
+    pub fn set_max_buf_size(&mut self, max_buf_size: usize) {
+        match &mut self.0 {
+            Either::Real(real) => real.set_max_buf_size(max_buf_size),
+            Either::Simulated(file) => {
+                assert!(max_buf_size > 0, "`max_buf_size` must be greater than 0");
+                file.bytes_max = max_buf_size;
             }
         }
     }
 
-    pub async fn metadata(&self) -> io::Result<Metadata> {
+    pub fn max_buf_size(&self) -> usize {
         match &self.0 {
-            Either::Real(real) => real.metadata().await.map(Metadata::from),
-            Either::Simulated(Simulated { machine, entry, .. }) => {
-                let entry = entry.clone();
-                machine
-                    .submit(|files| async move { Ok(measure(&files, &entry).await) })
-                    .await
-            }
+            Either::Real(real) => real.max_buf_size(),
+            Either::Simulated(file) => file.bytes_max,
         }
     }
 }
@@ -134,103 +165,9 @@ impl From<tokio::fs::File> for File {
     }
 }
 
-impl Simulated {
-    fn find_handle(&self, is_allowed: bool) -> io::Result<Handle> {
-        match &self.entry {
-            Entry::Directory(_) => Err(to_io_error(FileError::IsDirectory)),
-            Entry::File(file) if is_allowed => Ok(file.clone()),
-            Entry::File(_) => Err(Error::new(
-                ErrorKind::PermissionDenied,
-                "the file was not opened for this",
-            )),
-        }
-    }
-
-    /// Returns how many of `len` bytes a call handles.
-    fn shorten(&self, kind: &'static str, len: usize) -> usize {
-        let state = &mut *self.machine.lock();
-        let kept = state.cuts.shorten(len);
-        if kept < len {
-            state
-                .notes
-                .push((kind, json!({ "file": &*self.path, "bytes": kept, "of": len })));
-        }
-        kept
-    }
-
-    fn poll_read(&mut self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let (file, position) = (self.find_handle(self.options.read)?, Arc::clone(&self.position));
-        let most = buffer.remaining().min(BYTES_MAX) as u64;
-        let read =
-            move |files: squall_files::Files| async move { files.read(&file, position.load(Relaxed), most).await };
-        let bytes = ready!(Pin::new(self.reading.get_or_insert_with(|| self.machine.submit(read))).poll(context));
-        self.reading = None;
-        let bytes = bytes?;
-        let len = self.shorten("partial-read", bytes.len().min(buffer.remaining()));
-        buffer.put_slice(&bytes[..len]);
-        self.position.fetch_add(len as u64, Relaxed);
-        Poll::Ready(Ok(()))
-    }
-
-    fn poll_write(&mut self, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        ready!(self.poll_flush(context))?;
-        let (appends, position) = (self.options.append, Arc::clone(&self.position));
-        let file = self.find_handle(self.options.write || appends)?;
-        let len = self.shorten("partial-write", bytes.len().min(BYTES_MAX));
-        let bytes = bytes[..len].to_vec();
-        self.reading = None;
-        self.writing = Some(self.machine.submit(move |files| async move {
-            let offset = (!appends).then(|| position.load(Relaxed));
-            files
-                .write(&file, offset, bytes)
-                .await
-                .map(|end| position.store(end, Relaxed))
-        }));
-        Poll::Ready(Ok(len))
-    }
-
-    fn poll_flush(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let Some(writing) = &mut self.writing else {
-            return Poll::Ready(Ok(()));
-        };
-        let result = ready!(Pin::new(writing).poll(context));
-        self.writing = None;
-        Poll::Ready(result)
-    }
-
-    fn start_seek(&mut self, to: SeekFrom) {
-        let (entry, position) = (self.entry.clone(), Arc::clone(&self.position));
-        self.reading = None;
-        self.seeking = Some(self.machine.submit(move |files| async move {
-            let place = match to {
-                SeekFrom::Start(offset) => Some(offset),
-                SeekFrom::End(by) => files.measure(&entry).await.checked_add_signed(by),
-                SeekFrom::Current(by) => position.load(Relaxed).checked_add_signed(by),
-            };
-            place
-                .inspect(|place| position.store(*place, Relaxed))
-                .ok_or(FileError::BadName)
-        }));
-    }
-
-    fn poll_seek(&mut self, context: &mut Context<'_>) -> Poll<io::Result<u64>> {
-        let Some(seeking) = &mut self.seeking else {
-            return Poll::Ready(Ok(self.position.load(Relaxed)));
-        };
-        let result = ready!(Pin::new(seeking).poll(context));
-        self.seeking = None;
-        Poll::Ready(result.map_err(|_| Error::new(ErrorKind::InvalidInput, "that is before the start of the file")))
-    }
-}
-
-impl Drop for Simulated {
-    /// The last handle of a removed file frees its space.
-    fn drop(&mut self) {
-        let entry = std::mem::replace(&mut self.entry, Entry::Directory(super::ROOT));
-        drop(self.machine.submit(|files| async move {
-            files.close(entry).await;
-            Ok(())
-        }));
+impl From<std::fs::File> for File {
+    fn from(real: std::fs::File) -> Self {
+        Self::from_std(real)
     }
 }
 
@@ -240,7 +177,7 @@ impl AsyncRead for File {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        match &mut self.0 {
+        match self.inner_mut()? {
             Either::Real(real) => Pin::new(real).poll_read(context, buffer),
             Either::Simulated(file) => file.poll_read(context, buffer),
         }
@@ -249,14 +186,32 @@ impl AsyncRead for File {
 
 impl AsyncWrite for File {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        match &mut self.0 {
+        match self.inner_mut()? {
             Either::Real(real) => Pin::new(real).poll_write(context, bytes),
-            Either::Simulated(file) => file.poll_write(context, bytes),
+            Either::Simulated(file) => file.poll_write(context, &[IoSlice::new(bytes)]),
+        }
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        match self.inner_mut()? {
+            Either::Real(real) => Pin::new(real).poll_write_vectored(context, slices),
+            Either::Simulated(file) => file.poll_write(context, slices),
+        }
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        match &self.0 {
+            Either::Real(real) => real.is_write_vectored(),
+            Either::Simulated(file) => file.is_write_vectored(),
         }
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match &mut self.0 {
+        match self.inner_mut()? {
             Either::Real(real) => Pin::new(real).poll_flush(context),
             Either::Simulated(file) => file.poll_flush(context),
         }
@@ -269,17 +224,64 @@ impl AsyncWrite for File {
 
 impl AsyncSeek for File {
     fn start_seek(mut self: Pin<&mut Self>, to: SeekFrom) -> io::Result<()> {
-        match &mut self.0 {
-            Either::Real(real) => return Pin::new(real).start_seek(to),
+        match self.inner_mut()? {
+            Either::Real(real) => Pin::new(real).start_seek(to),
             Either::Simulated(file) => file.start_seek(to),
         }
-        Ok(())
     }
 
     fn poll_complete(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<u64>> {
-        match &mut self.0 {
+        match self.inner_mut()? {
             Either::Real(real) => Pin::new(real).poll_complete(context),
             Either::Simulated(file) => file.poll_seek(context),
+        }
+    }
+}
+
+#[cfg(unix)]
+mod unix {
+    use super::File;
+    use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
+
+    impl From<OwnedFd> for File {
+        fn from(owned: OwnedFd) -> Self {
+            Self::from_std(owned.into())
+        }
+    }
+
+    impl AsFd for File {
+        fn as_fd(&self) -> BorrowedFd<'_> {
+            self.expect_real("fs::File::as_fd").as_fd()
+        }
+    }
+
+    impl AsRawFd for File {
+        fn as_raw_fd(&self) -> RawFd {
+            self.expect_real("fs::File::as_raw_fd").as_raw_fd()
+        }
+    }
+}
+
+#[cfg(windows)]
+mod windows {
+    use super::File;
+    use std::os::windows::io::{AsHandle, AsRawHandle, BorrowedHandle, OwnedHandle, RawHandle};
+
+    impl From<OwnedHandle> for File {
+        fn from(owned: OwnedHandle) -> Self {
+            Self::from_std(owned.into())
+        }
+    }
+
+    impl AsHandle for File {
+        fn as_handle(&self) -> BorrowedHandle<'_> {
+            self.expect_real("fs::File::as_handle").as_handle()
+        }
+    }
+
+    impl AsRawHandle for File {
+        fn as_raw_handle(&self) -> RawHandle {
+            self.expect_real("fs::File::as_raw_handle").as_raw_handle()
         }
     }
 }

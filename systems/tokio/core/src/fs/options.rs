@@ -1,39 +1,46 @@
 //! How a file is opened.
 
-use super::{File, ROOT, submit};
-use squall_files::{Entry, FileError, Files, Opening};
+use super::open_file::{Access, OpenFile};
+use super::{File, paths, to_text};
+use crate::machine::{find_current, refuse_call};
+use squall_files::{Entry, FileError, Opening};
 use std::io::{self, Error, ErrorKind};
 use std::path::Path;
 
 #[derive(Clone, Debug, Default)]
 pub struct OpenOptions {
-    pub(super) read: bool,
-    pub(super) write: bool,
-    pub(super) append: bool,
+    /// The same options for use outside a simulation. They cannot be read back.
+    real: tokio::fs::OpenOptions,
+    read: bool,
+    write: bool,
+    append: bool,
     truncate: bool,
     create: bool,
     create_new: bool,
-    #[cfg(unix)]
-    mode: Option<u32>,
+    needs_directory: bool,
+    has_unknown_flags: bool,
+    is_from_std: bool,
 }
 
 macro_rules! flags {
-    ($($flag:ident),*) => {
-        $(pub fn $flag(&mut self, $flag: bool) -> &mut Self {
+    ($($flag:ident),*) => {$(
+        pub fn $flag(&mut self, $flag: bool) -> &mut Self {
+            self.real.$flag($flag);
             self.$flag = $flag;
             self
-        })*
-
-        fn to_real(&self) -> tokio::fs::OpenOptions {
-            let mut real = tokio::fs::OpenOptions::new();
-            $(real.$flag(self.$flag);)*
-            #[cfg(unix)]
-            if let Some(mode) = self.mode {
-                real.mode(mode);
-            }
-            real
         }
-    };
+    )*};
+}
+
+macro_rules! windows_flags {
+    ($($name:ident),*) => {$(
+        #[cfg(windows)]
+        pub fn $name(&mut self, value: u32) -> &mut Self {
+            self.real.$name(value);
+            self.has_unknown_flags = true;
+            self
+        }
+    )*};
 }
 
 impl OpenOptions {
@@ -42,40 +49,79 @@ impl OpenOptions {
     }
 
     flags!(read, write, append, truncate, create, create_new);
+    windows_flags!(access_mode, share_mode, custom_flags, attributes, security_qos_flags);
 
     /// A simulated file has no permissions.
     #[cfg(unix)]
     pub fn mode(&mut self, mode: u32) -> &mut Self {
-        self.mode = Some(mode);
+        self.real.mode(mode);
+        self
+    }
+
+    #[cfg(unix)]
+    pub fn custom_flags(&mut self, flags: i32) -> &mut Self {
+        use rustix::fs::OFlags;
+        self.real.custom_flags(flags);
+        let flags = OFlags::from_bits_retain(flags.cast_unsigned());
+        // These concern child processes, links, terminals and pipes, of which a simulation has none.
+        let harmless = OFlags::CLOEXEC | OFlags::NOFOLLOW | OFlags::NOCTTY | OFlags::NONBLOCK;
+        self.needs_directory = flags.contains(OFlags::DIRECTORY);
+        self.has_unknown_flags = !(harmless | OFlags::DIRECTORY).contains(flags);
         self
     }
 
     pub async fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
-        let Some(machine) = crate::machine::find_current() else {
-            return self.to_real().open(path).await.map(File::from);
+        let Some(machine) = find_current() else {
+            return self.real.open(path).await.map(File::from);
         };
-        let writes = self.write || self.append;
+        let access = Access {
+            reads: self.read,
+            writes: self.write || self.append,
+            appends: self.append,
+        };
         let how = Opening {
             creates: self.create || self.create_new,
             is_exclusive: self.create_new,
             truncates: self.truncate,
-            needs_directory: false,
+            needs_directory: self.needs_directory,
         };
-        if !writes && (!self.read || how.creates || how.truncates) || self.append && self.truncate && !self.create_new {
-            return Err(Error::new(ErrorKind::InvalidInput, "these options do not go together"));
-        }
-        let work = move |files: Files, path: String| async move {
-            match files.open(ROOT, &path, how).await? {
-                Entry::Directory(_) if writes => Err(FileError::IsDirectory),
+        self.check(access, how)?;
+        let text = to_text(path.as_ref());
+        let ticket = machine.submit(move |files| async move {
+            match paths::open(&files, &text, how).await? {
+                Entry::Directory(_) if access.writes => Err(FileError::IsDirectory.into()),
                 entry => Ok(entry),
             }
-        };
-        let entry = submit(path.as_ref(), work).expect("this is a simulation").await?;
-        Ok(File::simulate(
-            machine,
-            entry,
-            &path.as_ref().to_string_lossy(),
-            self.clone(),
-        ))
+        });
+        let entry = ticket.await?;
+        let file = OpenFile::new(machine, entry, &path.as_ref().to_string_lossy(), access);
+        Ok(File::simulate(file))
+    }
+
+    fn check(&self, access: Access, how: Opening) -> io::Result<()> {
+        if self.is_from_std {
+            let advice = "the options of `std` cannot be read. Set them on `tokio::fs::OpenOptions::new()`";
+            return Err(refuse_call("fs::OpenOptions::from", advice));
+        }
+        if self.has_unknown_flags {
+            let advice = "the simulated disk lacks one of these flags. Leave it out, and for `O_SYNC` call `sync_data`";
+            return Err(refuse_call("fs::OpenOptions::custom_flags", advice));
+        }
+        let lacks_access = !access.writes && (!access.reads || how.creates || how.truncates);
+        let truncates_log = access.appends && how.truncates && !how.is_exclusive;
+        if lacks_access || truncates_log || (how.creates && how.needs_directory) {
+            return Err(Error::new(ErrorKind::InvalidInput, "these options do not go together"));
+        }
+        Ok(())
+    }
+}
+
+impl From<std::fs::OpenOptions> for OpenOptions {
+    fn from(options: std::fs::OpenOptions) -> Self {
+        Self {
+            real: options.into(),
+            is_from_std: true,
+            ..Self::default()
+        }
     }
 }

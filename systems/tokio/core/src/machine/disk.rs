@@ -2,73 +2,146 @@
 //!
 //! As on Tokio's pool of threads, an operation goes on if its future is dropped. Others overtake a sync, but no other
 //! operation, since those that take several steps must not be interleaved.
+//!
+//! The exception is a write for which its `File` does not wait. By a decision of the simulator's stream it is *late*: it
+//! stays in the queue while a few later operations pass, or until the tasks have nothing else to do.
 
 use super::Machine;
-use simulator::{Context, Process, SyncToken};
+use crate::fs::failure::Failure;
+use serde_json::json;
+use simulator::{Context, Process, Ratio, Stream, SyncToken, Topic};
 use squall_files::{Controller, Device, FileError, Files, Names, SCRATCH};
 use std::collections::VecDeque;
 use std::io::{self, Error, ErrorKind};
 use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::task::{self, Poll, Waker};
 use tokio::sync::oneshot;
 
 type Work = Pin<Box<dyn Future<Output = ()> + Send>>;
 
+/// The chance that a write is late, if it races with another operation.
+const LATE: Ratio = Ratio::from_percent(50);
+/// The most operations that pass a late write. Without a limit, a loop that looks for the bytes would never end.
+const PASSES_MAX: u64 = 12;
+
+/// How an operation is ordered among the others.
+pub(crate) enum Kind {
+    Ordinary,
+    Sync,
+    /// Nobody can see when it happens, so it races with nothing.
+    Close,
+    Write(Arc<BackgroundWrite>),
+}
+
+/// What a `File` shares with a write that it has already reported as done.
+#[derive(Debug)]
+pub(crate) struct BackgroundWrite {
+    pub path: Arc<str>,
+    /// Whether the `File` has been used since. Tokio then waits for the write, so nothing more may pass it.
+    pub is_awaited: AtomicBool,
+}
+
 /// A file operation that has not begun.
 pub struct Job {
-    is_sync: bool,
+    kind: Kind,
+    /// How many more operations may pass this write, once that is drawn.
+    passes: Option<u64>,
     begin: Box<dyn FnOnce(Files) -> Work + Send>,
 }
 
 /// The result of a [`Job`].
 #[derive(Debug)]
-pub struct Ticket<T>(oneshot::Receiver<Result<T, FileError>>);
+pub struct Ticket<T>(oneshot::Receiver<io::Result<T>>);
 
 impl<T> Future for Ticket<T> {
     type Output = io::Result<T>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut task::Context<'_>) -> Poll<io::Result<T>> {
         Pin::new(&mut self.0).poll(context).map(|result| match result {
-            Ok(result) => result.map_err(to_io_error),
+            Ok(result) => result,
             Err(_) => Err(Error::new(ErrorKind::Unsupported, "a simulated client has no disk")),
         })
     }
 }
 
-pub fn to_io_error(error: FileError) -> Error {
-    match error {
-        FileError::Missing => ErrorKind::NotFound.into(),
-        FileError::Exists => ErrorKind::AlreadyExists.into(),
-        FileError::IsDirectory => ErrorKind::IsADirectory.into(),
-        FileError::NoDirectory => ErrorKind::NotADirectory.into(),
-        FileError::NotEmpty => ErrorKind::DirectoryNotEmpty.into(),
-        FileError::BadName => ErrorKind::InvalidFilename.into(),
-        FileError::TooLarge => Error::new(ErrorKind::FileTooLarge, "a simulated file holds at most 64 MiB"),
-        FileError::NoSpace => ErrorKind::StorageFull.into(),
-        FileError::Io => Error::other("input/output error"),
+impl Machine {
+    /// Returns whether file operations must take the steps, and give the messages, that old capsules have recorded.
+    pub(crate) fn has_first_edition_files(&self) -> bool {
+        self.lock().sockets.wiring.is_first_edition
+    }
+
+    pub(crate) fn submit<T: Send + 'static, F: Future<Output = Result<T, Failure>> + Send + 'static>(
+        &self,
+        work: impl FnOnce(Files) -> F + Send + 'static,
+    ) -> Ticket<T> {
+        self.queue(Kind::Ordinary, work)
+    }
+
+    pub(crate) fn queue<T: Send + 'static, F: Future<Output = Result<T, Failure>> + Send + 'static>(
+        &self,
+        kind: Kind,
+        work: impl FnOnce(Files) -> F + Send + 'static,
+    ) -> Ticket<T> {
+        let is_first_edition = self.has_first_edition_files();
+        let (done, ticket) = oneshot::channel();
+        let begin = Box::new(move |files| -> Work {
+            Box::pin(async move {
+                let result = work(files).await;
+                _ = done.send(result.map_err(|failure| failure.to_error(is_first_edition)));
+            })
+        });
+        if let Some(jobs) = &mut self.lock().jobs {
+            let passes = is_first_edition.then_some(0);
+            jobs.push_back(Job { kind, passes, begin });
+        }
+        Ticket(ticket)
     }
 }
 
-impl Machine {
-    pub fn submit<T: Send + 'static, F: Future<Output = Result<T, FileError>> + Send + 'static>(
-        &self,
-        work: impl FnOnce(Files) -> F + Send + 'static,
-    ) -> Ticket<T> {
-        self.queue(false, work)
+/// Takes the operation whose turn it is. `may_get_more` says whether a task is about to run, and could ask for another.
+fn take_next<P: Process>(machine: &Machine, may_get_more: bool, ctx: &mut Context<'_, P>) -> Option<Job> {
+    let mut state = machine.lock();
+    let jobs = state.jobs.as_mut()?;
+    let Some(next) = (0..jobs.len()).find(|index| !decide_lateness(jobs, *index, ctx)) else {
+        // Only late writes are left. They land before the node rests, so a process that ends loses none.
+        return if may_get_more { None } else { jobs.pop_front() };
+    };
+    for late in jobs.range_mut(..next) {
+        late.passes = late.passes.map(|passes| passes - 1);
     }
+    jobs.remove(next)
+}
 
-    pub fn queue<T: Send + 'static, F: Future<Output = Result<T, FileError>> + Send + 'static>(
-        &self,
-        is_sync: bool,
-        work: impl FnOnce(Files) -> F + Send + 'static,
-    ) -> Ticket<T> {
-        let (done, ticket) = oneshot::channel();
-        let begin = Box::new(move |files| -> Work { Box::pin(async move { _ = done.send(work(files).await) }) });
-        if let Some(jobs) = &mut self.lock().jobs {
-            jobs.push_back(Job { is_sync, begin });
-        }
-        Ticket(ticket)
+/// Returns whether the job at `index` lets another pass.
+fn decide_lateness<P: Process>(jobs: &mut VecDeque<Job>, index: usize, ctx: &mut Context<'_, P>) -> bool {
+    let Kind::Write(write) = &jobs[index].kind else {
+        return false;
+    };
+    if write.is_awaited.load(Relaxed) {
+        return false;
+    }
+    if let Some(passes) = jobs[index].passes {
+        return passes > 0;
+    }
+    // Without a race there is nothing to decide, and nothing for a story to tell.
+    if jobs.range(index + 1..).all(|job| matches!(job.kind, Kind::Close)) {
+        return false;
+    }
+    let passes = ctx.stream().on(Topic::File, draw_passes);
+    if passes > 0 {
+        ctx.trace("late-write", || json!({ "file": &*write.path, "cause": "not flushed" }));
+    }
+    jobs[index].passes = Some(passes);
+    passes > 0
+}
+
+fn draw_passes(stream: &mut Stream) -> u64 {
+    if stream.chance(LATE) {
+        stream.range(1, PASSES_MAX)
+    } else {
+        0
     }
 }
 
@@ -105,36 +178,38 @@ impl Disk {
     /// Works until every operation is over or waits, and returns whether any is over.
     pub fn serve<P: Process>(&mut self, machine: &Machine, ctx: &mut Context<'_, P>) -> bool {
         let mut has_finished = false;
-        let mut advance = |job: &mut Begun| {
-            while !ctx.has_lost_power() {
-                if job
-                    .work
-                    .as_mut()
-                    .poll(&mut task::Context::from_waker(Waker::noop()))
-                    .is_ready()
-                {
-                    has_finished = true;
-                    return false;
-                } else if !self.controller.serve(&job.device, ctx) {
-                    break;
-                }
-            }
-            true
-        };
         if std::mem::take(&mut self.has_news) {
-            self.waiting.retain_mut(&mut advance);
+            for job in std::mem::take(&mut self.waiting) {
+                has_finished |= self.advance(job, ctx);
+            }
         }
         while self.waiting.iter().all(|job| job.is_sync) {
-            let Some(Job { is_sync, begin }) = machine.lock().jobs.as_mut().and_then(VecDeque::pop_front) else {
+            let Some(job) = take_next(machine, has_finished, ctx) else {
                 break;
             };
-            let files = Files::new(&self.names, SCRATCH[0]);
-            let (device, work) = (files.device.clone(), begin(files));
-            let mut job = Begun { is_sync, device, work };
-            if advance(&mut job) {
-                self.waiting.push(job);
-            }
+            let files = Files::new(&self.names, SCRATCH[0]).at(ctx.now());
+            let job = Begun {
+                is_sync: matches!(job.kind, Kind::Sync),
+                device: files.device.clone(),
+                work: (job.begin)(files),
+            };
+            has_finished |= self.advance(job, ctx);
         }
         has_finished
+    }
+
+    /// Works on an operation, and returns whether it is over. Otherwise it joins those that wait.
+    fn advance<P: Process>(&mut self, mut job: Begun, ctx: &mut Context<'_, P>) -> bool {
+        let mut context = task::Context::from_waker(Waker::noop());
+        while !ctx.has_lost_power() {
+            if job.work.as_mut().poll(&mut context).is_ready() {
+                return true;
+            }
+            if !self.controller.serve(&job.device, ctx) {
+                break;
+            }
+        }
+        self.waiting.push(job);
+        false
     }
 }

@@ -1,0 +1,136 @@
+//! The functions that make several system calls. Other tasks can see what lies between those, such as an empty file.
+
+use super::{File, create_dir, is_first_edition, metadata, read_dir, remove_dir, remove_file, to_canonical, to_text};
+use crate::machine::find_current;
+use std::io::{self, Error, ErrorKind};
+use std::path::{Path, PathBuf};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+/// Runs `work` to its end even if the caller is cancelled, as Tokio's thread does.
+async fn detach<T: Send + 'static>(work: impl Future<Output = io::Result<T>> + Send + 'static) -> io::Result<T> {
+    if is_first_edition() {
+        return work.await;
+    }
+    tokio::spawn(work).await?
+}
+
+pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
+    if find_current().is_none() {
+        return tokio::fs::read(path).await;
+    }
+    let mut file = File::open(path).await?;
+    let mut bytes = Vec::with_capacity(file.measure().await?.len() as usize + 1);
+    file.read_to_end(&mut bytes).await.map(|_| bytes)
+}
+
+pub async fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
+    String::from_utf8(read(path).await?).map_err(|error| Error::new(ErrorKind::InvalidData, error))
+}
+
+pub async fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) -> io::Result<()> {
+    if find_current().is_none() {
+        return tokio::fs::write(path, contents).await;
+    }
+    let path = path.as_ref().to_owned();
+    let bytes = contents.as_ref().to_vec();
+    detach(async move { fill(File::create(path).await?, &bytes).await }).await
+}
+
+async fn fill(mut file: File, bytes: &[u8]) -> io::Result<()> {
+    file.write_all(bytes).await?;
+    file.flush().await
+}
+
+pub async fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u64> {
+    if find_current().is_none() {
+        return tokio::fs::copy(from, to).await;
+    }
+    if is_first_edition() {
+        let bytes = read(from).await?;
+        return write(to, &bytes).await.map(|()| bytes.len() as u64);
+    }
+    detach(copy_file(from.as_ref().to_owned(), to.as_ref().to_owned())).await
+}
+
+async fn copy_file(from: PathBuf, to: PathBuf) -> io::Result<u64> {
+    let mut source = File::open(from).await?;
+    if !source.measure().await?.is_file() {
+        return Err(Error::new(ErrorKind::InvalidInput, "the source is not a regular file"));
+    }
+    // The target is emptied first, so a file that is copied onto itself loses its content.
+    let target = File::create(to).await?;
+    let mut bytes = Vec::new();
+    source.read_to_end(&mut bytes).await?;
+    fill(target, &bytes).await?;
+    Ok(bytes.len() as u64)
+}
+
+pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
+    if find_current().is_none() {
+        return tokio::fs::remove_dir_all(path).await;
+    }
+    detach(remove_tree(path.as_ref().to_owned())).await
+}
+
+async fn remove_tree(top: PathBuf) -> io::Result<()> {
+    let mut directories = vec![top.clone()];
+    directories.extend(remove_files_in(&top).await?);
+    let mut emptied = 1;
+    while let Some(directory) = directories.get(emptied) {
+        let below = allow_missing(remove_files_in(directory).await)?;
+        directories.extend(below);
+        emptied += 1;
+    }
+    for directory in directories.into_iter().rev() {
+        allow_missing(remove_dir(directory).await)?;
+    }
+    Ok(())
+}
+
+/// Returns the directories that are left.
+async fn remove_files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut left = Vec::new();
+    let mut entries = read_dir(directory).await?;
+    while let Some(entry) = entries.next_entry().await? {
+        // A path with `..` can lead through a directory that is removed before this entry.
+        let path = to_canonical(&to_text(&entry.path()));
+        if entry.file_type().await?.is_dir() {
+            left.push(path);
+        } else {
+            allow_missing(remove_file(path).await)?;
+        }
+    }
+    Ok(left)
+}
+
+/// As in `std`, it is no error if another task has removed something first.
+fn allow_missing<T: Default>(result: io::Result<T>) -> io::Result<T> {
+    match result {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(T::default()),
+        result => result,
+    }
+}
+
+pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
+    if find_current().is_none() {
+        return tokio::fs::create_dir_all(path).await;
+    }
+    detach(create_ancestors(path.as_ref().to_owned())).await
+}
+
+async fn create_ancestors(path: PathBuf) -> io::Result<()> {
+    let ancestors: Vec<&Path> = path.ancestors().filter(|it| !it.as_os_str().is_empty()).collect();
+    for directory in ancestors.into_iter().rev() {
+        match create_dir(directory).await {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+                let is_directory = metadata(directory).await.is_ok_and(|found| found.is_dir());
+                // A file further up is reported by the next step, as `NotADirectory`.
+                if !is_directory && directory == path {
+                    return Err(error);
+                }
+            }
+            result => result?,
+        }
+    }
+    Ok(())
+}

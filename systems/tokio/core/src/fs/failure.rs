@@ -1,0 +1,66 @@
+//! Why a file operation fails, and the error that the program gets for it.
+
+use squall_files::FileError;
+use std::io::{Error, ErrorKind};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Failure {
+    Files(FileError),
+    /// The file was not opened for this.
+    BadHandle,
+    BadOffset,
+    Busy,
+    Invalid,
+}
+
+impl From<FileError> for Failure {
+    fn from(error: FileError) -> Self {
+        Self::Files(error)
+    }
+}
+
+impl Failure {
+    pub(crate) fn to_error(self, is_first_edition: bool) -> Error {
+        // A message can end up in a trace, so the first edition keeps its own.
+        if cfg!(unix)
+            && !is_first_edition
+            && let Some(number) = self.number()
+        {
+            return Error::from_raw_os_error(number);
+        }
+        match self {
+            Self::Files(FileError::Missing) => ErrorKind::NotFound.into(),
+            Self::Files(FileError::Exists) => ErrorKind::AlreadyExists.into(),
+            Self::Files(FileError::IsDirectory) => ErrorKind::IsADirectory.into(),
+            Self::Files(FileError::NoDirectory) => ErrorKind::NotADirectory.into(),
+            Self::Files(FileError::NotEmpty) => ErrorKind::DirectoryNotEmpty.into(),
+            Self::Files(FileError::BadName) => ErrorKind::InvalidFilename.into(),
+            Self::Files(FileError::TooLarge) => {
+                Error::new(ErrorKind::FileTooLarge, "a simulated file holds at most 64 MiB")
+            }
+            Self::Files(FileError::NoSpace) => ErrorKind::StorageFull.into(),
+            Self::Files(FileError::Io) => Error::other("input/output error"),
+            Self::BadHandle => Error::new(ErrorKind::PermissionDenied, "the file was not opened for this"),
+            Self::BadOffset => Error::new(ErrorKind::InvalidInput, "that is before the start of the file"),
+            Self::Busy => ErrorKind::ResourceBusy.into(),
+            Self::Invalid => ErrorKind::InvalidInput.into(),
+        }
+    }
+
+    /// Returns the `errno`, if every Unix has the same one.
+    fn number(self) -> Option<i32> {
+        match self {
+            Self::Files(FileError::Missing) => Some(2),
+            Self::Files(FileError::Io) => Some(5),
+            Self::BadHandle => Some(9),
+            Self::Busy => Some(16),
+            Self::Files(FileError::Exists) => Some(17),
+            Self::Files(FileError::NoDirectory) => Some(20),
+            Self::Files(FileError::IsDirectory) => Some(21),
+            Self::BadOffset | Self::Invalid => Some(22),
+            Self::Files(FileError::NoSpace) => Some(28),
+            // `TooLarge` is a limit of the simulation, which its message must say.
+            Self::Files(FileError::NotEmpty | FileError::BadName | FileError::TooLarge) => None,
+        }
+    }
+}

@@ -1,0 +1,291 @@
+//! A simulated file or directory that is open.
+//!
+//! As in Tokio, a write returns before it is made, and its error is that of the next write or flush. Every other call
+//! on the same `File`, a sync too, waits for the write but does not report that error.
+
+use super::Metadata;
+use super::failure::Failure;
+use crate::machine::Machine;
+use crate::machine::disk::{BackgroundWrite, Kind, Ticket};
+use serde_json::json;
+use squall_files::{Directory, Entry, FileError, Handle};
+use std::io::{self, Error, IoSlice, SeekFrom};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::task::{Context, Poll, ready};
+use tokio::io::ReadBuf;
+
+/// The most that Tokio reads or writes at once, by default.
+const BYTES_MAX: usize = 2 << 20;
+/// Linux's offsets have a sign.
+const OFFSET_MAX: u64 = i64::MAX as u64;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Access {
+    pub reads: bool,
+    pub writes: bool,
+    pub appends: bool,
+}
+
+/// The place in the file. Operations look at it when their turn comes.
+#[derive(Clone, Debug, Default)]
+struct Cursor {
+    /// Shared with the results of `try_clone`.
+    position: Arc<AtomicU64>,
+    /// The bytes that a read has passed but the program has not got, for example because it cancelled the read.
+    unread: Arc<AtomicU64>,
+}
+
+impl Cursor {
+    /// Steps back over the unread bytes, and returns the position.
+    fn settle(&self) -> u64 {
+        let position = self.position.load(Relaxed).saturating_sub(self.unread.swap(0, Relaxed));
+        self.position.store(position, Relaxed);
+        position
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct OpenFile {
+    machine: Machine,
+    entry: Entry,
+    /// The path by which it was opened, for the trace.
+    path: Arc<str>,
+    access: Access,
+    cursor: Cursor,
+    pub bytes_max: usize,
+    reading: Option<Ticket<Vec<u8>>>,
+    /// Whether `set_len` has made the result of `reading` obsolete.
+    is_resized: AtomicBool,
+    writing: Option<(Ticket<()>, Arc<BackgroundWrite>)>,
+    seeking: Option<Ticket<u64>>,
+}
+
+impl OpenFile {
+    pub fn new(machine: Machine, entry: Entry, path: &str, access: Access) -> Self {
+        Self {
+            machine,
+            entry,
+            path: path.into(),
+            access,
+            cursor: Cursor::default(),
+            bytes_max: BYTES_MAX,
+            reading: None,
+            is_resized: AtomicBool::new(false),
+            writing: None,
+            seeking: None,
+        }
+    }
+
+    /// Puts the last write before all operations that are yet to be asked for. Returns whether it was still racing.
+    fn order_write(&self) -> bool {
+        self.writing
+            .as_ref()
+            .is_some_and(|(_, write)| !write.is_awaited.swap(true, Relaxed))
+    }
+
+    fn find_writable(&self) -> Option<Handle> {
+        match &self.entry {
+            Entry::File(file) if self.access.writes => Some(file.clone()),
+            _ => None,
+        }
+    }
+
+    pub fn duplicate(&self) -> Self {
+        self.order_write();
+        let mut clone = Self::new(self.machine.clone(), self.entry.clone(), &self.path, self.access);
+        clone.cursor.position = Arc::clone(&self.cursor.position);
+        clone.bytes_max = self.bytes_max;
+        clone
+    }
+
+    pub fn sync(&self) -> Ticket<()> {
+        self.order_write();
+        let entry = self.entry.clone();
+        self.machine
+            .queue(Kind::Sync, |files| async move { Ok(files.sync(&entry).await?) })
+    }
+
+    pub fn set_len(&self, size: u64) -> Ticket<()> {
+        self.order_write();
+        self.is_resized.store(true, Relaxed);
+        let file = self.find_writable();
+        self.machine.submit(move |files| async move {
+            match file {
+                Some(file) if size <= OFFSET_MAX => Ok(files.resize(&file, size).await?),
+                _ => Err(Failure::Invalid),
+            }
+        })
+    }
+
+    pub fn measure(&self) -> Ticket<Metadata> {
+        self.order_write();
+        let entry = self.entry.clone();
+        self.machine
+            .submit(|files| async move { Ok(Metadata::measure(&files, &entry).await) })
+    }
+
+    pub fn poll_read(&mut self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        self.order_write();
+        self.seeking = None;
+        let is_first_edition = self.machine.has_first_edition_files();
+        if buffer.remaining() == 0 && !is_first_edition {
+            return Poll::Ready(Ok(()));
+        }
+        if self.is_resized.swap(false, Relaxed) {
+            self.reading = None;
+        }
+        let ticket = match self.reading.take() {
+            Some(ticket) => ticket,
+            None => self
+                .start_read(buffer.remaining())
+                .map_err(|failure| failure.to_error(is_first_edition))?,
+        };
+        let bytes = ready!(Pin::new(self.reading.insert(ticket)).poll(context));
+        self.reading = None;
+        let bytes = bytes?;
+        // After a cancellation, the buffer can be smaller than the one that started the read.
+        let mut len = bytes.len().min(buffer.remaining());
+        if is_first_edition {
+            len = shorten(&self.machine, &self.path, "partial-read", len);
+        }
+        buffer.put_slice(&bytes[..len]);
+        self.cursor.unread.fetch_sub(len as u64, Relaxed);
+        self.cursor.settle();
+        Poll::Ready(Ok(()))
+    }
+
+    fn start_read(&self, room: usize) -> Result<Ticket<Vec<u8>>, Failure> {
+        let file = match &self.entry {
+            Entry::Directory(_) => return Err(FileError::IsDirectory.into()),
+            Entry::File(_) if !self.access.reads => return Err(Failure::BadHandle),
+            Entry::File(file) => file.clone(),
+        };
+        let most = room.min(self.bytes_max) as u64;
+        let cursor = self.cursor.clone();
+        let machine = self.machine.clone();
+        let path = Arc::clone(&self.path);
+        // Reading and moving the cursor are one step, or two clones could get the same bytes.
+        Ok(self.machine.submit(move |files| async move {
+            let mut bytes = files.read(&file, cursor.settle(), most).await?;
+            if !machine.has_first_edition_files() {
+                bytes.truncate(shorten(&machine, &path, "partial-read", bytes.len()));
+            }
+            cursor.position.fetch_add(bytes.len() as u64, Relaxed);
+            cursor.unread.store(bytes.len() as u64, Relaxed);
+            Ok(bytes)
+        }))
+    }
+
+    pub fn is_write_vectored(&self) -> bool {
+        !self.machine.has_first_edition_files()
+    }
+
+    pub fn poll_write(&mut self, context: &mut Context<'_>, slices: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
+        ready!(self.poll_flush(context))?;
+        let slices_max = if self.is_write_vectored() { slices.len() } else { 1 };
+        let mut bytes = Vec::new();
+        for slice in slices.iter().filter(|slice| !slice.is_empty()).take(slices_max) {
+            let room = self.bytes_max - bytes.len();
+            bytes.extend_from_slice(&slice[..slice.len().min(room)]);
+        }
+        let len = shorten(&self.machine, &self.path, "partial-write", bytes.len());
+        bytes.truncate(len);
+        self.reading = None;
+        self.start_write(bytes);
+        Poll::Ready(Ok(len))
+    }
+
+    fn start_write(&mut self, bytes: Vec<u8>) {
+        let file = self.find_writable();
+        let appends = self.access.appends;
+        let cursor = self.cursor.clone();
+        let write = Arc::new(BackgroundWrite {
+            path: Arc::clone(&self.path),
+            is_awaited: AtomicBool::new(false),
+        });
+        let kind = Kind::Write(Arc::clone(&write));
+        let ticket = self.machine.queue(kind, move |files| async move {
+            let position = cursor.settle();
+            // Tokio makes no system call for this, so it cannot fail.
+            if bytes.is_empty() {
+                return Ok(());
+            }
+            let file = file.ok_or(Failure::BadHandle)?;
+            let end = files.write(&file, (!appends).then_some(position), bytes).await;
+            // A late write can outlive its `File`, and then has the last handle.
+            files.close(Entry::File(file)).await;
+            cursor.position.store(end?, Relaxed);
+            Ok(())
+        });
+        self.writing = Some((ticket, write));
+    }
+
+    pub fn poll_flush(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.order_write();
+        self.seeking = None;
+        let Some((ticket, _)) = &mut self.writing else {
+            return Poll::Ready(Ok(()));
+        };
+        let result = ready!(Pin::new(ticket).poll(context));
+        self.writing = None;
+        Poll::Ready(result)
+    }
+
+    pub fn start_seek(&mut self, to: SeekFrom) -> io::Result<()> {
+        if self.order_write() && !self.machine.has_first_edition_files() {
+            return Err(Error::other(
+                "other file operation is pending, call poll_complete before start_seek",
+            ));
+        }
+        let entry = self.entry.clone();
+        let cursor = self.cursor.clone();
+        self.reading = None;
+        self.seeking = Some(self.machine.submit(move |files| async move {
+            let position = cursor.settle();
+            let place = match to {
+                SeekFrom::Start(offset) => Some(offset),
+                SeekFrom::End(by) => files.measure(&entry).await.checked_add_signed(by),
+                SeekFrom::Current(by) => position.checked_add_signed(by),
+            };
+            let place = place.filter(|place| *place <= OFFSET_MAX).ok_or(Failure::BadOffset)?;
+            cursor.position.store(place, Relaxed);
+            Ok(place)
+        }));
+        Ok(())
+    }
+
+    pub fn poll_seek(&mut self, context: &mut Context<'_>) -> Poll<io::Result<u64>> {
+        self.order_write();
+        let Some(seeking) = &mut self.seeking else {
+            return Poll::Ready(Ok(self.cursor.position.load(Relaxed)));
+        };
+        let result = ready!(Pin::new(seeking).poll(context));
+        self.seeking = None;
+        Poll::Ready(result)
+    }
+}
+
+impl Drop for OpenFile {
+    /// The last handle of a removed file frees its space. Nothing waits for the last write.
+    fn drop(&mut self) {
+        let entry = std::mem::replace(&mut self.entry, Entry::Directory(Directory::ROOT));
+        drop(self.machine.queue(Kind::Close, |files| async move {
+            files.close(entry).await;
+            Ok(())
+        }));
+    }
+}
+
+/// Returns how many of `len` bytes a call handles.
+fn shorten(machine: &Machine, path: &str, kind: &'static str, len: usize) -> usize {
+    let state = &mut *machine.lock();
+    let kept = state.cuts.shorten(len);
+    if kept < len {
+        state
+            .notes
+            .push((kind, json!({ "file": path, "bytes": kept, "of": len })));
+    }
+    kept
+}
