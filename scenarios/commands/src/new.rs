@@ -1,7 +1,8 @@
-//! `squall new`: creates a scenario or, in `system`, a crate from a template.
+//! `squall new`: creates a scenario or, in `system` and `tokio`, a crate from a template.
 
 mod origin;
 mod system;
+mod tokio;
 mod workspace;
 
 use crate::error::Done;
@@ -35,6 +36,8 @@ enum NewCommand {
     },
     /// Write a crate with a small replicated store and its tests to the folder NAME, which must not exist
     System(system::SystemArgs),
+    /// Write or refresh a workspace that simulates an existing crate, with Tokio patched for all of its dependencies
+    Tokio(tokio::TokioArgs),
 }
 
 /// Returns the template, followed by a comment that describes every kind of fault.
@@ -53,6 +56,7 @@ pub(crate) fn new(args: &NewArgs, global: &Global) -> Done {
     match &args.what {
         NewCommand::Scenario { name } => write_scenario(name.as_deref(), global),
         NewCommand::System(args) => system::write_crate(args, global),
+        NewCommand::Tokio(args) => tokio::write_workspace(args, global),
     }
 }
 

@@ -28,6 +28,8 @@ mod kubernetes;
 mod leases;
 mod list;
 mod new_system;
+#[cfg(unix)]
+mod new_tokio;
 mod newcomer;
 #[cfg(feature = "queue")]
 mod queue;

@@ -11,7 +11,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Cargo's name for the default registry.
-const CRATES_IO: &str = "crates-io";
+pub(super) const CRATES_IO: &str = "crates-io";
 
 /// The default registry in Cargo's records.
 const CRATES_IO_SOURCES: [&str; 2] = [
@@ -34,6 +34,13 @@ pub(super) struct OriginArgs {
     /// Depend on this version of Squall's packages in a registry of your Cargo configuration, or in crates-io
     #[arg(long, value_name = "NAME")]
     registry: Option<String>,
+}
+
+impl OriginArgs {
+    /// Returns whether an option names a source.
+    pub(super) fn is_given(&self) -> bool {
+        self.path.is_some() || self.git.is_some() || self.registry.is_some()
+    }
 }
 
 /// A source of the package `squall`.

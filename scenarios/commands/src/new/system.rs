@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 const MANIFEST: &str = include_str!("../../template/manifest.toml");
 
 /// The profiles, which count only at the root of a workspace.
-const PROFILE: &str = include_str!("../../template/profile.toml");
+pub(super) const PROFILE: &str = include_str!("../../template/profile.toml");
 
 /// The other files, by their paths in the new crate.
 const FILES: [(&str, &str); 7] = [

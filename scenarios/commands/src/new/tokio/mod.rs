@@ -1,0 +1,189 @@
+//! `squall new tokio`: writes or refreshes a workspace in which an existing crate and all of its dependencies get the
+//! simulated Tokio. `docs/reference/tokio-patch.md` describes the result.
+//!
+//! It writes nothing outside that workspace, and never lets Cargo resolve the user's.
+
+mod cargo;
+mod changes;
+mod document;
+mod lock;
+mod manifest;
+mod patch;
+mod project;
+mod sources;
+mod tables;
+
+use super::origin::OriginArgs;
+use crate::error::{CliError, Done};
+use crate::terminal::options::Global;
+use crate::terminal::output;
+use changes::Changes;
+use clap::Args;
+use document::text;
+use lock::Lock;
+use manifest::Manifest;
+use project::{Project, relative_path};
+use serde::Serialize;
+use sources::Sources;
+use squall_base::file_error::FileError;
+use squall_base::{exit, shell};
+use std::path::PathBuf;
+use tables::Resolved;
+
+/// The folder for the files that have this machine's paths.
+const LOCAL: &str = ".squall";
+
+/// The files that are written once, and then belong to the user.
+const STARTERS: [(&str, &str); 3] = [
+    (".gitignore", include_str!("../../../template/tokio/gitignore")),
+    ("src/main.rs", include_str!("../../../template/tokio/src/main.rs")),
+    (
+        "tests/simulate.rs",
+        include_str!("../../../template/tokio/tests/simulate.rs"),
+    ),
+];
+
+/// Arguments of `squall new tokio`.
+#[derive(Args, Debug)]
+pub(super) struct TokioArgs {
+    /// The crate to simulate, or a simulation to refresh (default: the current folder)
+    #[arg(value_name = "CRATE_DIR")]
+    folder: Option<PathBuf>,
+    /// Write the workspace to this folder (default: `simulation` in the crate)
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    origin: OriginArgs,
+}
+
+/// The result of the command.
+#[derive(Serialize)]
+struct Written {
+    folder: String,
+    /// Whether the simulation was there before.
+    refreshed: bool,
+    /// The version of the real Tokio.
+    tokio: String,
+    /// The versions that differ from those of the user's lock file.
+    moved: Vec<String>,
+}
+
+/// Runs `squall new tokio`.
+pub(super) fn write_workspace(args: &TokioArgs, global: &Global) -> Done {
+    let project = Project::find(args)?;
+    let local = project.out.join(LOCAL);
+    let mut changes = Changes::default();
+    let existing = Manifest::read(&project.out)?;
+    let refreshed = existing.is_some();
+    let mut manifest = match existing {
+        Some(manifest) if manifest.record["crate"] == project.crate_path() => manifest,
+        Some(_) => {
+            let what = "it simulates another crate: choose another folder with --out DIR";
+            return Err(FileError::bad(&project.out, what).into());
+        }
+        None => write_starters(&project, &mut changes)?,
+    };
+
+    let origin = sources::choose_origin(&args.origin, &manifest.record["origin"], &local)?;
+    let production = Lock::read(&project.root)?;
+    let lock = choose_lock(&project, &production, &mut manifest)?;
+    output::notice(global, &"resolving the dependencies, which Cargo may have to download");
+    let sources = Sources::fetch(origin, &lock, &local)?;
+    let tokio = text(&sources.package("tokio")?["version"]);
+    manifest.record["origin"] = sources.portable_origin();
+    patch::write_packages(&sources, &local, &mut changes)?;
+    changes.write(&project.out.join("Cargo.lock"), &lock.format_without_tokio())?;
+
+    // The profile and the optional dependencies follow from the graph, so it takes two rounds.
+    let mut resolved = None;
+    for _ in 0..2 {
+        let tables = tables::derive(&project, &manifest.own, resolved.as_ref())?;
+        changes.write(&project.out.join("Cargo.toml"), &manifest.format(&tables))?;
+        resolved = Some(resolve(&project, tokio)?);
+    }
+    let written = Written {
+        folder: show_folder(&project),
+        refreshed,
+        tokio: tokio.to_owned(),
+        moved: production.list_moves(&Lock::read(&project.out)?),
+    };
+    changes.keep();
+    output::result(global, &written, || describe(&written))?;
+    Ok(exit::PASSED)
+}
+
+/// Begins a simulation in a folder that is new or empty.
+fn write_starters(project: &Project, changes: &mut Changes) -> Result<Manifest, CliError> {
+    if project.out.read_dir().is_ok_and(|mut files| files.next().is_some()) {
+        let what = "it has files, but no Cargo.toml that this command wrote: choose another folder with --out DIR";
+        return Err(FileError::bad(&project.out, what).into());
+    }
+    // If this process is killed while Cargo downloads, the manifest lets the next one finish the work.
+    let manifest = Manifest::new(project)?;
+    changes.write(
+        &project.out.join("Cargo.toml"),
+        &manifest.format(&serde_json::Value::Null),
+    )?;
+    let library = cargo::find_library(&project.package).map_or("", |library| text(&library["name"]));
+    let name = text(&project.package["name"]).to_lowercase();
+    let words: Vec<&str> = name.split(['-', '_']).filter(|word| !word.is_empty()).collect();
+    for (path, template) in STARTERS {
+        let content = template
+            .replace("my_crate", library)
+            .replace("my-service", &words.join("-"));
+        changes.write(&project.out.join(path), &content)?;
+    }
+    Ok(manifest)
+}
+
+/// Returns the versions to start from: the simulation's own, until the user's lock file changes.
+fn choose_lock(project: &Project, production: &Lock, manifest: &mut Manifest) -> Result<Lock, FileError> {
+    let previous = Lock::read(&project.out)?;
+    let Some(file) = document::read_text(&project.root.join("Cargo.lock"))? else {
+        return Ok(previous);
+    };
+    let checksum = manifest::checksum(&file);
+    if manifest.record["lock"] == checksum && previous.has("tokio") {
+        return Ok(previous);
+    }
+    manifest.record["lock"] = checksum.into();
+    Ok(production.completed_by(&previous))
+}
+
+/// Resolves the simulation, and checks that the patch for this version of Tokio is in effect.
+fn resolve(project: &Project, tokio: &str) -> Result<Resolved, CliError> {
+    let failure = format!(
+        "the simulation's dependencies do not resolve; for the patch, {}",
+        patch::remedy(tokio)
+    );
+    let metadata = cargo::resolve(&project.out, &failure)?;
+    patch::verify(&metadata, &project.out.join(LOCAL), tokio)?;
+    let lock = Lock::read(&project.out)?;
+    Ok(Resolved { metadata, lock })
+}
+
+fn show_folder(project: &Project) -> String {
+    match std::env::current_dir() {
+        Ok(current) if current == project.out => ".".to_owned(),
+        Ok(current) if project.out.starts_with(&current) => relative_path(&current, &project.out),
+        _ => project.out.display().to_string(),
+    }
+}
+
+fn describe(written: &Written) -> String {
+    let Written { folder, tokio, .. } = written;
+    let verb = if written.refreshed { "refreshed" } else { "wrote" };
+    let mut text = format!("{verb} the workspace `{folder}`, in which every crate gets the simulated Tokio {tokio}\n");
+    if !written.moved.is_empty() {
+        text += "these versions differ from those of your Cargo.lock, which is unchanged:\n";
+        text += &format!("  {}\n", written.moved.join("\n  "));
+    }
+    if !written.refreshed {
+        text += "comments in its tests/simulate.rs and src/main.rs say where your server goes\n";
+    }
+    text += "try:\n  ";
+    if folder != "." {
+        text += &format!("cd {} && ", shell::quote(folder));
+    }
+    text + "cargo test\n  cargo run --features cli -- sweep\n"
+}

@@ -1,0 +1,143 @@
+//! Tests of the workspace that `new tokio` writes. Cargo resolves it offline, and compiles nothing.
+
+use super::{Called, command, folder};
+use std::fs;
+use std::path::Path;
+
+fn new_tokio(folder: &Path, args: &[&str]) -> Called {
+    let mut command = command();
+    // Cargo needs its toolchain and the packages that it has downloaded.
+    for name in ["HOME", "CARGO_HOME", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN"] {
+        command.envs(std::env::var_os(name).map(|value| (name, value)));
+    }
+    command.env("CARGO_NET_OFFLINE", "true");
+    command.current_dir(folder).args(["new", "tokio"]).args(args);
+    command.output().unwrap().into()
+}
+
+#[track_caller]
+fn succeed(folder: &Path, args: &[&str]) -> String {
+    let called = new_tokio(folder, args);
+    assert_eq!(called.code, Some(0), "{}", called.err);
+    called.out
+}
+
+#[track_caller]
+fn refuse(folder: &Path, reason: &str) {
+    let called = new_tokio(folder, &[]);
+    let error = called.err.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(called.code != Some(0) && error.contains(reason), "{called:?}");
+}
+
+fn write_crate(folder: &Path, name: &str, rest: &str) {
+    fs::create_dir_all(folder.join("src")).unwrap();
+    fs::write(folder.join("src/lib.rs"), "").unwrap();
+    let manifest = format!("[package]\nname = '{name}'\nversion = '1.0.0'\nedition = '2024'\n{rest}\n");
+    fs::write(folder.join("Cargo.toml"), manifest).unwrap();
+}
+
+fn read(path: &Path) -> String {
+    fs::read_to_string(path).unwrap()
+}
+
+fn edit(path: &Path, old: &str, new: &str) {
+    assert!(read(path).contains(old), "{old}");
+    fs::write(path, read(path).replace(old, new)).unwrap();
+}
+
+#[test]
+fn a_member_passes_on_its_dependencies_and_patches() {
+    let root = folder("new-tokio it's \"odd\"");
+    let workspace = "\u{feff}[workspace]\r\nmembers = ['*']\r\n\
+        dependencies.aid = { package = 'helper', path = 'helper' }\r\n\
+        [patch.crates-io]\r\nfnv.path = 'fnv'\r\nunused.path = 'unused'\r\n";
+    fs::write(root.join("Cargo.toml"), workspace).unwrap();
+    for name in ["helper", "fnv", "unused"] {
+        write_crate(&root.join(name), name, "[features]\nmock = []");
+    }
+    let dependencies = "
+        [features]
+        default = ['bytes']
+        [dependencies]
+        aid.workspace = true
+        bytes = { version = '1', optional = true }
+        log = { version = '0.4', optional = true }
+        runtime = { package = 'tokio', version = '1', features = ['net'] }
+        [dev-dependencies]
+        aid = { workspace = true, features = ['mock'] }
+        [target.'cfg(target_family = \"unix\")'.dependencies]
+        fnv = '=1.0.0'";
+    write_crate(&root.join("app"), "app", dependencies);
+    refuse(&root, "name the folder of a member app");
+    assert!(succeed(&root, &["app"]).contains("cd app/simulation && cargo test"));
+    assert!(!root.join("Cargo.lock").exists());
+
+    let manifest = read(&root.join("app/simulation/Cargo.toml"));
+    for wanted in [
+        "[dependencies.aid]\nfeatures = [\"mock\"]\npackage = \"helper\"\npath = \"../../helper\"",
+        "[dependencies.bytes]",
+        "unix\\\")\".dependencies]\nfnv = ",
+        "[patch.crates-io.fnv]\npath = \"../../fnv\"",
+        "\nsquall-engine = ",
+    ] {
+        assert!(manifest.contains(wanted), "{wanted}\n{manifest}");
+    }
+    for unwanted in ["dependencies.log", "unused", "proptest", "\"/"] {
+        assert!(!manifest.contains(unwanted), "{unwanted}\n{manifest}");
+    }
+}
+
+#[test]
+fn a_refresh_keeps_locked_versions_and_the_users_edits() {
+    let app = folder("new-tokio-refresh");
+    write_crate(&app, "app", "[workspace]\n[dependencies]\ntokio = '1'\nitoa = '1'");
+    let lock = include_str!("../../../Cargo.lock").replace("\"tokio\"\nversion = \"1.", "\"tokio\"\nversion = \"1.9");
+    fs::write(app.join("Cargo.lock"), &lock).unwrap();
+    let out = succeed(&app, &[]);
+    assert!(out.contains("tokio 1.9") && out.matches(" -> ").count() == 1, "{out}");
+    assert_eq!(read(&app.join("Cargo.lock")), lock);
+
+    let simulation = app.join("simulation");
+    let manifest = simulation.join("Cargo.toml");
+    edit(&manifest, "[dependencies]\n", "[dependencies]\nitoa = '1.0'\n");
+    edit(&manifest, "\n", "\r\n");
+    edit(&app.join("Cargo.toml"), "itoa", "bytes = '1'\nitoa");
+    fs::write(simulation.join("tests/simulate.rs"), "// Mine.").unwrap();
+    fs::remove_dir_all(simulation.join(".squall")).unwrap();
+    succeed(&simulation, &[]);
+    assert!(read(&manifest).contains("itoa = '1.0'"));
+    assert_eq!(read(&simulation.join("tests/simulate.rs")), "// Mine.");
+
+    edit(&manifest, "[dependencies.bytes]", "[dependencies.bytes]\nfeatures = []");
+    refuse(&app, "its generated part was edited");
+}
+
+#[test]
+fn a_tokio_that_escapes_the_patch_is_refused_and_nothing_changes() {
+    let app = folder("new-tokio-escape");
+    write_crate(&app.join("fork"), "tokio", "");
+    let forked = "[workspace]\n[dependencies]\ntokio.path = 'fork'";
+    write_crate(&app, "app", forked);
+    refuse(&app, "the patch does not reach app");
+    assert!(!app.join("simulation").exists());
+
+    write_crate(&app, "app", "[workspace]");
+    succeed(&app, &[]);
+    let files = [app.join("simulation/Cargo.toml"), app.join("simulation/Cargo.lock")];
+    let before = files.each_ref().map(|path| read(path));
+    write_crate(&app, "app", forked);
+    refuse(&app, "the patch does not reach app");
+    assert_eq!(files.map(|path| read(&path)), before);
+}
+
+#[test]
+fn an_unfit_crate_or_folder_gets_a_remedy() {
+    let app = folder("new-tokio-unfit");
+    write_crate(&app, "app", "[workspace]\nmembers = ['*']\nexclude = ['src']");
+    refuse(&app, "must be a workspace of its own");
+    write_crate(&app, "app", "[workspace]");
+    write_crate(&app.join("simulation"), "mine", "");
+    refuse(&app, "choose another folder with --out");
+    fs::rename(app.join("src/lib.rs"), app.join("src/main.rs")).unwrap();
+    refuse(&app, "has no library");
+}
