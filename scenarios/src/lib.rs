@@ -153,6 +153,9 @@ pub fn main_with(
 ) -> std::process::ExitCode {
     let first = systems.into_iter().fold(None, |first, system| first.or(Some(system)));
     assert!(first.is_some(), "a program has at least one system");
+    for sandbox in run::list_sandboxes() {
+        sandbox.take_process();
+    }
     command::register(commands.into_iter().collect());
     squall_commands::main()
 }

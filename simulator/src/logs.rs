@@ -51,3 +51,32 @@ impl Listener {
         self.tracing.iter_mut().for_each(tracing::Listener::stop);
     }
 }
+
+/// Where a thread's records go. It lets another thread, which works for the same event, send its own there.
+#[doc(hidden)]
+pub struct Destination {
+    #[cfg(any(test, feature = "log"))]
+    log: Option<HeldLines>,
+    #[cfg(any(test, feature = "tracing"))]
+    tracing: tracing_core::Dispatch,
+}
+
+impl Destination {
+    /// Returns the calling thread's destination.
+    pub fn current() -> Self {
+        Self {
+            #[cfg(any(test, feature = "log"))]
+            log: log::find_current(),
+            #[cfg(any(test, feature = "tracing"))]
+            tracing: tracing_core::dispatcher::get_default(Clone::clone),
+        }
+    }
+
+    /// Sends the records of the calling thread here, for as long as it lives.
+    pub fn adopt(self) {
+        #[cfg(any(test, feature = "log"))]
+        log::CURRENT.set(self.log);
+        #[cfg(any(test, feature = "tracing"))]
+        tracing::GUARD.set(Some(tracing_core::dispatcher::set_default(&self.tracing)));
+    }
+}

@@ -75,6 +75,13 @@ impl Pulse {
             .store(event << EVENT_SHIFT | at | Stage::Handling as u64, Relaxed);
     }
 
+    /// Shows the reading of another pulse, whose thread makes a run for this one.
+    #[doc(hidden)]
+    pub fn show(&self, beat: Beat) {
+        self.begin_event(beat.event, beat.time, beat.at);
+        self.enter(beat.stage);
+    }
+
     /// Forgets the events of the previous run.
     pub fn reset(&self) {
         self.time.store(0, Relaxed);

@@ -11,6 +11,7 @@
 
 #[cfg(target_os = "linux")]
 use rustix::time::{ClockId, clock_gettime};
+use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -53,6 +54,12 @@ impl ThreadHandle {
     pub fn current() -> Self {
         let task = std::fs::read_link("/proc/thread-self").ok();
         Self(task.map(|task| Path::new("/proc").join(task)))
+    }
+
+    /// Returns a handle that stands for all threads of the process with this ID.
+    #[doc(hidden)]
+    pub fn of_process(process: u32) -> Self {
+        Self(Some(format!("/proc/{process}").into()))
     }
 
     /// Returns the number that the OS knows the thread by, if it tells.
@@ -155,12 +162,23 @@ impl ThreadStopwatch {
     }
 }
 
+thread_local! {
+    static DELEGATED: Cell<Duration> = const { Cell::new(Duration::ZERO) };
+}
+
+/// Counts CPU time as the calling thread's, because another thread or process has used it while this one waited.
+#[doc(hidden)]
+pub fn add_delegated_time(cpu: Duration) {
+    DELEGATED.set(DELEGATED.get() + cpu);
+}
+
 /// Returns this thread's CPU time.
 fn thread_cpu_time() -> Option<Duration> {
-    cfg_select! {
+    let own: Option<Duration> = cfg_select! {
         target_os = "linux" => clock_gettime(ClockId::ThreadCPUTime).try_into().ok(),
         _ => None,
-    }
+    };
+    Some(own? + DELEGATED.get())
 }
 
 /// Returns the CPU time of this process and its exited children.

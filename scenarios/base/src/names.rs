@@ -17,6 +17,13 @@ pub const MUST_NOT_HAPPEN: &str = "must-not-happen";
 /// The property that a node in another process or sandbox writes only what its protocol allows.
 pub const LINE_PROTOCOL: &str = "line-protocol";
 
+/// What stands in place of a property if the code under test has done something that cannot be simulated.
+pub const UNSUPPORTED: &str = "unsupported";
+
+/// The text field with which a host, such as that of Tokio, says in an event of its own how it has disturbed a process.
+/// A field `nanoseconds` may say for how long.
+pub const DISTURBANCE: &str = "disturbance";
+
 /// What the breach of a conformance check is called.
 pub const BEHAVIOUR_CHANGED: &str = "behaviour changed";
 

@@ -219,7 +219,7 @@ fn save_failure(found: &ExplorationFailure, subjects: &[Subject], out: &Path, gl
         Ok(failures::write_capsule(out, &found.failure.signature, &capsule)?)
     };
     // A run that does not end cannot be recorded.
-    let capsule = (found.failure.property != PROCESS)
+    let capsule = (found.failure.property != PROCESS && !found.failure.is_unsupported())
         .then(|| attempt(global, write))
         .flatten();
     let replay = match &capsule {

@@ -81,8 +81,11 @@ pub fn write_failure(
 ) -> Result<FailureArtifacts, FileError> {
     let path = folder_of(out, &group.failure.signature);
     files::create_folder(&path)?;
-    if group.failure.property == PROCESS || group.failure.kind == FailureKind::NonDeterminism {
-        // Rerunning would take down this process too, or tell of yet another run. So only a summary can be written.
+    if group.failure.property == PROCESS
+        || group.failure.is_unsupported()
+        || group.failure.kind == FailureKind::NonDeterminism
+    {
+        // Rerunning would take down this process too, show no finding, or tell of yet another run.
         let summary = summary_without_run(subject, group, seed);
         Draft::create(&path.join("summary.md"))?.write(|out| out.write_all(summary.as_bytes()))?;
         return Ok(FailureArtifacts {
@@ -278,6 +281,7 @@ fn summary_without_run(subject: &Subject, group: &Group, seed: u64) -> String {
         details = failure.details.trim_end().to_owned() + "\n",
         why = match failure.kind {
             FailureKind::NonDeterminism => "The run differs each time",
+            _ if failure.is_unsupported() => "The run cannot be simulated",
             _ => "The run hangs or ends its process",
         },
     )

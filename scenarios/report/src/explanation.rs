@@ -8,7 +8,8 @@ use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped, hanging, indented, wrapped};
 use squall_engine::capsule::Capsule;
 use squall_story::chronicle::Chronicle;
-use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Reported, Sentence};
+pub use squall_story::explain::render_sentences as sentences;
+use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Reported};
 use squall_story::timeline::seconds;
 use std::fmt::Write as _;
 use std::iter::once;
@@ -240,31 +241,6 @@ fn cut(text: &str, most: usize) -> String {
     let end = text.char_indices().nth(most.saturating_sub(2)).map_or(0, |(at, _)| at);
     let words = text[..end].rfind(' ').map_or(&text[..end], |space| &text[..space]);
     format!("{words} …")
-}
-
-/// Renders each sentence with its time, event number and location, wrapped as needed.
-pub fn sentences(sentences: &[Sentence], layout: Layout) -> String {
-    let widest = |text: &dyn Fn(&Sentence) -> String| sentences.iter().map(|one| text(one).len()).max().unwrap_or(0);
-    let (times, seqs) = (widest(&|one| seconds(one.t)), widest(&|one| one.seq.to_string()));
-    let places = widest(&|one| one.place.clone());
-    let indent = times + seqs + places + 9;
-    let mut text = String::new();
-    for one in sentences {
-        let room = layout.width.saturating_sub(indent).max(40);
-        let parts = one.split_parts();
-        let mut lines = wrapped(parts[0], room);
-        // The changes of state and each log record begin a line.
-        lines.extend(hanging(&parts[1..].join("\n"), room).lines().map(str::to_owned));
-        let _ = writeln!(
-            text,
-            "  {DIM}{:>times$}  #{:<seqs$}{DIM:#}  {:<places$}  {}",
-            seconds(one.t),
-            one.seq,
-            one.place,
-            lines.join(&format!("\n{:indent$}", ""))
-        );
-    }
-    text
 }
 
 /// Renders one line per event: the time, the event number, a cell in its node's column, and a description.

@@ -344,7 +344,12 @@ pub fn render_failure(seed: &str, scenario: &str, failure: &Failure, layout: Lay
     const INDENT: usize = 5;
     let what = failure.to_string();
     let (scenario, what) = (plain::line(scenario), plain::line(&what));
-    let head = format!("{BAD}FAIL{BAD:#} {seed}  {scenario}  {BAD}{what}{BAD:#}\n");
+    let word = if failure.is_unsupported() {
+        "UNSUPPORTED"
+    } else {
+        "FAIL"
+    };
+    let head = format!("{BAD}{word}{BAD:#} {seed}  {scenario}  {BAD}{what}{BAD:#}\n");
     let message = wrapped(
         &format!("{}: {}", failure.label(), failure.message),
         layout.width - INDENT,

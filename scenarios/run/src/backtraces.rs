@@ -7,6 +7,7 @@ use super::panics::file_and_text;
 use crate::verdict::Failure;
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::path::Path;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
@@ -29,7 +30,9 @@ static STYLE: LazyLock<Style> = LazyLock::new(|| match std::env::var_os("RUST_BA
 
 struct Captured {
     message: String,
-    backtrace: Arc<Backtrace>,
+    backtrace: Arc<dyn Display + Send + Sync>,
+    /// Whether it is the copy of one that another process has captured.
+    is_copy: bool,
 }
 
 static BY_PLACE: Mutex<BTreeMap<String, Vec<Captured>>> = Mutex::new(BTreeMap::new());
@@ -45,8 +48,28 @@ pub(super) fn capture(place: &str, message: &str) {
         captured.push(Captured {
             message: message.to_owned(),
             backtrace: Arc::new(Backtrace::force_capture()),
+            is_copy: false,
         });
     }
+}
+
+/// Returns the whole backtrace of a failure, if this process has captured it and is to pass it on to its parent. A
+/// forked process inherits the copies that its parent has, so symbols are looked up once for each place.
+pub fn find_new_backtrace(failure: &Failure) -> Option<String> {
+    file_and_text(&failure.signature, &failure.message)?;
+    let by_place = BY_PLACE.lock().unwrap_or_else(PoisonError::into_inner);
+    let first = by_place.get(failure.rule())?.first()?;
+    (!first.is_copy).then(|| first.backtrace.to_string())
+}
+
+/// Keeps what [`find_new_backtrace`] has returned in the process that made a run.
+pub fn add_backtrace(failure: &Failure, backtrace: String) {
+    let mut by_place = BY_PLACE.lock().unwrap_or_else(PoisonError::into_inner);
+    by_place.entry(failure.rule().to_owned()).or_default().push(Captured {
+        message: String::new(),
+        backtrace: Arc::new(backtrace),
+        is_copy: true,
+    });
 }
 
 /// Returns the backtrace of a failure as text, if it is a panic of this process and `RUST_BACKTRACE` asks for one. It
@@ -73,8 +96,8 @@ pub fn find_backtrace(failure: &Failure) -> Option<String> {
     ))
 }
 
-/// The crates of the standard library and of Squall, as they begin the name of a function.
-const OTHERS_CRATES: [&str; 9] = [
+/// The crates of the standard library, of Squall and of Tokio, as they begin the name of a function.
+const OTHERS_CRATES: [&str; 13] = [
     "std",
     "core",
     "alloc",
@@ -84,6 +107,10 @@ const OTHERS_CRATES: [&str; 9] = [
     "squall_base",
     "squall_engine",
     "squall_run",
+    "squall_libc",
+    "squall_tokio",
+    "squall_tokio_core",
+    "tokio",
 ];
 
 /// One frame of a backtrace: a line with a name, and maybe one with a file.
@@ -114,8 +141,12 @@ impl Frame<'_> {
             "scenarios/base/src",
             "scenarios/run/src",
             "scenarios/engine/src",
+            "systems/tokio/src",
+            "systems/tokio/core/src",
+            "systems/tokio/libc/src",
         ];
         is_std.iter().any(|part| file.contains(part))
+            || file.contains("/tokio-1.")
             || folders.iter().any(|folder| path.starts_with(root.join(folder)))
     }
 

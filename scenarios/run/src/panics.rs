@@ -5,12 +5,14 @@
 //! usual.
 
 pub use super::backtraces::find_backtrace;
+#[doc(hidden)]
+pub use super::backtraces::{add_backtrace, find_new_backtrace};
 
 use super::backtraces;
 use crate::verdict::{Failure, FailureKind};
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, Location, PanicHookInfo};
-use std::sync::Once;
+use std::sync::{Arc, Mutex, Once, PoisonError};
 
 /// The property that the code under test does not panic.
 pub const PANIC: &str = "panic";
@@ -25,6 +27,7 @@ const SIBLINGS: [&str; 8] = [
 thread_local! {
     static DEPTH: Cell<u32> = const { Cell::new(0) };
     static LAST: RefCell<Option<(String, String)>> = const { RefCell::new(None) };
+    static FIRST: RefCell<Option<FirstPanic>> = const { RefCell::new(None) };
 }
 
 /// Calls `code` and converts a panic into a [`Failure`] with the signature `panic/FILE:LINE`.
@@ -39,7 +42,8 @@ pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
     HOOK.call_once(|| {
         let printing = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
-            if DEPTH.get() == 0 {
+            let first = FIRST.try_with(|first| first.borrow().clone()).ok().flatten();
+            if DEPTH.get() == 0 && first.is_none() {
                 printing(info);
             } else {
                 let (message, place) = (
@@ -47,6 +51,10 @@ pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
                     info.location().map_or_else(|| "unknown".to_owned(), place),
                 );
                 backtraces::capture(&place, &message);
+                if let Some(FirstPanic(first)) = first {
+                    let mut first = first.lock().unwrap_or_else(PoisonError::into_inner);
+                    first.get_or_insert_with(|| Swallowed((message.clone(), place.clone())));
+                }
                 LAST.set(Some((message, place)));
             }
         }));
@@ -54,12 +62,43 @@ pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
     DEPTH.set(DEPTH.get() + 1);
     let result = std::panic::catch_unwind(AssertUnwindSafe(code));
     DEPTH.set(DEPTH.get() - 1);
-    result.map_err(|_payload| {
+    result.map_err(|payload| {
+        if let Ok(failure) = payload.downcast::<Failure>() {
+            return failure;
+        }
         let (message, place) = LAST
             .take()
             .unwrap_or_else(|| ("no message".to_owned(), "unknown".to_owned()));
         Box::new(failure_at(&place, &message))
     })
+}
+
+/// Ends a run from within one of its events: unwinds to [`caught`], which returns `failure`.
+#[doc(hidden)]
+pub fn raise(failure: Failure) -> ! {
+    std::panic::resume_unwind(Box::new(failure))
+}
+
+/// Keeps the first panic of some threads, even if they catch it. Later ones usually follow from it.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct FirstPanic(Arc<Mutex<Option<Swallowed>>>);
+
+impl FirstPanic {
+    /// Keeps the panics of the calling thread from now on, instead of printing them.
+    pub fn watch_this_thread(&self) {
+        FIRST.set(Some(self.clone()));
+    }
+
+    /// Returns the one that watches the calling thread. If there is none, the result never has a panic.
+    pub fn of_this_thread() -> Self {
+        FIRST.with_borrow(Clone::clone).unwrap_or_default()
+    }
+
+    /// Returns the first panic since the last call.
+    pub fn take(&self) -> Option<Swallowed> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).take()
+    }
 }
 
 /// A panic that the code under test has caught, as an asynchronous runtime does with those of its tasks.
@@ -70,6 +109,12 @@ impl Swallowed {
     /// Returns the latest panic of this thread that has not reached [`caught`], and forgets it.
     pub fn take() -> Option<Self> {
         LAST.take().map(Self)
+    }
+
+    /// Returns the panic's message, and its file and line.
+    #[doc(hidden)]
+    pub fn message_and_place(&self) -> &(String, String) {
+        &self.0
     }
 
     /// Calls `code`, and forgets the panics that it catches.

@@ -111,11 +111,18 @@ impl Failure {
         self.kind == FailureKind::Safety && names::is_conformance(&self.property)
     }
 
+    /// Returns whether the code under test did something that cannot be simulated, which is no fault of that code.
+    #[doc(hidden)]
+    pub fn is_unsupported(&self) -> bool {
+        self.kind == FailureKind::Inconclusive && self.property == names::UNSUPPORTED
+    }
+
     /// Returns what to call the failure, such as `safety violation` or `behaviour changed`.
     pub fn label(&self) -> &'static str {
         match self.is_conformance() {
             true => names::BEHAVIOUR_CHANGED,
             false if self.property == LINE_PROTOCOL => "protocol error",
+            false if self.is_unsupported() => "no verdict",
             false => self.kind.name(),
         }
     }

@@ -16,7 +16,7 @@ static LISTENERS: Mutex<usize> = Mutex::new(0);
 static NEXT: OnceLock<(Box<dyn Log>, LevelFilter)> = OnceLock::new();
 
 thread_local! {
-    static CURRENT: RefCell<Option<HeldLines>> = const { RefCell::new(None) };
+    pub(super) static CURRENT: RefCell<Option<HeldLines>> = const { RefCell::new(None) };
 }
 
 const NOT_INSTALLED: &str = "records of `log` go to the logger that this program has installed, and not into the \
@@ -90,7 +90,7 @@ impl Drop for Listener {
 struct Bridge;
 
 /// Returns a copy, because formatting a record may log again.
-fn find_current() -> Option<HeldLines> {
+pub(super) fn find_current() -> Option<HeldLines> {
     CURRENT.try_with(|current| current.borrow().clone()).ok()?
 }
 

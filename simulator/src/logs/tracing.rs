@@ -19,7 +19,7 @@ use tracing_core::{Event, Interest, Level, LevelFilter, Metadata, Subscriber, ca
 static SECOND: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(Bridge::default()));
 
 thread_local! {
-    static GUARD: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
+    pub(super) static GUARD: RefCell<Option<DefaultGuard>> = const { RefCell::new(None) };
 }
 
 pub(super) struct Listener {

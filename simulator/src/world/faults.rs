@@ -44,6 +44,16 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.apply_aimed(action, FaultAim::default())
     }
 
+    /// Like [`apply`](Self::apply), for a fault that the code under test has asked for. It is left out of
+    /// [`applied`](Self::applied), because in a replay the code asks for it again.
+    #[doc(hidden)]
+    pub fn apply_unrecorded(&mut self, action: FaultAction) -> Step {
+        let applied = self.kernel.applied.take();
+        let step = self.apply(action);
+        self.kernel.applied = applied;
+        step
+    }
+
     /// Aims the fault at `index` in the plan, as [`apply_aimed`](Self::apply_aimed) would.
     pub fn aim_planned(&mut self, index: usize, aim: FaultAim) {
         self.aims.insert(index, aim);

@@ -3,7 +3,7 @@
 //! No verdict depends on the unit: the checker only compares timestamps.
 
 /// The duration of one tick of a history's clock.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Clock {
     /// A logical tick: timestamps count events, or the unit is unknown.
     #[default]

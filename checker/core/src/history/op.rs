@@ -27,7 +27,7 @@ macro_rules! operations {
     ($($(#[doc = $about:literal])* $variant:ident $function:ident $name:literal
         ($($(#[doc = $meaning:literal])* $argument:ident),*) $($answer:ident)|+;)*) => {
         /// A client's request. `V` is [`Value`] on input and [`Atom`](super::Atom) inside a history.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
         pub enum Op<V> {
             $($(#[doc = $about])* $variant {
                 /// The object that the operation acts on. Each object is checked independently.
@@ -287,7 +287,7 @@ impl OpInfo {
 }
 
 /// The response to a request. `V` is [`Value`] on input and [`Atom`](super::Atom) inside a history.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Output<V> {
     /// A value, such as the result of a read, a removed element, a token or an offset.
     Value(V),

@@ -178,7 +178,7 @@ impl fmt::Display for Value<'_> {
 }
 
 /// An owned value, such as the initial value of a register.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum OwnedValue {
     /// No value.
     #[default]

@@ -9,7 +9,7 @@ use crate::terminal::watchdog::exit_now;
 use simulator::{EventLine, NodeId, TraceSink};
 use squall_base::plain;
 use squall_base::shell::quote_argument;
-use squall_engine::run::{Handler, list_handlers};
+use squall_engine::run::{Handler, find_sandbox, list_handlers};
 use squall_engine::scenario::Scenario;
 use squall_engine::watchdog;
 use std::sync::Arc;
@@ -35,6 +35,9 @@ impl Breakpoint {
     }
 
     pub(crate) fn sink(&self, scenario: &Scenario) -> Box<dyn TraceSink> {
+        if let Some(sandbox) = find_sandbox(scenario) {
+            sandbox.stay_in_process();
+        }
         Box::new(Sink {
             breakpoint: self.clone(),
             handlers: list_handlers(scenario),

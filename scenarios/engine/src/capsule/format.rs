@@ -106,7 +106,8 @@ impl Capsule {
         }
         let file: File = serde_json::from_str(text)?;
         let name = format!("{source}, in the text of `scenario`");
-        let scenario = scenario::parse(&name, &file.scenario, &[], &system::default().known)?;
+        let mut scenario = scenario::parse(&name, &file.scenario, &[], &system::default().known)?;
+        scenario.imply_first_editions(&file.scenario);
         closed(&scenario)?;
         fits(&file.run_plan, &scenario)?;
         Ok(Self {
@@ -139,7 +140,7 @@ impl Capsule {
             origin: self.origin.clone(),
             bug: self.bug.map(|bug| bug.id.to_owned()),
             outcome: self.outcome.clone(),
-            scenario: self.scenario.to_toml(),
+            scenario: self.scenario.to_capsule_toml(),
             run_plan: self.run_plan.clone(),
         };
         serde_json::to_string_pretty(&file).expect("a capsule is JSON: its keys are texts") + "\n"

@@ -11,7 +11,7 @@ macro_rules! check {
         #[test]
         fn $name() {
             let check = $crate::check::Check::new($system, env!("CARGO_MANIFEST_DIR"), $file);
-            if let Err(failure) = $crate::check_seeds!(check, $cases) {
+            if let Err(failure) = check.run_test(&|| $crate::check_seeds!(check, $cases)) {
                 panic!("{failure}");
             }
         }

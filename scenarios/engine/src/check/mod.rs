@@ -81,6 +81,8 @@ pub struct Check {
     stuck_after: Duration,
     /// Returns the story of a capsule's file. The engine cannot tell one itself.
     explain: Option<fn(&Path) -> String>,
+    /// Whether the system can be given to `squall::main`.
+    has_binary: bool,
     memory: Arc<Mutex<Memory>>,
 }
 
@@ -121,14 +123,21 @@ impl Check {
             // The test harness would hide what `eprintln!` prints in a test that passes.
             let _ = writeln!(std::io::stderr(), "warning: {}", warning.locate(file, &text, &[]));
         }
+        Self::of_scenario(file, scenario).keeping_in(Path::new(root).join("capsules"))
+    }
+
+    /// Like [`new`](Self::new), for a scenario that has no file.
+    #[doc(hidden)]
+    pub fn of_scenario(name: &str, scenario: Scenario) -> Self {
         if let Some(advice) = optimisation::take_advice() {
             let _ = std::io::stderr().write_all(advice.as_bytes());
         }
         Self {
-            name: file.to_owned(),
+            name: name.to_owned(),
             scenario: Arc::new(scenario),
             bug: None,
-            folder: Path::new(root).join("capsules"),
+            folder: "capsules".into(),
+            has_binary: true,
             stuck_after: read_limit(),
             explain: None,
             memory: Arc::new(Mutex::new(Memory {
@@ -192,6 +201,29 @@ impl Check {
         }
     }
 
+    /// Declares that the system exists only within its test, so that no failure advises a command.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_binary(mut self) -> Self {
+        self.has_binary = false;
+        self
+    }
+
+    /// Calls `test`, which is all that a `#[test]` does, in the system's sandbox if it has one.
+    #[doc(hidden)]
+    pub fn run_test(&self, test: &dyn Fn() -> Result<(), String>) -> Result<(), String> {
+        match crate::run::find_sandbox(&self.scenario) {
+            Some(sandbox) => sandbox.run_test(test),
+            None => test(),
+        }
+    }
+
+    /// Returns what the seeds so far have exercised.
+    #[doc(hidden)]
+    pub fn tally(&self) -> Tally {
+        self.memory().tally.clone()
+    }
+
     /// Replays the saved capsules of this scenario, all of which must pass.
     ///
     /// # Errors
@@ -221,7 +253,7 @@ impl Check {
                 Ok(Some(failure)) => (failure, self.tell_story(&path)),
                 Err(stuck) => (*stuck, String::new()),
             };
-            let (failure, replay) = (describe(&failure), advise_replay(&path));
+            let (failure, replay) = (describe(&failure), self.advise_replay(&path));
             return Err(format!("{failure}\n{story}kept from before; {replay}"));
         }
         Ok(())
@@ -290,6 +322,9 @@ impl Check {
     /// Shrinks a failing seed within the time limit and saves the capsule. Returns a summary with the replay command.
     pub fn keep(&self, seed: u64) -> String {
         if self.memory().stuck.contains(&seed) {
+            if !self.has_binary {
+                return "not kept: a run that does not end has no capsule".to_owned();
+            }
             let (name, bug) = (program::name(), self.bug.map(|bug| format!(" --bug {}", bug.id)));
             return format!(
                 "not kept: a run that does not end has no capsule\nreplay: {name} run {} --seed {seed:#018x}{}\n(for \
@@ -302,7 +337,15 @@ impl Check {
         if self.memory().unsteady.contains(&seed) {
             return "not kept: a capsule of runs that differ would not replay".to_owned();
         }
-        let not_kept = match self.run(seed).and_then(|report| self.repeat(report, 2)) {
+        let report = self.run(seed);
+        if let Ok(RunReport {
+            failure: Some(failure), ..
+        }) = &report
+            && failure.is_unsupported()
+        {
+            return "not kept: this is a limit of the simulation, and no finding".to_owned();
+        }
+        let not_kept = match report.and_then(|report| self.repeat(report, 2)) {
             Ok(None) => return self.save(seed).unwrap_or_else(|error| format!("not kept: {error}")),
             Ok(Some(difference)) => difference,
             Err(stuck) => *stuck,
@@ -333,8 +376,25 @@ impl Check {
             grouped(before.operations as u64),
             counted(after.operations as u64, "operation"),
             self.tell_story(&path),
-            advise_replay(&path)
+            self.advise_replay(&path)
         ))
+    }
+
+    /// Returns the command that replays a capsule. A test cannot know what the crate calls its binary, or if it has one.
+    fn advise_replay(&self, capsule: &Path) -> String {
+        if !self.has_binary {
+            return format!(
+                "capsule: {}\nThe next `cargo test` replays it first.",
+                capsule.display()
+            );
+        }
+        let name = program::name();
+        format!(
+            "replay: {name} replay {}\n(for `{name}`, use a binary of yours that passes this system to `squall::main`, such as \
+             `cargo run --` with the features that it needs; `explain` and `view` take the same file, and the next \
+             `cargo test` also replays it)",
+            capsule.display()
+        )
     }
 
     fn tell_story(&self, capsule: &Path) -> String {
@@ -450,15 +510,4 @@ fn describe(failure: &Failure) -> String {
         Some(backtrace) => format!("{}\n{backtrace}", text.trim_end()),
         None => text.trim_end().to_owned(),
     }
-}
-
-/// Returns the command that replays a capsule. A test cannot know what the crate calls its binary, or if it has one.
-fn advise_replay(capsule: &Path) -> String {
-    let name = program::name();
-    format!(
-        "replay: {name} replay {}\n(for `{name}`, use a binary of yours that passes this system to `squall::main`, such as \
-         `cargo run --` with the features that it needs; `explain` and `view` take the same file, and the next \
-         `cargo test` also replays it)",
-        capsule.display()
-    )
 }

@@ -250,7 +250,13 @@ impl SweepResult {
             verdict: match (report.interrupted, failures.is_empty()) {
                 (true, _) => "interrupted",
                 (false, true) => "pass",
-                (false, false) if failures.iter().all(FailureGroup::is_omission) => "incomplete",
+                (false, false)
+                    if failures
+                        .iter()
+                        .all(|group| group.is_omission() || group.failure.is_unsupported()) =>
+                {
+                    "incomplete"
+                }
                 (false, false) => "fail",
             },
             exit_code: if report.interrupted {

@@ -90,6 +90,10 @@ impl SweepResult {
                 let failed = grouped(self.total.failed);
                 format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed{sample}")
             }
+            "incomplete" if self.failures.iter().any(|group| group.failure.is_unsupported()) => {
+                let stopped = grouped(self.total.failed);
+                format!("{BAD}UNSUPPORTED{BAD:#} {stopped} of {runs} did what cannot be simulated; there is no verdict")
+            }
             "incomplete" if !self.failures.is_empty() => {
                 let omitted: Vec<&str> = self.failures.iter().map(|group| group.failure.rule()).collect();
                 format!(

@@ -46,6 +46,9 @@ pub fn why_not<S: System>(
     let waits = |client| Some((client, world.client(client).client()?.describe_request()?));
     let unserved = || {
         let (client, operation) = world.clients().find_map(waits)?;
+        if let Some(error) = world.client(client).find_lasting_error() {
+            return Some(("not-served", format!("{client}'s calls keep failing with \"{error}\"")));
+        }
         let sentence = match world.client(client).client()?.recorded().last() {
             // Only a client that sends each request once records a refusal during recovery.
             Some(last) if last.is_refused() && last.call >= faults_end => {

@@ -9,7 +9,7 @@ use simulator::{Duration, SkipReason};
 use std::fmt;
 
 /// A fault or a command that did not happen as the scenario has it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 #[non_exhaustive]
 pub struct Deviation {
     /// The dotted path of its section, such as `fault.1` or `operator.0`.

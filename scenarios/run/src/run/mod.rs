@@ -9,7 +9,7 @@
 //   history.
 // - `fork` is a paused run that can continue in many ways, and `branch` makes a run leave its seed at given moments.
 // - `cues` times faults by any system's messages and roles, and `pace` measures a system for a swarm.
-// - `activity` counts what a run has exercised.
+// - `activity` counts what a run has exercised, and `hosted` serves the hooks of `system::hosting`.
 // - `growth`, `refusals`, `steady` and `spinning` check bounded logs, final refusals, service and commands without
 //   faults, and runaway timers.
 // - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
@@ -26,6 +26,7 @@ mod fork;
 mod growth;
 mod handlers;
 mod heap;
+mod hosted;
 mod judgement;
 mod node_report;
 mod own_history;
@@ -47,9 +48,9 @@ pub use fork::Fork;
 #[doc(hidden)]
 pub use handlers::{Handler, list_handlers};
 pub use report::RunReport;
-#[doc(hidden)]
-pub use runner::list_leaks;
 pub use runner::{find_own_workload, register, runs_by_default};
+#[doc(hidden)]
+pub use runner::{find_sandbox, list_leaks, list_sandboxes};
 #[doc(hidden)]
 pub use screening::{Conformance, screen};
 pub use steady::gaps::find_steady_warnings;

@@ -8,12 +8,18 @@ use crate::setup;
 use crate::system::{Cluster, Survivors, System};
 use crate::verdict::Failure;
 use crate::workloads::WorldOf;
-use simulator::{NodeId, Step, StepKind, Target, Time};
+use simulator::{NodeId, Process, Step, StepKind, Target, Time};
 use std::collections::BTreeSet;
 
 impl<S: System> Run<'_, S> {
     pub(super) fn drive(&mut self, branches: &[Branch]) -> Checked {
         self.observe_all()?;
+        // The constant spares other systems the compilation of this branch.
+        if S::Process::POLLS_TIMER
+            && let Some(script) = self.system.test_script(self.world.node_config(NodeId(0)))
+        {
+            return self.follow_script(&*script);
+        }
         branches.iter().try_for_each(|branch| self.take(branch))?;
         self.resume()
     }

@@ -11,12 +11,13 @@ use super::steady::gaps::{self, Gap};
 use super::{Checked, Run, RunInputs, RunOptions, RunReport, Steering, execute, prepared};
 use crate::scenario::Scenario;
 use crate::system::binding::Origin;
+use crate::system::hosting::Sandbox;
 use crate::system::own_workload::OwnWorkload;
 use crate::system::{self, Info, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::watchdog::Shift;
-use simulator::ConfigError;
 use simulator::pulse::Stage;
+use simulator::{ConfigError, Process};
 use std::sync::{Arc, PoisonError, RwLock};
 
 /// Runs a system.
@@ -51,6 +52,8 @@ pub(super) trait Runner: Send + Sync {
     fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>>;
 
     fn list_leaks(&self) -> Option<&'static str>;
+
+    fn sandbox(&self) -> Option<&'static dyn Sandbox>;
 }
 
 struct SystemRunner<S: System>(&'static S);
@@ -62,7 +65,13 @@ impl<S: System> Runner for SystemRunner<S> {
         options: RunOptions,
         steering: Steering<'_>,
     ) -> Result<RunReport, ConfigError> {
-        let _shift = begin_shift(&given);
+        let shift = begin_shift(&given);
+        // The constant spares other systems the compilation of this branch.
+        if S::Process::POLLS_TIMER
+            && let Some(sandbox) = self.0.sandbox()
+        {
+            return super::hosted::execute_in(sandbox, &shift, self.0, &given, options, steering);
+        }
         execute(self.0, &given, options, steering)
     }
 
@@ -72,6 +81,10 @@ impl<S: System> Runner for SystemRunner<S> {
         options: RunOptions,
         branches: (&[Branch], &[Branch]),
     ) -> Option<Vec<RunReport>> {
+        // Such nodes cannot be copied, and must not even boot outside their sandbox.
+        if self.0.sandbox().is_some() {
+            return None;
+        }
         let _shift = begin_shift(&given);
         on_copies(self.0, &given, options, branches)
     }
@@ -105,6 +118,21 @@ impl<S: System> Runner for SystemRunner<S> {
     fn list_leaks(&self) -> Option<&'static str> {
         self.0.list_leaks()
     }
+
+    fn sandbox(&self) -> Option<&'static dyn Sandbox> {
+        self.0.sandbox()
+    }
+}
+
+/// Returns the sandbox of the scenario's system, if it has one.
+pub fn find_sandbox(scenario: &Scenario) -> Option<&'static dyn Sandbox> {
+    find_runner(scenario)?.sandbox()
+}
+
+/// Returns the sandboxes of all registered systems.
+pub fn list_sandboxes() -> Vec<&'static dyn Sandbox> {
+    let runners = RUNNERS.read().unwrap_or_else(PoisonError::into_inner);
+    runners.iter().filter_map(|(_, runner)| runner.sandbox()).collect()
 }
 
 /// Calls [`System::list_leaks`] of the scenario's system.

@@ -25,7 +25,7 @@ pub struct Sighting {
 /// How far the nodes disagree. It is deliberately coarse: if most runs reach something new, novelty guides nothing.
 ///
 /// A *rival* is a node whose last entry the newest leader does not have.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub struct ClusterShape {
     leaders: u8,
     rivals: u8,

@@ -18,6 +18,8 @@ pub mod binding;
 mod bug;
 mod cluster;
 mod footprint;
+#[doc(hidden)]
+pub mod hosting;
 mod info;
 #[doc(hidden)]
 pub mod own_client;
@@ -98,6 +100,19 @@ pub trait System: Sized + Send + Sync + 'static {
     #[doc(hidden)]
     fn own_client(&self, nodes: &[ConfigOf<Self>], id: ClientId) -> Option<Box<dyn own_client::OwnClient<Self>>> {
         let _ = (nodes, id);
+        None
+    }
+
+    /// Returns where the system's runs are made, if not on the caller's thread.
+    #[doc(hidden)]
+    fn sandbox(&self) -> Option<&'static dyn hosting::Sandbox> {
+        None
+    }
+
+    /// Returns the test that directs the run in which a node boots with `config`, if one does.
+    #[doc(hidden)]
+    fn test_script(&self, config: &<Self::Process as Process>::Config) -> Option<Arc<dyn hosting::TestScript>> {
+        let _ = config;
         None
     }
 

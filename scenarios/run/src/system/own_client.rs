@@ -40,6 +40,9 @@ pub trait OwnClient<S: System>: Debug + Send + Sync + UnwindSafe + RefUnwindSafe
 
     /// Returns how the attempt has ended, once. It must not end at the instant at which it began.
     fn take_outcome(&mut self, now: Time) -> Option<Outcome>;
+
+    /// Returns the error with which the latest attempts have ended, if several in a row have failed.
+    fn find_lasting_error(&self) -> Option<String>;
 }
 
 /// How an attempt has ended.

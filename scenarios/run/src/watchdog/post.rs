@@ -33,6 +33,8 @@ struct State {
     remote: Option<Position>,
     /// The processor time that this other process has used in all.
     remote_cpu: Duration,
+    /// The thread or process that makes the run while this thread waits.
+    delegate: Option<ThreadHandle>,
     /// The beat at the last look. Each new run clears it, since two runs may well be seen at equal beats.
     seen: Option<Beat>,
     /// Runs from the second look that finds the same beat.
@@ -74,7 +76,7 @@ impl Post {
         let state = lock(&self.state);
         match state.remote {
             Some(_) => Some(state.remote_cpu),
-            None => self.thread.cpu(),
+            None => state.delegate.as_ref().unwrap_or(&self.thread).cpu(),
         }
     }
 
@@ -88,7 +90,10 @@ impl Post {
         let stands = |beat: Beat, seen| seen == Some(beat) && beat.stage != Stage::Concluding;
         let mut still = Duration::ZERO;
         if stands(self.pulse.read(), state.seen) {
-            still = state.meter.get_or_insert_default().sample(&self.thread);
+            let State { meter, delegate, .. } = &mut *state;
+            still = meter
+                .get_or_insert_default()
+                .sample(delegate.as_ref().unwrap_or(&self.thread));
         }
         // Read again: this thread may have waited for a processor while the run went on and used its time well.
         let beat = self.pulse.read();
@@ -116,6 +121,13 @@ impl Shift {
         lock(&self.0.state).remote = Some(position);
     }
 
+    /// Shows how far `delegate` has come, which makes the run while this thread waits. The watchdog measures its time.
+    #[doc(hidden)]
+    pub fn follow(&self, delegate: &ThreadHandle, beat: Beat) {
+        lock(&self.0.state).delegate = Some(delegate.clone());
+        self.0.pulse.show(beat);
+    }
+
     /// Shows how much processor time that process has used in all, so that a time limit spares it if it was starved.
     pub fn mirror_cpu(&self, cpu: Duration) {
         lock(&self.0.state).remote_cpu = cpu;
@@ -127,6 +139,7 @@ impl Drop for Shift {
         self.0.pulse.enter(Stage::Concluding);
         let mut state = lock(&self.0.state);
         (state.run, state.remote) = (None, None);
+        state.delegate = None;
     }
 }
 

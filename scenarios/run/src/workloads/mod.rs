@@ -273,6 +273,11 @@ impl<S: System> Actor<S> {
         Self::new(system, part)
     }
 
+    /// See [`OwnClient::find_lasting_error`].
+    pub(crate) fn find_lasting_error(&self) -> Option<String> {
+        self.own.as_ref()?.client.find_lasting_error()
+    }
+
     /// Returns the client, if this actor is one.
     pub fn client(&self) -> Option<&Client> {
         match &self.part {

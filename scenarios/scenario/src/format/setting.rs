@@ -30,6 +30,7 @@ pub struct Setting {
     cluster_wide: bool,
     is_fixed: bool,
     is_late: bool,
+    is_edition: bool,
     /// The name of the value in `--NAME VALUE`, if the setting has an option of its own.
     option: Option<&'static str>,
 }
@@ -91,6 +92,7 @@ impl Setting {
             cluster_wide: false,
             is_fixed: false,
             is_late: false,
+            is_edition: false,
             option: None,
         }
     }
@@ -126,6 +128,16 @@ impl Setting {
             (min as u64, max as u64),
             about,
         )
+    }
+
+    /// Declares a count from 1 to `newest` that says by which rules a host simulates. A scenario that does not name it
+    /// gets the newest. A capsule always names it, so one that does not is older than the setting, and gets the first.
+    #[doc(hidden)]
+    pub const fn edition(name: &'static str, newest: u32, about: &'static str) -> Self {
+        Self {
+            is_edition: true,
+            ..Self::count(name, newest, (1, newest), about).fixed().added_later()
+        }
     }
 
     /// Declares a size in bytes, with inclusive bounds.
@@ -457,6 +469,28 @@ impl Scenario {
     /// changes, so a seed of the same text stays the same run. It is 1 without `[swarm]`, and once a seed has drawn.
     pub fn swarm_edition(&self) -> u32 {
         self.settings.swarm_edition
+    }
+
+    /// Like [`to_toml`](Self::to_toml), with every [edition](Setting::edition) named.
+    #[doc(hidden)]
+    pub fn to_capsule_toml(&self) -> String {
+        let mut heading = "\n[system]\n".to_owned();
+        for (_, setting, value) in self.settings.each(&self.known) {
+            if setting.is_edition && setting.is_implied(value) {
+                heading += &format!("{} = {}\n", setting.name, setting.written(value));
+            }
+        }
+        self.to_toml().replacen("\n[system]\n", &heading, 1)
+    }
+
+    /// Sets each [edition](Setting::edition) that the `text` of a capsule's scenario does not name to the first.
+    #[doc(hidden)]
+    pub fn imply_first_editions(&mut self, text: &str) {
+        for setting in self.known.settings {
+            if setting.is_edition && !text.contains(setting.name) {
+                self.set(setting, SettingValue::Number(1));
+            }
+        }
     }
 
     /// Returns the value of a setting, or its default if the system does not declare it.

@@ -14,6 +14,7 @@
 mod changes;
 mod clues;
 mod columns;
+mod disturbances;
 mod elections;
 mod evidence;
 mod folded;
@@ -27,6 +28,7 @@ mod phrases;
 mod progress;
 mod reads;
 mod remarks;
+mod render;
 mod reported;
 mod sentences;
 mod standstill;
@@ -43,6 +45,8 @@ pub use columns::{Columns, Line};
 pub use folded::fold_repeats;
 pub use length::LINES;
 pub use phrases::span;
+#[doc(hidden)]
+pub use render::render_sentences;
 pub use reported::{Reported, ReportedEvent, ReportedStep, collect_reported};
 pub use sentences::Sentence;
 pub use table::IngredientColumn;

@@ -6,7 +6,7 @@
 use super::length::Weight;
 use super::past::Past;
 use super::steps::listed;
-use super::{Row, Scene, clues, evidence, ingredients, own_clues, standstill, trails};
+use super::{Row, Scene, clues, disturbances, evidence, ingredients, own_clues, standstill, trails};
 use crate::chronicle::Event;
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{RefusalRole, TracedOperation};
@@ -162,6 +162,7 @@ pub(crate) fn select(scene: &Scene<'_>, focus: Row) -> Narrative {
         Weight::Context,
         cast.iter().flat_map(|node| foundations(scene, *node, focus)),
     );
+    disturbances::select(past, &mut told);
     let found = clues::find(past, &named, &cast);
     told.add(past, Weight::Clue, found.events);
     told.remarks.extend(found.remarks);

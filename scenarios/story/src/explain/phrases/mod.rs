@@ -346,6 +346,9 @@ pub(crate) fn members(members: &ActiveMembers) -> String {
 
 /// Describes an event that has no meaning here by its name and its fields.
 fn report(name: &str, fields: Map<String, Value>) -> String {
+    if let Some(Value::String(words)) = fields.get(squall_base::names::DISTURBANCE) {
+        return words.clone();
+    }
     // That is how the trace keeps a value that is no struct.
     let bare = fields.get("value").filter(|_| fields.len() == 1).cloned();
     match values::describe_parts(&bare.unwrap_or(Value::Object(fields)), TEXT_MAX / 2) {
