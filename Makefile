@@ -15,7 +15,7 @@ demo: ## from a fresh clone: check two seeds of every built-in scenario, then fi
 	cargo run --profile demo -- sweep --seeds 0..2 --verify-determinism off
 	@tools/demo "$${CARGO_TARGET_DIR:-target}/demo/squall"
 
-NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude kv-server --exclude kv-server-simulated --exclude notes
+NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude squall-libc --exclude kv-server --exclude kv-server-simulated --exclude notes
 WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
 CARGO_TEST = INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" cargo test --no-fail-fast
 TEST = $(CARGO_TEST) $(WITH_TOKIO) $(NO_TOKIO)

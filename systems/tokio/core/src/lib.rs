@@ -4,6 +4,7 @@
 //! `tokio`, so that every dependency gets it. That is why it knows the simulator but not the engine, whose dependencies
 //! lead back to Tokio.
 
+pub use task::spawn;
 pub use tokio::*;
 
 pub mod fs;

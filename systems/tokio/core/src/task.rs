@@ -1,17 +1,73 @@
-//! Tokio's tasks.
+//! Tokio's tasks. In a simulation the seed can delay them, and interrupt them at any of Tokio's operations.
 
 pub use tokio::task::*;
 
-/// [Tokio's `spawn_blocking`](tokio::task::spawn_blocking). A simulation has no threads, so there `work` runs as an
-/// ordinary task, takes no time, and must not wait for other tasks.
+use crate::machine::find_current;
+use crate::machine::late_tasks::{Delayable, TaskName};
+use std::panic::Location;
+use std::time::Duration;
+
+/// The least time that it takes to hand work to another thread, and to get its result.
+const HANDOVER: Duration = Duration::from_micros(10);
+
+/// [Tokio's `spawn`](tokio::task::spawn).
 #[track_caller]
+pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
+where
+    F: Future + Send + 'static,
+    F::Output: Send + 'static,
+{
+    tokio::task::spawn(Delayable::new(future, TaskName::SpawnedAt(Location::caller())))
+}
+
+/// [Tokio's `spawn_local`](tokio::task::spawn_local).
+#[track_caller]
+pub fn spawn_local<F>(future: F) -> JoinHandle<F::Output>
+where
+    F: Future + 'static,
+    F::Output: 'static,
+{
+    tokio::task::spawn_local(Delayable::new(future, TaskName::SpawnedAt(Location::caller())))
+}
+
+/// [Tokio's `spawn_blocking`](tokio::task::spawn_blocking). In a simulation, only one thread runs at a time.
+#[track_caller]
+#[expect(clippy::disallowed_methods, reason = "the sleeps are simulated")]
 pub fn spawn_blocking<F, R>(work: F) -> JoinHandle<R>
 where
     F: FnOnce() -> R + Send + 'static,
     R: Send + 'static,
 {
-    match crate::machine::find_current() {
-        Some(_) => spawn(async move { work() }),
+    match find_current() {
         None => tokio::task::spawn_blocking(work),
+        // A thread may be late whenever it wakes. So one piece of work can overtake another, and so can its result.
+        Some(machine) if machine.sees_waits() => tokio::task::spawn_blocking(|| {
+            std::thread::sleep(HANDOVER);
+            let result = work();
+            std::thread::sleep(HANDOVER);
+            result
+        }),
+        Some(_) => spawn(async move { work() }),
     }
+}
+
+/// [Tokio's `block_in_place`](tokio::task::block_in_place). In a simulation the other tasks wait for `work`.
+#[cfg(feature = "rt-multi-thread")]
+#[track_caller]
+pub fn block_in_place<F: FnOnce() -> R, R>(work: F) -> R {
+    use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+    if find_current().is_none() {
+        return tokio::task::block_in_place(work);
+    }
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
+        let message = panic.downcast_ref::<String>().map(String::as_str);
+        let message = message.or(panic.downcast_ref::<&str>().copied());
+        // Tokio refuses `block_on` and `blocking_send` on this thread, but would allow them in production.
+        if message.is_some_and(|message| message.contains("from within a runtime")) {
+            let advice =
+                "a simulated runtime has one thread, so that work cannot wait for a task. Use `spawn_blocking`";
+            crate::machine::refuse_call("block_in_place", advice);
+        }
+        resume_unwind(panic)
+    })
 }

@@ -1,15 +1,23 @@
-//! Tokio's timers. These functions also tell the simulator the deadline, so that it can skip straight to it.
+//! Tokio's timers. Where the simulator cannot see how long a runtime waits, these functions tell it their deadlines.
 
 pub use tokio::time::*;
 
-use crate::machine::with_current;
+use crate::machine::{Machine, with_current};
+
+fn is_wanted() -> bool {
+    with_current(Machine::sees_waits) == Some(false)
+}
 
 fn announce(deadline: Instant, period: Option<Duration>) {
-    with_current(|machine| machine.lock().clock.announce(deadline, period));
+    if is_wanted() {
+        with_current(|machine| machine.lock().clock.announce(deadline, period));
+    }
 }
 
 fn announce_after(duration: Duration) {
-    if let Some(deadline) = with_current(|_| Instant::now().checked_add(duration)).flatten() {
+    if is_wanted()
+        && let Some(deadline) = Instant::now().checked_add(duration)
+    {
         announce(deadline, None);
     }
 }

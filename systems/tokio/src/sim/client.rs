@@ -3,6 +3,7 @@
 use super::host::{Host, Report};
 use super::node::format_error;
 use super::runtime::{Owner, Runtime};
+use super::script::Script;
 use super::stalls::Stalls;
 use super::system::{Run, Simulated};
 use crate::machine::packet::Packet;
@@ -10,6 +11,7 @@ use crate::machine::{Machine, Port};
 use send_wrapper::SendWrapper;
 use serde_json::{Value, json};
 use simulator::{ClientId, Endpoint, Topic};
+use squall_base::names::DISTURBANCE;
 use squall_engine::prelude::*;
 use squall_engine::system::own_client::{Outcome, OwnClient, OwnContext};
 use std::any::Any;
@@ -40,7 +42,23 @@ pub(crate) struct Client {
 struct Started {
     runtime: Runtime,
     idle: Idle,
+    errors: Rc<RefCell<Errors>>,
     call: Option<Call>,
+}
+
+/// The attempts in a row that have ended in an error, up to the latest.
+#[derive(Default)]
+struct Errors {
+    count: u64,
+    latest: String,
+}
+
+impl Errors {
+    fn add(&mut self, kind: &'static str, error: &dyn std::error::Error, host: &Host) {
+        self.count += 1;
+        self.latest = format_error(error);
+        host.trace(kind, json!({ "error": self.latest }));
+    }
 }
 
 struct Call {
@@ -60,16 +78,38 @@ impl Client {
         }
     }
 
+    /// Returns the runtime, which starts if it has not yet.
+    fn start(&mut self, ctx: &mut Ctx<'_>) -> &mut Started {
+        self.started.get_or_insert_with(|| {
+            let seed = ctx.stream().on(Topic::Process, Stream::next_u64);
+            let random = Stream::new(seed, "tokio-client", self.id.0.into());
+            AssertUnwindSafe(SendWrapper::new(Started {
+                runtime: self.run.start(self.id.into(), ctx.now().0, random),
+                idle: Idle::default(),
+                errors: Rc::default(),
+                call: None,
+            }))
+        })
+    }
+
+    /// Returns the test whose client this is, until it has started.
+    fn find_waiting_script(&self) -> Option<&Arc<Script>> {
+        self.run.script.as_ref().filter(|_| self.started.is_none())
+    }
+
     fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
+        if let Some(script) = self.find_waiting_script() {
+            let program = Arc::clone(script).run_client(self.id);
+            drop(self.start(ctx).runtime.spawn(program));
+        }
         if let Some(started) = &mut self.started {
-            started.runtime.run(
-                ctx.now().0,
-                packet,
-                &mut ClientPort {
-                    ctx,
-                    stalls: &mut self.stalls,
-                },
-            );
+            let now = ctx.now().0;
+            let mut port = ClientPort {
+                ctx,
+                stalls: &mut self.stalls,
+            };
+            let packet = self.run.admit(packet, self.id.into(), &mut port);
+            started.runtime.run(now, packet, &mut port);
             if let Some(panic) = started.runtime.panic.take() {
                 panic.resume();
             }
@@ -81,15 +121,14 @@ impl OwnClient<Simulated> for Client {
     fn call(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration, ctx: &mut Ctx<'_>) {
         self.stalls.begin_call(ctx.now(), stall);
         let (run, me, began) = (Arc::clone(&self.run), self.id.into(), ctx.now());
-        let started = self.started.get_or_insert_with(|| {
-            let seed = ctx.stream().on(Topic::Process, Stream::next_u64);
-            let runtime = run.start(me, began.0, Stream::new(seed, "tokio-client", self.id.0.into()));
-            let (idle, call) = Default::default();
-            AssertUnwindSafe(SendWrapper::new(Started { runtime, idle, call }))
-        });
+        let started = self.start(ctx);
         let earlier = started.call.take().map(|call| call.task);
         if let Some(task) = earlier.as_ref().filter(|task| !task.is_finished()) {
-            ctx.trace("call-cancelled", || json!({}));
+            ctx.trace(
+                "call-cancelled",
+                || json!({ DISTURBANCE: "cancels its unfinished call" }),
+            );
+            started.errors.take();
             task.abort();
         }
         let host = Host {
@@ -100,15 +139,18 @@ impl OwnClient<Simulated> for Client {
         };
         let (idle, outcome) = (Rc::clone(&started.idle), Rc::<Cell<_>>::default());
         let ended = Rc::clone(&outcome);
+        let errors = Rc::clone(&started.errors);
         let task = started.runtime.spawn(async move {
             // The cancelled call gives its client back first.
             if let Some(earlier) = earlier {
                 _ = earlier.await;
             }
-            ended.set(Some(match attempt_call(&host, idle, node, operation, attempt).await {
-                Some(reply) => Outcome::Answered(node, Answer::new(attempt.sequence, reply)),
-                None => Outcome::Lost,
-            }));
+            ended.set(Some(
+                match attempt_call(&host, idle, &errors, node, operation, attempt).await {
+                    Some(reply) => Outcome::Answered(node, Answer::new(attempt.sequence, reply)),
+                    None => Outcome::Lost,
+                },
+            ));
             host.report(Report::End);
         });
         started.call = Some(Call { task, outcome, began });
@@ -120,6 +162,9 @@ impl OwnClient<Simulated> for Client {
     }
 
     fn deadline(&self) -> Option<Time> {
+        if self.find_waiting_script().is_some() {
+            return Some(Time(0));
+        }
         let started = self.started.as_ref()?;
         let over = started.call.as_ref().filter(|call| call.task.is_finished());
         let over = over.map(|call| call.began + CALL_MIN);
@@ -127,13 +172,19 @@ impl OwnClient<Simulated> for Client {
     }
 
     fn poll(&mut self, now: Time) -> bool {
-        self.started.as_mut().is_some_and(|started| {
-            started.runtime.poll(now.0) || started.call.as_ref().is_some_and(|call| call.task.is_finished())
-        })
+        self.find_waiting_script().is_some()
+            || self.started.as_mut().is_some_and(|started| {
+                started.runtime.poll(now.0) || started.call.as_ref().is_some_and(|call| call.task.is_finished())
+            })
     }
 
     fn wake(&mut self, ctx: &mut Ctx<'_>) {
         self.advance(None, ctx);
+    }
+
+    fn find_lasting_error(&self) -> Option<String> {
+        let errors = self.started.as_ref()?.errors.borrow();
+        (errors.count > 1).then(|| errors.latest.clone())
     }
 
     fn take_outcome(&mut self, now: Time) -> Option<Outcome> {
@@ -143,14 +194,21 @@ impl OwnClient<Simulated> for Client {
 }
 
 /// Returns the reply, or `None` if the operation may or may not take effect.
-async fn attempt_call(host: &Host, idle: Idle, node: NodeId, operation: Operation, attempt: Attempt) -> Option<Reply> {
+async fn attempt_call(
+    host: &Host,
+    idle: Idle,
+    errors: &RefCell<Errors>,
+    node: NodeId,
+    operation: Operation,
+    attempt: Attempt,
+) -> Option<Reply> {
     let service = host.run.service;
     let known = idle.borrow_mut().remove(&node);
     let client = match known {
         Some(client) => Ok(client),
         None => service.connect(host.clone(), node).await,
     };
-    let client = client.inspect_err(|error| host.trace("connect-fails", json!({ "error": format_error(&**error) })));
+    let client = client.inspect_err(|error| errors.borrow_mut().add("connect-fails", &**error, host));
     let Ok(client) = client else {
         return Some(Reply::Refused);
     };
@@ -163,10 +221,11 @@ async fn attempt_call(host: &Host, idle: Idle, node: NodeId, operation: Operatio
     match service.call(&mut *lent.client, operation, attempt).await {
         Ok(reply) => {
             lent.is_kept = true;
+            errors.take();
             Some(reply).filter(|reply| *reply != Reply::Unknown)
         }
         Err(error) => {
-            host.trace("call-fails", json!({ "error": format_error(&*error) }));
+            errors.borrow_mut().add("call-fails", &*error, host);
             None
         }
     }
@@ -225,6 +284,10 @@ impl Port for ClientPort<'_, '_> {
 }
 
 impl Owner for ClientPort<'_, '_> {
+    fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) {
+        self.ctx.trace(kind, fields);
+    }
+
     fn report(&mut self, report: Report) {
         if let Report::Event(kind, fields) = report {
             self.note(kind, fields);

@@ -102,6 +102,7 @@ impl Process for Node {
             told: Told::default(),
             fault: None,
         };
+        let _is_killed = run.script.as_ref().is_some_and(|script| script.take_kill(id));
         run.network.boot(ctx);
         // The tasks start in an event of their own, in which they can fail like in any other.
         node.set_timer(ctx);
@@ -164,7 +165,10 @@ impl Node {
     fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
         let Some(main) = &self.main else { return };
         let (disk, told) = (&mut self.disk, &mut self.told);
-        self.runtime.run(ctx.now().0, packet, &mut NodePort { ctx, disk, told });
+        let now = ctx.now().0;
+        let mut port = NodePort { ctx, disk, told };
+        let packet = self.run.admit(packet, self.id.into(), &mut port);
+        self.runtime.run(now, packet, &mut port);
         if main.is_finished() {
             return self.stop(ctx);
         } else if let Some(panic) = self.runtime.panic.take() {
@@ -247,6 +251,10 @@ impl Port for NodePort<'_, '_> {
 }
 
 impl Owner for NodePort<'_, '_> {
+    fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) {
+        self.ctx.trace(kind, fields);
+    }
+
     fn report(&mut self, report: Report) {
         match report {
             Report::End => {}

@@ -24,11 +24,21 @@ pub(crate) const RESETS: Setting = Setting::ratio(
 )
 .drawn(RATES);
 
-pub(crate) const EDITION: Setting = Setting::count(
+pub(crate) const TASK_DELAYS: Setting = Setting::ratio(
+    "task_delays",
+    50_000,
+    (0, 1_000_000),
+    "the share of events after which a process is busy for a moment, or one of its tasks runs late",
+)
+.drawn(&[
+    SettingValue::Number(10_000),
+    SettingValue::Number(50_000),
+    SettingValue::Number(250_000),
+])
+.added_later();
+
+pub(crate) const EDITION: Setting = Setting::edition(
     "tokio_edition",
     2,
-    (1, 2),
     "1 simulates tasks, timers and connections as release 1f7a410 did, whose capsules imply it",
-)
-.fixed()
-.added_later();
+);

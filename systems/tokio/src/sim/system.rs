@@ -5,9 +5,11 @@ use super::client::Client;
 use super::host::State;
 use super::network::{self, Network};
 use super::node::{KeepsRunning, Node, NodeConfig, RESTART_AFTER};
-use super::runtime::{Runtime, Start};
+use super::runtime::{Delays, Owner, Runtime, Start};
+use super::sandbox::TokioSandbox;
+use super::script::{Plan, Script};
 use super::service::AnyService;
-use super::settings::{EDITION, PARTIAL_IO, RESETS};
+use super::settings::{EDITION, PARTIAL_IO, RESETS, TASK_DELAYS};
 use crate::machine::packet::{Body, KINDS, Packet};
 use simulator::Endpoint;
 use squall_engine::Registered;
@@ -15,6 +17,7 @@ use squall_engine::logbook::Logbook;
 use squall_engine::parameters::Parameters;
 use squall_engine::prelude::*;
 use squall_engine::scenario::{FOR_ANY_SYSTEM, Flips, Scenario};
+use squall_engine::system::hosting::{Sandbox, TestScript};
 use squall_engine::system::own_client::OwnClient;
 use squall_engine::system::own_workload::OwnWorkload;
 use squall_files::Names;
@@ -32,35 +35,37 @@ macro_rules! scenarios {
 const OF_CLUSTER: &[(&str, &str)] = scenarios!("": "broken-connections", "unsynced-names");
 const OF_SINGLE: &[(&str, &str)] = scenarios!("single/": "calm", "broken-connections", "pauses", "crashes", "failing-disks", "unsynced-names", "swarm");
 
-macro_rules! leaks {
-    ($($more:literal)?) => {
-        concat!(
-            "the usual causes:\n",
-            "  the order of a HashMap or HashSet: use BTreeMap or BTreeSet\n",
-            $($more,)?
-            "  std's Instant::now or SystemTime::now: use tokio::time::Instant or squall_tokio::wall_clock\n",
-            "  rand::rng or Uuid::new_v4: seed a generator with squall_tokio::random\n",
-            "  a static, a thread-local, a thread or std::fs: create all state in `serve`, and use squall_tokio::fs"
-        )
-    };
-}
+/// What makes two runs differ although the C library is interposed.
+const LEAKS: &str = "\
+the usual causes:
+  an order or a hash of addresses on the heap: use numbers of your own
+  randomness or time from the processor, /dev/urandom or a raw system call, as in aws-lc, quanta and rustix
+  a value that was made before the run, such as a HashMap in the service: create all state in `serve`
+  if runs are not forked, a static or Tokio's own seed: use `Sim`, `check!` or the command line";
 
-#[cfg(tokio_unstable)]
-const LEAKS: &str = leaks!();
-#[cfg(not(tokio_unstable))]
-const LEAKS: &str =
-    leaks!("  an order of tasks from Tokio's watch or own select!: build with RUSTFLAGS=\"--cfg tokio_unstable\"\n");
+const LEAKS_WITHOUT_LIBC: &str = "\
+the usual causes:
+  the order of a HashMap or HashSet: use BTreeMap or BTreeSet
+  an order of tasks from Tokio's watch or own select!: build with RUSTFLAGS=\"--cfg tokio_unstable\"
+  std's Instant::now or SystemTime::now: use tokio::time::Instant or squall_tokio::wall_clock
+  rand::rng or Uuid::new_v4: seed a generator with squall_tokio::random
+  a static, a thread or std::fs: create all state in `serve`, and use squall_tokio::fs";
 
 pub(crate) struct Simulated {
+    /// The test that the service stands for, if any.
+    plan: Option<&'static Plan>,
     service: &'static dyn AnyService,
     settings: &'static [Setting],
     message_kinds: &'static [&'static str],
 }
 
-pub(crate) fn register(service: &'static dyn AnyService) -> Registered {
+pub(crate) fn register(service: &'static dyn AnyService, plan: Option<&'static Plan>) -> Registered {
     Registered::from(Simulated {
+        plan,
         service,
-        settings: [service.settings(), &[PARTIAL_IO, RESETS, EDITION]].concat().leak(),
+        settings: [service.settings(), &[PARTIAL_IO, RESETS, TASK_DELAYS, EDITION]]
+            .concat()
+            .leak(),
         message_kinds: [service.message_kinds(), &KINDS].concat().leak(),
     })
 }
@@ -72,6 +77,7 @@ pub(crate) struct Run {
     draw: Parameters,
     flips: Option<Flips>,
     bug: Option<&'static PlantedBug>,
+    pub script: Option<Arc<Script>>,
     pub network: Network,
     /// How each node spells its paths on the disk. That outlives a crash.
     pub file_names: Vec<Arc<Mutex<Names>>>,
@@ -90,6 +96,21 @@ impl Run {
         }
     }
 
+    /// Returns the packet that has arrived at `me`, unless a test has cut its link.
+    pub(crate) fn admit(
+        &self,
+        packet: Option<(Endpoint, Packet)>,
+        me: Endpoint,
+        owner: &mut impl Owner,
+    ) -> Option<(Endpoint, Packet)> {
+        let (from, _) = packet.as_ref()?;
+        if self.script.as_ref().is_some_and(|script| script.is_cut(*from, me)) {
+            owner.trace("lost-in-partition", || serde_json::json!({}));
+            return None;
+        }
+        packet
+    }
+
     /// Starts a machine whose clock reads `local`.
     pub(crate) fn start(&self, me: Endpoint, local: u64, random: Stream) -> Runtime {
         let cluster = me.node().map_or(self.cluster(), |node| self.cluster().at(node));
@@ -98,6 +119,10 @@ impl Run {
             wiring,
             local,
             random,
+            delays: Delays::new(&cluster),
+            // A test's clients often signal each other, and a service's nodes hardly ever.
+            uptime_per_look: if self.script.is_some() { 1_000 } else { 32 },
+            file_names: me.node().map(|node| Arc::clone(&self.file_names[node.index()])),
             is_surprised: Arc::clone(&self.surprises[usize::from(me.node().is_none())]),
         })
     }
@@ -133,7 +158,7 @@ impl System for Simulated {
         let service = self.service;
         let has_checks =
             !service.models().is_empty() || !service.properties().is_empty() || !service.log_properties().is_empty();
-        !has_checks && node.is_waiting_unobserved()
+        self.plan.is_none() && !has_checks && node.is_waiting_unobserved()
     }
 
     fn own_workload(&self, _: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
@@ -147,7 +172,8 @@ impl System for Simulated {
             draw: *cluster.draw,
             flips: cluster.flips,
             bug: cluster.bug,
-            network: Network::new(cluster.nodes(), &[]),
+            script: self.plan.map(|plan| Script::begin(plan, cluster.scenario)),
+            network: Network::new(cluster.nodes(), self.plan.map_or(&[], |plan| &plan.names)),
             file_names: (0..cluster.nodes()).map(|_| Arc::default()).collect(),
             surprises: Default::default(),
             has_requests: AtomicBool::new(false),
@@ -187,7 +213,19 @@ impl System for Simulated {
     }
 
     fn list_leaks(&self) -> Option<&'static str> {
-        Some(LEAKS)
+        Some(if squall_libc::is_available() {
+            LEAKS
+        } else {
+            LEAKS_WITHOUT_LIBC
+        })
+    }
+
+    fn sandbox(&self) -> Option<&'static dyn Sandbox> {
+        Some(&TokioSandbox)
+    }
+
+    fn test_script(&self, NodeConfig(run): &NodeConfig) -> Option<Arc<dyn TestScript>> {
+        Some(run.script.clone()?)
     }
 
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {

@@ -64,5 +64,7 @@ fn calls_that_always_fail_at_once_are_a_failure_to_recover() {
         |_| forever(),
         |_| async { Err("no".into()) },
     );
-    assert_eq!(run(&scenario, 1).failure.unwrap().property, "recovers");
+    let failure = run(&scenario, 1).failure.unwrap();
+    assert_eq!(failure.property, "recovers");
+    assert_has(&failure.message, &["c0's calls keep failing with \"no\""]);
 }

@@ -6,7 +6,8 @@ use squall_engine::scenario::Scenario;
 use squall_tokio::net::UdpSocket;
 use squall_tokio::sim::Error;
 use std::collections::HashSet;
-use std::time::Duration;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, SystemTime};
 
 async fn send(text: String) -> Result<(), Error> {
     UdpSocket::bind("0.0.0.0:7")
@@ -18,6 +19,19 @@ async fn send(text: String) -> Result<(), Error> {
 
 fn compare(scenario: &Scenario) -> Option<String> {
     compare_reports(scenario, None, &pass(scenario, 1), &pass(scenario, 1)).map(|failure| failure.details)
+}
+
+fn assert_follows_seed(scenario: &Scenario) {
+    assert_eq!(compare(scenario), None);
+    let sent = |seed| {
+        list(&pass(scenario, seed), "send")
+            .next()
+            .unwrap()
+            .fields
+            .get("message")
+            .cloned()
+    };
+    assert_ne!(sent(1), sent(2));
 }
 
 macro_rules! toss {
@@ -41,65 +55,50 @@ fn select_and_random_follow_the_seed() {
             send(format!("{} {:?}", squall_tokio::random(), squall_tokio::wall_clock()))
         }),
     ] {
-        assert_eq!(compare(&scenario), None);
-        let sent = |seed| {
-            list(&pass(&scenario, seed), "send")
-                .next()
-                .unwrap()
-                .fields
-                .get("message")
-                .cloned()
-        };
-        assert_ne!(sent(1), sent(2));
+        assert_follows_seed(&scenario);
     }
 }
 
 #[test]
-fn tokios_own_select_needs_the_flag_that_the_double_run_names() {
-    match compare(&nodes(&[], "", toss!(tokio::select))) {
-        None if cfg!(tokio_unstable) => {}
-        Some(details) if !cfg!(tokio_unstable) => assert!(details.contains("--cfg tokio_unstable"), "{details}"),
-        other => panic!("{other:?}"),
+fn maps_random_numbers_and_the_clock_of_std_follow_the_seed() {
+    for scenario in [
+        nodes(&[], "", |_| send(format!("{:?}", HashSet::<u8>::from_iter(0..40)))),
+        nodes(&[], "", |_| send(rand::random::<u64>().to_string())),
+        nodes(&[("clock.offset", "1s")], "", |_| {
+            send(format!("{:?}", SystemTime::now()))
+        }),
+    ] {
+        assert_follows_seed(&scenario);
     }
+}
+
+#[test]
+fn the_maps_that_a_trace_makes_change_no_run() {
+    struct Mapping;
+    impl serde::Serialize for Mapping {
+        fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+            HashSet::from([1]).serialize(serializer)
+        }
+    }
+    let scenario = nodes(&[], "", |host| async move {
+        host.set_state(Mapping);
+        squall_tokio::time::sleep(Duration::from_millis(5)).await;
+        send(format!("{:?}", HashSet::<u8>::from_iter(0..40))).await
+    });
+    let untraced = squall_engine::run::guarded(&scenario, 1, Default::default());
+    assert_eq!(untraced.digest, pass(&scenario, 1).digest);
 }
 
 #[test]
 fn the_double_run_names_the_likely_cause() {
-    let in_a_set = nodes(&[], "", |_| send(format!("{:?}", HashSet::<u8>::from_iter(0..40))));
-    let in_a_number = nodes(&[], "", |_| send(format!("{:?}", std::time::SystemTime::now())));
-    let in_a_delay = nodes(&[("time.chaos", "3000s")], "", |_| async {
-        let jitter = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ()) % 2_000_000;
-        squall_tokio::time::sleep(Duration::from_millis(jitter)).await;
-        send(String::new()).await
-    });
-    for (scenario, cause) in [
-        (in_a_set, "the likely cause is iterating over a HashMap or HashSet"),
-        (in_a_number, "the likely cause is the real clock"),
-        (in_a_delay, "the likely cause is a delay taken from the real clock"),
-    ] {
-        let details = compare(&scenario).expect(cause);
-        assert!(
-            details.contains(cause) && details.contains("squall_tokio::random"),
-            "{details}"
-        );
-    }
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    let scenario = nodes(&[], "", |_| send(RUNS.fetch_add(1, Relaxed).to_string()));
+    assert_has(&compare(&scenario).unwrap(), &["only a number differs", "a static"]);
 }
 
-/// Each receiver of a `watch` sends to a port of its own.
+/// Without a fork, Tokio's seed depends on how many runtimes the process has had.
 #[test]
-fn the_order_in_which_a_watch_wakes_its_receivers_needs_that_flag_too() {
-    let scenario = nodes(&[], "", |_| async {
-        let (sender, receiver) = squall_tokio::sync::watch::channel(());
-        for port in 10..40 {
-            let (mut receiver, socket) = (receiver.clone(), UdpSocket::bind(("0.0.0.0", port)).await?);
-            squall_tokio::spawn(async move {
-                _ = receiver.changed().await;
-                socket.send_to(&[], ("n1", port)).await
-            });
-        }
-        squall_tokio::time::sleep(Duration::from_millis(5)).await;
-        sender.send(())?;
-        forever().await
-    });
-    assert_eq!(compare(&scenario).is_none(), cfg!(tokio_unstable));
+fn forked_runs_agree_in_tokios_own_select() {
+    let scenario = nodes(&[], "", toss!(tokio::select));
+    crate::sandbox::forked(&scenario, || compare(&scenario).map_or(Ok(()), Err)).unwrap();
 }

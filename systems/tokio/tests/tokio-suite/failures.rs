@@ -60,14 +60,23 @@ fn a_crash_drops_the_tasks_and_a_destructors_panic_is_no_finding() {
 }
 
 #[test]
-fn tokios_own_files_are_refused_before_they_touch_the_machine() {
-    let scenario = nodes(&[], "", |_| async {
-        assert_eq!(squall_tokio::task::spawn_blocking(|| 7).await?, 7);
-        tokio::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/leaked"), "x").await?;
+fn the_first_panic_is_reported_and_not_one_that_follows_from_it() {
+    let in_task = nodes(&[], "", |_| async {
+        squall_tokio::spawn(async { panic!("the cause") })
+            .await
+            .expect("the effect");
         forever().await
     });
-    assert_fails(&scenario, "panic/", "a simulation has no threads");
-    assert!(!std::path::Path::new(concat!(env!("CARGO_TARGET_TMPDIR"), "/leaked")).exists());
+    let in_thread = nodes(&[], "", |_| async {
+        squall_tokio::task::spawn_blocking(|| panic!("the cause"))
+            .await
+            .expect("the effect");
+        forever().await
+    });
+    for scenario in [in_task, in_thread] {
+        let message = run(&scenario, 1).failure.unwrap().message;
+        assert!(message.ends_with(": the cause"), "{message}");
+    }
 }
 
 #[test]

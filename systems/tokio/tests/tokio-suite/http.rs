@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// Registers in the memory of each node. Clients use n0 or, if it is split, their own node.
-struct Registers {
-    is_split: bool,
+pub(crate) struct Registers {
+    pub is_split: bool,
 }
 
 async fn serve_http() -> Result<(), Error> {
@@ -83,7 +83,7 @@ impl Service for Registers {
     }
 }
 
-const ROUGH: [(&str, &str); 5] = [
+pub(crate) const ROUGH: [(&str, &str); 5] = [
     ("workload.clients", "3"),
     ("network.clients", "datagrams"),
     ("network.loss", "5%"),
@@ -104,13 +104,12 @@ fn hyper_serves_a_linearizable_history_over_broken_connections() {
 }
 
 #[test]
-fn the_real_date_in_hypers_responses_makes_no_other_run() {
-    let scenario = describe(Registers { is_split: false }, &ROUGH, "");
-    let first = pass(&scenario, 1);
-    std::thread::sleep(std::time::Duration::from_millis(1_100));
-    let second = pass(&scenario, 1);
-    assert!(first.trace != second.trace, "hyper writes no date");
-    assert_eq!(first.digest, second.digest);
+fn the_date_in_hypers_responses_is_the_nodes() {
+    let report = pass(&describe(Registers { is_split: false }, &ROUGH, ""), 1);
+    assert_has(
+        &serde_json::to_string(&report.trace).unwrap(),
+        &["date: Wed, 01 Jan 2025 00:00:0"],
+    );
 }
 
 #[test]

@@ -6,7 +6,7 @@ use squall_engine::prelude::*;
 use squall_engine::run::{RunOptions, RunReport};
 use squall_engine::scenario::{self, Scenario};
 use squall_tokio::net::TcpListener;
-use squall_tokio::sim::{Error, Host, Service};
+use squall_tokio::sim::{Error, Host, Service, Sim};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -47,10 +47,11 @@ impl Service for Lab {
     }
 }
 
-/// Two nodes and one client for two seconds, a millisecond apart, with whatever `set` changes or adds.
+/// Two nodes and one client for two seconds, a millisecond apart and never late, with whatever `set` changes or adds.
 pub(crate) fn describe(service: impl Service, set: &[(&str, &str)], more: &str) -> Scenario {
     let text = format!(
-        "schema = \"squall-scenario/1\"\nname = \"lab\"\n[cluster]\nnodes = 2\n[time]\nchaos = \"2s\"\n\
+        "schema = \"squall-scenario/1\"\nname = \"lab\"\nsystem.task_delays = \"0%\"\n\
+         [cluster]\nnodes = 2\n[time]\nchaos = \"2s\"\n\
          settle = \"20s\"\n[network]\nlatency = \"1ms\"\nclient_latency = \"1ms\"\n[workload]\nclients = 1\n{more}"
     );
     let set: Vec<_> = set
@@ -70,13 +71,20 @@ pub(crate) fn with_client<
     serve: fn(Host) -> S,
     call: fn(Host) -> C,
 ) -> Scenario {
+    describe(make_lab(serve, call), set, more)
+}
+
+pub(crate) fn make_lab<S, C>(serve: fn(Host) -> S, call: fn(Host) -> C) -> impl Service
+where
+    S: Future<Output = Result<(), Error>> + 'static,
+    C: Future<Output = Result<(), Error>> + 'static,
+{
     static COUNT: AtomicU32 = AtomicU32::new(0);
-    let lab = Lab {
+    Lab {
         name: format!("lab-{}", COUNT.fetch_add(1, Ordering::Relaxed)).leak(),
         serve: Box::new(move |host| Box::pin(serve(host))),
         call: Box::new(move |host| Box::pin(call(host))),
-    };
-    describe(lab, set, more)
+    }
 }
 
 /// Describes nodes whose client does nothing.
@@ -130,4 +138,22 @@ pub(crate) async fn forever() -> Result<(), Error> {
 /// A fault at one moment.
 pub(crate) fn fault(kind: &str, at: &str, more: &str) -> String {
     format!("[[fault]]\nkind = \"{kind}\"\nat = \"{at}\"\n{more}\n")
+}
+
+/// Runs a test whose capsules are not kept.
+pub(crate) fn try_sim(sim: Sim) -> Result<(), String> {
+    // The test's own process must find the same folder, so its name cannot be random.
+    let test = std::thread::current().name().unwrap().replace(':', "-");
+    let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
+    _ = std::fs::remove_dir_all(&folder);
+    sim.keeping_in(folder).try_run()
+}
+
+/// Asserts that the text has these parts, wherever its lines break.
+#[track_caller]
+pub(crate) fn assert_has(text: &str, parts: &[&str]) {
+    let joined = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(joined.contains(part), "no \"{part}\" in:\n{text}");
+    }
 }

@@ -6,16 +6,21 @@
     reason = "some programs are meant to leak"
 )]
 
+mod blocking;
 mod clients;
 mod determinism;
+mod escapes;
 mod failures;
 mod files;
 mod http;
 mod lab;
 mod linux_files;
 mod linux_sockets;
+mod races;
 mod real;
 mod reports;
+mod sandbox;
+mod scripts;
 mod shapes;
 mod tcp;
 mod time;

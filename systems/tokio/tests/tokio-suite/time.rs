@@ -29,15 +29,48 @@ fn a_timer_fires_on_time_and_hours_without_one_are_no_events() {
 }
 
 #[test]
-fn tokios_own_timers_are_exact_for_the_task_and_nearly_so_for_the_world() {
+fn a_dependencys_timer_and_a_reset_one_are_exact_and_the_clocks_agree() {
     let scenario = nodes(&[("time.chaos", "3000s")], "", |host| async move {
-        let start = Instant::now();
-        for pause in [10, 50, 1_000, 2_000_000] {
-            tokio::time::sleep(Duration::from_millis(pause)).await;
-            say(&host, start.elapsed().as_millis() as u64);
+        let start = std::time::Instant::now();
+        let mut timer = std::pin::pin!(tokio::time::sleep(Duration::from_secs(9)));
+        for at in [10, 1_060, 2_001_060].map(Duration::from_millis) {
+            timer.as_mut().reset((start + at).into());
+            timer.as_mut().await;
+            assert_eq!(start.elapsed(), at);
+            assert_eq!(std::time::SystemTime::now(), squall_tokio::wall_clock());
+            say(&host, ());
         }
         forever().await
     });
+    assert_eq!(list_times(&pass(&scenario, 1)), [10, 1_060, 2_001_060]);
+}
+
+#[test]
+fn a_task_that_sleeps_or_spins_on_its_thread_takes_simulated_time() {
+    let scenario = nodes(&[("time.chaos", "3000s")], "", |host| async move {
+        std::thread::sleep(Duration::from_secs(2_000));
+        let start = std::time::Instant::now();
+        while start.elapsed() < Duration::from_millis(7) {}
+        say(&host, ());
+        forever().await
+    });
+    assert_eq!(list_times(&pass(&scenario, 1)), [2_000_007]);
+}
+
+#[test]
+fn on_a_paused_runtime_tokios_own_timers_are_exact_for_the_task_and_nearly_so_for_the_world() {
+    let scenario = nodes(
+        &[("system.tokio_edition", "1"), ("time.chaos", "3000s")],
+        "",
+        |host| async move {
+            let start = Instant::now();
+            for pause in [10, 50, 1_000, 2_000_000] {
+                tokio::time::sleep(Duration::from_millis(pause)).await;
+                say(&host, start.elapsed().as_millis() as u64);
+            }
+            forever().await
+        },
+    );
     let report = pass(&scenario, 1);
     let mut elapsed = said(&report);
     elapsed.dedup();

@@ -1,7 +1,7 @@
-//! A machine's time, and when its runtime must next be looked at.
+//! A machine's time, and when to look at a runtime whose waits the simulator cannot see.
 //!
-//! Tokio does not tell when its next timer is due, and a clock that was advanced to find out cannot go back. So there
-//! are two ways to learn of a timer:
+//! Such a runtime is paused. Tokio does not tell when its next timer is due, and a clock that was advanced to find out
+//! cannot go back. So there are two ways to learn of a timer:
 //!
 //! - The functions of `crate::time` *announce* their deadlines.
 //! - For all others, such as those of a dependency, the runtime is polled at growing intervals: a thirty-second of the
@@ -18,9 +18,9 @@ use tokio::time::{Duration, Instant};
 pub const TICK: u64 = 1_000_000;
 const QUIET_PER_POLL: u64 = 32;
 /// Nothing that is due after ten years can matter, and sums must not overflow.
-const HORIZON: u64 = 10 * 365 * 86_400 * 1_000 * TICK;
+pub const HORIZON: u64 = 10 * 365 * 86_400 * 1_000 * TICK;
 /// What the wall clock reads when a run begins: 1 January 2025.
-const EPOCH: Duration = Duration::from_secs(1_735_689_600);
+pub const EPOCH: Duration = Duration::from_secs(1_735_689_600);
 /// Nobody says when an interval is dropped, so only this many are followed. The polls find the others.
 const INTERVALS_MAX: usize = 32;
 

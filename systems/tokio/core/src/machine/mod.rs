@@ -8,6 +8,7 @@ pub mod chance;
 pub mod clock;
 pub mod connection;
 pub mod disk;
+pub mod late_tasks;
 pub mod packet;
 pub mod ports;
 pub mod sockets;
@@ -15,6 +16,7 @@ pub mod sockets;
 use chance::Cuts;
 use clock::Clock;
 use disk::Job;
+use late_tasks::LateTasks;
 use packet::Packet;
 use serde_json::Value;
 use simulator::{Endpoint, Stream};
@@ -49,14 +51,19 @@ pub struct Refusal {
     pub backtrace: Backtrace,
 }
 
-/// Only one thread uses it. The lock is there because tasks must be `Send`. No code under test runs under it.
+/// One thread uses it at a time. The lock is there because tasks must be `Send`. No code under test runs
+/// under it.
 #[derive(Clone)]
-pub struct Machine(Arc<Mutex<State>>);
+pub struct Machine {
+    state: Arc<Mutex<State>>,
+    sees_waits: bool,
+}
 
 pub struct State {
     pub clock: Clock,
     pub random: Stream,
     pub cuts: Cuts,
+    pub late_tasks: LateTasks,
     pub sockets: Sockets,
     /// The file operations that have not begun, or `None` on a client, which has no disk.
     pub jobs: Option<VecDeque<Job>>,
@@ -66,6 +73,8 @@ pub struct State {
     pub refusal: Option<Refusal>,
     /// Events for the trace.
     pub notes: Vec<(&'static str, Value)>,
+    /// What has happened to the tasks, for the trace.
+    pub late_notes: Vec<late_tasks::Note>,
     /// How often a task has had to wait for a connection to have something to read.
     pub blocked_reads: u64,
 }
@@ -78,17 +87,26 @@ impl State {
             || self.sockets.has_output()
             || !self.reports.is_empty()
             || !self.notes.is_empty()
+            || !self.late_notes.is_empty()
             || self.refusal.is_some()
     }
 }
 
 impl Machine {
-    pub fn new(state: State) -> Self {
-        Self(Arc::new(Mutex::new(state)))
+    pub fn new(state: State, sees_waits: bool) -> Self {
+        let state = Arc::new(Mutex::new(state));
+        Self { state, sees_waits }
     }
 
+    /// Returns whether the simulator learns when a thread waits, and for how long. It can then run Tokio's threads,
+    /// and knows all of its timers.
+    pub fn sees_waits(&self) -> bool {
+        self.sees_waits
+    }
+
+    #[inline]
     pub fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Makes this the current machine until the result is dropped.

@@ -19,8 +19,6 @@ pub use stream::TcpStream;
 pub use tokio::net::*;
 pub use udp::UdpSocket;
 
-use std::io::{self, Error, ErrorKind};
-
 const NO_STD: &str =
     "a socket of `std` uses the real network. Keep Tokio's socket, and set options with `socket2::SockRef`";
 const NO_SYSTEM_CALLS: &str = "a simulated socket's descriptor carries no data. Use the socket's own methods";
@@ -31,14 +29,6 @@ const NO_GROUPS: &str = "the simulated network has no broadcast or multicast. Se
 pub(crate) enum Either<R, S> {
     Real(R),
     Simulated(S),
-}
-
-/// Refuses to adopt or give away what only the real machine has.
-pub(crate) fn refuse<T>(what: &str) -> io::Result<T> {
-    Err(Error::new(
-        ErrorKind::Unsupported,
-        format!("{what} cannot be simulated"),
-    ))
 }
 
 /// Makes the call on Tokio's socket if this one is real, and otherwise evaluates the expression after it.

@@ -1,0 +1,179 @@
+//! Holds up one task while the others go on, as happens to it on a runtime with several threads.
+//!
+//! A task can be held when it is woken, or before any of Tokio's operations, even one that need not wait, such as
+//! taking a free lock. For that it is left with little of its [budget](tokio::task::coop), so that Tokio makes it yield.
+
+use super::{Machine, with_current};
+use std::fmt;
+use std::panic::Location;
+use std::pin::Pin;
+use std::task::{Context, Poll, Waker};
+use tokio::task::coop::{has_budget_remaining, poll_proceed};
+
+/// The operations that Tokio allows a task in one poll.
+const BUDGET: u64 = 128;
+
+/// A delay that has been drawn for whichever task it hits. Tasks cannot reach the simulator's stream themselves.
+#[derive(Clone, Copy, Debug)]
+pub struct Delay {
+    /// How many wake-ups and operations of the machine's tasks come first. It is less than Tokio's budget.
+    pub steps: u64,
+    /// In nanoseconds.
+    pub length: u64,
+}
+
+/// What a story calls a task.
+#[derive(Clone, Copy, Debug)]
+pub enum TaskName {
+    Main,
+    SpawnedAt(&'static Location<'static>),
+}
+
+impl fmt::Display for TaskName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self::SpawnedAt(place) = self else {
+            return f.write_str("its main task");
+        };
+        // A dependency's path begins with folders of this machine, so only the one above `src` is kept.
+        let file = place.file();
+        let start = file.rfind("/src/").and_then(|end| file[..end].rfind('/'));
+        let short = start.map_or(file, |slash| &file[slash + 1..]);
+        write!(f, "a task from {short}:{}", place.line())
+    }
+}
+
+/// The beginning or the end of a delay.
+#[derive(Clone, Copy, Debug)]
+pub enum Note {
+    /// The task has made `steps` operations since it was woken.
+    Held(TaskName, Delay),
+    Released(TaskName),
+}
+
+#[derive(Debug)]
+struct Held {
+    until: u64,
+    name: TaskName,
+    waker: Waker,
+}
+
+/// A machine's next delay, and the tasks that are held.
+#[derive(Debug, Default)]
+pub struct LateTasks {
+    pub next: Option<Delay>,
+    held: Vec<Held>,
+}
+
+impl LateTasks {
+    pub fn deadline(&self) -> Option<u64> {
+        self.held.iter().map(|held| held.until).min()
+    }
+
+    /// Wakes the tasks whose delays are over.
+    pub fn release(&mut self, now: u64, notes: &mut Vec<Note>) {
+        for held in self.held.extract_if(.., |held| held.until <= now) {
+            notes.push(Note::Released(held.name));
+            held.waker.wake();
+        }
+    }
+}
+
+/// The future of a task that a [`Delay`] can hit. Outside a simulation it is just that future.
+pub struct Delayable<F> {
+    future: Pin<Box<F>>,
+    task: Task,
+}
+
+/// The part of a [`Delayable`] that is compiled once.
+struct Task {
+    name: TaskName,
+    held_until: u64,
+}
+
+/// How a task is polled.
+enum Turn {
+    Skipped,
+    Whole,
+    /// With a budget of `steps`.
+    Limited(Delay),
+}
+
+impl<F> Delayable<F> {
+    pub fn new(future: F, name: TaskName) -> Self {
+        Self {
+            future: Box::pin(future),
+            task: Task { name, held_until: 0 },
+        }
+    }
+}
+
+impl<F: Future> Future for Delayable<F> {
+    type Output = F::Output;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
+        let turn = with_current(|machine| self.task.begin_turn(machine, context));
+        if let Some(Turn::Skipped) = turn {
+            return Poll::Pending;
+        }
+        let polled = self.future.as_mut().poll(context);
+        if let Some(Turn::Limited(delay)) = turn {
+            with_current(|machine| self.task.end_turn(machine, delay, polled.is_pending(), context));
+        }
+        polled
+    }
+}
+
+impl Task {
+    fn begin_turn(&mut self, machine: &Machine, context: &mut Context<'_>) -> Turn {
+        let mut state = machine.lock();
+        if state.clock.now < self.held_until {
+            return Turn::Skipped;
+        }
+        let Some(delay) = state.late_tasks.next.take() else {
+            return Turn::Whole;
+        };
+        drop(state);
+        if delay.steps == 0 {
+            self.hold(machine, delay, context);
+            return Turn::Skipped;
+        }
+        spend_budget(BUDGET - delay.steps, context);
+        Turn::Limited(delay)
+    }
+
+    fn end_turn(&mut self, machine: &Machine, delay: Delay, is_pending: bool, context: &mut Context<'_>) {
+        let unused = spend_budget(delay.steps, context);
+        if unused == 0 && is_pending {
+            self.hold(machine, delay, context);
+        } else {
+            // The delay is for a later task. This one's wake-up was a step too.
+            let steps = unused.saturating_sub(1);
+            machine.lock().late_tasks.next = Some(Delay { steps, ..delay });
+        }
+    }
+
+    fn hold(&mut self, machine: &Machine, delay: Delay, context: &Context<'_>) {
+        let mut state = machine.lock();
+        self.held_until = state.clock.now + delay.length;
+        state.late_notes.push(Note::Held(self.name, delay));
+        state.late_tasks.held.push(Held {
+            until: self.held_until,
+            name: self.name,
+            waker: context.waker().clone(),
+        });
+    }
+}
+
+/// Uses up to `most` of the running task's budget, and returns how much there was of that.
+fn spend_budget(most: u64, context: &mut Context<'_>) -> u64 {
+    let mut spent = 0;
+    // Asking for more than is left would wake the task.
+    while spent < most
+        && has_budget_remaining()
+        && let Poll::Ready(operation) = poll_proceed(context)
+    {
+        operation.made_progress();
+        spent += 1;
+    }
+    spent
+}

@@ -1,0 +1,66 @@
+//! The real file system. A process may read it, as for its certificates, but not change it.
+
+use super::{Text, refuse};
+use crate::{Escape, Kernel};
+use libc::{c_int, c_uint, c_void};
+
+/// Writing to these leaves nothing behind.
+const HARMLESS: [&str; 3] = ["/dev/null", "/dev/stdout", "/dev/stderr"];
+
+interpose! {
+    fn open(path: Text, flags: c_int, mode: c_uint) -> c_int = |kernel| check_open(kernel, path, flags);
+    fn open64(path: Text, flags: c_int, mode: c_uint) -> c_int = |kernel| check_open(kernel, path, flags);
+    fn openat(base: c_int, path: Text, flags: c_int, mode: c_uint) -> c_int = |kernel| check_open(kernel, path, flags);
+    fn openat64(base: c_int, path: Text, flags: c_int, mode: c_uint) -> c_int =
+        |kernel| check_open(kernel, path, flags);
+
+    fn fopen(path: Text, mode: Text) -> *mut c_void = |kernel| check_fopen(kernel, path, mode);
+    fn fopen64(path: Text, mode: Text) -> *mut c_void = |kernel| check_fopen(kernel, path, mode);
+
+    fn statx(base: c_int, path: Text, flags: c_int, mask: c_uint, found: *mut c_void) -> c_int =
+        |kernel| read(kernel, "stat", path);
+    fn opendir(path: Text) -> *mut c_void = |kernel| read(kernel, "opendir", path).map(|_| std::ptr::null_mut());
+
+    fn mkdir(path: Text, mode: c_uint) -> c_int = |kernel| write(kernel, "mkdir", path);
+    fn mkdirat(base: c_int, path: Text, mode: c_uint) -> c_int = |kernel| write(kernel, "mkdirat", path);
+    fn rmdir(path: Text) -> c_int = |kernel| write(kernel, "rmdir", path);
+    fn unlink(path: Text) -> c_int = |kernel| write(kernel, "unlink", path);
+    fn unlinkat(base: c_int, path: Text, flags: c_int) -> c_int = |kernel| write(kernel, "unlinkat", path);
+    fn rename(path: Text, to: Text) -> c_int = |kernel| write(kernel, "rename", path);
+    fn renameat(base: c_int, path: Text, to_base: c_int, to: Text) -> c_int = |kernel| write(kernel, "renameat", path);
+    fn link(from: Text, path: Text) -> c_int = |kernel| write(kernel, "link", path);
+    fn linkat(from_base: c_int, from: Text, base: c_int, path: Text, flags: c_int) -> c_int =
+        |kernel| write(kernel, "linkat", path);
+    fn symlink(target: Text, path: Text) -> c_int = |kernel| write(kernel, "symlink", path);
+    fn chmod(path: Text, mode: c_uint) -> c_int = |kernel| write(kernel, "chmod", path);
+    fn chown(path: Text, user: c_uint, group: c_uint) -> c_int = |kernel| write(kernel, "chown", path);
+    fn truncate(path: Text, len: i64) -> c_int = |kernel| write(kernel, "truncate", path);
+    fn creat(path: Text, mode: c_uint) -> c_int = |kernel| write(kernel, "creat", path);
+}
+
+fn check_open(kernel: &dyn Kernel, path: Text, flags: c_int) -> Option<c_int> {
+    if flags & (libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC) == 0 {
+        read(kernel, "open", path)
+    } else if HARMLESS.contains(&&*path.read()?) {
+        None
+    } else {
+        write(kernel, "open", path)
+    }
+}
+
+fn check_fopen(kernel: &dyn Kernel, path: Text, mode: Text) -> Option<*mut c_void> {
+    let writes = mode.read()?.contains(['w', 'a', '+']);
+    check_open(kernel, path, if writes { libc::O_WRONLY } else { libc::O_RDONLY })?;
+    Some(std::ptr::null_mut())
+}
+
+fn write(kernel: &dyn Kernel, call: &'static str, path: Text) -> Option<c_int> {
+    Some(refuse(kernel, call, Escape::Write(&path.read()?)))
+}
+
+fn read(kernel: &dyn Kernel, call: &'static str, path: Text) -> Option<c_int> {
+    let path = path.read()?;
+    kernel
+        .has_file(&path)
+        .then(|| refuse(kernel, call, Escape::Read(&path)))
+}

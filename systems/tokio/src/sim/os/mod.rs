@@ -1,0 +1,228 @@
+//! The operating system of one simulated process, as `std` and the C library see it.
+//!
+//! `time` is its clocks, `parking` learns when its runtime is idle, and `threads` runs Tokio's blocking threads. The
+//! sockets and files that tasks get from Tokio are in their [machine](crate::machine).
+
+mod parking;
+mod threads;
+mod time;
+
+pub(super) use parking::keep_a_timer;
+
+use super::{lock, sandbox};
+use crate::machine::addresses::Directory;
+use crate::machine::refuse_call;
+use parking::Parking;
+use simulator::Stream;
+use squall_files::Names;
+use squall_libc::{Clock, Escape, Futex, Kernel, Waited};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use threads::Threads;
+use time::ProcessTime;
+use tokio::runtime::Builder;
+
+/// The ports that `std` gets for port 0. They lie below those that the simulated sockets pick.
+const ANY_PORTS: std::ops::Range<u16> = 32_768..49_152;
+/// How long a thread that yields is suspended. If no time passed, one that spins until a timer would never stop.
+const YIELD: Duration = Duration::from_micros(100);
+/// How long a task may block its thread without a timeout, in nanoseconds.
+const BLOCKED_MAX: u64 = 600_000_000_000;
+/// How often each thread may still run after the run.
+const LAST_TURNS: usize = 8;
+
+thread_local! {
+    /// The processes of this thread's run that have ended and left threads behind.
+    static ENDED: RefCell<Vec<Arc<Os>>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Lets those threads finish, once the run is over. One that does not do so soon stays suspended for ever.
+pub(super) fn finish_threads() {
+    for os in ENDED.take() {
+        for _ in 0..LAST_TURNS {
+            let Some(next) = os.threads.deadline() else { break };
+            os.time.run_ahead_to(next);
+            os.threads.run_due(os.time.now(), &mut || None);
+        }
+    }
+}
+
+pub(super) struct Os {
+    pub time: ProcessTime,
+    pub threads: Threads,
+    parking: Arc<Parking>,
+    seed: u64,
+    /// How often the keys of `HashMap` were set.
+    turns: AtomicU64,
+    /// Made at its first use, since most processes have none.
+    random: Mutex<Option<Stream>>,
+    directory: Directory,
+    file_names: Option<Arc<Mutex<Names>>>,
+    /// The addresses to which real sockets pretend to be bound.
+    addresses: Mutex<BTreeMap<i32, SocketAddr>>,
+    ports_picked: AtomicU16,
+}
+
+impl Os {
+    pub(super) fn new(seed: u64, local: u64, directory: Directory, file_names: Option<Arc<Mutex<Names>>>) -> Arc<Self> {
+        Arc::new(Self {
+            time: ProcessTime::new(local),
+            threads: Threads::default(),
+            parking: Arc::default(),
+            seed,
+            turns: AtomicU64::new(0),
+            random: Mutex::default(),
+            directory,
+            file_names,
+            addresses: Mutex::default(),
+            ports_picked: AtomicU16::new(0),
+        })
+    }
+
+    /// Has a runtime report when it is idle and when it starts a thread.
+    pub(super) fn attach(self: &Arc<Self>, builder: &mut Builder) {
+        self.parking.attach(builder);
+        threads::attach(self, builder);
+    }
+
+    /// Calls code of this process.
+    pub(super) fn enter<T>(self: &Arc<Self>, work: impl FnOnce() -> T) -> T {
+        self.set_hash_keys();
+        squall_libc::inside(Arc::clone(self) as Arc<dyn Kernel>, work)
+    }
+
+    /// Calls code of the harness from within [`enter`](Self::enter).
+    pub(super) fn leave<T>(&self, work: impl FnOnce() -> T) -> T {
+        let result = squall_libc::outside(work);
+        self.set_hash_keys();
+        result
+    }
+
+    /// Each turn gets new keys, so they do not depend on how many maps anybody has made before.
+    fn set_hash_keys(&self) {
+        let turn = self.turns.load(Relaxed);
+        self.turns.store(turn + 1, Relaxed);
+        squall_libc::set_hash_keys([self.seed, turn]);
+    }
+
+    /// Waits until the runtime's tasks all wait. Returns when it must next look at its timers.
+    pub(super) async fn wait_until_idle(&self) -> Option<u64> {
+        self.parking.wait().await
+    }
+
+    /// Ends the process. As in a real crash, its threads stop wherever they are.
+    pub(super) fn shut_down(self: &Arc<Self>) {
+        self.parking.forget_runtime();
+        if !self.threads.is_empty() {
+            ENDED.with_borrow_mut(|ended| ended.push(Arc::clone(self)));
+        }
+    }
+
+    /// Serves a task that blocks the runtime's thread, such as for a lock that blocking work holds. The simulator cannot
+    /// go on meanwhile, so the process's clock runs ahead of it.
+    fn block_runtime(&self, futex: Option<&Futex<'_>>, deadline: Option<u64>) -> Waited {
+        let limit = deadline.unwrap_or(self.time.now() + BLOCKED_MAX);
+        while !futex.is_some_and(Futex::has_changed) {
+            if let Some(next) = self.threads.deadline().filter(|next| *next <= limit) {
+                self.time.run_ahead_to(next);
+                self.threads.run_due(self.time.now(), &mut || None);
+            } else if deadline.is_some() {
+                self.time.run_ahead_to(limit);
+                return Waited::TimedOut;
+            } else {
+                sandbox::report_endless_wait();
+                return Waited::Declined;
+            }
+        }
+        Waited::Woken
+    }
+}
+
+impl Kernel for Os {
+    fn read_clock(&self, clock: Clock) -> Duration {
+        self.time.read(clock)
+    }
+
+    fn fill_random(&self, bytes: &mut [u8]) {
+        let mut random = lock(&self.random);
+        let random = random.get_or_insert_with(|| Stream::new(self.seed, "getrandom", 0));
+        for chunk in bytes.chunks_mut(8) {
+            chunk.copy_from_slice(&random.next_u64().to_le_bytes()[..chunk.len()]);
+        }
+    }
+
+    fn wait(&self, futex: Option<&Futex<'_>>, timeout: Option<Duration>) -> Waited {
+        let deadline = timeout.map(|timeout| self.time.after(timeout));
+        if self.parking.end_park(deadline) || timeout == Some(Duration::ZERO) {
+            return Waited::TimedOut;
+        }
+        threads::suspend(futex, deadline).unwrap_or_else(|| self.block_runtime(futex, deadline))
+    }
+
+    fn yield_thread(&self) {
+        threads::suspend(None, Some(self.time.after(YIELD)));
+    }
+
+    fn expects_thread(&self) -> bool {
+        self.threads.take_announcement()
+    }
+
+    fn look_up(&self, name: &str) -> Option<IpAddr> {
+        let found = self.directory.look_up(name);
+        if found.is_none() {
+            let advice = format!(
+                "no simulated host is called \"{name}\". Use a host's name, such as n0, or implement `Service::resolve`"
+            );
+            refuse_call("getaddrinfo", &advice);
+        }
+        found
+    }
+
+    fn set_address(&self, socket: i32, address: Option<SocketAddr>) {
+        let Some(mut address) = address else {
+            lock(&self.addresses).remove(&socket);
+            return;
+        };
+        if address.port() == 0 {
+            let picked = self.ports_picked.fetch_add(1, Relaxed);
+            address.set_port(ANY_PORTS.start + picked % (ANY_PORTS.end - ANY_PORTS.start));
+        }
+        lock(&self.addresses).insert(socket, address);
+    }
+
+    fn find_address(&self, socket: i32) -> Option<SocketAddr> {
+        lock(&self.addresses).get(&socket).copied()
+    }
+
+    fn has_file(&self, path: &str) -> bool {
+        self.file_names.as_ref().is_some_and(|names| lock(names).knows(path))
+    }
+
+    fn refuse(&self, call: &'static str, escape: Escape<'_>) {
+        refuse_call(call, &advise(escape));
+    }
+}
+
+fn advise(escape: Escape<'_>) -> String {
+    let patch = if cfg!(feature = "patched") {
+        ""
+    } else {
+        "; to give it to dependencies too, run `squall new tokio`"
+    };
+    match escape {
+        Escape::Socket(Some(to)) => format!("it would reach {to} through a real socket. Use `tokio::net`{patch}"),
+        Escape::Socket(None) => format!("it would use a real socket. Use the TCP or UDP of `tokio::net`{patch}"),
+        Escape::Lookup => "it would ask a real name server. Use `tokio::net::lookup_host`".to_owned(),
+        Escape::Thread => "it would start a real thread. Use `tokio::task::spawn_blocking`".to_owned(),
+        Escape::EventLoop => "it would start a second runtime. Call the `async fn` that this would run".to_owned(),
+        Escape::Process => "it would start a real process. Replace that step in simulation".to_owned(),
+        Escape::Write(path) => format!("it would change \"{path}\" on the real disk. Use `tokio::fs`{patch}"),
+        Escape::Read(path) => {
+            format!("it would look for the simulated file \"{path}\" on the real disk. Use `tokio::fs`{patch}")
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! The clocks of a process. They stand still while its code runs. Only one thread runs at a time, so the atomics need
+//! no order.
+
+use crate::machine::clock::{EPOCH, HORIZON};
+use squall_libc::Clock;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+/// The monotonic clock when a run begins. Programs subtract from it, and expect that to work.
+const UPTIME: Duration = Duration::from_secs(30 * 86_400);
+/// Code that reads the clock this often in one event is taken to spin until it moves.
+const SPIN_READINGS: u64 = 1_000_000;
+/// The nanoseconds by which each further reading moves it.
+const SPIN_STEP: u64 = 10_000;
+
+pub(crate) struct ProcessTime {
+    /// The monotonic clock when the process started.
+    origin: Duration,
+    /// The nanoseconds since then.
+    now: AtomicU64,
+    /// The simulator's clock minus `now`, wrapping. It changes when that clock steps back.
+    wall_offset: AtomicU64,
+    readings: AtomicU64,
+}
+
+impl ProcessTime {
+    pub(super) fn new(local: u64) -> Self {
+        Self {
+            origin: UPTIME + Duration::from_nanos(local),
+            now: AtomicU64::new(0),
+            wall_offset: AtomicU64::new(local),
+            readings: AtomicU64::new(0),
+        }
+    }
+
+    /// Begins an event, `now` after the start of the process, at which the simulator's clock reads `local`.
+    pub(crate) fn set(&self, now: u64, local: u64) {
+        self.run_ahead_to(now);
+        self.wall_offset.store(local.wrapping_sub(now), Relaxed);
+        self.readings.store(0, Relaxed);
+    }
+
+    pub(crate) fn now(&self) -> u64 {
+        self.now.load(Relaxed)
+    }
+
+    /// Returns whether the process has blocked its thread until after the event at `now`.
+    pub(crate) fn is_ahead_of(&self, now: u64) -> bool {
+        self.now() > now
+    }
+
+    pub(super) fn run_ahead_to(&self, time: u64) {
+        self.now.store(self.now().max(time), Relaxed);
+    }
+
+    pub(super) fn after(&self, length: Duration) -> u64 {
+        let length = u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
+        self.now().saturating_add(length).min(HORIZON)
+    }
+
+    pub(super) fn read(&self, clock: Clock) -> Duration {
+        let readings = self.readings.load(Relaxed) + 1;
+        self.readings.store(readings, Relaxed);
+        if readings > SPIN_READINGS {
+            self.run_ahead_to(self.now() + SPIN_STEP);
+        }
+        match clock {
+            Clock::Monotonic => self.origin + Duration::from_nanos(self.now()),
+            Clock::Wall => EPOCH + Duration::from_nanos(self.now().wrapping_add(self.wall_offset.load(Relaxed))),
+        }
+    }
+}

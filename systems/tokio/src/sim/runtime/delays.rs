@@ -1,0 +1,97 @@
+//! Draws what makes tasks interleave: a busy process, a late task or a late thread. Also tells the trace of them.
+//!
+//! Each is a decision whose neutral value is no delay, so the shrinker removes those that do not matter.
+
+use super::Owner;
+use crate::machine::late_tasks::{Delay, Note};
+use crate::sim::settings::{EDITION, TASK_DELAYS};
+use simulator::{Ratio, Stream, Topic};
+use squall_base::text::span;
+use squall_engine::system::Cluster;
+
+/// The longest delay, in nanoseconds.
+const LONGEST: u64 = 16_000_000;
+/// A delay is the longest one, halved up to this many times.
+const HALVINGS_MAX: u64 = 6;
+/// A late task is hit within 2 to the power of this many steps.
+const STEP_BITS_MAX: u64 = 5;
+/// Blocking work is late this many times as often as a task, since it is what takes time.
+const THREAD_FACTOR: u32 = 4;
+
+/// How often the tasks of a machine are delayed, and by how much.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Delays {
+    ppm: u32,
+    longest: u64,
+}
+
+pub(super) enum Drawn {
+    /// No task runs for this long, while packets keep arriving.
+    Busy(u64),
+    LateTask(Delay),
+}
+
+impl Delays {
+    pub(crate) fn new(cluster: &Cluster<'_>) -> Self {
+        let is_on = cluster.number(EDITION.name) > 1;
+        Self {
+            ppm: if is_on {
+                cluster.number(TASK_DELAYS.name) as u32
+            } else {
+                0
+            },
+            // Delays do not end with the faults, so they must stay well below the program's timeouts.
+            longest: LONGEST.min(cluster.scenario.cluster.election.min_ns / 8),
+        }
+    }
+
+    /// Draws the delay of one event, if it has one. Only a packet can find the process busy.
+    pub(super) fn draw_for_event(self, is_packet: bool, stream: &mut Stream) -> Option<Drawn> {
+        stream.on(Topic::OwnWork, |stream| {
+            let length = self.draw_length(self.ppm, stream)?;
+            if stream.below(3) == 2 && is_packet {
+                return Some(Drawn::Busy(length));
+            }
+            let bits = STEP_BITS_MAX - stream.below(STEP_BITS_MAX - 1);
+            let steps = stream.below(1 << bits);
+            Some(Drawn::LateTask(Delay { steps, length }))
+        })
+    }
+
+    /// Draws how much later than it could a thread runs.
+    pub(super) fn draw_for_thread(self, owner: &mut impl Owner) -> Option<u64> {
+        let ppm = (self.ppm * THREAD_FACTOR).min(1_000_000);
+        let length = owner
+            .stream()
+            .on(Topic::OwnWork, |stream| self.draw_length(ppm, stream))?;
+        owner.disturb("thread-late", Some(length), || {
+            format!("its blocking work takes {} longer", span(length.into()))
+        });
+        Some(length)
+    }
+
+    /// The neutral length is the longest, which most surely keeps a race while the rest of a run shrinks.
+    fn draw_length(self, ppm: u32, stream: &mut Stream) -> Option<u64> {
+        let is_hit = ppm > 0 && stream.chance(Ratio::from_ppm(ppm));
+        is_hit.then(|| (self.longest >> stream.range(0, HALVINGS_MAX)).max(1))
+    }
+}
+
+pub(super) fn tell_busy(length: u64, owner: &mut impl Owner) {
+    owner.disturb("busy", Some(length), || {
+        format!("is busy, and runs no task for {}", span(length.into()))
+    });
+}
+
+pub(super) fn tell_late_task(note: Note, owner: &mut impl Owner) {
+    match note {
+        Note::Held(task, Delay { steps, length }) => owner.disturb("task-late", Some(length), || {
+            let length = span(length.into());
+            match steps {
+                0 => format!("{task} is woken {length} late"),
+                _ => format!("{task} is held up at an await for {length}"),
+            }
+        }),
+        Note::Released(task) => owner.disturb("task-resumes", None, || format!("{task} goes on after its delay")),
+    }
+}

@@ -1,0 +1,397 @@
+//! Runs a Tokio runtime from outside: up to a given time, and then until all its tasks wait.
+//!
+//! Tokio reads the time from the process's [`Os`], and tells it how long it wants to sleep. Where that cannot be done,
+//! `paused` takes over. `delays` makes tasks interleave, and `unsupported` words what could not be simulated.
+
+mod delays;
+mod paused;
+mod unsupported;
+
+pub(crate) use delays::Delays;
+pub(crate) use unsupported::{describe_callers, unsupported};
+
+use super::host::Report;
+use super::os::Os;
+use crate::machine::chance::Cuts;
+use crate::machine::clock::{Clock, TICK};
+use crate::machine::late_tasks::{Delayable, LateTasks, TaskName};
+use crate::machine::packet::Packet;
+use crate::machine::sockets::{Sockets, Wiring};
+use crate::machine::{Machine, Port, State};
+use delays::Drawn;
+use paused::PausedDriver;
+use serde_json::{Value, json};
+use simulator::{Endpoint, Stream};
+use squall_base::names::DISTURBANCE;
+use squall_engine::panics::{self, FirstPanic, Swallowed};
+use squall_files::Names;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
+use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+
+/// What a runtime needs of its node or client, beside the network.
+pub(crate) trait Owner: Port {
+    /// Like [`Port::note`], but makes the fields only if the run is traced.
+    fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value);
+    fn report(&mut self, report: Report);
+    /// Carries out file operations, and returns whether that may have woken a task.
+    fn serve_disk(&mut self, machine: &Machine) -> bool;
+    /// Returns whether nothing has an effect any more.
+    fn has_lost_power(&self) -> bool;
+
+    /// Adds an event that a story tells in these `words`, with what the process did during its `length`.
+    fn disturb(&mut self, kind: &'static str, length: Option<u64>, words: impl FnOnce() -> String) {
+        self.trace(kind, || match length {
+            Some(length) => json!({ DISTURBANCE: words(), "nanoseconds": length }),
+            None => json!({ DISTURBANCE: words() }),
+        });
+    }
+}
+
+/// What a machine starts with.
+pub(crate) struct Start {
+    pub wiring: Wiring,
+    /// The reading of its clock.
+    pub local: u64,
+    pub random: Stream,
+    pub delays: Delays,
+    /// See [`Runtime::plan_look`].
+    pub uptime_per_look: u64,
+    /// The paths on its disk, if it has one.
+    pub file_names: Option<Arc<Mutex<Names>>>,
+    pub is_surprised: Arc<AtomicBool>,
+}
+
+/// The tasks of one process. Dropping it drops them wherever they wait, as a crash does.
+pub(crate) struct Runtime {
+    /// `None` once the process has ended.
+    tokio: Option<LocalRuntime>,
+    pub machine: Machine,
+    os: Arc<Os>,
+    paused: Option<PausedDriver>,
+    uptime_per_look: u64,
+    delays: Delays,
+    /// When Tokio's timers must next be looked at. Like all times here, it counts from the start of the process.
+    planned: Option<u64>,
+    /// No task runs before this.
+    busy_until: Option<u64>,
+    has_started: bool,
+    /// Whether the tasks have just run in a poll, and only their effects are left.
+    is_polled: bool,
+    panics: FirstPanic,
+    /// The first panic of a task.
+    pub panic: Option<Swallowed>,
+}
+
+impl Runtime {
+    pub(crate) fn new(mut start: Start) -> Self {
+        let seed = start.random.next_u64();
+        let os = Os::new(seed, start.local, start.wiring.directory, start.file_names);
+        let sees_waits = squall_libc::is_available() && !start.wiring.is_first_edition;
+        // The builder seeds Tokio from the keys of `HashMap`.
+        let mut builder = os.enter(Builder::new_current_thread);
+        builder.enable_time();
+        #[cfg(tokio_unstable)]
+        builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed.to_le_bytes()));
+        let paused = (!sees_waits).then(|| PausedDriver::new(&mut builder));
+        if sees_waits {
+            os.attach(&mut builder);
+        }
+        let (tokio, origin) = os.enter(|| {
+            let tokio = builder.build_local(LocalOptions::default());
+            let tokio = tokio.expect("a runtime without I/O needs nothing of the system");
+            let entered = tokio.enter();
+            let origin = Instant::now();
+            drop(entered);
+            (tokio, origin)
+        });
+        if sees_waits {
+            tokio.spawn_local(super::os::keep_a_timer());
+        }
+        let state = State {
+            clock: Clock::new(origin, start.local, start.is_surprised),
+            random: start.random,
+            cuts: Cuts::new(start.wiring.partial),
+            late_tasks: LateTasks::default(),
+            jobs: start.wiring.me.node().map(|_| Default::default()),
+            sockets: Sockets::new(start.wiring),
+            reports: Vec::new(),
+            refusal: None,
+            notes: Vec::new(),
+            late_notes: Vec::new(),
+            blocked_reads: 0,
+        };
+        Self {
+            tokio: Some(tokio),
+            machine: Machine::new(state, sees_waits),
+            os,
+            paused,
+            delays: start.delays,
+            uptime_per_look: start.uptime_per_look,
+            planned: Some(0),
+            busy_until: None,
+            has_started: false,
+            is_polled: false,
+            panics: FirstPanic::of_this_thread(),
+            panic: None,
+        }
+    }
+
+    pub(crate) fn spawn<T: 'static>(&self, task: impl Future<Output = T> + 'static) -> JoinHandle<T> {
+        let tokio = self.tokio.as_ref().expect("the process runs");
+        tokio.spawn_local(Delayable::new(task, TaskName::Main))
+    }
+
+    /// Returns when to [poll](Self::poll), on the simulator's clock.
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        let state = self.machine.lock();
+        let of_runtime = earlier(self.planned, self.plan_look(state.clock.now));
+        let of_tasks = self
+            .busy_until
+            .or_else(|| earlier(of_runtime, self.find_end_of_delay(&state)));
+        earlier(of_tasks, state.sockets.deadline()).map(|at| state.clock.to_local(at))
+    }
+
+    /// Returns when to look for tasks that another machine has woken, through a channel or a barrier that a test lets
+    /// them share. The simulator hears nothing of that. The looks grow rarer with time, so that idle hours stay cheap.
+    fn plan_look(&self, now: u64) -> Option<u64> {
+        // A paused runtime is polled anyway.
+        let is_needed = self.paused.is_none() && self.tokio.is_some();
+        is_needed.then(|| (now + now / self.uptime_per_look + 1).next_multiple_of(TICK))
+    }
+
+    fn is_woken_from_outside(&self) -> bool {
+        self.paused.is_none()
+            && self
+                .tokio
+                .as_ref()
+                .is_some_and(|tokio| tokio.metrics().global_queue_depth() > 0)
+    }
+
+    /// Returns when a held task or a thread is next to run.
+    fn find_end_of_delay(&self, state: &State) -> Option<u64> {
+        earlier(state.late_tasks.deadline(), self.os.threads.deadline())
+    }
+
+    /// Lets time pass until the simulator's clock reads `local`. Returns whether that has left anything to do.
+    pub(crate) fn poll(&mut self, local: u64) -> bool {
+        let mut state = self.machine.lock();
+        state.clock.follow(local);
+        let now = state.clock.now;
+        if !self.has_started || state.sockets.is_due(now) {
+            return true;
+        } else if let Some(until) = self.busy_until {
+            return until <= now;
+        } else if self.find_end_of_delay(&state).is_some_and(|end| end <= now) {
+            return true;
+        } else if self.planned.is_none_or(|planned| planned > now) && !self.is_woken_from_outside() {
+            return false;
+        }
+        let is_announced = state.clock.is_due();
+        drop(state);
+        self.os.time.set(now, local);
+        self.drive(now, |_| false);
+        let state = self.machine.lock();
+        if state.has_effects() && !is_announced {
+            state.clock.note_surprise();
+        }
+        self.is_polled = state.has_effects() || self.panic.is_some();
+        self.is_polled
+    }
+
+    /// Handles an event: lets time pass, delivers the packet if there is one, and carries out what the tasks then do.
+    /// If they have done what cannot be simulated, this ends the run.
+    pub(crate) fn run(&mut self, local: u64, packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
+        let now = self.begin_event(local, packet.is_some(), owner);
+        if !std::mem::replace(&mut self.has_started, true) {
+            // It listens before the first packet arrives.
+            self.drive(now, |_| false);
+        }
+        let is_polled = std::mem::take(&mut self.is_polled);
+        if self.busy_until.is_some() {
+            self.receive_while_busy(now, packet, owner);
+        } else if !is_polled || self.parts(now).flush(owner) {
+            let mut arrival = Some(packet);
+            self.drive(now, |parts| match arrival.take() {
+                Some(packet) => {
+                    parts.deliver(packet, owner);
+                    true
+                }
+                None => parts.flush(owner),
+            });
+        } else if self.paused.is_some() {
+            self.planned = self.machine.lock().clock.plan();
+        }
+        // A thread may have panicked in the last flush.
+        self.panic = self.panic.take().or_else(|| self.panics.take());
+        if let Some(failure) = unsupported::find(&self.machine, self.panic.as_ref()) {
+            panics::raise(failure);
+        }
+    }
+
+    /// Moves the clocks, makes the event's draws, and returns the time.
+    fn begin_event(&mut self, local: u64, is_packet: bool, owner: &mut impl Owner) -> u64 {
+        let mut state = self.machine.lock();
+        state.clock.follow(local);
+        state.clock.note_activity();
+        state.cuts.refill(owner.stream());
+        let now = state.clock.now;
+        self.os.time.set(now, local);
+        if self.busy_until.take_if(|until| *until <= now).is_some() {
+            owner.disturb("busy-ends", None, || "runs its tasks again".to_owned());
+        }
+        // A process is not delayed before it listens, or each client would need to try again.
+        if self.has_started && self.busy_until.is_none() {
+            match self.delays.draw_for_event(is_packet, owner.stream()) {
+                Some(Drawn::Busy(length)) => {
+                    self.busy_until = Some(now + length);
+                    delays::tell_busy(length, owner);
+                }
+                Some(Drawn::LateTask(delay)) => state.late_tasks.next = Some(delay),
+                None => {}
+            }
+        }
+        now
+    }
+
+    /// The operating system takes packets and answers them, although no task runs.
+    fn receive_while_busy(&self, now: u64, packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
+        let sockets = &mut self.machine.lock().sockets;
+        sockets.expire(now, owner);
+        if let Some((from, packet)) = packet {
+            sockets.receive(from, packet, now, owner);
+        }
+        if !self.os.time.is_ahead_of(now) {
+            sockets.flush(now, owner);
+        }
+    }
+
+    fn parts(&self, now: u64) -> Parts<'_> {
+        Parts {
+            machine: &self.machine,
+            os: &self.os,
+            delays: self.delays,
+            now,
+        }
+    }
+
+    /// Calls `turn` before the tasks run, and each time that they all wait, until it has woken none.
+    fn drive(&mut self, now: u64, mut turn: impl FnMut(&Parts<'_>) -> bool) {
+        let Some(tokio) = &self.tokio else { return };
+        let parts = Parts {
+            machine: &self.machine,
+            os: &self.os,
+            delays: self.delays,
+            now,
+        };
+        let _entered = self.machine.enter();
+        // A turn is the harness's code, which may write a real trace.
+        let mut turn_outside = || self.os.leave(|| turn(&parts));
+        self.planned = self.os.enter(|| match &mut self.paused {
+            Some(paused) => paused.drive(tokio, &self.machine, self.planned, &mut turn_outside),
+            None => tokio.block_on(async {
+                turn_outside();
+                loop {
+                    let next_timer = self.os.wait_until_idle().await;
+                    if !turn_outside() {
+                        return next_timer;
+                    }
+                }
+            }),
+        });
+        if self.os.time.is_ahead_of(now) {
+            self.busy_until = Some(self.os.time.now());
+        }
+        self.panic = self.panic.take().or_else(|| self.panics.take());
+    }
+
+    /// Drops all tasks.
+    pub(crate) fn stop(&mut self) {
+        let Some(tokio) = self.tokio.take() else { return };
+        let _entered = self.machine.enter();
+        // A real crash runs no destructors, so their panics are no finding. Nor may they hide the one that unwinds.
+        Swallowed::forget_those_of(|| self.os.enter(|| tokio.shutdown_background()));
+        self.os.shut_down();
+        drop(self.panics.take());
+        self.planned = None;
+        self.busy_until = None;
+        // These can hold the machine, which would then never be freed.
+        let mut state = self.machine.lock();
+        let left = (
+            state.jobs.take(),
+            std::mem::take(&mut state.reports),
+            std::mem::take(&mut state.late_tasks),
+        );
+        drop(state);
+        drop(left);
+    }
+}
+
+impl Drop for Runtime {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
+
+/// What the harness works on while the tasks wait.
+struct Parts<'a> {
+    machine: &'a Machine,
+    os: &'a Os,
+    delays: Delays,
+    now: u64,
+}
+
+impl Parts<'_> {
+    /// Wakes the tasks that the event is for.
+    fn deliver(&self, packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
+        let state = &mut *self.machine.lock();
+        state.late_tasks.release(self.now, &mut state.late_notes);
+        state.sockets.expire(self.now, owner);
+        if let Some((from, packet)) = packet {
+            state.sockets.receive(from, packet, self.now, owner);
+        }
+    }
+
+    /// Carries out the tasks' effects, and returns whether they may have more to do.
+    fn flush(&self, owner: &mut impl Owner) -> bool {
+        // A task has blocked its thread, as with `thread::sleep`. What it did next must wait for the world's time.
+        if self.os.time.is_ahead_of(self.now) {
+            return false;
+        }
+        let mut state = self.machine.lock();
+        for note in state.late_notes.drain(..) {
+            delays::tell_late_task(note, owner);
+        }
+        if !state.reports.is_empty() {
+            // A report may hold code under test.
+            let reports = std::mem::take(&mut state.reports);
+            drop(state);
+            for report in reports {
+                owner.report(*report.downcast().expect("only a host reports"));
+            }
+            state = self.machine.lock();
+        }
+        for (kind, fields) in state.notes.drain(..) {
+            owner.note(kind, fields);
+        }
+        state.cuts.refill(owner.stream());
+        let has_delivered = state.sockets.flush(self.now, owner);
+        drop(state);
+        let has_served = owner.serve_disk(self.machine);
+        // After a cut of the power its writes would vanish, and a task that saw that might rightly fail.
+        if owner.has_lost_power() {
+            return false;
+        }
+        let have_threads_run = self
+            .os
+            .threads
+            .run_due(self.now, &mut || self.delays.draw_for_thread(owner));
+        has_delivered || has_served || have_threads_run
+    }
+}
+
+fn earlier(one: Option<u64>, other: Option<u64>) -> Option<u64> {
+    one.into_iter().chain(other).min()
+}

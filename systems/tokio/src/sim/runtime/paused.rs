@@ -1,0 +1,103 @@
+//! Drives a runtime whose waits the simulator cannot see: where libc is not interposed, and in the first edition.
+//!
+//! Tokio's clock is paused and moved by hand. The machine's [clock](crate::machine::clock) says when to look at it.
+
+use crate::machine::Machine;
+use crate::machine::clock::TICK;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker};
+use tokio::runtime::{Builder, LocalRuntime};
+use tokio::time::{Duration, advance, sleep_until};
+
+pub(super) const NO_THREADS: &str = "this simulation has no threads";
+
+pub(super) struct PausedDriver {
+    idle: Arc<Idle>,
+    /// Tokio's clock, as the time since the start.
+    reached: u64,
+}
+
+/// Holds the waker of the future that waits for all tasks to wait. Without one, an idle runtime advances its clock.
+#[derive(Default)]
+struct Idle(Mutex<Option<Waker>>);
+
+impl Idle {
+    fn waker(&self) -> MutexGuard<'_, Option<Waker>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn wait(&self) {
+        let mut has_asked = false;
+        poll_fn(|context| match &mut *self.waker() {
+            None if has_asked => Poll::Ready(()),
+            waker => {
+                (*waker, has_asked) = (Some(context.waker().clone()), true);
+                Poll::Pending
+            }
+        })
+        .await;
+    }
+}
+
+impl PausedDriver {
+    pub(super) fn new(builder: &mut Builder) -> Self {
+        let idle = Arc::<Idle>::default();
+        let parked = Arc::clone(&idle);
+        builder.start_paused(true);
+        builder.on_thread_park(move || parked.waker().take().into_iter().for_each(Waker::wake));
+        // Tokio asks for the name before it starts the thread, which therefore never touches the real machine.
+        builder.thread_name_fn(|| panic!("{NO_THREADS}"));
+        Self { idle, reached: 0 }
+    }
+
+    /// See `Runtime::drive`. `planned` is when the runtime was to run next, and the result is its new value.
+    pub(super) fn drive(
+        &mut self,
+        tokio: &LocalRuntime,
+        machine: &Machine,
+        planned: Option<u64>,
+        turn: &mut dyn FnMut() -> bool,
+    ) -> Option<u64> {
+        let state = machine.lock();
+        let now = state.clock.now;
+        let tick = now - now % TICK;
+        let planned = planned.unwrap_or(u64::MAX);
+        let is_watching = state.clock.is_surprised() || now >= planned && !state.clock.is_due();
+        let origin = state.clock.origin;
+        drop(state);
+        // Tokio walks through the timers that it alone knows. But a process that was paused, or whose clock has leapt,
+        // finds them all overdue at once.
+        let walks = is_watching && tick > self.reached + TICK && now < planned.saturating_add(TICK);
+        if !walks {
+            let _entered = tokio.enter();
+            leap(now - self.reached);
+        }
+        tokio.block_on(async {
+            if walks {
+                sleep_until(origin + Duration::from_nanos(tick)).await;
+                leap(now - tick);
+            }
+            turn();
+            // Tokio looks at its timers once all tasks wait. If that may have woken some, they must run too.
+            let mut may_be_due = is_watching && tick > self.reached || now >= planned;
+            loop {
+                self.idle.wait().await;
+                let is_due = machine.lock().clock.pass_deadlines();
+                if !std::mem::take(&mut may_be_due) && !is_due && !turn() {
+                    break;
+                }
+            }
+        });
+        self.reached = now;
+        machine.lock().clock.plan()
+    }
+}
+
+/// Advances the clock of the current runtime. Tokio does that at the first poll, and would then only yield.
+fn leap(nanoseconds: u64) {
+    if nanoseconds > 0 {
+        _ = pin!(advance(Duration::from_nanos(nanoseconds))).poll(&mut Context::from_waker(Waker::noop()));
+    }
+}

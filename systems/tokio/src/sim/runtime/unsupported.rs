@@ -1,0 +1,96 @@
+//! Words the end of a run in which the program did what cannot be simulated. That is no finding.
+
+use super::paused::NO_THREADS;
+use crate::machine::Machine;
+use squall_base::names::UNSUPPORTED;
+use squall_engine::panics::Swallowed;
+use squall_engine::plain;
+use squall_engine::verdict::{Failure, FailureKind};
+use std::backtrace::Backtrace;
+
+/// How many callers are shown.
+const CALLERS_MAX: usize = 4;
+
+/// The crates that only pass a call on.
+const GO_BETWEENS: [&str; 12] = [
+    "std",
+    "core",
+    "alloc",
+    "mio",
+    "socket2",
+    "tokio",
+    "parking_lot",
+    "parking_lot_core",
+    "lock_api",
+    "squall_libc",
+    "squall_tokio",
+    "squall_tokio_core",
+];
+
+/// Parts of the messages with which the real Tokio panics in a simulated runtime, each with what was used.
+const PANICS: [(&str, &str); 4] = [
+    ("but IO is disabled", "real-io"),
+    ("there is no signal driver running", "signal"),
+    (
+        "can call blocking only when running on the multi-threaded runtime",
+        "block_in_place",
+    ),
+    (NO_THREADS, "spawn_blocking"),
+];
+
+pub(crate) fn unsupported(what: &str, message: String) -> Failure {
+    Failure::new(FailureKind::Inconclusive, UNSUPPORTED, what, message)
+}
+
+/// Returns the machine's refused call, or its panic if that is only the simulation's doing. The call comes first,
+/// because its error often leads to a panic.
+pub(super) fn find(machine: &Machine, panic: Option<&Swallowed>) -> Option<Failure> {
+    let mut state = machine.lock();
+    let me = state.sockets.wiring.me;
+    if let Some(refusal) = state.refusal.take() {
+        let advice = plain::line(&refusal.advice);
+        let message = format!("{me}'s call of `{}` was refused: {advice}", refusal.call);
+        return Some(Failure {
+            details: describe_callers(&refusal.backtrace),
+            ..unsupported(refusal.call, message)
+        });
+    }
+    let (message, place) = panic?.message_and_place();
+    let (_, what) = PANICS.iter().find(|(part, _)| message.contains(part))?;
+    let remedy = if cfg!(feature = "patched") {
+        "Of Tokio's I/O, only TCP, UDP and files are simulated"
+    } else {
+        "If that is a dependency, give it the simulated Tokio with `squall new tokio`"
+    };
+    let message = format!("{me} has used a part of the real Tokio that a simulation lacks, at {place}. {remedy}");
+    Some(unsupported(what, message))
+}
+
+/// Lists the nearest functions of the program and its dependencies, with their files if the build has them.
+pub(crate) fn describe_callers(backtrace: &Backtrace) -> String {
+    let text = backtrace.to_string();
+    let mut lines = text.lines().map(str::trim).peekable();
+    let mut callers = Vec::new();
+    while let Some(line) = lines.next() {
+        let name = line.split_once(": ").map_or(line, |(_, name)| name);
+        let file = lines.next_if(|next| next.starts_with("at "));
+        let Some((package, _)) = name.trim_start_matches(['<', '&']).split_once("::") else {
+            continue;
+        };
+        // The frames from here on have only started the turn.
+        if matches!(package, "simulator" | "squall_run") || callers.len() == CALLERS_MAX {
+            break;
+        }
+        // A name such as `<T as std::io::Read>::read` begins with no crate.
+        if !GO_BETWEENS.contains(&package) && !package.contains(' ') && !package.starts_with("__") {
+            let name = name.replace("::{{closure}}", "");
+            callers.push(
+                format!("called by {name} {}", file.unwrap_or_default())
+                    .trim_end()
+                    .to_owned(),
+            );
+        }
+    }
+    callers.dedup();
+    callers.join("\n")
+}

@@ -1,0 +1,258 @@
+//! Makes a run in a forked process, which sends its parent one line of JSON for each [`Message`].
+//!
+//! Another thread may hold a lock at the instant of the fork, and the child would wait for it for ever. A run is
+//! deterministic, so the parent then simply forks again, and skips the trace events that it already has.
+
+use super::report::SentReport;
+use super::{TICK, execute_here};
+use crate::sim::lock;
+use crate::sim::runtime::{describe_callers, unsupported};
+use serde::{Deserialize, Serialize};
+use simulator::pulse::{Beat, Pulse};
+use simulator::{EventLine, TraceSink};
+use squall_base::names::intern;
+use squall_engine::clock::{ThreadHandle, add_delegated_time, is_asleep};
+use squall_engine::run::{Deviation, RunReport, Steering};
+use squall_engine::system::hosting::Job;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::watchdog::{self, PROCESS};
+use squall_libc::Child;
+use std::backtrace::Backtrace;
+use std::io::{self, BufRead, BufReader, BufWriter, ErrorKind, Write};
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
+use std::sync::{Mutex, OnceLock};
+
+/// A run that waits in this many forks does so by itself.
+const FORKS_MAX: u32 = 10;
+/// How often in a row a child must be found asleep before another is forked.
+const ASLEEP_MAX: u32 = 4;
+
+/// Set in a child.
+static PARENT: OnceLock<Parent> = OnceLock::new();
+
+struct Parent {
+    socket: Mutex<BufWriter<UnixStream>>,
+    is_last_fork: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Message {
+    Reached(Beat),
+    Event { seq: u64, kind: String, json: String },
+    Ended(End),
+}
+
+#[derive(Serialize, Deserialize)]
+enum End {
+    Report(Box<SentReport>),
+    /// The run's plan does not fit its scenario, so no node has run.
+    Misfit,
+    /// The run's thread waits for ever, in these callers.
+    Waits(String),
+}
+
+/// Returns `None` if the run cannot begin. The caller then gets the error by trying it itself.
+pub(super) fn execute(job: &Job<'_>, steering: &mut Steering<'_>) -> Option<(RunReport, Vec<Deviation>)> {
+    let mut listener = Listener {
+        job,
+        steering,
+        events: 0,
+        beat: Beat::default(),
+    };
+    let mut forks = 0;
+    let failure = loop {
+        forks += 1;
+        let is_last = forks == FORKS_MAX;
+        let (child, socket) = match start(job, listener.steering, is_last) {
+            Ok(started) => started,
+            Err(error) => {
+                let message = format!("no process could be started for this run: {error}");
+                break Failure::new(FailureKind::Inconclusive, PROCESS, "not-started", message);
+            }
+        };
+        let end = listener.listen(&child, socket, is_last);
+        let (status, cpu) = child.end();
+        add_delegated_time(cpu);
+        match end {
+            Some(End::Report(sent)) => return Some(sent.into_report(job)),
+            Some(End::Misfit) => return None,
+            Some(End::Waits(callers)) if is_last => break describe_wait(callers),
+            Some(End::Waits(_)) => std::thread::park_timeout(TICK),
+            None => break describe_death(status),
+        }
+    };
+    Some((RunReport::without_events(job.seed, job.draw, failure), Vec::new()))
+}
+
+fn start(job: &Job<'_>, steering: &Steering<'_>, is_last_fork: bool) -> io::Result<(Child, UnixStream)> {
+    // If another run's child inherited this one's end of the socket, the parent would not see it close.
+    static FORKING: Mutex<()> = Mutex::new(());
+    let _forking = lock(&FORKING);
+    let (ours, theirs) = UnixStream::pair()?;
+    ours.set_read_timeout(Some(TICK))?;
+    let branches = steering.branches;
+    let sink = steering.sink.as_ref().map(|sink| ParentSink {
+        wants_remarks: sink.wants_remarks(),
+    });
+    let pulse = OnceLock::new();
+    let work = || {
+        let socket = Mutex::new(BufWriter::new(
+            theirs.try_clone().expect("the child has a free descriptor"),
+        ));
+        PARENT.get_or_init(|| Parent { socket, is_last_fork });
+        pulse.get_or_init(Pulse::of_this_thread);
+        let sink = sink.map(|sink| Box::new(sink) as Box<dyn TraceSink>);
+        let end = match execute_here(
+            job,
+            Steering {
+                branches,
+                sink,
+                probe: None,
+            },
+        ) {
+            Ok((report, deviations)) => End::Report(Box::new(SentReport::new(report, deviations))),
+            Err(_) => End::Misfit,
+        };
+        send(&Message::Ended(end));
+    };
+    let watch = || {
+        // Less often than the parent looks, so that it finds the child asleep in between if the run is.
+        std::thread::park_timeout(TICK * 5 / 2);
+        if let Some(pulse) = pulse.get() {
+            send(&Message::Reached(pulse.read()));
+        }
+    };
+    Ok((squall_libc::fork(&work, &watch)?, ours))
+}
+
+/// Errors are ignored: a parent that no longer listens kills the child.
+fn send(message: &Message) {
+    let Some(parent) = PARENT.get() else { return };
+    let mut socket = lock(&parent.socket);
+    _ = serde_json::to_writer(&mut *socket, message);
+    _ = socket.write_all(b"\n");
+    if !matches!(message, Message::Event { .. }) {
+        _ = socket.flush();
+    }
+}
+
+pub(super) fn report_endless_wait() {
+    if let Some(parent) = PARENT.get() {
+        // Looking up names is slow, and only the last fork's are shown.
+        let callers = parent
+            .is_last_fork
+            .then(|| describe_callers(&Backtrace::force_capture()));
+        send(&Message::Ended(End::Waits(callers.unwrap_or_default())));
+    }
+}
+
+#[derive(Clone, Copy)]
+struct ParentSink {
+    wants_remarks: bool,
+}
+
+impl TraceSink for ParentSink {
+    fn record(&mut self, event: EventLine<'_>) {
+        send(&Message::Event {
+            seq: event.seq,
+            kind: event.kind.to_owned(),
+            json: event.json.to_owned(),
+        });
+    }
+
+    fn wants_remarks(&self) -> bool {
+        self.wants_remarks
+    }
+}
+
+/// The parent's side of all the forks for one run.
+struct Listener<'a, 's> {
+    job: &'a Job<'a>,
+    steering: &'a mut Steering<'s>,
+    /// How many events the caller's sink has got.
+    events: u64,
+    beat: Beat,
+}
+
+impl Listener<'_, '_> {
+    /// Passes on what the child says. Returns `None` if it has died, or if nobody waits for its result any longer.
+    fn listen(&mut self, child: &Child, socket: UnixStream, is_last_fork: bool) -> Option<End> {
+        let handle = ThreadHandle::of_process(child.id());
+        self.job.shift.follow(&handle, Beat::default());
+        let mut socket = BufReader::new(socket);
+        let mut line = Vec::new();
+        let mut events = 0;
+        let mut asleep = 0;
+        while !watchdog::is_abandoned() {
+            // After a timeout, `line` keeps the part that has come.
+            if let Err(error) = socket.read_until(b'\n', &mut line) {
+                if error.kind() != ErrorKind::WouldBlock {
+                    return None;
+                }
+                asleep = if is_asleep(child.id()) == Some(true) {
+                    asleep + 1
+                } else {
+                    0
+                };
+                // This is only a guess, so the last fork is left to the watchdog.
+                if asleep == ASLEEP_MAX && !is_last_fork {
+                    return Some(End::Waits(String::new()));
+                }
+                continue;
+            }
+            match serde_json::from_slice(&line).ok()? {
+                Message::Reached(beat) => {
+                    if std::mem::replace(&mut self.beat, beat) != beat {
+                        asleep = 0;
+                    }
+                    self.job.shift.follow(&handle, beat);
+                }
+                Message::Event { seq, kind, json } => {
+                    events += 1;
+                    if events > self.events
+                        && let Some(sink) = &mut self.steering.sink
+                    {
+                        self.events = events;
+                        sink.record(EventLine {
+                            seq,
+                            kind: intern(&kind),
+                            json: &json,
+                        });
+                    }
+                }
+                Message::Ended(end) => return Some(end),
+            }
+            line.clear();
+        }
+        None
+    }
+}
+
+fn describe_wait(callers: String) -> Failure {
+    let message = "a task blocks its thread until another task acts, as on a lock of `std` that is held across an await. \
+                   A simulated runtime has one thread, so that never happens; with more it may. Use `tokio::sync`, or \
+                   `spawn_blocking`";
+    Failure {
+        details: callers,
+        ..unsupported("blocked-thread", message.to_owned())
+    }
+}
+
+fn describe_death(status: ExitStatus) -> Failure {
+    const SIGABRT: i32 = 6;
+    const SIGKILL: i32 = 9;
+    let (rule, hint) = match status.signal() {
+        None => ("exited", "the code under test has ended it"),
+        Some(SIGABRT) => ("aborted", "its last words are on standard error"),
+        Some(SIGKILL) => ("killed", "perhaps the machine ran out of memory"),
+        Some(_) => ("signal", "perhaps the code under test overflowed its stack"),
+    };
+    Failure::new(
+        FailureKind::Panic,
+        PROCESS,
+        rule,
+        format!("the run's process ended with {status}; {hint}"),
+    )
+}

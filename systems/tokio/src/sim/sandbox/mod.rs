@@ -1,0 +1,154 @@
+//! Keeps what one run leaves in statics and thread-locals away from the next.
+//!
+//! Under the command line, `check!` and [`Sim`](super::Sim), each run is made by a `forked` process, and `report`
+//! carries its result back. A test first moves to a process of its own (`test_process`). A program that calls the
+//! engine itself may share memory with its nodes, so there a run only gets a new thread.
+
+#[cfg(unix)]
+mod forked;
+#[cfg(unix)]
+mod report;
+mod test_process;
+
+use simulator::pulse::Pulse;
+use squall_engine::clock::{ThreadHandle, ThreadStopwatch, add_delegated_time};
+use squall_engine::panics::FirstPanic;
+use squall_engine::run::Steering;
+use squall_engine::system::hosting::{Job, JobResult, Sandbox};
+use squall_engine::watchdog;
+use std::io::Write as _;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::sync::{Once, OnceLock};
+use std::time::Duration;
+
+/// If this variable is `off`, all runs stay in the process that the user has started, as a debugger needs.
+const FORK: &str = "SQUALL_FORK";
+/// How often the watchdog is told how far a run has come.
+const TICK: Duration = Duration::from_millis(20);
+const STACK_BYTES: usize = 8 << 20;
+
+const NOT_COVERED: &str = "note: on this platform Squall cannot stand in for the C library. The order of a HashMap, \
+    random numbers, the clocks of std, threads, and the sockets and files of std are real, and runs share their \
+    statics. Linux with glibc covers them.\n";
+
+static FORKS: AtomicBool = AtomicBool::new(false);
+
+pub(crate) struct TokioSandbox;
+
+impl Sandbox for TokioSandbox {
+    fn execute(&self, job: &Job<'_>, mut steering: Steering<'_>) -> JobResult {
+        static NOTE: Once = Once::new();
+        if !squall_libc::is_available() {
+            NOTE.call_once(|| _ = std::io::stderr().write_all(NOT_COVERED.as_bytes()));
+        }
+        // A probe looks at the world on its caller's behalf.
+        #[cfg(unix)]
+        if FORKS.load(Relaxed)
+            && steering.probe.is_none()
+            && let Some(result) = forked::execute(job, &mut steering)
+        {
+            return Ok(result);
+        }
+        execute_on_thread(job, std::mem::take(&mut steering))
+    }
+
+    fn take_process(&self) {
+        if may_fork() {
+            #[cfg(unix)]
+            restart_with_fixed_addresses();
+            begin_forking();
+        }
+    }
+
+    fn stay_in_process(&self) {
+        FORKS.store(false, Relaxed);
+    }
+
+    fn run_test(&self, test: &dyn Fn() -> Result<(), String>) -> Result<(), String> {
+        if !may_fork() {
+            return test();
+        }
+        test_process::run(&|| {
+            begin_forking();
+            test()
+        })
+    }
+}
+
+fn may_fork() -> bool {
+    squall_libc::is_available() && std::env::var_os(FORK).is_none_or(|value| value != "off")
+}
+
+fn begin_forking() {
+    // hashbrown's hasher may take its seed from an address on the heap. That varies from fork to fork, but not yet here.
+    squall_libc::on_frozen_thread(|| {
+        foldhash::SharedSeed::global_random();
+        foldhash_01::SharedSeed::global_random();
+    });
+    FORKS.store(true, Relaxed);
+}
+
+/// Starts the program again so that its addresses, and the hashers that are seeded with them, are the same each time.
+/// Returns if they are already, or if it cannot be done.
+#[cfg(unix)]
+fn restart_with_fixed_addresses() {
+    use std::os::unix::process::CommandExt;
+    // A privileged program gets random addresses whatever it asks for, and would restart for ever.
+    const RESTARTED: &str = "SQUALL_RESTARTED";
+    let mut arguments = std::env::args_os();
+    if std::env::var_os(RESTARTED).is_none()
+        && let (Ok(program), Some(name)) = (std::env::current_exe(), arguments.next())
+        && squall_libc::fix_addresses()
+    {
+        _ = std::process::Command::new(program)
+            .arg0(name)
+            .args(arguments)
+            .env(RESTARTED, "1")
+            .exec();
+    }
+}
+
+/// Says that the run's thread waits for something that nothing in the run will do.
+pub(crate) fn report_endless_wait() {
+    // Without a fork, it may just wait for another run's thread, as for standard output.
+    #[cfg(unix)]
+    forked::report_endless_wait();
+}
+
+/// Makes the run on the calling thread, which must be a new one.
+fn execute_here(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
+    FirstPanic::default().watch_this_thread();
+    (job.run)(steering)
+}
+
+#[expect(clippy::disallowed_methods, reason = "the run still has one thread")]
+fn execute_on_thread(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
+    let started = &OnceLock::new();
+    let (alive, ended) = channel::<()>();
+    std::thread::scope(|scope| {
+        let builder = std::thread::Builder::new()
+            .name("run".to_owned())
+            .stack_size(STACK_BYTES);
+        let thread = builder.spawn_scoped(scope, move || {
+            let _alive = alive;
+            let watch = ThreadStopwatch::start();
+            started.get_or_init(|| (ThreadHandle::current(), Pulse::of_this_thread()));
+            let result = execute_here(job, steering);
+            super::os::finish_threads();
+            (result, watch.cpu())
+        });
+        while ended.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
+            if let Some((handle, pulse)) = started.get() {
+                job.shift.follow(handle, pulse.read());
+                if watchdog::is_abandoned() {
+                    pulse.abandon();
+                }
+            }
+        }
+        let joined = thread.expect("cannot start a thread for a run").join();
+        let (result, cpu) = joined.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        add_delegated_time(cpu);
+        result
+    })
+}

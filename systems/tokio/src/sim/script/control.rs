@@ -1,0 +1,247 @@
+//! One run of a [`Sim`](super::Sim): the faults that its code asks for, and which of its clients are done.
+//!
+//! The test's cuts and stopped hosts are kept here and not in the simulator, where the end of the random faults would
+//! undo them.
+
+use super::Plan;
+use crate::machine::addresses::to_ip;
+use crate::machine::with_current;
+use crate::sim::node::format_error;
+use crate::sim::{Error, lock};
+use serde_json::json;
+use simulator::{ClientId, Endpoint, FaultAction, NodeId, Target, Time};
+use squall_base::names::DISTURBANCE;
+use squall_engine::scenario::Scenario;
+use squall_engine::system::hosting::TestScript;
+use squall_engine::verdict::{Failure, FailureKind};
+use std::cell::RefCell;
+use std::collections::{BTreeSet, VecDeque};
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex};
+
+/// The property that all clients return `Ok` in time, and no host returns an error.
+const TEST: &str = "test";
+
+thread_local! {
+    /// Each run has a new thread.
+    static CURRENT: RefCell<Option<Arc<Script>>> = const { RefCell::new(None) };
+}
+
+pub(crate) struct Script {
+    plan: &'static Plan,
+    state: Mutex<ScriptState>,
+}
+
+#[derive(Default)]
+struct ScriptState {
+    /// From whom to whom nothing gets through.
+    cuts: BTreeSet<(Endpoint, Endpoint)>,
+    /// The hosts whose machine is up without their program.
+    stopped: BTreeSet<NodeId>,
+    /// The hosts that the test has crashed, and that have not booted since.
+    killed: BTreeSet<NodeId>,
+    faults: VecDeque<FaultAction>,
+    unfinished: BTreeSet<ClientId>,
+    failure: Option<Failure>,
+}
+
+/// Drops all packets between two hosts or clients until [`repair`]. TCP then sends them again.
+///
+/// # Panics
+/// Like the other functions that take names, it panics if one is unknown, or outside a task of a [`Sim`](super::Sim).
+#[track_caller]
+pub fn partition(one: &str, other: &str) {
+    let script = Script::current();
+    let link = (script.find(one), script.find(other));
+    lock(&script.state).cuts.extend([link, (link.1, link.0)]);
+    tell("partition", format!("cuts the link between {} and {}", link.0, link.1));
+}
+
+/// Like [`partition`], in one direction.
+#[track_caller]
+pub fn partition_oneway(from: &str, to: &str) {
+    let script = Script::current();
+    let link = (script.find(from), script.find(to));
+    lock(&script.state).cuts.insert(link);
+    tell("partition", format!("cuts the link from {} to {}", link.0, link.1));
+}
+
+/// Lets packets pass between two hosts or clients again, in both directions.
+#[track_caller]
+pub fn repair(one: &str, other: &str) {
+    let script = Script::current();
+    let link = (script.find(one), script.find(other));
+    lock(&script.state)
+        .cuts
+        .retain(|cut| *cut != link && *cut != (link.1, link.0));
+    tell("repair", format!("repairs the link between {} and {}", link.0, link.1));
+}
+
+/// Stops a host until [`restart`], as soon as the calling task waits. Its connections end and new ones are refused.
+/// What it has not synced to its disk may be lost.
+#[track_caller]
+pub fn crash(host: &str) {
+    let script = Script::current();
+    let node = script.reboot(host);
+    lock(&script.state).stopped.insert(node);
+    tell("crash-host", format!("crashes {node}"));
+}
+
+/// Starts a host's program anew, as soon as the calling task waits. If it is running, it [crashes](crash) first.
+#[track_caller]
+pub fn restart(host: &str) {
+    let script = Script::current();
+    let node = script.reboot(host);
+    lock(&script.state).stopped.remove(&node);
+    tell("restart-host", format!("restarts {node}"));
+}
+
+/// Returns the address of a host or a client, for code that takes no names.
+#[track_caller]
+pub fn lookup(name: &str) -> IpAddr {
+    to_ip(Script::current().find(name))
+}
+
+/// Adds an event that a story tells. It also makes the turn an event of the simulator, after which the script is asked.
+fn tell(kind: &'static str, words: impl Into<String>) {
+    let fields = json!({ DISTURBANCE: words.into() });
+    with_current(|machine| machine.lock().notes.push((kind, fields)));
+}
+
+impl Script {
+    /// Begins the run of the calling thread.
+    pub(crate) fn begin(plan: &'static Plan, scenario: &Scenario) -> Arc<Self> {
+        let state = ScriptState {
+            unfinished: (0..plan.sim.clients.len() as u16).map(ClientId).collect(),
+            failure: find_misfit(plan, scenario),
+            ..ScriptState::default()
+        };
+        let script = Arc::new(Self {
+            plan,
+            state: Mutex::new(state),
+        });
+        CURRENT.set(Some(Arc::clone(&script)));
+        script
+    }
+
+    #[track_caller]
+    pub(super) fn current() -> Arc<Self> {
+        CURRENT
+            .with_borrow(Clone::clone)
+            .expect("call this in a task of a `Sim`'s host or client")
+    }
+
+    #[track_caller]
+    fn find(&self, name: &str) -> Endpoint {
+        let names = &self.plan.names;
+        let Some((_, endpoint)) = names.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)) else {
+            let known: Vec<&str> = names.iter().map(|(known, _)| known.as_str()).collect();
+            panic!(
+                "no host or client is called \"{name}\"; the test has {}",
+                known.join(", ")
+            );
+        };
+        *endpoint
+    }
+
+    #[track_caller]
+    fn reboot(&self, host: &str) -> NodeId {
+        let Some(node) = self.find(host).node() else {
+            panic!("{host} is a client, and only a host can crash or restart");
+        };
+        let mut state = lock(&self.state);
+        if state.killed.insert(node) {
+            let crash = FaultAction::Crash {
+                target: Target::Node(node),
+                restart_after: None,
+            };
+            state.faults.extend([crash, FaultAction::Restart { node }]);
+        }
+        node
+    }
+
+    /// Returns whether a node boots because the test has crashed it, and forgets that.
+    pub(crate) fn take_kill(&self, node: NodeId) -> bool {
+        lock(&self.state).killed.remove(&node)
+    }
+
+    pub(crate) fn is_cut(&self, from: Endpoint, to: Endpoint) -> bool {
+        lock(&self.state).cuts.contains(&(from, to))
+    }
+
+    pub(super) async fn run_host(&self, node: NodeId) {
+        if lock(&self.state).stopped.contains(&node) {
+            tell("stays-down", "its program stays down until the test restarts it");
+        } else if let Err(error) = (self.plan.sim.hosts[node.index()].start)().await {
+            self.fail(node.into(), &error);
+        }
+    }
+
+    pub(crate) async fn run_client(self: Arc<Self>, client: ClientId) {
+        match (self.plan.sim.clients[client.index()].start)().await {
+            Ok(()) => {
+                lock(&self.state).unfinished.remove(&client);
+                with_current(|machine| machine.lock().notes.push(("finished", json!({}))));
+            }
+            Err(error) => self.fail(client.into(), &error),
+        }
+    }
+
+    fn fail(&self, endpoint: Endpoint, error: &Error) {
+        let name = self.plan.name_of(endpoint);
+        let words = format!("returns the error \"{}\"", format_error(&**error));
+        let failure = Failure::new(
+            FailureKind::Safety,
+            TEST,
+            &format!("{name}-fails"),
+            format!("{name} {words}"),
+        );
+        lock(&self.state).failure.get_or_insert(failure);
+        tell("fails", words);
+    }
+}
+
+/// Returns a failure if the scenario is not one of this test. Without this, the shrinker would take away the client for
+/// which another one waits, and take that for the same failure.
+fn find_misfit(plan: &Plan, scenario: &Scenario) -> Option<Failure> {
+    let calm = plan.calm.get()?;
+    let fits = scenario.cluster.nodes == calm.cluster.nodes
+        && scenario.workload.clients == calm.workload.clients
+        && scenario.network.client_latency == calm.network.client_latency;
+    let message = "the test has had other hosts, clients or latencies since this capsule was saved: delete it";
+    (!fits).then(|| Failure::new(FailureKind::Inconclusive, "capsule", "misfit", message.to_owned()))
+}
+
+impl TestScript for Script {
+    fn take_fault(&self) -> Option<FaultAction> {
+        lock(&self.state).faults.pop_front()
+    }
+
+    fn find_verdict(&self) -> Option<Result<(), Box<Failure>>> {
+        let mut state = lock(&self.state);
+        match state.failure.take() {
+            Some(failure) => Some(Err(Box::new(failure))),
+            None => state.unfinished.is_empty().then_some(Ok(())),
+        }
+    }
+
+    fn deadline(&self) -> Time {
+        let nanoseconds = self.plan.sim.timeout.as_nanos();
+        Time(nanoseconds.min(crate::machine::clock::HORIZON.into()) as u64)
+    }
+
+    fn time_out(&self) -> Failure {
+        let state = lock(&self.state);
+        let names: Vec<&str> = state
+            .unfinished
+            .iter()
+            .map(|client| self.plan.name_of((*client).into()))
+            .collect();
+        let message = format!(
+            "{} did not finish within {:?} of simulated time. If that is too short, raise `Sim::timeout`",
+            names.join(" and "),
+            self.plan.sim.timeout
+        );
+        Failure::new(FailureKind::Liveness, TEST, &format!("{}-hangs", names[0]), message)
+    }
+}

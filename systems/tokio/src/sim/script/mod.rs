@@ -1,0 +1,177 @@
+//! A test that is written as hosts and clients: [`Sim`].
+//!
+//! `control` is what such a test can do to its world, `plan` turns it into a service and a scenario, and `story` tells
+//! its failure in the test's own names.
+
+mod control;
+mod plan;
+mod story;
+
+pub(crate) use control::Script;
+pub use control::{crash, lookup, partition, partition_oneway, repair, restart};
+pub(crate) use plan::Plan;
+
+use super::sandbox::TokioSandbox;
+use super::service::Error;
+use squall_engine::system::hosting::Sandbox;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::time::Duration;
+
+type Work = Pin<Box<dyn Future<Output = Result<(), Error>>>>;
+
+/// A host or a client.
+struct Program {
+    name: String,
+    start: Box<dyn Fn() -> Work + Send + Sync>,
+}
+
+impl Program {
+    fn new<F>(name: String, start: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<(), Error>> + 'static,
+    {
+        Self {
+            name,
+            start: Box::new(move || Box::pin(start())),
+        }
+    }
+}
+
+/// A kind of fault that strikes at random, if a test [asks for it](Sim::faults).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Fault {
+    /// A host is cut off for a while, and its connections may break.
+    Partitions,
+    /// A host loses its power and starts again. What it has not synced may be lost.
+    Crashes,
+    /// A host stands still for a while.
+    Pauses,
+    /// Packets are lost, repeated and reordered, and connections may break.
+    Loss,
+}
+
+/// A test of some hosts, which passes if in every seed all its clients return `Ok` and nothing panics.
+///
+/// ```ignore
+/// #[test]
+/// fn a_ping_outlasts_a_partition() {
+///     Sim::new()
+///         .host("server", || async { Ok(my_crate::serve("0.0.0.0:7000").await?) })
+///         .client("alice", || async {
+///             sim::partition("alice", "server");
+///             let ping = tokio::spawn(my_crate::ping("server:7000"));
+///             tokio::time::sleep(Duration::from_secs(1)).await;
+///             sim::repair("alice", "server");
+///             Ok(ping.await??)
+///         })
+///         .run();
+/// }
+/// ```
+///
+/// Each run is made in a copy of the process. So the closures may share values, such as an `Arc<Barrier>`, and each run
+/// finds them new. But the code after [`run`](Self::run) does not see what a run did to them: assert in a client.
+#[must_use = "call `run`"]
+#[non_exhaustive]
+pub struct Sim {
+    hosts: Vec<Program>,
+    clients: Vec<Program>,
+    seeds: u64,
+    faults: Vec<Fault>,
+    timeout: Duration,
+    settings: Vec<(String, String)>,
+    folder: PathBuf,
+}
+
+impl Default for Sim {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl Sim {
+    /// Starts a test of 100 seeds without random faults, whose clients have a simulated minute.
+    pub fn new() -> Self {
+        Self {
+            hosts: Vec::new(),
+            clients: Vec::new(),
+            seeds: 100,
+            faults: Vec::new(),
+            timeout: Duration::from_secs(60),
+            settings: Vec::new(),
+            folder: "capsules".into(),
+        }
+    }
+
+    /// Adds a machine with a disk, which others reach as `name`. It calls `start` at first and after each crash. The
+    /// test fails if that returns an error. There can be seven.
+    pub fn host<F>(mut self, name: impl Into<String>, start: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<(), Error>> + 'static,
+    {
+        self.hosts.push(Program::new(name.into(), start));
+        self
+    }
+
+    /// Adds a machine that calls `start` once, and must return `Ok` in time. It never crashes, has no disk, and reaches
+    /// only hosts. There can be 64.
+    pub fn client<F>(mut self, name: impl Into<String>, start: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<(), Error>> + 'static,
+    {
+        self.clients.push(Program::new(name.into(), start));
+        self
+    }
+
+    /// Sets the number of seeds. They count from 0, so a test does the same each time.
+    pub fn seeds(mut self, count: u64) -> Self {
+        self.seeds = count;
+        self
+    }
+
+    /// Adds random faults. Their pace follows from how long the test takes without them, and they end after at most a
+    /// quarter of the [timeout](Self::timeout). Clients must then expect errors, and try again.
+    pub fn faults(mut self, faults: impl IntoIterator<Item = Fault>) -> Self {
+        self.faults.extend(faults);
+        self
+    }
+
+    /// Sets the simulated time within which all clients must return.
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self
+    }
+
+    /// Sets a key of the test's scenario, such as `network.latency` to `10ms..50ms`.
+    pub fn set(mut self, key: &str, value: &str) -> Self {
+        self.settings.push((key.to_owned(), value.to_owned()));
+        self
+    }
+
+    /// Sets the folder below which failures are saved, in place of `capsules` in the working directory.
+    pub fn keeping_in(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.folder = folder.into();
+        self
+    }
+
+    /// Replays the failures that this test has saved, and then runs its seeds.
+    ///
+    /// # Panics
+    /// Panics with the first failure, shrunk, and its story.
+    #[track_caller]
+    pub fn run(self) {
+        if let Err(failure) = self.try_run() {
+            panic!("{failure}");
+        }
+    }
+
+    /// Like [`run`](Self::run), without the panic.
+    ///
+    /// # Errors
+    /// Returns the text of the first failure.
+    pub fn try_run(self) -> Result<(), String> {
+        let plan = Plan::new(self)?;
+        TokioSandbox.run_test(&|| plan.check())
+    }
+}

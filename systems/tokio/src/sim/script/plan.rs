@@ -1,0 +1,202 @@
+//! Turns a [`Sim`] into a service and a scenario, and runs their seeds.
+
+use super::control::Script;
+use super::{Fault, Sim, story};
+use crate::sim::{Error, Host, Service, lock, system};
+use simulator::Endpoint;
+use squall_engine::check::Check;
+use squall_engine::prelude::*;
+use squall_engine::scenario::{self, KnownNames, Scenario};
+use std::collections::BTreeSet;
+use std::panic::AssertUnwindSafe;
+use std::sync::{Mutex, OnceLock};
+
+const HOSTS_MAX: usize = 7;
+const CLIENTS_MAX: usize = 64;
+/// The shortest phase of faults that a scenario may have.
+const CHAOS_MIN_MS: u64 = 100;
+
+/// A test that is ready to run. It is leaked, like every registered system.
+pub(crate) struct Plan {
+    pub(super) sim: AssertUnwindSafe<Sim>,
+    /// The name of its system, of its scenario and of its folder of capsules.
+    name: String,
+    pub names: Vec<(String, Endpoint)>,
+    /// Its scenario without random faults.
+    pub(super) calm: OnceLock<Scenario>,
+}
+
+impl Plan {
+    pub(super) fn new(sim: Sim) -> Result<&'static Self, String> {
+        if !(1..=HOSTS_MAX).contains(&sim.hosts.len()) || !(1..=CLIENTS_MAX).contains(&sim.clients.len()) {
+            return Err(format!(
+                "a test needs 1 to {HOSTS_MAX} hosts and 1 to {CLIENTS_MAX} clients, but has {} and {}",
+                sim.hosts.len(),
+                sim.clients.len()
+            ));
+        } else if sim.seeds == 0 {
+            return Err("a test needs at least one seed".to_owned());
+        }
+        let hosts = sim.hosts.iter().zip((0..).map(|id| Endpoint::from(NodeId(id))));
+        let clients = sim.clients.iter().zip((0..).map(|id| Endpoint::from(ClientId(id))));
+        let mut names: Vec<(String, Endpoint)> = Vec::new();
+        for (program, endpoint) in hosts.chain(clients) {
+            let name = program.name.clone();
+            let is_taken = name == "localhost" || names.iter().any(|(other, _)| other.eq_ignore_ascii_case(&name));
+            if is_taken || name.is_empty() || name.parse::<std::net::IpAddr>().is_ok() {
+                return Err(format!(
+                    "\"{name}\" cannot name a host or a client: give each a name of its own, which is not an address"
+                ));
+            }
+            names.push((name, endpoint));
+        }
+        Ok(Box::leak(Box::new(Self {
+            sim: AssertUnwindSafe(sim),
+            name: choose_name(),
+            names,
+            calm: OnceLock::new(),
+        })))
+    }
+
+    pub(super) fn name_of(&self, endpoint: Endpoint) -> &str {
+        let found = self.names.iter().find(|(_, known)| *known == endpoint);
+        found.map_or("", |(name, _)| name)
+    }
+
+    pub(super) fn check(&'static self) -> Result<(), String> {
+        let known = system::register(self, Some(self)).info().known;
+        let calm = self.describe(&known, None)?;
+        let mut check = self.prepare(self.calm.get_or_init(|| calm).clone());
+        story::tell_of(self);
+        check.kept()?;
+        if !self.sim.faults.is_empty() {
+            // Faults are paced by a run without them, which must pass too.
+            run_seed(&check, 0)?;
+            let length_ms = (check.tally().simulated_ns / 1_000_000) as u64;
+            check = self.prepare(self.describe(&known, Some(length_ms))?);
+        }
+        for seed in 0..self.sim.seeds {
+            run_seed(&check, seed)?;
+        }
+        if !self.sim.faults.is_empty() && check.tally().exposure.is_zero() {
+            return Err("inconclusive: no fault struck before the clients were done; let them do more".to_owned());
+        }
+        eprintln!("{}", check.conclude()?);
+        Ok(())
+    }
+
+    fn prepare(&self, scenario: Scenario) -> Check {
+        Check::of_scenario(&self.name, scenario)
+            .keeping_in(self.sim.folder.join(&self.name))
+            .without_binary()
+            .explained_by(story::explain)
+    }
+
+    /// Returns the scenario. It has the random faults if it is given the length of a run without them.
+    fn describe(&self, known: &KnownNames, length_ms: Option<u64>) -> Result<Scenario, String> {
+        let sim = &self.sim;
+        let faults = if length_ms.is_some() { &sim.faults[..] } else { &[] };
+        let chaos_max = u64::try_from(sim.timeout.as_millis() / 4).unwrap_or(u64::MAX);
+        let length = length_ms.unwrap_or(0).min(chaos_max).max(8);
+        let chaos = (4 * length).min(chaos_max).max(CHAOS_MIN_MS);
+        let may_break = faults.contains(&Fault::Partitions) || faults.contains(&Fault::Loss);
+        let mut text = format!(
+            r#"schema = "squall-scenario/1"
+            name = "{name}"
+            system.resets = "{resets}%"
+            cluster.nodes = {hosts}
+            workload.clients = {clients}
+            time = {{ chaos = "{chaos}ms", settle = "600s" }}
+            disk.directory_sync = true
+            [network]
+            clients = "datagrams"
+            latency = "1ms..5ms"
+            client_latency = "1ms..5ms"
+            "#,
+            name = self.name,
+            resets = if may_break { 5 } else { 0 },
+            hosts = sim.hosts.len(),
+            clients = sim.clients.len(),
+        );
+        if faults.contains(&Fault::Loss) {
+            text += "loss = \"5%\"\nduplicate = \"5%\"\nreorder = \"5%\"\n";
+        }
+        for fault in faults {
+            let kind = match fault {
+                Fault::Partitions => "kind = \"isolate\"\nclients = true",
+                Fault::Crashes => "kind = \"crash\"",
+                Fault::Pauses => "kind = \"pause\"",
+                Fault::Loss => continue,
+            };
+            let shortest = length / 8;
+            text += &format!(
+                "[[fault]]\n{kind}\ntarget = \"any\"\nevery = \"{shortest}ms..{length}ms\"\nfor = \"1ms..{length}ms\"\n"
+            );
+        }
+        scenario::parse(&self.name, &text, &sim.settings, known).map_err(|error| error.to_string())
+    }
+}
+
+fn run_seed(check: &Check, seed: u64) -> Result<(), String> {
+    check
+        .seed(seed)
+        .map_err(|failure| format!("seed {seed}: {failure}\n{}", check.keep(seed)))
+}
+
+/// Returns the name of the running test in kebab case, with a number if it has had a simulation before.
+fn choose_name() -> String {
+    const LENGTH_MAX: usize = 56;
+    static TAKEN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let test = std::thread::current().name().unwrap_or("test").to_lowercase();
+    let words: Vec<&str> = test
+        .split(|letter: char| !letter.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .collect();
+    let mut base = words.join("-");
+    if base.len() > LENGTH_MAX || !test.is_ascii() {
+        let hash = squall_engine::logbook::digest(test.as_bytes(), 0) as u32;
+        base = format!("{}x{hash:08x}", &base[..base.len().min(LENGTH_MAX - 9)]);
+    }
+    let mut taken = lock(&TAKEN);
+    let mut name = base.clone();
+    for number in 2.. {
+        if taken.insert(name.clone()) {
+            break;
+        }
+        name = format!("{base}-sim{number}");
+    }
+    name
+}
+
+/// The hosts are its nodes. The engine's clients draw no operations, and run the test's clients instead.
+impl Service for Plan {
+    type Client = ();
+
+    fn name(&self) -> &'static str {
+        squall_base::names::intern(&self.name)
+    }
+
+    fn models(&self) -> &'static [Model] {
+        &[]
+    }
+
+    fn shape(&self) -> SystemShape {
+        SystemShape::default()
+            .nodes([self.sim.hosts.len() as u16])
+            .without_clients()
+    }
+
+    async fn serve(&self, host: Host) -> Result<(), Error> {
+        Script::current().run_host(NodeId(host.id())).await;
+        // The tasks that it has spawned go on.
+        std::future::pending().await
+    }
+
+    async fn connect(&self, _: Host, _: NodeId) -> Result<(), Error> {
+        unreachable!("a system without clients draws no operation")
+    }
+
+    async fn call(&self, (): &mut (), _: Operation, _: Attempt) -> Result<Reply, Error> {
+        unreachable!("a system without clients draws no operation")
+    }
+}

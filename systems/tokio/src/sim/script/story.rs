@@ -1,0 +1,82 @@
+//! Tells the story of a [`Sim`](super::Sim)'s capsule, with the test's names in place of `n0` and `c0`.
+
+use super::Plan;
+use simulator::Endpoint;
+use simulator::trace::format::Trace;
+use squall_base::text::layout::Layout;
+use squall_base::text::style::strip_str;
+use squall_engine::atomic_file;
+use squall_engine::capsule::Capsule;
+use squall_engine::run::RunOptions;
+use squall_story::chronicle::Chronicle;
+use squall_story::explain::{LINES, Question, render_sentences};
+use squall_story::view;
+use std::cell::Cell;
+use std::error::Error;
+use std::path::{Path, PathBuf};
+
+thread_local! {
+    static PLAN: Cell<Option<&'static Plan>> = const { Cell::new(None) };
+}
+
+/// Sets the test whose capsules this thread explains. A `Check` takes only a plain function for that.
+pub(super) fn tell_of(plan: &'static Plan) {
+    PLAN.set(Some(plan));
+}
+
+pub(super) fn explain(capsule: &Path) -> String {
+    let plan = PLAN.get().expect("a test names itself before it runs");
+    tell(plan, capsule).unwrap_or_else(|error| format!("warning: no story of {}: {error}\n", capsule.display()))
+}
+
+fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
+    let capsule = Capsule::parse("the capsule", &std::fs::read_to_string(path)?)?;
+    let report = capsule.run(RunOptions {
+        trace: true,
+        ..RunOptions::default()
+    });
+    let trace = Trace {
+        header: report.trace_header(&capsule.scenario.name),
+        footer: report.trace_footer(),
+        events: report.trace,
+    };
+    let question = Question { at: None, last: 0 };
+    let (mut explanation, _) = Chronicle::new(&trace).explain_within(question, LINES)?;
+    for sentence in &mut explanation.story {
+        sentence.place = rename(plan, &sentence.place);
+        sentence.text = rename(plan, &sentence.text);
+    }
+    let story = strip_str(&render_sentences(&explanation.story, Layout::PLAIN)).to_string();
+    let legend: Vec<String> = plan.names.iter().map(|(name, id)| format!("{id} is {name}")).collect();
+    let page = match write_page(path, &trace) {
+        Ok(page) => format!("page:    {} ({})", page.display(), legend.join(", ")),
+        Err(error) => format!("warning: no page: {error}"),
+    };
+    Ok(format!("\nHow it happened\n{story}\n{page}\n"))
+}
+
+fn write_page(capsule: &Path, trace: &Trace) -> Result<PathBuf, Box<dyn Error>> {
+    let folder = capsule.with_file_name("stories");
+    atomic_file::create_folder(&folder)?;
+    // Capsules are committed, and what is made from them is not.
+    atomic_file::write(&folder.join(".gitignore"), b"*\n")?;
+    let page = folder
+        .join(capsule.file_stem().unwrap_or_default())
+        .with_extension("html");
+    atomic_file::write(&page, view::page(trace, view::SIZE_MAX).html.as_bytes())?;
+    Ok(page)
+}
+
+/// Replaces each word such as `n0` by its name. Text in quotes is the program's own, and stays.
+fn rename(plan: &Plan, text: &str) -> String {
+    let mut renamed = String::new();
+    let mut is_quoted = false;
+    for piece in text.split_inclusive(|letter: char| !letter.is_alphanumeric()) {
+        let word = piece.trim_end_matches(|letter: char| !letter.is_alphanumeric());
+        let name = word.parse::<Endpoint>().map_or("", |endpoint| plan.name_of(endpoint));
+        renamed += if is_quoted || name.is_empty() { word } else { name };
+        renamed += &piece[word.len()..];
+        is_quoted ^= piece.ends_with('"');
+    }
+    renamed
+}

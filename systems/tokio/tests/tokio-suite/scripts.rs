@@ -1,0 +1,158 @@
+//! Tests that are written as hosts and clients.
+
+use crate::lab::*;
+use squall_tokio::fs::File;
+use squall_tokio::io::{AsyncReadExt, AsyncWriteExt};
+use squall_tokio::net::TcpStream;
+use squall_tokio::sim::{self, Error, Fault, Sim};
+use squall_tokio::sync::Notify;
+use squall_tokio::time::{Duration, sleep, timeout};
+use std::io::ErrorKind;
+use std::sync::Arc;
+
+/// Gives each connection the next number, and keeps the count in a file.
+async fn serve_tickets(syncs: bool) -> Result<(), Error> {
+    let listener = listen().await;
+    let mut file = File::options().append(true).create(true).open("count").await?;
+    File::open(".").await?.sync_all().await?;
+    loop {
+        let (mut stream, _) = listener.accept().await?;
+        file.write_all(b"x").await?;
+        file.flush().await?;
+        if syncs {
+            file.sync_all().await?;
+        }
+        _ = stream.write_u64(file.metadata().await?.len()).await;
+    }
+}
+
+async fn take_ticket() -> std::io::Result<u64> {
+    TcpStream::connect("Tickets.example:7").await?.read_u64().await
+}
+
+const HOST: &str = "tickets.example";
+
+fn tickets(syncs: bool) -> Sim {
+    Sim::new().host(HOST, move || serve_tickets(syncs)).seeds(30)
+}
+
+#[test]
+fn a_partition_lasts_until_it_is_repaired() {
+    let sim = tickets(true).client("alice", || async {
+        sim::partition("alice", HOST);
+        let mut ticket = squall_tokio::spawn(take_ticket());
+        assert!(timeout(Duration::from_secs(2), &mut ticket).await.is_err());
+        sim::repair(HOST, "alice");
+        assert_eq!(ticket.await??, 2);
+        Ok(())
+    });
+    try_sim(sim.client("bob", || async { Ok(take_ticket().await.map(drop)?) })).unwrap();
+}
+
+#[test]
+fn a_crashed_host_refuses_until_it_restarts_with_what_it_has_synced() {
+    let script = || async {
+        assert_eq!(take_ticket().await?, 1);
+        sim::crash(HOST);
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(take_ticket().await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
+        sim::restart(HOST);
+        assert_eq!(take_ticket().await?, 2, "a ticket twice");
+        Ok(())
+    };
+    try_sim(tickets(true).client("alice", script)).unwrap();
+    let failure = try_sim(tickets(false).client("alice", script)).unwrap_err();
+    assert_has(
+        &failure,
+        &["a ticket twice", "crashes tickets.example", "loses what it wrote"],
+    );
+}
+
+#[test]
+fn random_faults_find_what_a_calm_run_does_not() {
+    let script = || async {
+        let mut last = 0;
+        while last < 10 {
+            if let Ok(Ok(ticket)) = timeout(Duration::from_millis(100), take_ticket()).await {
+                assert!(ticket > last, "a ticket twice");
+                last = ticket;
+            }
+        }
+        Ok(())
+    };
+    let all = [Fault::Crashes, Fault::Partitions, Fault::Pauses, Fault::Loss];
+    try_sim(tickets(true).client("alice", script).faults(all)).unwrap();
+    try_sim(tickets(false).client("alice", script)).unwrap();
+    let failure = try_sim(tickets(false).client("alice", script).faults(all)).unwrap_err();
+    assert_has(&failure, &["a ticket twice", "tickets.example crashes"]);
+}
+
+#[test]
+fn a_client_that_hangs_or_fails_fails_the_test_and_so_does_a_host() {
+    let with_signal = |is_given: bool| {
+        let signal = Arc::new(Notify::new());
+        let awaited = Arc::clone(&signal);
+        let alice = move || {
+            let signal = Arc::clone(&signal);
+            async move {
+                sleep(Duration::from_secs(1)).await;
+                if is_given {
+                    signal.notify_one();
+                }
+                Ok(())
+            }
+        };
+        let bob = move || {
+            let signal = Arc::clone(&awaited);
+            async move {
+                let start = std::time::Instant::now();
+                signal.notified().await;
+                assert!(start.elapsed() < Duration::from_millis(1_100));
+                Ok(())
+            }
+        };
+        try_sim(tickets(true).client("alice", alice).client("bob", bob))
+    };
+    with_signal(true).unwrap();
+    assert_has(
+        &with_signal(false).unwrap_err(),
+        &["test/bob-hangs", "bob did not finish within 60s"],
+    );
+    let failing = || async { Err("no luck".into()) };
+    assert_has(
+        &try_sim(tickets(true).client("bob", failing)).unwrap_err(),
+        &["bob returns the error \"no luck\""],
+    );
+    assert_has(
+        &try_sim(Sim::new().host("db", failing).client("bob", forever)).unwrap_err(),
+        &["test/db-fails"],
+    );
+}
+
+#[test]
+fn a_test_that_could_check_nothing_is_refused() {
+    let done = || async { Ok(()) };
+    for (sim, words) in [
+        (tickets(true), "1 to 64 clients"),
+        (tickets(true).client("bob", done).seeds(0), "at least one seed"),
+        (tickets(true).client(HOST, done), "a name of its own"),
+        (
+            tickets(true).client("bob", done).faults([Fault::Crashes]),
+            "no fault struck",
+        ),
+        (
+            tickets(true).client("bob", done).set("network.latencey", "1ms"),
+            "latency",
+        ),
+    ] {
+        assert_has(&try_sim(sim).unwrap_err(), &[words]);
+    }
+    let misspelt = tickets(true).client("bob", || async {
+        sim::crash("tickets");
+        Ok(())
+    });
+    assert_has(
+        &try_sim(misspelt).unwrap_err(),
+        &["scripts.rs", "the test has tickets.example, bob"],
+    );
+}
