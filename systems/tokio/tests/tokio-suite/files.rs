@@ -1,6 +1,8 @@
 //! Files keep what was synced, and may lose the rest.
 
 use crate::lab::*;
+use squall_engine::capsule::Capsule;
+use squall_engine::run::RunOptions;
 use squall_tokio::fs::{self, File};
 use squall_tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 use squall_tokio::sim::{Error, Host};
@@ -297,4 +299,17 @@ fn what_cannot_be_simulated_is_refused_by_name() {
         "fs::OpenOptions::from",
     ];
     assert_eq!(said(&pass(&scenario, 1)), calls);
+}
+
+#[test]
+fn a_capsule_replays_late_writes() {
+    let scenario = nodes(&[], "", read_back::<false>);
+    for seed in 0..6 {
+        let capsule = Capsule::of_seed("lab", &scenario, seed, None).unwrap();
+        let options = RunOptions {
+            trace: true,
+            ..RunOptions::default()
+        };
+        assert_eq!(said(&capsule.run(options)), said(&pass(&scenario, seed)));
+    }
 }

@@ -78,11 +78,11 @@ impl OpenFile {
         }
     }
 
-    /// Puts the last write before all operations that are yet to be asked for. Returns whether it was still racing.
-    fn order_write(&self) -> bool {
-        self.writing
-            .as_ref()
-            .is_some_and(|(_, write)| !write.is_awaited.swap(true, Relaxed))
+    /// Puts the last write before all operations that are yet to be asked for.
+    fn order_write(&self) {
+        if let Some((_, write)) = &self.writing {
+            write.is_awaited.store(true, Relaxed);
+        }
     }
 
     fn find_writable(&self) -> Option<Handle> {
@@ -234,7 +234,10 @@ impl OpenFile {
     }
 
     pub fn start_seek(&mut self, to: SeekFrom) -> io::Result<()> {
-        if self.order_write() && !self.machine.has_first_edition_files() {
+        if let Some((_, write)) = &self.writing
+            && !write.is_awaited.load(Relaxed)
+            && !self.machine.has_first_edition_files()
+        {
             return Err(Error::other(
                 "other file operation is pending, call poll_complete before start_seek",
             ));

@@ -113,14 +113,14 @@ pub(super) async fn rename(files: Files, from: String, to: String) -> Result<(),
     }
     let is_file = source.is_file(&files).await?;
     target.check_length()?;
-    if is_file && (source.has_slash || target.has_slash) {
-        return Err(FileError::NoDirectory.into());
-    }
     if is_below(&to, &from) {
         return Err(Failure::Invalid);
     }
     if is_below(&from, &to) {
         return Err(FileError::NotEmpty.into());
+    }
+    if is_file && (source.has_slash || target.has_slash) {
+        return Err(FileError::NoDirectory.into());
     }
     Ok(files.rename((ROOT, &from), (ROOT, &to)).await?)
 }

@@ -129,7 +129,8 @@ fn decide_lateness<P: Process>(jobs: &mut VecDeque<Job>, index: usize, ctx: &mut
     if jobs.range(index + 1..).all(|job| matches!(job.kind, Kind::Close)) {
         return false;
     }
-    let passes = ctx.stream().on(Topic::File, draw_passes);
+    // Two streams must not share a topic in one scope, and the disk's faults have `Topic::File` in the node's.
+    let passes = ctx.stream().on(Topic::Replay, draw_passes);
     if passes > 0 {
         ctx.trace("late-write", || json!({ "file": &*write.path, "cause": "not flushed" }));
     }
