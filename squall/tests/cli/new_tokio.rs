@@ -3,6 +3,7 @@
 use super::{Called, command, folder};
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 fn new_tokio(folder: &Path, args: &[&str]) -> Called {
     let mut command = command();
@@ -140,4 +141,37 @@ fn an_unfit_crate_or_folder_gets_a_remedy() {
     refuse(&app, "choose another folder with --out");
     fs::rename(app.join("src/lib.rs"), app.join("src/main.rs")).unwrap();
     refuse(&app, "has no library");
+}
+
+/// Lists the packages of a build with their features. Those below `app` come first, each after its depth.
+fn list_packages(simulation: &Path, features: &str) -> String {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args([
+        "tree",
+        "--frozen",
+        "--prefix=depth",
+        "--format={p} {f}",
+        "--features",
+        features,
+    ]);
+    let called = Called::from(cargo.current_dir(simulation).output().unwrap());
+    assert_eq!(called.code, Some(0), "{called:?}");
+    called.out
+}
+
+#[test]
+fn the_command_line_is_optional_and_changes_nothing_below_the_crate() {
+    let app = folder("new-tokio-features");
+    write_crate(&app, "app", "[workspace]\n[dependencies]\ntokio = '1'");
+    succeed(&app, &[]);
+    let for_tests = list_packages(&app.join("simulation"), "");
+    let with_cli = list_packages(&app.join("simulation"), "cli");
+    assert!(for_tests.contains("+squall") && !for_tests.contains("clap"));
+    let below_app = for_tests
+        .lines()
+        .skip(2)
+        .take_while(|line| !line.starts_with("1squall"));
+    for (plain, cli) in below_app.zip(with_cli.lines().skip(2)) {
+        assert_eq!(plain, cli, "add the difference to SHARED_FEATURES");
+    }
 }

@@ -14,6 +14,16 @@ use crate::error::CliError;
 use serde_json::{Value, json};
 use std::path::Path;
 
+/// Packages, versions and features that the command line adds below the patch or below common libraries. If the tests
+/// lacked them, `--features cli` would compile all that depends on Tokio a second time.
+const SHARED_FEATURES: [(&str, &str, &[&str]); 5] = [
+    ("memchr", "2", &["default"]),
+    ("num-traits", "0.2", &["std"]),
+    ("rustix", "1", &["process", "system", "termios"]),
+    ("serde_json", "1", &["alloc"]),
+    ("twox-hash", "2", &["xxhash64"]),
+];
+
 /// Writes all packages into the folder `local`.
 pub(super) fn write_packages(sources: &Sources, local: &Path, changes: &mut Changes) -> Result<(), CliError> {
     let real = sources.package("tokio")?;
@@ -89,6 +99,10 @@ fn describe_link(sources: &Sources, name: &str) -> Result<Value, CliError> {
     manifest["dependencies"][name]["default-features"] = false.into();
     for (feature, _) in entries(&sources.package(name)?["features"]) {
         add(&mut manifest["features"][feature], format!("{name}/{feature}").into());
+    }
+    for (package, version, features) in SHARED_FEATURES {
+        manifest["dependencies"][package] =
+            json!({ "version": version, "default-features": false, "features": features });
     }
     Ok(manifest)
 }

@@ -35,7 +35,6 @@ impl Project {
         if let Some(named) = &args.out {
             out = resolve_path(named)?;
         }
-        check_unclaimed(&out)?;
 
         let metadata = cargo::describe(&folder)?;
         let members = items(&metadata["packages"]);
@@ -52,6 +51,7 @@ impl Project {
                         `pub async fn` in src/lib.rs, or add \"rlib\" if you have set `crate-type`";
             return Err(FileError::bad(&folder, what).into());
         }
+        check_unclaimed(&out)?;
         Ok(Self {
             package: package.clone(),
             members: members.to_vec(),
