@@ -24,7 +24,9 @@ pub(super) fn derive(project: &Project, own: &Value, resolved: Option<&Resolved>
         let is_used = dependency["optional"] == false
             || resolved.is_some_and(|resolved| is_enabled(dependency, project, &resolved.metadata));
         if is_used && is_wanted(dependency, project, own) {
-            rebase_path(cargo::add_dependency(&mut tables, dependency), project);
+            let mut dependency = dependency.clone();
+            rebase_path(&mut dependency, project);
+            cargo::add_dependency(&mut tables, &dependency);
         }
     }
     if let Some(resolved) = resolved {
