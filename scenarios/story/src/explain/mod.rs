@@ -481,7 +481,7 @@ impl<'t> Scene<'t> {
             }
         }
         let is_end = kept.last() == Some(&self.units.root(focus));
-        let is_last = Some(focus) == self.focus() && self.timeline.events[focus].node.is_some();
+        let is_last = Some(focus) == self.focus() && self.timeline.events[focus].place().is_some();
         if let Some(last) = sentences
             .last_mut()
             .filter(|_| is_last && is_end && self.timeline.footer.verdict.starts_with("panic/"))

@@ -216,8 +216,18 @@ impl Steps<'_> {
             .members(root)
             .find(|row| self.timeline.events[*row].kind == "send")?;
         let sends = phrases::trigger(self.timeline, sent, &self.ingredients);
-        self.is_attempt(root)
-            .then(|| format!("{sends} (attempt {})", self.attempts(root)))
+        if !self.is_attempt(root) {
+            return None;
+        }
+        // The client of a test runs its own code, and has no operations to attempt.
+        let has_operations = self.timeline.events[..root]
+            .iter()
+            .any(|event| matches!(&*event.kind, "invoke" | "order"));
+        Some(if has_operations {
+            format!("{sends} (attempt {})", self.attempts(root))
+        } else {
+            sends
+        })
     }
 
     /// Like [`sentences`](Self::sentences), but also notes writes that a crash loses or that are volatile at `end`.

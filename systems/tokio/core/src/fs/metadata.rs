@@ -7,14 +7,12 @@
 
 use super::is_first_edition;
 use super::refused::NO_TIMES;
+use crate::machine::clock::EPOCH;
 use crate::machine::refuse_call;
 use squall_files::{Entry, Files};
 use std::fs::Permissions;
 use std::io::{self, Error, ErrorKind};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
-/// What a node's wall clock reads when a run begins.
-const EPOCH: Duration = Duration::from_secs(1_735_689_600);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FileType(Kind);

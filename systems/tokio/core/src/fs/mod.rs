@@ -95,8 +95,9 @@ pub async fn metadata(path: impl AsRef<Path>) -> io::Result<reported::Metadata> 
     })
 }
 
-pub async fn symlink_metadata(path: impl AsRef<Path>) -> io::Result<reported::Metadata> {
-    reported::convert(match submit(path.as_ref(), measure) {
+/// Its result has the type of `std` even without the patch, as it had in release 1f7a410.
+pub async fn symlink_metadata(path: impl AsRef<Path>) -> io::Result<std::fs::Metadata> {
+    reported::to_std(match submit(path.as_ref(), measure) {
         Some(ticket) => ticket.await?,
         None => tokio::fs::symlink_metadata(path).await?.into(),
     })

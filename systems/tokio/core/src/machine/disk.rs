@@ -132,7 +132,10 @@ fn decide_lateness<P: Process>(jobs: &mut VecDeque<Job>, index: usize, ctx: &mut
     // Two streams must not share a topic in one scope, and the disk's faults have `Topic::File` in the node's.
     let passes = ctx.stream().on(Topic::Replay, draw_passes);
     if passes > 0 {
-        ctx.trace("late-write", || json!({ "file": &*write.path, "cause": "not flushed" }));
+        ctx.trace("late-write", || {
+            let words = format!("its write to {} lands late, since it was not flushed", write.path);
+            json!({ "disturbance": words })
+        });
     }
     jobs[index].passes = Some(passes);
     passes > 0
