@@ -84,7 +84,7 @@ impl Session {
                 .map(show),
             PathCall::List => self.list(path).await,
             PathCall::Metadata => fs::metadata(path).await.map(show_metadata),
-            PathCall::SymlinkMetadata => fs::symlink_metadata(path).await.map(Into::into).map(show_metadata),
+            PathCall::SymlinkMetadata => fs::symlink_metadata(path).await.map(show_metadata),
             PathCall::Exists => fs::try_exists(path).await.map(show),
             PathCall::Canonicalize => Ok(show(fs::canonicalize(path).await?.strip_prefix(&self.root))),
             PathCall::ReadLink => fs::read_link(path).await.map(show),
