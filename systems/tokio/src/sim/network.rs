@@ -6,7 +6,7 @@ use super::settings::{EDITION, PARTIAL_IO, RESETS};
 use crate::machine::Machine;
 use crate::machine::addresses::Directory;
 use crate::machine::packet::Packet;
-use crate::machine::sockets::{RETRY_MAX, Wiring};
+use crate::machine::sockets::{Farewell, Wiring};
 use simulator::{Endpoint, Ratio, Topic};
 use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
@@ -15,6 +15,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The shortest pause before TCP sends something again, in nanoseconds.
 const RETRY_MIN: u64 = 20_000_000;
+/// The longest pause, as on Linux.
+const RETRY_MAX: u64 = 120_000_000_000;
+/// The longest pause of the first edition, and of a run with hardly any time for faults.
+const RETRY_SHORT: u64 = 400_000_000;
+
+pub(crate) const ACCEPT_ERRORS: Setting = Setting::ratio(
+    "accept_errors",
+    0,
+    (0, 1_000_000),
+    "the share of connections for which `accept` first fails, as it does when a process has too many open files",
+)
+.added_later();
 
 type Ctx<'a> = Context<'a, Node>;
 
@@ -22,8 +34,8 @@ pub(crate) struct Network {
     names: &'static [(String, Endpoint)],
     clients: Arc<AtomicU64>,
     connections: Arc<AtomicU64>,
-    /// For each node, the packets that would end the connections of its last process.
-    resets: Vec<Mutex<Vec<(Endpoint, Packet)>>>,
+    /// For each node, the connections of its last process.
+    farewells: Vec<Mutex<Vec<Farewell>>>,
 }
 
 impl Network {
@@ -32,7 +44,7 @@ impl Network {
             names,
             clients: Arc::default(),
             connections: Arc::default(),
-            resets: (0..nodes).map(|_| Mutex::default()).collect(),
+            farewells: (0..nodes).map(|_| Mutex::default()).collect(),
         }
     }
 
@@ -54,28 +66,32 @@ impl Network {
             connections: Arc::clone(&self.connections),
             describe: service.describer(),
             retry: choose_retry(cluster.scenario),
+            retry_max: choose_retry_max(cluster),
             partial: read_ratio(PARTIAL_IO),
             resets: read_ratio(RESETS),
+            accept_errors: read_ratio(ACCEPT_ERRORS),
             is_first_edition: cluster.number(EDITION.name) == 1,
         }
     }
 
-    fn resets(&self, node: NodeId) -> MutexGuard<'_, Vec<(Endpoint, Packet)>> {
-        self.resets[node.index()].lock().unwrap_or_else(PoisonError::into_inner)
+    fn farewells(&self, node: NodeId) -> MutexGuard<'_, Vec<Farewell>> {
+        self.farewells[node.index()]
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Notes the connections of a process that has crashed. It cannot send anything now.
     pub(crate) fn crash(&self, node: NodeId, machine: &Machine) {
-        *self.resets(node) = machine.lock().sockets.list_resets();
+        *self.farewells(node) = machine.lock().sockets.list_farewells();
     }
 
     /// After a kill the peers are told that the connections are gone. After a cut of the power they stay half open.
     pub(crate) fn boot(&self, ctx: &mut Ctx<'_>) {
-        let resets = std::mem::take(&mut *self.resets(ctx.id()));
+        let farewells = std::mem::take(&mut *self.farewells(ctx.id()));
         let half = Ratio::from_ppm(500_000);
-        if !resets.is_empty() && !ctx.stream().on(Topic::Link, |stream| stream.chance(half)) {
-            for (to, packet) in resets {
-                send(to, packet, ctx);
+        if !farewells.is_empty() && !ctx.stream().on(Topic::Link, |stream| stream.chance(half)) {
+            for farewell in farewells {
+                send(farewell.peer, farewell.after_crash(), ctx);
             }
         }
     }
@@ -83,9 +99,11 @@ impl Network {
 
 /// Ends the connections of a process that exits by itself.
 pub(crate) fn exit(machine: &Machine, ctx: &mut Ctx<'_>) {
-    let resets = machine.lock().sockets.list_resets();
-    for (to, packet) in resets {
-        send(to, packet, ctx);
+    let farewells = machine.lock().sockets.list_farewells();
+    for farewell in farewells {
+        for packet in farewell.after_exit() {
+            send(farewell.peer, packet, ctx);
+        }
     }
 }
 
@@ -102,8 +120,19 @@ fn choose_retry(scenario: &Scenario) -> u64 {
     (3 * network.latency.max_ns.max(network.client_latency.max_ns)).max(RETRY_MIN)
 }
 
+/// Returns the longest pause. One that doubles is about as long as the outage so far, so it outgrows the time of the
+/// faults only if a clock leaps. Ruling that out keeps [`catch_up`] short.
+fn choose_retry_max(cluster: &Cluster<'_>) -> u64 {
+    let longest = if cluster.number(EDITION.name) == 1 {
+        RETRY_SHORT
+    } else {
+        cluster.scenario.time.chaos_ns.clamp(RETRY_SHORT, RETRY_MAX)
+    };
+    longest.max(choose_retry(cluster.scenario))
+}
+
 /// Returns the time that TCP may need once the faults have ended. It may have just begun its longest pause. What it
 /// then sends may find the connection gone, and the first try at a new one may have been lost as well.
 pub(crate) fn catch_up(cluster: &Cluster<'_>) -> Duration {
-    Duration(2 * RETRY_MAX.max(choose_retry(cluster.scenario)))
+    Duration(choose_retry_max(cluster) + RETRY_SHORT.max(choose_retry(cluster.scenario)))
 }

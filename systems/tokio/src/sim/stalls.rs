@@ -26,6 +26,7 @@ impl Stalls {
     pub(super) fn find_delay(&mut self, packet: &Packet, now: Time) -> Duration {
         let until = match &packet.body {
             Body::Udp { .. } => self.next.take(),
+            Body::Unreachable { .. } => None,
             Body::Tcp { link, signal, .. } => {
                 // Neither the end of an abandoned connection nor its repeated data is this call's request.
                 let is_request = matches!(signal, Signal::Data(data) if !data.bytes.is_empty() && !data.is_repeated);

@@ -60,7 +60,12 @@ pub(crate) struct Simulated {
 pub(crate) fn register(service: &'static dyn AnyService) -> Registered {
     Registered::from(Simulated {
         service,
-        settings: [service.settings(), &[PARTIAL_IO, RESETS, EDITION]].concat().leak(),
+        settings: [
+            service.settings(),
+            &[PARTIAL_IO, RESETS, network::ACCEPT_ERRORS, EDITION],
+        ]
+        .concat()
+        .leak(),
         message_kinds: [service.message_kinds(), &KINDS].concat().leak(),
     })
 }

@@ -2,9 +2,9 @@
 
 use crate::lab::*;
 use squall_tokio::io::{AsyncReadExt, AsyncWriteExt};
-use squall_tokio::net::{TcpListener, TcpStream};
+use squall_tokio::net::{TcpListener, TcpSocket, TcpStream};
 use squall_tokio::sim::{Error, Host};
-use squall_tokio::time::{Duration, sleep, timeout};
+use squall_tokio::time::{Duration, Instant, sleep, timeout};
 use std::collections::BTreeSet;
 
 async fn echo() -> Result<(), Error> {
@@ -106,7 +106,7 @@ fn a_trace_has_the_programs_messages_and_no_acknowledgements() {
 }
 
 #[test]
-fn a_crash_leaves_a_connection_reset_or_half_open_until_it_is_written_to() {
+fn a_crash_leaves_a_connection_ended_or_half_open_until_it_is_written_to() {
     let crash = fault("crash", "100ms", "target = \"n0\"\nfor = \"100ms\"");
     let scenario = nodes(&[], &crash, |host| async move {
         if host.id() == 0 {
@@ -127,7 +127,7 @@ fn a_crash_leaves_a_connection_reset_or_half_open_until_it_is_written_to() {
         .collect();
     assert_eq!(
         Vec::from_iter(ends),
-        ["\"false ConnectionReset\"", "\"true ConnectionReset\""]
+        ["\"false UnexpectedEof\"", "\"true ConnectionReset\""]
     );
 }
 
@@ -199,4 +199,154 @@ fn addresses_behave_as_on_a_real_machine_and_errors_say_what_to_do() {
     let report = pass(&scenario, 1);
     assert_eq!(said(&report), expected);
     assert_eq!(list(&report, "listens-only-at").count(), 1);
+}
+
+#[test]
+fn a_killed_server_cuts_its_reply_off_with_a_clean_end_unless_it_has_unread_input() {
+    async fn ask<const SENT: usize>(host: Host) -> Result<(), Error> {
+        if host.id() == 0 {
+            let (mut stream, _) = listen().await.accept().await?;
+            stream.read_u8().await?;
+            stream.write_all(b"half").await?;
+            return forever().await;
+        }
+        let mut stream = TcpStream::connect("n0:7").await?;
+        stream.write_all(&[0; SENT]).await?;
+        let read = stream.read_to_end(&mut Vec::new()).await;
+        say(&host, format!("{:?}", read.map_err(|error| error.kind())));
+        forever().await
+    }
+    let crash = fault("crash", "500ms", "target = \"n0\"\nfor = \"100ms\"");
+    for (scenario, expected) in [
+        (nodes(&[], &crash, ask::<1>), "Ok(4)"),
+        (nodes(&[], &crash, ask::<2>), "Err(ConnectionReset)"),
+        (nodes(&[FIRST_EDITION], &crash, ask::<1>), "Err(ConnectionReset)"),
+    ] {
+        let mut ends: Vec<_> = (0..8).flat_map(|seed| said(&pass(&scenario, seed))).collect();
+        ends.dedup();
+        assert_eq!(ends, [expected]);
+    }
+}
+
+const FIRST_EDITION: (&str, &str) = ("system.tokio_edition", "1");
+
+#[test]
+fn a_process_that_exits_ends_its_streams_cleanly() {
+    let scenario = nodes(&[("disk.error", "100%")], "", |host| async move {
+        if host.id() == 0 {
+            let (mut stream, _) = listen().await.accept().await?;
+            stream.write_all(b"half").await?;
+            squall_tokio::spawn(async move { stream.read_u8().await });
+            // An error of the disk is a reason to stop.
+            let mut file = squall_tokio::fs::File::create("file").await?;
+            loop {
+                file.write_u8(0).await?;
+                file.sync_all().await?;
+            }
+        }
+        let mut stream = TcpStream::connect("n0:7").await?;
+        say(&host, stream.read_to_end(&mut Vec::new()).await?);
+        forever().await
+    });
+    assert_eq!(said(&pass(&scenario, 1)), [4]);
+}
+
+/// Sends several packets into a cut from second 1 to 31, and says in which second that ends, and how.
+async fn write_into_cut<const USER_TIMEOUT: u64>(host: Host) -> Result<(), Error> {
+    if host.id() == 0 {
+        return echo().await;
+    }
+    let start = Instant::now();
+    let mut stream = TcpStream::connect("n0:7").await?;
+    #[cfg(target_os = "linux")]
+    socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(Duration::from_secs(USER_TIMEOUT)))?;
+    sleep(Duration::from_millis(1_100)).await;
+    let mut bytes = vec![0; 200_000];
+    stream.write_all(&bytes).await?;
+    let read = stream.read_exact(&mut bytes).await.map_err(|error| error.kind());
+    say(&host, format!("{} {read:?}", start.elapsed().as_secs()));
+    forever().await
+}
+
+#[test]
+fn the_pause_doubles_during_a_cut_and_starts_over_when_something_arrives() {
+    let cut = fault("isolate", "1s", "target = \"n0\"\nfor = \"30s\"");
+    let set = [("time.chaos", "60s"), ("system.resets", "0%"), FIRST_EDITION];
+    assert_eq!(
+        said(&pass(&nodes(&set[..2], &cut, write_into_cut::<0>), 1)),
+        ["42 Ok(200000)"]
+    );
+    assert_eq!(
+        said(&pass(&nodes(&set, &cut, write_into_cut::<0>), 1)),
+        ["32 Ok(200000)"]
+    );
+    #[cfg(target_os = "linux")]
+    assert_eq!(
+        said(&pass(&nodes(&set[..2], &cut, write_into_cut::<5>), 1)),
+        ["6 Err(TimedOut)"]
+    );
+}
+
+#[test]
+fn accept_fails_on_request_and_keeps_the_connection() {
+    let scenario = nodes(&[("system.accept_errors", "100%")], "", |host| async move {
+        if host.id() == 0 {
+            let listener = listen().await;
+            say(&host, listener.accept().await.unwrap_err().to_string());
+            assert_eq!(listener.accept().await?.0.read_u8().await?, 5);
+            say(&host, "accepted");
+        } else {
+            TcpStream::connect("n0:7").await?.write_u8(5).await?;
+        }
+        forever().await
+    });
+    assert_eq!(
+        said(&pass(&scenario, 1)),
+        ["Too many open files (os error 24)", "accepted"]
+    );
+}
+
+#[test]
+fn a_task_whose_socket_is_always_ready_has_to_yield() {
+    let scenario = nodes(&[], "", |host| async move {
+        if host.id() == 0 {
+            return echo().await;
+        }
+        let mut stream = TcpStream::connect("n0:7").await?;
+        let write = async {
+            for _ in 0..1_000 {
+                stream.write_u8(0).await.unwrap();
+            }
+        };
+        let mut write = std::pin::pin!(write);
+        let has_yielded = std::future::poll_fn(|context| write.as_mut().poll(context).is_pending().into());
+        say(&host, has_yielded.await);
+        forever().await
+    });
+    assert_eq!(said(&pass(&scenario, 1)), [true]);
+}
+
+#[test]
+fn sockets_can_be_prepared_as_libraries_do_it() {
+    let scenario = nodes(&[], "", |host| async move {
+        let socket = TcpSocket::new_v4()?;
+        socket.set_nodelay(true)?;
+        socket.bind(([0, 0, 0, 0], 7).into())?;
+        let listener = socket.listen(16)?;
+
+        let prepared = socket2::Socket::new(socket2::Domain::IPV4, socket2::Type::STREAM, None)?;
+        prepared.set_linger(Some(Duration::ZERO))?;
+        let socket = TcpSocket::from_std_stream(prepared.into());
+        socket.bind(([0, 0, 0, 0], 8).into())?;
+        let stream = socket.connect(([127, 0, 0, 1], 7).into()).await?;
+
+        let (mut accepted, from) = listener.accept().await?;
+        socket2::SockRef::from(&accepted).set_keepalive(true)?;
+        assert!(accepted.nodelay()?);
+        assert_eq!(from.port(), 8);
+        drop(stream);
+        say(&host, accepted.read_u8().await.unwrap_err().to_string());
+        forever().await
+    });
+    assert_eq!(said(&pass(&scenario, 1)), ["connection reset"; 2]);
 }

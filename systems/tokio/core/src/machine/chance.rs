@@ -15,6 +15,11 @@ pub fn draw_break(rate: Ratio, stream: &mut Stream) -> bool {
     stream.on(Topic::Link, |stream| stream.chance(rate))
 }
 
+/// Draws whether `accept` fails once before it returns a connection. A run without that fault makes no decision.
+pub fn draw_accept_error(rate: Ratio, stream: &mut Stream) -> bool {
+    !rate.is_zero() && draw_break(rate, stream)
+}
+
 #[derive(Clone, Copy, Debug)]
 pub struct Cut(u64);
 

@@ -12,7 +12,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Poll, Waker};
-use tokio::io::Ready;
+use std::time::Duration;
+use tokio::io::{Interest, Ready};
 
 /// The most bytes that a writer may be ahead of its reader.
 const WINDOW: u64 = 256 << 10;
@@ -37,8 +38,12 @@ impl Waiting {
 /// The wait for what was sent to arrive.
 #[derive(Clone, Copy, Debug)]
 pub struct Retry {
+    /// When the sender next looks at how much has arrived, which stands for an acknowledgement.
     pub at: u64,
+    /// When it sends again if no more than `arrived` has, and the pause that ends then.
+    pub resend_at: u64,
     pub pause: u64,
+    pub arrived: u64,
     /// When the wait began, and how much had been sent then.
     pub since: u64,
     pub sent: u64,
@@ -50,7 +55,15 @@ pub struct Connection {
     pub end: usize,
     pub peer: Endpoint,
     pub is_connecting: bool,
-    pub error: Option<ErrorKind>,
+    /// Whether it was refused, was reset or has timed out.
+    pub has_failed: bool,
+    /// How it has failed. As on Linux, only the first call that asks is told.
+    error: Option<ErrorKind>,
+    /// Whether Tokio takes it for readable, which it does until a read finds too little.
+    pub seems_readable: bool,
+    /// `TCP_USER_TIMEOUT`: how long what was sent may take to arrive.
+    pub user_timeout: Option<Duration>,
+    is_first_edition: bool,
     /// Whether the program has dropped it. It stays until all that was written has arrived.
     pub is_dropped: bool,
     pub retry: Option<Retry>,
@@ -72,13 +85,18 @@ pub struct Connection {
 }
 
 impl Connection {
-    pub fn new(link: Arc<Link>, end: usize, peer: Endpoint) -> Self {
+    pub fn new(link: Arc<Link>, end: usize, peer: Endpoint, is_first_edition: bool) -> Self {
         Self {
             link,
             end,
             peer,
             is_connecting: end == 0,
+            has_failed: false,
             error: None,
+            // Tokio assumes that an accepted stream has something to read.
+            seems_readable: end == 1,
+            user_timeout: None,
+            is_first_edition,
             is_dropped: false,
             retry: None,
             readers: Waiting::default(),
@@ -103,8 +121,23 @@ impl Connection {
         &self.link.intakes[1 - self.end]
     }
 
+    /// Returns how much of what was sent has arrived in order.
+    pub fn measure_arrived(&self) -> u64 {
+        self.theirs().received.load(Relaxed)
+    }
+
+    /// Returns whether it has failed, or both directions have ended: TCP's state `CLOSED`.
+    pub fn is_closed(&self) -> bool {
+        self.has_failed || self.has_ended && self.measure_arrived() > self.measure_written()
+    }
+
+    pub fn has_unread_input(&self) -> bool {
+        !self.incoming.is_empty()
+    }
+
     pub fn fail(&mut self, error: ErrorKind) {
-        self.error.get_or_insert(error);
+        self.has_failed = true;
+        self.error = Some(error);
         self.outgoing.clear();
         self.release();
         self.writers.wake();
@@ -125,20 +158,34 @@ impl Connection {
     }
 
     pub fn peer_address(&self) -> io::Result<SocketAddr> {
+        if self.is_closed() && !self.is_first_edition {
+            return Err(ErrorKind::NotConnected.into());
+        }
         Ok(self.link.addresses[1 - self.end])
     }
 
     pub fn take_error(&mut self) -> Option<io::Error> {
-        self.error.map(io::Error::from)
+        self.error.take().map(io::Error::from)
     }
 
-    pub fn readiness(&self) -> Ready {
+    /// Returns Tokio's flags. Only an interest in writing asks the other end to say when there is room.
+    pub fn readiness(&self, interest: Interest) -> Ready {
         let mut flags = Ready::EMPTY;
-        if self.is_readable() {
+        if self.is_readable() || self.seems_readable && !self.is_first_edition {
             flags |= Ready::READABLE;
         }
-        if self.is_writable() {
+        if interest.is_writable() && self.is_writable() {
             flags |= Ready::WRITABLE;
+        }
+        if self.has_ended && self.held == 0 {
+            flags |= Ready::READ_CLOSED;
+            // epoll reports a shutdown of this end only once the other has ended too.
+            if self.is_shut {
+                flags |= Ready::WRITE_CLOSED;
+            }
+        }
+        if self.has_failed {
+            flags |= Ready::READ_CLOSED | Ready::WRITE_CLOSED | Ready::ERROR;
         }
         flags
     }
@@ -148,17 +195,24 @@ impl Connection {
     }
 
     fn is_readable(&self) -> bool {
-        self.incoming.len() > self.held || self.held == 0 && (self.has_ended || self.error.is_some())
+        self.incoming.len() > self.held || self.held == 0 && (self.has_ended || self.has_failed)
     }
 
     /// Passes up to `most` bytes to `take`, in two pieces, and returns their number. They stay until consumed.
-    pub fn peek(&self, most: usize, mut take: impl FnMut(&[u8])) -> io::Result<usize> {
-        match self.error {
-            _ if !self.is_readable() => return Err(ErrorKind::WouldBlock.into()),
-            Some(error) if self.incoming.is_empty() && !self.has_ended => return Err(error.into()),
-            _ => {}
+    pub fn peek(&mut self, most: usize, mut take: impl FnMut(&[u8])) -> io::Result<usize> {
+        self.seems_readable = self.is_readable();
+        if !self.seems_readable {
+            return Err(ErrorKind::WouldBlock.into());
         }
-        let (len, (front, back)) = (most.min(self.incoming.len() - self.held), self.incoming.as_slices());
+        // What arrived before a reset is still read, and so is a clean end.
+        if self.incoming.is_empty()
+            && !self.has_ended
+            && let Some(error) = self.take_error()
+        {
+            return Err(error);
+        }
+        let len = most.min(self.incoming.len() - self.held);
+        let (front, back) = self.incoming.as_slices();
         take(&front[..len.min(front.len())]);
         take(&back[..len.saturating_sub(front.len())]);
         Ok(len)
@@ -181,18 +235,18 @@ impl Connection {
 
     /// If it is not, the other end will say when it is.
     pub fn is_writable(&self) -> bool {
-        let is_writable = self.error.is_some() || self.is_shut || self.measure_room() > 0;
+        let is_writable = self.has_failed || self.is_shut || self.measure_room() > 0;
         self.theirs().is_awaited.store(!is_writable, Relaxed);
         is_writable
     }
 
     /// Writes the first `most` bytes of `pieces`, as far as there is room.
     pub fn write(&mut self, pieces: &[IoSlice<'_>], most: usize) -> io::Result<usize> {
-        match self.error {
-            Some(error) => return Err(error.into()),
-            None if self.is_shut => return Err(ErrorKind::BrokenPipe.into()),
-            None if !self.is_writable() => return Err(ErrorKind::WouldBlock.into()),
-            None => {}
+        if self.has_failed || self.is_shut {
+            return Err(self.take_error().unwrap_or(ErrorKind::BrokenPipe.into()));
+        }
+        if !self.is_writable() {
+            return Err(ErrorKind::WouldBlock.into());
         }
         let len = most.min(self.measure_room());
         let mut left = len;
@@ -234,10 +288,10 @@ impl Connection {
 
     /// Returns the next piece that has not been sent.
     pub fn take_unsent(&mut self) -> Option<Segment> {
-        if self.error.is_some() || self.sent >= self.measure_written() + u64::from(self.is_shut) {
+        if self.has_failed || self.sent >= self.measure_written() + u64::from(self.is_shut) {
             return None;
         }
-        let arrived = self.theirs().received.load(Relaxed).min(self.measure_written());
+        let arrived = self.measure_arrived().min(self.measure_written());
         self.outgoing.drain(..(arrived - self.kept) as usize);
         self.kept = arrived;
         let segment = self.cut_segment(self.sent, false);
@@ -245,15 +299,50 @@ impl Connection {
         Some(segment)
     }
 
+    /// Returns the end of the stream after what has been sent.
+    pub fn cut_end(&self) -> Segment {
+        Segment {
+            offset: self.sent.min(self.measure_written()),
+            bytes: Arc::default(),
+            is_last: true,
+            is_repeated: false,
+        }
+    }
+
+    /// Returns all that was sent and has not arrived.
+    pub fn list_missing(&self) -> Vec<Segment> {
+        let mut segments = Vec::new();
+        let mut offset = self.measure_arrived();
+        while offset < self.sent.min(self.measure_written()) {
+            let segment = self.cut_segment(offset, true);
+            offset = segment.end();
+            segments.push(segment);
+        }
+        segments
+    }
+
+    /// Takes a reset from the other end. The error depends on the state, as in Linux's `tcp_reset`.
+    pub fn receive_reset(&mut self) {
+        if self.is_connecting {
+            self.fail(ErrorKind::ConnectionRefused);
+        } else if self.has_ended && !self.is_shut && !self.is_first_edition {
+            self.fail(ErrorKind::BrokenPipe);
+        } else if !self.is_closed() || self.is_first_edition {
+            self.fail(ErrorKind::ConnectionReset);
+        }
+    }
+
     /// Returns whether there is nothing to wait for.
     pub fn is_settled(&self) -> bool {
-        let is_waiting = self.is_connecting || self.theirs().received.load(Relaxed) < self.sent;
-        self.error.is_some() || !is_waiting && (self.is_dropped || self.writers.0.is_empty())
+        let is_waiting = self.is_connecting || self.measure_arrived() < self.sent;
+        self.has_failed || !is_waiting && (self.is_dropped || self.writers.0.is_empty())
     }
 
     pub fn begin_retry(&mut self, now: u64, pause: u64) -> Retry {
         *self.retry.insert(Retry {
             at: now + pause,
+            resend_at: now + pause,
+            arrived: self.measure_arrived(),
             pause,
             since: now,
             sent: self.sent,
@@ -262,7 +351,7 @@ impl Connection {
 
     /// Returns what to send again when `retry` is over, if anything.
     pub fn find_missing(&mut self, retry: Retry) -> Option<Signal> {
-        let arrived = self.theirs().received.load(Relaxed);
+        let arrived = self.measure_arrived();
         if self.is_connecting {
             return Some(Signal::Connect);
         } else if arrived < retry.sent {
@@ -300,6 +389,7 @@ impl Connection {
             }
             _ => {}
         }
+        self.seems_readable |= new > 0;
         self.readers.wake();
         true
     }

@@ -9,7 +9,6 @@ pub mod clock;
 pub mod connection;
 pub mod disk;
 pub mod packet;
-pub mod ports;
 pub mod sockets;
 
 use chance::Cuts;

@@ -96,6 +96,8 @@ pub enum Body {
         to: SocketAddr,
         bytes: Arc<[u8]>,
     },
+    /// A datagram with these addresses has found no socket: ICMP's "port unreachable".
+    Unreachable { from: SocketAddr, to: SocketAddr },
 }
 
 /// A message on the simulated network.
@@ -113,7 +115,7 @@ impl Packet {
                 ..
             }
             | Body::Udp { bytes, .. } => bytes,
-            Body::Tcp { .. } => &[],
+            Body::Tcp { .. } | Body::Unreachable { .. } => &[],
         }
     }
 
@@ -125,7 +127,11 @@ impl Packet {
 
     /// Returns the place of its kind in [`KINDS`].
     fn classify(&self) -> usize {
-        let Body::Tcp { signal, .. } = &self.body else { return 7 };
+        let signal = match &self.body {
+            Body::Tcp { signal, .. } => signal,
+            Body::Unreachable { .. } => &Signal::Refuse,
+            Body::Udp { .. } => return 7,
+        };
         match signal {
             Signal::Connect => 0,
             Signal::Accept => 1,
@@ -151,7 +157,7 @@ impl Payload for Packet {
                 ..
             } => [link.id, segment.end()],
             Body::Tcp { link, .. } => [link.id, link.addresses[1].port().into()],
-            Body::Udp { from, to, .. } => [from.port().into(), to.port().into()],
+            Body::Udp { from, to, .. } | Body::Unreachable { from, to } => [from.port().into(), to.port().into()],
         };
         stamp.words(&[self.classify() as u64, place[0], place[1]]);
         let mut rest = self.bytes();
@@ -179,7 +185,7 @@ impl Serialize for Packet {
             None => show_bytes(self.bytes()),
         };
         match &self.body {
-            Body::Udp { to, .. } => fields["udp"] = to.port().into(),
+            Body::Udp { to, .. } | Body::Unreachable { to, .. } => fields["udp"] = to.port().into(),
             Body::Tcp { link, signal, .. } => {
                 fields["tcp"] = link.id.into();
                 match signal {

@@ -1,10 +1,11 @@
 //! The options and the descriptor of a simulated socket.
 //!
-//! An option reads back as it was set. Only a linger of zero has an effect. Libraries also set options through the
-//! descriptor, so a socket that is asked for one makes a real socket, which never connects.
+//! An option reads back as it was set, but few have [`Effects`]. Libraries also set options through the descriptor, so
+//! a socket that is asked for one makes a real socket, which never connects.
 
 use socket2::{Domain, Socket, Type};
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -30,6 +31,15 @@ pub(super) struct Values {
     pub tclass_v6: u32,
     pub tos_v4: u32,
     pub ttl: u32,
+    user_timeout: Option<Duration>,
+}
+
+/// The options that the simulation obeys.
+pub(super) struct Effects {
+    /// Whether `SO_LINGER` is zero.
+    pub resets_on_close: bool,
+    /// `TCP_USER_TIMEOUT`.
+    pub user_timeout: Option<Duration>,
 }
 
 #[derive(Debug)]
@@ -38,6 +48,8 @@ pub(super) struct Options {
     domain: Domain,
     kind: Type,
     stand_in: OnceLock<Socket>,
+    /// Saves a system call at each write: options change only after the descriptor was lent.
+    may_have_changed: AtomicBool,
 }
 
 impl Options {
@@ -58,16 +70,20 @@ impl Options {
             domain: Domain::for_address(address),
             kind,
             stand_in: OnceLock::new(),
+            may_have_changed: AtomicBool::new(false),
         }
     }
 
     /// Returns a copy without the real socket, so that a run holds few descriptors.
     pub(super) fn inherit(&self) -> Self {
+        let effects = self.read_effects();
         let mut values = self.values().clone();
-        if self.resets_on_close() {
+        values.user_timeout = effects.user_timeout;
+        if effects.resets_on_close {
             values.linger = Some(Duration::ZERO);
         }
         Self {
+            may_have_changed: AtomicBool::new(values.user_timeout.is_some()),
             values: Mutex::new(values),
             stand_in: OnceLock::new(),
             ..*self
@@ -78,12 +94,31 @@ impl Options {
         self.values.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn resets_on_close(&self) -> bool {
-        let of_descriptor = self.stand_in.get().and_then(|socket| socket.linger().ok()?);
-        of_descriptor.or(self.values().linger) == Some(Duration::ZERO)
+    pub(super) fn read_effects(&self) -> Effects {
+        let values = self.values();
+        let real = self.stand_in.get();
+        let linger = real.and_then(|socket| socket.linger().ok()?).or(values.linger);
+        Effects {
+            resets_on_close: linger == Some(Duration::ZERO),
+            user_timeout: real.and_then(read_user_timeout).or(values.user_timeout),
+        }
+    }
+
+    /// Returns whether the descriptor was lent since the last call.
+    pub(super) fn take_change(&self) -> bool {
+        self.may_have_changed.load(Relaxed) && self.may_have_changed.swap(false, Relaxed)
+    }
+
+    /// Takes a socket of the program's for the real one, with the options that it has.
+    pub(super) fn with_stand_in(self, socket: impl Into<Socket>) -> Self {
+        Self {
+            stand_in: OnceLock::from(socket.into()),
+            ..self
+        }
     }
 
     pub(super) fn stand_in(&self) -> &Socket {
+        self.may_have_changed.store(true, Relaxed);
         self.stand_in.get_or_init(|| {
             // The real machine may lack IPv6, which must not change the run.
             Socket::new(self.domain, self.kind, None)
@@ -96,6 +131,16 @@ impl Options {
         self.stand_in();
         self.stand_in.into_inner().expect("it has just been made")
     }
+}
+
+#[cfg(target_os = "linux")]
+fn read_user_timeout(socket: &Socket) -> Option<Duration> {
+    socket.tcp_user_timeout().ok()?
+}
+
+#[cfg(not(target_os = "linux"))]
+fn read_user_timeout(_: &Socket) -> Option<Duration> {
+    None
 }
 
 /// Declares the getter and the setter of each option.

@@ -4,7 +4,7 @@ use super::options::{Options, descriptor, ip_options, linger_options, options};
 use super::simulated::{Listener, Stream, Unconnected};
 use super::{Either, TcpListener, TcpStream, either};
 use crate::machine::find_current;
-use socket2::{SockRef, Type};
+use socket2::Type;
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
@@ -36,8 +36,7 @@ impl TcpSocket {
         };
         // On Windows a socket has no address until it is bound.
         let address = stream.local_addr().unwrap_or((Ipv4Addr::UNSPECIFIED, 0).into());
-        let options = Options::new(address, Type::STREAM);
-        options.values().linger = SockRef::from(&stream).linger().unwrap_or_default();
+        let options = Options::new(address, Type::STREAM).with_stand_in(stream);
         Self(Either::Simulated(Unconnected::new(machine, address, options)))
     }
 

@@ -117,15 +117,8 @@ impl TcpStream {
     }
 
     pub fn try_read_vectored(&self, buffers: &mut [IoSliceMut<'_>]) -> io::Result<usize> {
-        either!(self.try_read_vectored(buffers), |stream| {
-            let most = buffers.iter().map(|buffer| buffer.len()).sum();
-            let mut places = buffers.iter_mut().flat_map(|buffer| buffer.iter_mut());
-            stream.try_read(most, |bytes| {
-                for (byte, place) in bytes.iter().zip(&mut places) {
-                    *place = *byte;
-                }
-            })
-        })
+        either!(self.try_read_vectored(buffers), |stream| stream
+            .try_read_vectored(buffers))
     }
 
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
@@ -175,9 +168,9 @@ impl TcpStream {
         };
         loop {
             ready!(real.poll_read_ready(context))?;
-            let result = real.try_read_buf(buffer);
+            let result = try_read_real(real, buffer);
             if !would_block(&result) {
-                return Poll::Ready(result.map(drop));
+                return Poll::Ready(result);
             }
         }
     }
@@ -213,6 +206,22 @@ impl TcpStream {
             }
         }
     }
+}
+
+/// Reads as Tokio's `poll_read` does, which concludes from a short read that the socket is no longer readable.
+fn try_read_real(real: &tokio::net::TcpStream, buffer: &mut ReadBuf<'_>) -> io::Result<()> {
+    let mut is_drained = false;
+    let result = real.try_io(Interest::READABLE, || {
+        let len = real.try_read_buf(buffer)?;
+        is_drained = cfg!(target_os = "linux") && len > 0 && buffer.remaining() > 0;
+        // This error makes Tokio clear the flag, unless more has arrived since `try_io` began.
+        if is_drained {
+            Err(ErrorKind::WouldBlock.into())
+        } else {
+            Ok(())
+        }
+    });
+    if is_drained { Ok(()) } else { result }
 }
 
 descriptor!(TcpStream);

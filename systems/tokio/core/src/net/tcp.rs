@@ -1,9 +1,14 @@
-//! The halves of a [`TcpStream`]. They dereference to it, for the methods that Tokio repeats on each.
+//! The halves of a [`TcpStream`]. Each passes its calls on to the stream, and also dereferences to it.
 
 use super::TcpStream;
+use bytes::BufMut;
 use std::fmt;
+use std::io::{self, IoSlice, IoSliceMut};
+use std::net::SocketAddr;
 use std::ops::Deref;
 use std::sync::Arc;
+use std::task::{Context, Poll};
+use tokio::io::{Interest, ReadBuf, Ready};
 
 #[derive(Debug)]
 pub struct ReadHalf<'a>(pub(super) &'a TcpStream);
@@ -55,6 +60,20 @@ impl Drop for OwnedWriteHalf {
 
 macro_rules! halves {
     ($($half:ty),*) => {$(
+        impl $half {
+            pub fn local_addr(&self) -> io::Result<SocketAddr> {
+                self.0.local_addr()
+            }
+
+            pub fn peer_addr(&self) -> io::Result<SocketAddr> {
+                self.0.peer_addr()
+            }
+
+            pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
+                self.0.ready(interest).await
+            }
+        }
+
         impl Deref for $half {
             type Target = TcpStream;
 
@@ -71,6 +90,56 @@ macro_rules! halves {
     )*};
 }
 
+macro_rules! read_halves {
+    ($($half:ty),*) => {$(
+        impl $half {
+            pub async fn readable(&self) -> io::Result<()> {
+                self.0.readable().await
+            }
+
+            pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
+                self.0.peek(buffer).await
+            }
+
+            pub fn poll_peek(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<usize>> {
+                self.0.poll_peek(context, buffer)
+            }
+
+            pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
+                self.0.try_read(buffer)
+            }
+
+            pub fn try_read_buf<B: BufMut>(&self, buffer: &mut B) -> io::Result<usize> {
+                self.0.try_read_buf(buffer)
+            }
+
+            pub fn try_read_vectored(&self, buffers: &mut [IoSliceMut<'_>]) -> io::Result<usize> {
+                self.0.try_read_vectored(buffers)
+            }
+        }
+    )*};
+}
+
+macro_rules! write_halves {
+    ($($half:ty),*) => {$(
+        impl $half {
+            pub async fn writable(&self) -> io::Result<()> {
+                self.0.writable().await
+            }
+
+            pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
+                self.0.try_write(bytes)
+            }
+
+            pub fn try_write_vectored(&self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
+                self.0.try_write_vectored(pieces)
+            }
+        }
+    )*};
+}
+
+read_halves!(ReadHalf<'_>, OwnedReadHalf);
+write_halves!(WriteHalf<'_>, OwnedWriteHalf);
 halves!(ReadHalf<'_>, WriteHalf<'_>, OwnedReadHalf, OwnedWriteHalf);
 
 impl fmt::Display for ReuniteError {

@@ -5,7 +5,7 @@ use super::options::{descriptor, ip_options, options};
 use super::simulated::Datagrams;
 use super::simulated::Mode::{Peek, Take};
 use super::{Either, NO_GROUPS, NO_STD, NO_SYSTEM_CALLS, either};
-use crate::machine::ports::Mailbox;
+use crate::machine::sockets::Mailbox;
 use crate::machine::{find_current, refuse_call};
 use bytes::BufMut;
 use std::io::{self, ErrorKind};

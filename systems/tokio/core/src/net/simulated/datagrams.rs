@@ -1,7 +1,7 @@
 //! The handle of a UDP socket.
 
 use super::{Budget, Mode, select_flags, would_block};
-use crate::machine::ports::Mailbox;
+use crate::machine::sockets::Mailbox;
 use crate::machine::{Machine, refuse_call};
 use crate::net::NO_GROUPS;
 use crate::net::options::Options;

@@ -8,7 +8,7 @@ use crate::machine::{Machine, State};
 use crate::net::options::Options;
 use serde_json::json;
 use std::future::poll_fn;
-use std::io::{self, IoSlice};
+use std::io::{self, IoSlice, IoSliceMut};
 use std::net::SocketAddr;
 use std::task::{Context, Poll};
 use tokio::io::{Interest, ReadBuf, Ready};
@@ -56,7 +56,7 @@ impl Stream {
 
     fn poll_flags(&self, context: &Context<'_>, interest: Interest) -> Poll<Ready> {
         let state = &mut *self.machine.lock();
-        let flags = state.sockets.get(self.key).readiness() & select_flags(interest);
+        let flags = state.sockets.get(self.key).readiness(interest) & select_flags(interest);
         if !flags.is_empty() {
             return Poll::Ready(flags);
         }
@@ -81,6 +81,20 @@ impl Stream {
         Ok(len)
     }
 
+    pub fn try_read_vectored(&self, buffers: &mut [IoSliceMut<'_>]) -> io::Result<usize> {
+        let most = buffers.iter().map(|buffer| buffer.len()).sum();
+        // Linux answers an empty `readv` without a look at the socket.
+        if most == 0 && self.with(|it| it.readiness(Interest::READABLE)).is_readable() {
+            return Ok(0);
+        }
+        let mut places = buffers.iter_mut().flat_map(|buffer| buffer.iter_mut());
+        self.try_read(most, |bytes| {
+            for (byte, place) in bytes.iter().zip(&mut places) {
+                *place = *byte;
+            }
+        })
+    }
+
     pub fn poll_read(
         &self,
         context: &mut Context<'_>,
@@ -97,6 +111,10 @@ impl Stream {
                 return Poll::Pending;
             }
             let len = result?;
+            // Tokio concludes from a short read that nothing is left.
+            if mode == Mode::Take && buffer.remaining() > 0 {
+                connection.seems_readable = false;
+            }
             if mode == Mode::Take && connection.consume(len) {
                 state.sockets.signal(self.key, Signal::Window);
             }
@@ -109,10 +127,12 @@ impl Stream {
     }
 
     pub fn try_write(&self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
+        self.follow_options();
         self.write(&mut self.machine.lock(), pieces)
     }
 
     pub fn poll_write(&self, context: &mut Context<'_>, pieces: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
+        self.follow_options();
         self.budget.spend(context, |context| {
             let state = &mut *self.machine.lock();
             let connection = state.sockets.touch(self.key);
@@ -124,6 +144,14 @@ impl Stream {
         })
     }
 
+    /// Tells the connection what the program may have set through the descriptor.
+    fn follow_options(&self) {
+        if self.options.take_change() {
+            let timeout = self.options.read_effects().user_timeout;
+            self.with(|connection| connection.user_timeout = timeout);
+        }
+    }
+
     fn write(&self, state: &mut State, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
         let mut lengths = pieces.iter().map(|piece| piece.len());
         let offered = if state.sockets.wiring.is_first_edition {
@@ -131,6 +159,10 @@ impl Stream {
         } else {
             lengths.sum()
         };
+        // Linux answers an empty `writev` without a look at the socket. A single piece stands for a plain write.
+        if offered == 0 && pieces.len() != 1 {
+            return Ok(0);
+        }
         let kept = state.cuts.shorten(offered);
         let len = state.sockets.touch(self.key).write(pieces, kept)?;
         if kept < offered {
@@ -147,6 +179,7 @@ impl Stream {
 
 impl Drop for Stream {
     fn drop(&mut self) {
-        self.machine.lock().sockets.close(self.key);
+        let is_abrupt = self.options.read_effects().resets_on_close;
+        self.machine.lock().sockets.close(self.key, is_abrupt);
     }
 }

@@ -1,7 +1,7 @@
 //! A machine's bound ports, and the connections and datagrams that wait there for the program.
 
-use super::connection::Waiting;
-use super::sockets::Key;
+use super::{Key, errors};
+use crate::machine::connection::Waiting;
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -32,6 +32,10 @@ impl<T> Table<T> {
             .iter()
             .map(|(address, _)| *address)
             .filter(move |address| address.port() == port)
+    }
+
+    pub fn sockets(&self) -> impl Iterator<Item = &T> {
+        self.0.iter().map(|(_, socket)| socket)
     }
 
     pub fn check_free(&self, address: SocketAddr) -> io::Result<()> {
@@ -88,6 +92,8 @@ pub struct Backlog {
     pub capacity: usize,
     /// Each with the address of its peer.
     pub queue: VecDeque<(Key, SocketAddr)>,
+    /// How many of the next calls of `accept` fail.
+    pub failures: usize,
     pub waiting: Waiting,
 }
 
@@ -95,6 +101,7 @@ impl Default for Backlog {
     fn default() -> Self {
         Self {
             capacity: QUEUE_MAX,
+            failures: 0,
             queue: VecDeque::new(),
             waiting: Waiting::default(),
         }
@@ -103,6 +110,11 @@ impl Default for Backlog {
 
 impl Backlog {
     pub fn poll_accept(&mut self, waker: &Waker) -> Poll<io::Result<(Key, SocketAddr)>> {
+        if self.failures > 0 {
+            self.failures -= 1;
+            // The connection stays in the queue.
+            return Poll::Ready(Err(errors::too_many_files()));
+        }
         let Some(first) = self.queue.pop_front() else {
             self.waiting.add(waker);
             return Poll::Pending;
@@ -123,10 +135,11 @@ pub struct Mailbox {
     queue: VecDeque<Datagram>,
     /// The error that the next call gets.
     error: Option<ErrorKind>,
+    is_first_edition: bool,
 }
 
 impl Mailbox {
-    pub fn new(local: SocketAddr) -> Self {
+    pub fn new(local: SocketAddr, is_first_edition: bool) -> Self {
         Self {
             local,
             peer: None,
@@ -134,6 +147,7 @@ impl Mailbox {
             waiting: Waiting::default(),
             queue: VecDeque::new(),
             error: None,
+            is_first_edition,
         }
     }
 
@@ -174,7 +188,7 @@ impl Mailbox {
         } else {
             self.queue.front().cloned()
         };
-        if first.is_none() {
+        if first.is_none() || self.is_first_edition && self.queue.is_empty() {
             self.readiness = self.readiness - flags;
         }
         first.ok_or(ErrorKind::WouldBlock.into())

@@ -1,0 +1,263 @@
+//! A machine's sockets: it binds ports, routes packets to connections, and keeps their timers.
+//!
+//! Packets to the machine itself do not go through the simulated network, and suffer no faults.
+
+mod arrivals;
+mod errors;
+mod farewell;
+mod ports;
+mod timers;
+mod udp;
+
+pub use farewell::Farewell;
+pub use ports::Mailbox;
+
+use super::Port;
+use super::addresses::{Directory, to_endpoint, to_ip};
+use super::connection::Connection;
+use super::packet::{Body, Describe, Link, Packet, Signal};
+use ports::{Backlog, Table};
+use simulator::{Endpoint, Ratio};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::io::{self, Error, ErrorKind};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+const EPHEMERAL: std::ops::RangeInclusive<u16> = 49_152..=u16::MAX;
+
+/// A connection's number, and which end it is.
+pub type Key = (u64, usize);
+
+/// How a machine is connected.
+#[derive(Clone, Debug)]
+pub struct Wiring {
+    pub me: Endpoint,
+    pub directory: Directory,
+    /// The number of clients and operators that have started, and of the run's connections.
+    pub clients: Arc<AtomicU64>,
+    pub connections: Arc<AtomicU64>,
+    pub describe: Describe,
+    /// The first and the longest pause before something is sent again.
+    pub retry: u64,
+    pub retry_max: u64,
+    pub partial: Ratio,
+    pub resets: Ratio,
+    pub accept_errors: Ratio,
+    /// Whether the run follows `system.tokio_edition = 1`, as the capsules of 1f7a410 do.
+    pub is_first_edition: bool,
+}
+
+#[derive(Debug)]
+pub struct Sockets {
+    pub wiring: Wiring,
+    listeners: Table<Backlog>,
+    mailboxes: Table<Mailbox>,
+    connections: BTreeMap<Key, Connection>,
+    /// The connections that the program has touched since the last flush.
+    touched: Vec<Key>,
+    outbox: VecDeque<(Endpoint, Body)>,
+    /// The times of retries, and at which held bytes become readable. Some are outdated.
+    timers: BTreeSet<(u64, Key)>,
+    last_port: u16,
+}
+
+/// The program's side.
+impl Sockets {
+    pub fn new(wiring: Wiring) -> Self {
+        Self {
+            wiring,
+            listeners: Table::default(),
+            mailboxes: Table::default(),
+            connections: BTreeMap::new(),
+            touched: Vec::new(),
+            outbox: VecDeque::new(),
+            timers: BTreeSet::new(),
+            last_port: 0,
+        }
+    }
+
+    fn pick_port(&mut self) -> io::Result<u16> {
+        for _ in EPHEMERAL {
+            self.last_port = self.last_port.wrapping_add(1).max(*EPHEMERAL.start());
+            let mut bound = self
+                .listeners
+                .list(self.last_port)
+                .chain(self.mailboxes.list(self.last_port));
+            if bound.next().is_none() {
+                return Ok(self.last_port);
+            }
+        }
+        Err(ErrorKind::AddrInUse.into())
+    }
+
+    /// Checks that `address` is one of this machine's, and gives it a port if it has none.
+    fn complete(&mut self, mut address: SocketAddr) -> io::Result<SocketAddr> {
+        let ip = address.ip();
+        let me = self.wiring.me;
+        if !ip.is_unspecified() && !ip.is_loopback() && ip != to_ip(me) {
+            let why = format!("{me} has the address {}, not {ip}: bind to 0.0.0.0", to_ip(me));
+            return Err(Error::new(ErrorKind::AddrNotAvailable, why));
+        } else if address.port() == 0 {
+            address.set_port(self.pick_port()?);
+        }
+        Ok(address)
+    }
+
+    /// Returns where a TCP socket could listen that asks for `address`.
+    pub fn find_tcp_address(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
+        let address = self.complete(address)?;
+        self.listeners.check_free(address)?;
+        Ok(address)
+    }
+
+    pub fn listen(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
+        let address = self.find_tcp_address(address)?;
+        self.listeners.insert(address, Backlog::default());
+        Ok(address)
+    }
+
+    pub fn backlog(&mut self, address: SocketAddr) -> &mut Backlog {
+        self.listeners.get(address)
+    }
+
+    /// Returns who has the address `to`, and the address from which this machine sends there.
+    fn route(&self, to: SocketAddr, port: u16) -> io::Result<(Endpoint, SocketAddr)> {
+        let Wiring { me, directory, .. } = self.wiring;
+        if to.ip().is_loopback() {
+            return Ok((me, SocketAddr::new(to.ip(), port)));
+        }
+        let is_reachable = |peer: &Endpoint| match peer {
+            Endpoint::Node(node) => node.0 < directory.nodes,
+            Endpoint::Client(id) => {
+                *peer == me || me.node().is_some() && u64::from(id.0) < self.wiring.clients.load(Relaxed)
+            }
+        };
+        let why = || format!("{me} has no link to {}: take addresses from `Host::address`", to.ip());
+        let peer = to_endpoint(to.ip()).filter(is_reachable);
+        let peer = peer.ok_or_else(|| Error::new(ErrorKind::HostUnreachable, why()))?;
+        Ok((peer, SocketAddr::new(to_ip(me), port)))
+    }
+
+    /// Begins to connect from `port`, or from any port if that is 0.
+    pub fn connect(&mut self, port: u16, to: SocketAddr) -> io::Result<Key> {
+        let port = if port == 0 { self.pick_port()? } else { port };
+        let to = specify(to);
+        let (peer, from) = self.route(to, port)?;
+        let link = Arc::new(Link {
+            id: self.wiring.connections.fetch_add(1, Relaxed) + 1,
+            addresses: [from, to],
+            intakes: Default::default(),
+            is_accepted: false.into(),
+        });
+        let key = (link.id, 0);
+        self.connections
+            .insert(key, Connection::new(link, 0, peer, self.wiring.is_first_edition));
+        self.signal(key, Signal::Connect);
+        self.touch(key);
+        Ok(key)
+    }
+
+    /// Returns a connection that the program holds. It stays in the table until the program drops it.
+    pub fn get(&mut self, key: Key) -> &mut Connection {
+        self.connections
+            .get_mut(&key)
+            .expect("a connection outlives its socket")
+    }
+
+    /// Like [`get`](Self::get), for a change that the network must hear of.
+    pub fn touch(&mut self, key: Key) -> &mut Connection {
+        if self.touched.last() != Some(&key) {
+            self.touched.push(key);
+        }
+        self.get(key)
+    }
+
+    pub fn signal(&mut self, key: Key, signal: Signal) {
+        let Connection { link, peer, .. } = self.get(key);
+        let (peer, link, to) = (*peer, Arc::clone(link), 1 - key.1);
+        self.outbox.push_back((peer, Body::Tcp { link, to, signal }));
+    }
+
+    /// Closes a connection that the program has dropped. `is_abrupt` stands for a linger of zero.
+    pub fn close(&mut self, key: Key, is_abrupt: bool) {
+        let is_first_edition = self.wiring.is_first_edition;
+        let connection = self.touch(key);
+        connection.is_dropped = true;
+        // The peer must learn that some of its bytes were never read (RFC 2525, section 2.17).
+        let resets = is_abrupt || connection.has_unread_input() && !is_first_edition;
+        if connection.is_connecting {
+            connection.fail(ErrorKind::ConnectionAborted);
+        } else if resets && !connection.is_closed() {
+            // What was written has left before the reset, but is never sent again.
+            self.send_unsent(key);
+            self.get(key).fail(ErrorKind::ConnectionAborted);
+            self.signal(key, Signal::Reset);
+        } else {
+            connection.shut();
+        }
+    }
+
+    pub fn stop_listening(&mut self, address: SocketAddr) {
+        for (key, _) in self.listeners.remove(address).queue {
+            self.signal(key, Signal::Reset);
+            self.connections.remove(&key);
+        }
+    }
+}
+
+/// The network's side.
+impl Sockets {
+    pub fn has_output(&self) -> bool {
+        !self.touched.is_empty() || !self.outbox.is_empty()
+    }
+
+    fn remove_if_over(&mut self, key: Key) {
+        // One that was touched may still have something to send.
+        let is_over = |it: &&Connection| it.is_dropped && it.is_settled() && !self.touched.contains(&key);
+        if let Some(connection) = self.connections.get(&key).filter(is_over) {
+            connection.ours().is_closed.store(!connection.has_failed, Relaxed);
+            self.connections.remove(&key);
+        }
+    }
+
+    fn send_unsent(&mut self, key: Key) {
+        while let Some(segment) = self.connections.get_mut(&key).and_then(Connection::take_unsent) {
+            self.signal(key, Signal::Data(segment));
+        }
+    }
+
+    /// Sends what the program has written. Returns whether the machine has sent anything to itself.
+    pub fn flush(&mut self, now: u64, port: &mut impl Port) -> bool {
+        let mut touched = std::mem::take(&mut self.touched);
+        for key in touched.drain(..) {
+            self.send_unsent(key);
+            let is_unwatched = |it: &&mut Connection| it.retry.is_none() && !it.is_settled();
+            if let Some(connection) = self.connections.get_mut(&key).filter(is_unwatched) {
+                self.timers
+                    .insert((connection.begin_retry(now, self.wiring.retry).at, key));
+            }
+            self.remove_if_over(key);
+        }
+        self.touched = touched;
+        let (mut has_delivered, describe) = (false, self.wiring.describe);
+        while let Some((to, body)) = self.outbox.pop_front() {
+            has_delivered |= to == self.wiring.me;
+            match to == self.wiring.me {
+                true => self.receive(to, Packet { body, describe }, now, port),
+                false => port.send(to, Packet { body, describe }),
+            }
+        }
+        self.prune();
+        has_delivered
+    }
+}
+
+/// Replaces an unspecified destination by the loopback address, as Linux does.
+fn specify(to: SocketAddr) -> SocketAddr {
+    match to.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => (Ipv4Addr::LOCALHOST, to.port()).into(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => (Ipv6Addr::LOCALHOST, to.port()).into(),
+        _ => to,
+    }
+}

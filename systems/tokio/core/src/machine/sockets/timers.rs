@@ -1,0 +1,126 @@
+//! The timers of connections: when to send something again, when to give up, and when held bytes become readable.
+
+use super::{Key, Sockets, Wiring};
+use crate::machine::Port;
+use crate::machine::chance::draw_break;
+use crate::machine::connection::Retry;
+use crate::machine::packet::Signal;
+use serde_json::json;
+use std::io::ErrorKind;
+use std::time::Duration;
+
+/// The longest time in nanoseconds until a sender notices that something has arrived.
+const LOOK_MAX: u64 = 400_000_000;
+/// When TCP gives up on data and on connecting, as Linux does.
+const PATIENCE: Duration = Duration::from_secs(900);
+const PATIENCE_CONNECTING: Duration = Duration::from_secs(127);
+
+impl Sockets {
+    /// Returns the time by which every connection that has backed off will have tried again.
+    pub fn stalled_until(&self) -> Option<u64> {
+        if self.wiring.is_first_edition {
+            return None;
+        }
+        let waiting = self.connections.values().filter(|it| !it.is_settled());
+        waiting.filter_map(|it| Some(it.retry?.resend_at)).max()
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        self.timers.first().map(|(at, _)| *at)
+    }
+
+    /// Returns whether [`expire`](Self::expire) has anything to do.
+    pub fn is_due(&mut self, now: u64) -> bool {
+        self.prune();
+        self.deadline().is_some_and(|at| at <= now)
+    }
+
+    /// Forgets the first timers as long as they have nothing to do, and the connections that only waited for them.
+    pub(super) fn prune(&mut self) {
+        while let Some(&(at, key)) = self.timers.first() {
+            if let Some(connection) = self.connections.get_mut(&key) {
+                let is_retry = connection.retry.is_some_and(|retry| retry.at == at);
+                if connection.held_until == Some(at) || is_retry && !connection.is_settled() {
+                    return;
+                }
+                connection.retry.take_if(|_| is_retry);
+                self.remove_if_over(key);
+            }
+            self.timers.pop_first();
+        }
+    }
+
+    pub fn expire(&mut self, now: u64, port: &mut impl Port) {
+        while self.is_due(now) {
+            let Some((at, key)) = self.timers.pop_first() else {
+                return;
+            };
+            let connection = self.get(key);
+            if connection.held_until == Some(at) {
+                connection.release();
+            }
+            if let Some(retry) = connection.retry.take_if(|retry| retry.at == at) {
+                self.retry(key, retry, now, port);
+            }
+        }
+    }
+
+    fn retry(&mut self, key: Key, mut retry: Retry, now: u64, port: &mut impl Port) {
+        let Wiring {
+            retry: first,
+            retry_max,
+            resets,
+            is_first_edition,
+            ..
+        } = self.wiring;
+        let patience = self.choose_patience(key);
+        let connection = self.touch(key);
+        let Some(missing) = connection.find_missing(retry) else {
+            return;
+        };
+        let arrived = connection.measure_arrived();
+        if arrived > retry.arrived && !is_first_edition {
+            // The link works again, so the back-off starts over.
+            retry = Retry {
+                resend_at: now,
+                pause: first,
+                since: now,
+                arrived,
+                ..retry
+            };
+        }
+        // A peer that only reads slowly has lost nothing.
+        let is_lost = !matches!(missing, Signal::Window);
+        let is_due = now >= retry.resend_at;
+        let gives_up = Duration::from_nanos(now - retry.since) > patience;
+        if is_lost && (gives_up || is_due && draw_break(resets, port.stream())) {
+            port.note("connection-breaks", json!({ "tcp": key.0, "to": connection.peer }));
+            connection.fail(if gives_up || connection.is_connecting {
+                ErrorKind::TimedOut
+            } else {
+                ErrorKind::ConnectionReset
+            });
+            // If this is lost too, the connection stays half open.
+            return self.signal(key, Signal::Reset);
+        }
+        if is_due {
+            retry.pause = (2 * retry.pause).min(retry_max);
+            retry.resend_at = now + retry.pause;
+            self.signal(key, missing);
+        }
+        retry.at = retry.resend_at.min(now + LOOK_MAX.max(first));
+        self.get(key).retry = Some(retry);
+        self.timers.insert((retry.at, key));
+    }
+
+    fn choose_patience(&mut self, key: Key) -> Duration {
+        if self.wiring.is_first_edition {
+            return PATIENCE;
+        }
+        let connection = self.get(key);
+        if connection.is_connecting {
+            return PATIENCE_CONNECTING;
+        }
+        connection.user_timeout.unwrap_or(PATIENCE)
+    }
+}
