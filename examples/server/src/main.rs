@@ -1,5 +1,6 @@
 //! The command line: a server, and the clients of a cluster.
 
+mod directories;
 mod load;
 
 use clap::{Parser, Subcommand};
@@ -118,7 +119,7 @@ async fn wait<T>(call: impl Future<Output = io::Result<T>>) -> io::Result<T> {
 /// Keeps a second server out of the directory.
 fn lock(directory: &Path) -> io::Result<std::fs::File> {
     let explain = |why: String| Error::other(format!("{}: {why}", directory.display()));
-    let file = std::fs::create_dir_all(directory).and_then(|()| std::fs::File::create(directory.join("lock")));
+    let file = directories::create(directory).and_then(|()| std::fs::File::create(directory.join("lock")));
     let file = file.map_err(|error| explain(format!("cannot be used as a directory: {error}")))?;
     file.try_lock()
         .map_err(|_| explain("another server uses it; give each its own `--data`".to_owned()))?;

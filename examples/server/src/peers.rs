@@ -22,6 +22,8 @@ pub(crate) const LIMITS: Limits = Limits {
 const QUEUE_MAX: usize = 256;
 const CONNECT_MAX: Duration = Duration::from_millis(500);
 const WRITE_MAX: Duration = Duration::from_secs(5);
+#[cfg(target_os = "linux")]
+const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(20);
 
 pub(crate) struct Peers {
@@ -78,6 +80,10 @@ async fn send_all(
     messages: &mut mpsc::Receiver<Message>,
 ) -> io::Result<()> {
     stream.set_nodelay(true)?;
+    // Writes to a silent peer succeed until the buffer is full, while TCP doubles its pause up to two minutes. A
+    // connection that outlived a long cut would stay silent long after it.
+    #[cfg(target_os = "linux")]
+    socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX))?;
     let (mut encoder, mut bytes) = (Encoder::new(LIMITS), Vec::new());
     loop {
         bytes.clear();

@@ -91,3 +91,32 @@ fn a_failure_is_shrunk_replayed_told_and_drawn() {
     }
     assert!(folder.path().join(failure).join("view.html").is_file());
 }
+
+/// Two nodes, which need each other. TCP alone would try again only ten seconds after the cut.
+#[cfg(target_os = "linux")]
+#[test]
+fn it_replicates_again_soon_after_a_long_cut() {
+    let text = r#"
+        schema = "squall-scenario/1"
+        name = "long-cut"
+        system = { resets = "0%" }
+        cluster = { nodes = 2 }
+        time = { chaos = "35s" }
+        network = { latency = "1ms", client_latency = "1ms" }
+        workload = { clients = 1, operations = 1 }
+        fault = [{ kind = "isolate", target = "n0", at = "1s", for = "30s" }]
+    "#;
+    let known = squall_tokio::sim::register(kv_server_simulated::KvServer).info().known;
+    let scenario = squall::scenario::parse("long-cut", text, &[], &known).unwrap();
+    let options = squall::run::RunOptions {
+        trace: true,
+        ..Default::default()
+    };
+    let report = squall::run::guarded(&scenario, 1, options);
+    let mut soon_after = report
+        .trace
+        .iter()
+        .filter(|event| (31..33).contains(&(event.t / 1_000_000_000)));
+    assert!(soon_after.any(|event| event.fields.get("type").is_some_and(|kind| kind == "append-entries")));
+    assert_eq!(report.failure, None);
+}
