@@ -102,8 +102,8 @@ impl Process for Node {
             told: Told::default(),
             fault: None,
         };
-        let _is_killed = run.script.as_ref().is_some_and(|script| script.take_kill(id));
-        run.network.boot(ctx);
+        let is_killed = run.script.as_ref().is_some_and(|script| script.take_kill(id));
+        run.network.boot(is_killed, ctx);
         // The tasks start in an event of their own, in which they can fail like in any other.
         node.set_timer(ctx);
         node

@@ -2,6 +2,8 @@
 
 use squall_engine::scenario::{Setting, SettingValue};
 
+pub(crate) const ALL: &[Setting] = &[PARTIAL_IO, RESETS, ACCEPT_ERRORS, TASK_DELAYS, EDITION];
+
 const RATES: &[SettingValue] = &[
     SettingValue::Number(0),
     SettingValue::Number(50_000),
@@ -23,6 +25,14 @@ pub(crate) const RESETS: Setting = Setting::ratio(
     "the chance that a connection breaks, each time that TCP has to send something again",
 )
 .drawn(RATES);
+
+pub(crate) const ACCEPT_ERRORS: Setting = Setting::ratio(
+    "accept_errors",
+    0,
+    (0, 1_000_000),
+    "the share of connections for which `accept` first fails, as it does when a process has too many open files",
+)
+.added_later();
 
 pub(crate) const TASK_DELAYS: Setting = Setting::ratio(
     "task_delays",

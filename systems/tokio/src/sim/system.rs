@@ -9,7 +9,7 @@ use super::runtime::{Delays, Owner, Runtime, Start};
 use super::sandbox::TokioSandbox;
 use super::script::{Plan, Script};
 use super::service::AnyService;
-use super::settings::{EDITION, PARTIAL_IO, RESETS, TASK_DELAYS};
+use super::settings;
 use crate::machine::packet::{Body, KINDS, Packet};
 use simulator::Endpoint;
 use squall_engine::Registered;
@@ -63,9 +63,7 @@ pub(crate) fn register(service: &'static dyn AnyService, plan: Option<&'static P
     Registered::from(Simulated {
         plan,
         service,
-        settings: [service.settings(), &[PARTIAL_IO, RESETS, TASK_DELAYS, EDITION]]
-            .concat()
-            .leak(),
+        settings: [service.settings(), settings::ALL].concat().leak(),
         message_kinds: [service.message_kinds(), &KINDS].concat().leak(),
     })
 }

@@ -10,7 +10,6 @@ pub mod connection;
 pub mod disk;
 pub mod late_tasks;
 pub mod packet;
-pub mod ports;
 pub mod sockets;
 
 use chance::Cuts;
