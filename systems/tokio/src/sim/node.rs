@@ -158,6 +158,12 @@ impl Node {
         self.is_reading.get() && self.told.state.is_none() && !self.run.has_requests.load(Ordering::Relaxed)
     }
 
+    /// Returns when each of the node's connections that has backed off will have tried again.
+    pub(crate) fn stalled_until(&self) -> Option<LocalTime> {
+        let state = self.runtime.machine.lock();
+        Some(LocalTime(state.clock.to_local(state.sockets.stalled_until()?)))
+    }
+
     fn set_timer(&mut self, ctx: &mut Ctx<'_>) {
         ctx.set_timer(self.runtime.deadline().map(LocalTime));
     }

@@ -298,6 +298,10 @@ impl System for Simulated {
         self.service.bugs()
     }
 
+    fn waits_until(&self, node: &Node) -> Option<LocalTime> {
+        node.stalled_until()
+    }
+
     fn obstacle(&self, survivors: &Survivors<'_, Node>) -> Option<Obstacle> {
         self.service.obstacle(survivors)
     }

@@ -65,11 +65,13 @@ pub struct LateTasks {
 }
 
 impl LateTasks {
+    #[inline]
     pub fn deadline(&self) -> Option<u64> {
         self.held.iter().map(|held| held.until).min()
     }
 
     /// Wakes the tasks whose delays are over.
+    #[inline]
     pub fn release(&mut self, now: u64, notes: &mut Vec<Note>) {
         for held in self.held.extract_if(.., |held| held.until <= now) {
             notes.push(Note::Released(held.name));

@@ -37,21 +37,21 @@ use libc::{c_char, c_int, c_long, c_void};
 use std::borrow::Cow;
 use std::ffi::CStr;
 use std::sync::atomic::{AtomicPtr, Ordering::Relaxed};
-use std::sync::{Arc, LazyLock};
+use std::sync::LazyLock;
 
 /// Returns whether this program's calls arrive here. Call it once before the first [`fork`].
 #[expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "it tries the clock")]
 pub fn is_available() -> bool {
     static IS_AVAILABLE: LazyLock<bool> = LazyLock::new(|| {
         LazyLock::force(&random::KEYS_OFFSET);
-        inside(Arc::new(Frozen), std::time::SystemTime::now) == std::time::UNIX_EPOCH
+        inside(&Frozen, std::time::SystemTime::now) == std::time::UNIX_EPOCH
     });
     *IS_AVAILABLE
 }
 
 /// Calls `work` on a new thread whose clock and random bytes are always the same.
 pub fn on_frozen_thread<T: Send + 'static>(work: fn() -> T) -> Option<T> {
-    let thread = std::thread::Builder::new().spawn(move || inside(Arc::new(Frozen), work));
+    let thread = std::thread::Builder::new().spawn(move || inside(&Frozen, work));
     thread.ok()?.join().ok()
 }
 

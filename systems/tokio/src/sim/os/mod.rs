@@ -90,9 +90,9 @@ impl Os {
     }
 
     /// Calls code of this process.
-    pub(super) fn enter<T>(self: &Arc<Self>, work: impl FnOnce() -> T) -> T {
+    pub(super) fn enter<T>(&self, work: impl FnOnce() -> T) -> T {
         self.set_hash_keys();
-        squall_libc::inside(Arc::clone(self) as Arc<dyn Kernel>, work)
+        squall_libc::inside(self, work)
     }
 
     /// Calls code of the harness from within [`enter`](Self::enter).

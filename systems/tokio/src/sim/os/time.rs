@@ -6,8 +6,8 @@ use squall_libc::Clock;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-/// The monotonic clock when a run begins. Programs subtract from it, and expect that to work.
-const UPTIME: Duration = Duration::from_secs(30 * 86_400);
+/// The monotonic clock when a run begins, in nanoseconds. Programs subtract from it, and expect that to work.
+const UPTIME: u64 = 30 * 86_400 * 1_000_000_000;
 /// Code that reads the clock this often in one event is taken to spin until it moves.
 const SPIN_READINGS: u64 = 1_000_000;
 /// The nanoseconds by which each further reading moves it.
@@ -15,7 +15,7 @@ const SPIN_STEP: u64 = 10_000;
 
 pub(crate) struct ProcessTime {
     /// The monotonic clock when the process started.
-    origin: Duration,
+    origin: u64,
     /// The nanoseconds since then.
     now: AtomicU64,
     /// The simulator's clock minus `now`, wrapping. It changes when that clock steps back.
@@ -26,7 +26,7 @@ pub(crate) struct ProcessTime {
 impl ProcessTime {
     pub(super) fn new(local: u64) -> Self {
         Self {
-            origin: UPTIME + Duration::from_nanos(local),
+            origin: UPTIME + local,
             now: AtomicU64::new(0),
             wall_offset: AtomicU64::new(local),
             readings: AtomicU64::new(0),
@@ -65,7 +65,7 @@ impl ProcessTime {
             self.run_ahead_to(self.now() + SPIN_STEP);
         }
         match clock {
-            Clock::Monotonic => self.origin + Duration::from_nanos(self.now()),
+            Clock::Monotonic => Duration::from_nanos(self.origin + self.now()),
             Clock::Wall => EPOCH + Duration::from_nanos(self.now().wrapping_add(self.wall_offset.load(Relaxed))),
         }
     }

@@ -193,6 +193,7 @@ impl Runtime {
         drop(state);
         self.os.time.set(now, local);
         self.drive(now, |_| false);
+        self.take_panic();
         let state = self.machine.lock();
         if state.has_effects() && !is_announced {
             state.clock.note_surprise();
@@ -224,8 +225,7 @@ impl Runtime {
         } else if self.paused.is_some() {
             self.planned = self.machine.lock().clock.plan();
         }
-        // A thread may have panicked in the last flush.
-        self.panic = self.panic.take().or_else(|| self.panics.take());
+        self.take_panic();
         if let Some(failure) = unsupported::find(&self.machine, self.panic.as_ref()) {
             panics::raise(failure);
         }
@@ -304,7 +304,13 @@ impl Runtime {
         if self.os.time.is_ahead_of(now) {
             self.busy_until = Some(self.os.time.now());
         }
-        self.panic = self.panic.take().or_else(|| self.panics.take());
+    }
+
+    /// Notes the first panic, before another machine runs on this thread.
+    fn take_panic(&mut self) {
+        if let Some(panic) = self.panics.take() {
+            self.panic.get_or_insert(panic);
+        }
     }
 
     /// Drops all tasks.
@@ -393,5 +399,8 @@ impl Parts<'_> {
 }
 
 fn earlier(one: Option<u64>, other: Option<u64>) -> Option<u64> {
-    one.into_iter().chain(other).min()
+    match (one, other) {
+        (Some(one), Some(other)) => Some(one.min(other)),
+        _ => one.or(other),
+    }
 }
