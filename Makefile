@@ -1,7 +1,7 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shapes shares bugs-table mutants mutants-slice ci
-.PHONY: lint-format test-tokio cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools lint-scripts package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
+.PHONY: lint-format test-tokio test-patch cluster drill-server bench-tokio bench-programs programs test-programs lint-programs test-queue test-public test-guide released lint-more lint-tools lint-scripts package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
 
 # With huge pages, the compiler takes up to a tenth less time. Many Linux systems give them only on request.
 ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
@@ -57,6 +57,10 @@ test-tokio: ## the tests of Tokio nodes and of the server, real and simulated, w
 	$(CARGO_TEST) $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite
 	cargo build $(WITH_TOKIO) --example simulate
 	$(CARGO_TEST) $(WITH_TOKIO) --test guide -- --ignored tokio
+
+test-patch: ## run axum, reqwest, tonic, tokio-util and rustls under the patch of `squall new tokio` (ten minutes of CPU)
+	cargo build -p squall-cli
+	systems/tokio/stock/test "$${CARGO_TARGET_DIR:-target}/debug/squall" target/stock
 
 cluster: ## run three servers on the loopback interface until Ctrl-C, with their data in target/cluster
 	cargo build -p kv-server
@@ -149,7 +153,7 @@ lint-tools: lint-scripts ## lint the scripts, and the tools outside the workspac
 lint-scripts: ## lint the shell scripts (needs shellcheck)
 	shellcheck -x .ci/run .ci/rustc tools/rustc-for-tests fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
 	shellcheck tools/demo tools/build-cost/check tools/build-cost/rustc
-	shellcheck examples/server/bench examples/server/cluster examples/server/drill tools/bench/tokio/run
+	shellcheck examples/server/bench examples/server/cluster examples/server/drill tools/bench/tokio/run systems/tokio/stock/test
 	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check tools/released/run-nodes
 
 no-std: ## proof that raft-core needs no standard library

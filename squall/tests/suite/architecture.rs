@@ -248,7 +248,7 @@ fn the_profiles_for_users_name_only_crates_that_they_build_and_agree() {
         assert!(built.contains(name), "a new crate does not build {name}");
     }
 
-    let guide = include_str!("../../../docs/guide/tokio.md");
+    let guide = include_str!("../../../docs/reference/tokio-patch.md");
     let (_, rest) = guide.split_once("```ini\n[profile.dev]\n").unwrap();
     let (profile, _) = rest.split_once("```").unwrap();
     let built = compiled_for("-p notes -e normal,dev");

@@ -18,11 +18,13 @@
 //! |---|---|
 //! | `net` | TCP and UDP over the simulated network |
 //! | `fs` | files on the node's simulated disk |
-//! | `time` | Tokio's own timers, whose deadlines the simulator also learns |
+//! | `time` | Tokio's own timers, on the node's clock |
 //! | `select!` | Tokio's macro, with a seeded first branch |
-//! | `task::spawn_blocking` | an ordinary task |
+//! | `spawn`, `spawn_local`, `spawn_blocking` | Tokio's own, with delays that the seed draws |
 //! | `signal` | signals that never come |
 //! | `sim` | describes the program to Squall |
+//!
+//! To give these items to dependencies too, and to change no manifest, use `squall new tokio` instead.
 
 #![warn(unreachable_pub)]
 

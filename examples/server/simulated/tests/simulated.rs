@@ -41,7 +41,7 @@ fn each_mistake_is_found_where_the_server_passes() {
         (
             "short-read",
             "unsynced-names --set system.partial_io=100%",
-            "keeps-running/stops",
+            "linearizable/kv",
         ),
         (
             "no-reconnect",
@@ -84,7 +84,7 @@ fn a_failure_is_shrunk_replayed_told_and_drawn() {
     for part in [
         "shrunk from",
         "receives a request from c0: put (",
-        "unsynced changes of file names",
+        "unsynced change",
         "is now leader",
     ] {
         assert!(story.contains(part), "{part}: {story}");

@@ -9,6 +9,8 @@ use std::panic::RefUnwindSafe;
 use std::pin::Pin;
 
 /// Any error. `?` converts most to it.
+///
+/// A `Box<dyn Error + Send + Sync>` needs `.map_err(|error| error as Error)`.
 pub type Error = Box<dyn std::error::Error>;
 
 /// A server and its client, both on Tokio.
@@ -125,7 +127,8 @@ pub trait Service: Send + Sync + RefUnwindSafe + 'static {
     }
 
     /// See [`System::assumptions`]. By default the program syncs its directories, as Linux demands, and loses nodes for
-    /// good only if it [says so](Self::survives_minority).
+    /// good only if it [says so](Self::survives_minority). To add to that, as with [`Assumptions::elect_after`] for
+    /// timeouts of the program's own, start from this method's body.
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
         let usual = Assumptions::usual(cluster.scenario).survive_directory_sync();
         match self.survives_minority() {

@@ -3,7 +3,7 @@
 use squall_tokio::sim::{self, Sim};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::time::{Duration, sleep, timeout};
+use tokio::time::{Duration, timeout};
 
 #[test]
 fn a_reply_arrives_once_the_network_is_repaired() {
@@ -17,8 +17,7 @@ fn a_reply_arrives_once_the_network_is_repaired() {
             }
         })
         .client("alice", || async {
-            // Use your own client here. The pause, in simulated time, lets the server start.
-            sleep(Duration::from_secs(1)).await;
+            // Use your own client here.
             let mut stream = TcpStream::connect("server:7000").await?;
             sim::partition("alice", "server");
             stream.write_u8(42).await?;

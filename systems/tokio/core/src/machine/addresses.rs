@@ -34,6 +34,18 @@ pub fn to_endpoint(ip: IpAddr) -> Option<Endpoint> {
 }
 
 impl Directory {
+    /// Says that a name is unknown, and what to do.
+    pub fn describe_unknown(&self, name: &str) -> String {
+        if self.names.is_empty() {
+            return format!("no node is called \"{name}\": use n0, n1 and so on, or implement `Service::resolve`");
+        }
+        let known: Vec<&str> = self.names.iter().map(|(known, _)| known.as_str()).collect();
+        format!(
+            "no host or client is called \"{name}\"; the test has {}",
+            known.join(", ")
+        )
+    }
+
     pub fn look_up(&self, name: &str) -> Option<IpAddr> {
         if name == "localhost" {
             return Some(Ipv4Addr::LOCALHOST.into());

@@ -95,7 +95,7 @@ pub(super) async fn resolve(target: Target) -> io::Result<Vec<SocketAddr>> {
         .and_then(|(name, port)| Some((name, port.parse().ok()?)));
     let (name, port) = parts.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "invalid socket address"))?;
     let directory = machine.lock().sockets.wiring.directory;
-    let why = || format!("no node is called \"{name}\": use n0, n1 and so on, or implement `Service::resolve`");
+    let why = || directory.describe_unknown(name);
     let ip = directory
         .look_up(name)
         .ok_or_else(|| Error::new(ErrorKind::NotFound, why()))?;

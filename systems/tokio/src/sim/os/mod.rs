@@ -174,10 +174,7 @@ impl Kernel for Os {
     fn look_up(&self, name: &str) -> Option<IpAddr> {
         let found = self.directory.look_up(name);
         if found.is_none() {
-            let advice = format!(
-                "no simulated host is called \"{name}\". Use a host's name, such as n0, or implement `Service::resolve`"
-            );
-            refuse_call("getaddrinfo", &advice);
+            refuse_call("getaddrinfo", &self.directory.describe_unknown(name));
         }
         found
     }

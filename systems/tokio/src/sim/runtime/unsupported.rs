@@ -74,15 +74,12 @@ pub(crate) fn describe_callers(backtrace: &Backtrace) -> String {
     while let Some(line) = lines.next() {
         let name = line.split_once(": ").map_or(line, |(_, name)| name);
         let file = lines.next_if(|next| next.starts_with("at "));
-        let Some((package, _)) = name.trim_start_matches(['<', '&']).split_once("::") else {
-            continue;
-        };
+        let package = find_package(name, file);
         // The frames from here on have only started the turn.
-        if matches!(package, "simulator" | "squall_run") || callers.len() == CALLERS_MAX {
+        if matches!(package.as_deref(), Some("simulator" | "squall_run")) || callers.len() == CALLERS_MAX {
             break;
         }
-        // A name such as `<T as std::io::Read>::read` begins with no crate.
-        if !GO_BETWEENS.contains(&package) && !package.contains(' ') && !package.starts_with("__") {
+        if package.is_some_and(|package| !GO_BETWEENS.contains(&&*package)) {
             let name = name.replace("::{{closure}}", "");
             callers.push(
                 format!("called by {name} {}", file.unwrap_or_default())
@@ -93,4 +90,26 @@ pub(crate) fn describe_callers(backtrace: &Backtrace) -> String {
     }
     callers.dedup();
     callers.join("\n")
+}
+
+/// Returns the crate of a frame in Rust, or an empty name if its file does not tell.
+fn find_package(name: &str, file: Option<&str>) -> Option<String> {
+    // With line tables alone, a function is named without its crate. With no debug information, it has no file.
+    let Some(file) = file else {
+        let (package, _) = name.trim_start_matches(['<', '&']).split_once("::")?;
+        // A name such as `<T as std::io::Read>::read` begins with no crate.
+        return (!package.contains(' ') && !package.starts_with("__")).then(|| package.to_owned());
+    };
+    let (path, _) = file.rsplit_once(".rs:")?;
+    let folder = path.rsplit_once("/src/").map_or("", |(folder, _)| folder);
+    if folder.ends_with("tokio/libc") {
+        return Some("squall_libc".to_owned());
+    }
+    // The folder of a package from a registry ends in its version.
+    let package = folder.rsplit('/').next()?;
+    let package = package
+        .rsplit_once('-')
+        .filter(|(_, end)| end.contains('.'))
+        .map_or(package, |(name, _)| name);
+    Some(package.replace('-', "_"))
 }

@@ -133,7 +133,12 @@ impl Sockets {
                 *peer == me || me.node().is_some() && u64::from(id.0) < self.wiring.clients.load(Relaxed)
             }
         };
-        let why = || format!("{me} has no link to {}: take addresses from `Host::address`", to.ip());
+        let remedy = if directory.names.is_empty() {
+            "take addresses from `Host::address`"
+        } else {
+            "use a host's name or `sim::lookup`; a client reaches only hosts"
+        };
+        let why = || format!("{me} has no link to {}: {remedy}", to.ip());
         let peer = to_endpoint(to.ip()).filter(is_reachable);
         let peer = peer.ok_or_else(|| Error::new(ErrorKind::HostUnreachable, why()))?;
         Ok((peer, SocketAddr::new(to_ip(me), port)))

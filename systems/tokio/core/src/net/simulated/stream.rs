@@ -35,8 +35,14 @@ impl Stream {
     pub async fn connect(machine: Machine, port: u16, to: SocketAddr, options: Options) -> io::Result<Self> {
         let key = machine.lock().sockets.connect(port, to)?;
         let stream = Self::new(machine, key, options);
-        poll_fn(|context| stream.with(|connection| connection.poll_connected(context.waker()))).await?;
-        Ok(stream)
+        match poll_fn(|context| stream.with(|connection| connection.poll_connected(context.waker()))).await {
+            // The program probably expects something on the real machine, such as a database, or another node.
+            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused && to.ip().is_loopback() => {
+                let why = format!("connection refused: {to} is this simulated machine, and nothing listens there");
+                Err(io::Error::new(error.kind(), why))
+            }
+            connected => connected.map(|()| stream),
+        }
     }
 
     pub fn with<T>(&self, act: impl FnOnce(&mut Connection) -> T) -> T {

@@ -1,0 +1,126 @@
+//! The tests that `test` puts into the crate's simulation. Like every `Sim`, they compare some runs with a second one.
+
+use futures_util::{SinkExt, StreamExt};
+use squall_tokio::sim::{Error, Fault, Sim};
+use std::sync::Arc;
+use tokio::time::{Duration, sleep, timeout};
+use tokio_rustls::rustls::{ClientConfig, RootCertStore};
+use tokio_util::codec::{Framed, LinesCodec};
+use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
+
+const ALL: [Fault; 4] = [Fault::Crashes, Fault::Loss, Fault::Partitions, Fault::Pauses];
+
+/// Calls until five calls have succeeded.
+async fn persist(call: impl AsyncFn() -> Result<(), Error>) -> Result<(), Error> {
+    for _ in 0..5 {
+        while !matches!(timeout(Duration::from_secs(1), call()).await, Ok(Ok(()))) {
+            sleep(Duration::from_millis(10)).await;
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn reqwest_gets_a_file_from_axum() {
+    let client = || async {
+        let client = reqwest::Client::new();
+        persist(async || {
+            let id = client.get("http://server/id").send().await?.text().await?;
+            assert_eq!(id.parse::<uuid::Uuid>().unwrap().get_version_num(), 4);
+            Ok(())
+        })
+        .await
+    };
+    Sim::new()
+        .host("server", stock::serve_http)
+        .client("alice", client)
+        .faults(ALL)
+        .run();
+}
+
+#[test]
+fn a_race_between_two_handlers_of_axum_is_found_and_shrunk() {
+    let client = || async {
+        let client = reqwest::Client::new();
+        let count = async || client.post("http://server/count").send().await?.text().await;
+        for _ in 0..10 {
+            let (one, other) = tokio::try_join!(count(), count())?;
+            assert_ne!(one, other, "a number twice");
+        }
+        Ok(())
+    };
+    let failure = Sim::new()
+        .host("server", stock::serve_http)
+        .client("alice", client)
+        .try_run()
+        .unwrap_err();
+    println!("{failure}");
+    assert!(failure.contains("a number twice") && failure.contains("shrunk:"));
+}
+
+#[test]
+fn tonic_serves_and_reconnects() {
+    let client = || async {
+        let channel = tonic::transport::Channel::from_static("http://server:50051")
+            .connect_timeout(Duration::from_secs(1))
+            .connect_lazy();
+        persist(async || {
+            let reply = HealthClient::new(channel.clone())
+                .check(HealthCheckRequest::default())
+                .await?;
+            assert_eq!(reply.into_inner().status, 1);
+            Ok(())
+        })
+        .await
+    };
+    Sim::new()
+        .host("server", stock::serve_grpc)
+        .client("alice", client)
+        .faults(ALL)
+        .run();
+}
+
+#[test]
+fn lines_travel_over_tls() {
+    let client = || async {
+        let mut roots = RootCertStore::empty();
+        roots.add(stock::IDENTITY.cert.der().clone())?;
+        let config = ClientConfig::builder()
+            .with_root_certificates(roots)
+            .with_no_client_auth();
+        let connector = tokio_rustls::TlsConnector::from(Arc::new(config));
+        persist(async || {
+            let stream = tokio::net::TcpStream::connect("server:443").await?;
+            let mut lines = Framed::new(
+                connector.connect("server".try_into()?, stream).await?,
+                LinesCodec::new(),
+            );
+            lines.send("hello").await?;
+            assert_eq!(lines.next().await.ok_or("the server has hung up")??, "hello");
+            Ok(())
+        })
+        .await
+    };
+    Sim::new()
+        .host("server", stock::serve_tls)
+        .client("alice", client)
+        .faults(ALL)
+        .run();
+}
+
+#[test]
+fn block_in_place_works_unless_it_waits_for_a_task() {
+    let client = || async {
+        assert_eq!(tokio::task::block_in_place(|| 7), 7);
+        tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(async { Ok(()) }))
+    };
+    let failure = Sim::new()
+        .host("server", stock::serve_http)
+        .client("alice", client)
+        .try_run()
+        .unwrap_err();
+    assert!(
+        failure.contains("unsupported/block_in_place") && failure.contains("tests/stock.rs"),
+        "{failure}"
+    );
+}

@@ -1,0 +1,60 @@
+//! Servers on axum, tonic and rustls, written as their manuals suggest.
+
+use axum::extract::State;
+use axum::routing::post;
+use futures_util::StreamExt;
+use std::error::Error;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+use tokio::net::TcpListener;
+use tokio::sync::Mutex;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+use tokio_rustls::rustls::pki_types::PrivateKeyDer;
+use tokio_util::codec::{Framed, LinesCodec};
+
+/// The certificate of the host `server`.
+pub static IDENTITY: LazyLock<rcgen::CertifiedKey<rcgen::KeyPair>> =
+    LazyLock::new(|| rcgen::generate_simple_self_signed(["server".to_owned()]).expect("the name is valid"));
+
+/// Serves a file with a random ID at `/id`, and a counter at `/count`.
+pub async fn serve_http() -> Result<(), Box<dyn Error>> {
+    let listener = TcpListener::bind("0.0.0.0:80").await?;
+    tokio::fs::write("id", uuid::Uuid::new_v4().to_string()).await?;
+    let routes = axum::Router::new()
+        .route("/count", post(count))
+        .fallback_service(tower_http::services::ServeDir::new("."))
+        .with_state(Arc::default());
+    Ok(axum::serve(listener, routes).await?)
+}
+
+/// It is wrong on purpose: another request can come between the two locks.
+async fn count(State(counter): State<Arc<Mutex<u64>>>) -> String {
+    let next = *counter.lock().await + 1;
+    *counter.lock().await = next;
+    next.to_string()
+}
+
+/// Serves gRPC's health check.
+pub async fn serve_grpc() -> Result<(), Box<dyn Error>> {
+    let (_reporter, health) = tonic_health::server::health_reporter();
+    let mut server = tonic::transport::Server::builder().tcp_keepalive(Some(Duration::from_secs(9)));
+    Ok(server.add_service(health).serve("0.0.0.0:50051".parse()?).await?)
+}
+
+/// Echoes lines over TLS.
+pub async fn serve_tls() -> Result<(), Box<dyn Error>> {
+    let key = PrivateKeyDer::try_from(IDENTITY.signing_key.serialize_der())?;
+    let config = ServerConfig::builder()
+        .with_no_client_auth()
+        .with_single_cert(vec![IDENTITY.cert.der().clone()], key)?;
+    let acceptor = TlsAcceptor::from(Arc::new(config));
+    let listener = TcpListener::bind("0.0.0.0:443").await?;
+    loop {
+        let handshake = acceptor.accept(listener.accept().await?.0);
+        tokio::spawn(async move {
+            let (output, input) = Framed::new(handshake.await?, LinesCodec::new()).split();
+            input.forward(output).await
+        });
+    }
+}
