@@ -85,7 +85,10 @@ fn lines_travel_over_tls() {
     let client = || async {
         let mut roots = RootCertStore::empty();
         roots.add(stock::IDENTITY.cert.der().clone())?;
-        let config = ClientConfig::builder()
+        #[allow(deprecated, reason = "ring is the provider under test")]
+        let provider = tokio_rustls::rustls::crypto::ring::default_provider();
+        let config = ClientConfig::builder_with_provider(Arc::new(provider))
+            .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)
             .with_no_client_auth();
         let connector = tokio_rustls::TlsConnector::from(Arc::new(config));

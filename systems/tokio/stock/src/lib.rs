@@ -45,7 +45,10 @@ pub async fn serve_grpc() -> Result<(), Box<dyn Error>> {
 /// Echoes lines over TLS.
 pub async fn serve_tls() -> Result<(), Box<dyn Error>> {
     let key = PrivateKeyDer::try_from(IDENTITY.signing_key.serialize_der())?;
-    let config = ServerConfig::builder()
+    #[allow(deprecated, reason = "ring is the provider under test")]
+    let provider = tokio_rustls::rustls::crypto::ring::default_provider();
+    let config = ServerConfig::builder_with_provider(Arc::new(provider))
+        .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_single_cert(vec![IDENTITY.cert.der().clone()], key)?;
     let acceptor = TlsAcceptor::from(Arc::new(config));
