@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// Each library, and the packages of this workspace that it may use outside its tests.
-const LAYERS: [(&str, &[&str]); 22] = [
+const LAYERS: [(&str, &[&str]); 24] = [
     ("raft-core", &[]),
     ("simulator", &[]),
     ("checker-core", &[]),
