@@ -6,7 +6,7 @@ use super::{JobOutcome, Sample, Seeds, Sweep, SweepState, Tally, divergence};
 use squall_base::clock::WallWatch;
 use squall_engine::expectation;
 use squall_engine::pairs::Pairs;
-use squall_engine::run::{Conformance, RunOptions, RunReport, screen};
+use squall_engine::run::{Conformance, RunOptions, RunReport, guarded, screen};
 use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::system::PlantedBug;
@@ -22,7 +22,9 @@ pub(super) struct Jobs {
     seeds: Seeds,
     rota: Rota,
     bug: Option<&'static PlantedBug>,
-    twice: Sample,
+    verify_every: u64,
+    /// Whether the sweep opens with one run of each scenario.
+    each_first: bool,
     conformance: Sample,
 }
 
@@ -34,10 +36,8 @@ impl Jobs {
             scenarios: sweep.scenarios.to_vec(),
             seeds: sweep.seeds.clone(),
             bug: sweep.bug,
-            twice: Sample {
-                every: sweep.verify_every,
-                first: 0,
-            },
+            verify_every: sweep.verify_every,
+            each_first: begun.each_first,
         }
     }
 
@@ -49,7 +49,18 @@ impl Jobs {
 
     /// Returns whether a job is run twice, to check determinism.
     pub(super) fn runs_twice(&self, index: u64) -> bool {
-        self.is_sampled(index, self.twice)
+        // If all samples began at one seed, the whole opening would run twice, and a slow system's time would be gone
+        // before its best scenario had a second run.
+        let shift = if self.each_first {
+            self.rota.look_up(index).scenario as u64
+        } else {
+            0
+        };
+        let sample = Sample {
+            every: self.verify_every,
+            first: shift.wrapping_neg(),
+        };
+        self.is_sampled(index, sample)
     }
 
     fn is_sampled(&self, index: u64, sample: Sample) -> bool {
@@ -80,7 +91,12 @@ impl Jobs {
         let mut failure = expectation::judged(scenario, report.failure.clone());
         if self.runs_twice(index) {
             tally.verified = 1;
-            let again = screen(scenario, seed, options, conformance);
+            // Screening makes a failing run twice, and once more is enough.
+            let again = if report.failure.is_some() {
+                guarded(scenario, seed, options)
+            } else {
+                screen(scenario, seed, options, conformance)
+            };
             // An abandoned run ends early, and nobody would read where it differs.
             if !watchdog::is_abandoned() {
                 failure = divergence::compare_reports(scenario, self.bug, &report, &again).or(failure);

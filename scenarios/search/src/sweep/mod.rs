@@ -215,6 +215,8 @@ pub struct SweepState {
     /// The known outcomes of later jobs.
     early: BTreeMap<u64, JobOutcome>,
     rota: Rota,
+    /// Whether the rota opens with one run of each scenario.
+    each_first: bool,
     /// The seeds that get the conformance checks.
     conformance: Sample,
 }
@@ -228,6 +230,7 @@ impl SweepState {
             next: 0,
             early: BTreeMap::new(),
             rota: Rota::new(scenarios, &[]),
+            each_first: false,
             conformance: Sample { every: 1, first: 0 },
         }
     }
@@ -238,6 +241,7 @@ impl SweepState {
         let rota = Rota::new(self.tallies.len(), shares);
         Self {
             rota: if each_first { rota.with_each_first() } else { rota },
+            each_first,
             ..self
         }
     }

@@ -74,6 +74,18 @@ fn a_sample_is_run_twice_and_every_run_is_counted() {
 }
 
 #[test]
+fn a_timed_sweep_does_not_run_its_whole_opening_twice() {
+    let scenarios = [calm(), calm(), calm()];
+    let sweep = Sweep {
+        verify_every: 3,
+        ..plan(&scenarios, Seeds::Range { first: 0, count: 3 })
+    };
+    let jobs = jobs::Jobs::new(&sweep, &SweepState::new(3).with_shares(&[], true));
+    let twice: Vec<u64> = (0..9).filter(|job| jobs.runs_twice(*job)).collect();
+    assert_eq!(twice, [0, 5, 7], "one in each round, and one of each scenario");
+}
+
+#[test]
 fn an_interrupted_sweep_and_one_without_time_start_nothing() {
     let scenarios = [calm()];
     let seeds = Seeds::Range { first: 0, count: 1000 };
