@@ -328,7 +328,9 @@ impl Recorded {
 
     fn panic(&self) -> Option<(&str, &str)> {
         let (file, text) = panics::file_and_text(self.signature.as_deref()?, self.message.as_deref()?)?;
-        Some((file, find_statement(text).unwrap_or(text)))
+        // A crate outside the workspace, as under the Tokio patch, has a path that differs in each checkout.
+        let start = file.rfind("/src/").filter(|_| file.starts_with('/'));
+        Some((&file[start.unwrap_or(0)..], find_statement(text).unwrap_or(text)))
     }
 }
 
@@ -367,7 +369,24 @@ pub fn fix_choices(mut scenario: Scenario, draw: &Parameters) -> Scenario {
 
 #[cfg(test)]
 mod tests {
-    use super::find_statement;
+    use super::*;
+
+    #[test]
+    fn a_panic_in_another_checkout_is_the_same() {
+        let at = |place: &str| Recorded {
+            verdict: Expectation::Fail,
+            signature: Some(format!("panic/{place}")),
+            message: Some(format!("the code under test panicked at {place}: oops")),
+            judged: None,
+            digest: String::new(),
+            events: 0,
+            end: 0,
+            marks: Marks::default(),
+        };
+        assert!(at("/home/me/kv/src/log.rs:7").ends_like(&at("/builds/1/src/log.rs:7")));
+        assert!(!at("/home/me/kv/src/log.rs:7").ends_like(&at("/builds/1/src/net.rs:7")));
+        assert!(!at("server/src/log.rs:7").ends_like(&at("client/src/log.rs:7")));
+    }
 
     #[test]
     fn a_panic_is_known_by_its_statement_however_it_words_its_values() {
