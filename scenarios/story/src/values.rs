@@ -157,6 +157,9 @@ fn summarize(fields: &Map<String, Value>, detail: Detail) -> String {
 
 /// Quotes a string unless it is a plain word, such as the name of a variant.
 fn render_string(text: &str) -> String {
+    if let Some(message) = render_http(text) {
+        return message;
+    }
     let is_word =
         text.starts_with(char::is_alphabetic) && text.chars().all(|c| c.is_alphanumeric() || "-_".contains(c));
     let mut head: String = text.chars().take(STRING_MAX).collect();
@@ -171,6 +174,16 @@ fn render_string(text: &str) -> String {
     } else {
         format!("\"{head}\"")
     }
+}
+
+/// Shows a message of HTTP/1 without its headers, which would leave no room for its body.
+fn render_http(text: &str) -> Option<String> {
+    const LENGTH_MAX: usize = 90;
+    let (head, body) = text.split_once("\r\n\r\n")?;
+    let line = head.lines().next()?;
+    let line = line.strip_prefix("HTTP/1.1 ").or(line.strip_suffix(" HTTP/1.1"))?;
+    let message = format!("{line} {body}");
+    Some(format!("\"{}\"", fit(LENGTH_MAX, |_| message.trim_end().to_owned())))
 }
 
 fn render_items(items: &[Value], detail: Detail) -> String {
@@ -223,6 +236,13 @@ fn abridge<T>(items: &[T], most: usize, render: impl Fn(&T) -> String) -> String
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn http_is_shown_without_its_headers() {
+        let request = "PUT /k0 HTTP/1.1\r\ncontent-type: application/json\r\nhost: n0\r\n\r\n[1]";
+        assert_eq!(render_string(request), "\"PUT /k0 [1]\"");
+        assert_eq!(render_string("HTTP/1.1 200 OK\r\nage: 0\r\n\r\n"), "\"200 OK\"");
+    }
 
     #[test]
     fn a_list_whose_start_is_hidden_has_its_whole_length() {
