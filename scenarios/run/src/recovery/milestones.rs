@@ -2,9 +2,8 @@
 
 use super::remaining::RemainingWork;
 use super::{BACK_WITHIN, clients_are_served};
-use crate::parameters::Parameters;
 use crate::scenario::{Pace, Scenario};
-use crate::system::{Cluster, Survivors, System};
+use crate::system::{Survivors, System};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use simulator::{Duration, NodeId, Time};
@@ -117,9 +116,7 @@ impl RecoveryProgress {
         world: &WorldOf<S>,
     ) -> Self {
         let pace = Pace::of_scenario(scenario);
-        let own_timeout = system
-            .assumptions(&Cluster::new(scenario, &Parameters::new(scenario, 0)))
-            .election();
+        let own_timeout = super::find_own_timeout(system, scenario);
         let own_elections = own_timeout.map_or(0, |timeout| Pace::with_election(scenario, timeout).elections_ns);
         let elections = Duration(pace.elections_ns.max(own_elections));
         let attempts = Duration(pace.patience_ns(&scenario.workload).saturating_mul(2));

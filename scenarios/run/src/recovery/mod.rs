@@ -21,8 +21,9 @@ pub use losses::{affordable, losses};
 pub use milestones::{Milestone, Reached, RecoveryProgress};
 pub(crate) use quorums::Quorums;
 
-use crate::scenario::Scenario;
-use crate::system::{Obstacle, Survivors, System};
+use crate::parameters::Parameters;
+use crate::scenario::{DurationRange, Scenario};
+use crate::system::{Cluster, Obstacle, Survivors, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
@@ -92,7 +93,8 @@ pub fn why_not<S: System>(
         return Failure::new(FailureKind::Inconclusive, RECOVERS, "unexplained", message);
     };
     let waited = Duration(deadline.0 - faults_end.0);
-    let timeouts = waited.0.div_ceil(scenario.cluster.election.max_ns);
+    let timeout = find_own_timeout(system, scenario).unwrap_or(scenario.cluster.election);
+    let timeouts = waited.0.div_ceil(timeout.max_ns);
     let milestone = milestone.name();
     let message = if world.exposure().is_zero() {
         let nodes = counted(world.nodes().count() as u64, "node");
@@ -113,6 +115,13 @@ pub fn why_not<S: System>(
         time: Some(deadline.0),
         ..failure
     }
+}
+
+/// Returns the election timeout of a system that does not take it from the scenario.
+fn find_own_timeout<S: System>(system: &S, scenario: &Scenario) -> Option<DurationRange> {
+    system
+        .assumptions(&Cluster::new(scenario, &Parameters::new(scenario, 0)))
+        .election()
 }
 
 fn clients_are_served<S: System>(world: &WorldOf<S>) -> bool {

@@ -5,6 +5,7 @@ use super::node::Node;
 use crate::machine::packet::{Describe, Description};
 use squall_engine::prelude::*;
 use std::any::Any;
+use std::ops::RangeInclusive;
 use std::panic::RefUnwindSafe;
 use std::pin::Pin;
 
@@ -126,15 +127,24 @@ pub trait Service: Send + Sync + RefUnwindSafe + 'static {
         &[]
     }
 
-    /// See [`System::assumptions`]. By default the program syncs its directories, as Linux demands, and loses nodes for
-    /// good only if it [says so](Self::survives_minority). To add to that, as with [`Assumptions::elect_after`] for
-    /// timeouts of the program's own, start from this method's body.
+    /// Returns how long a follower waits for its leader before it seeks another, if that is not `cluster.election`.
+    /// The swarm's faults then last long enough to depose a leader, and recovery leaves time for an election.
+    fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
+        None
+    }
+
+    /// See [`System::assumptions`]. By default the program syncs its directories, as Linux demands. An override also
+    /// takes the place of [`survives_minority`](Self::survives_minority) and
+    /// [`election_timeout`](Self::election_timeout).
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
-        let usual = Assumptions::usual(cluster.scenario).survive_directory_sync();
-        match self.survives_minority() {
-            true => usual,
-            false => usual.lose_at_most(0, (0..cluster.nodes()).map(NodeId)),
+        let mut assumptions = Assumptions::usual(cluster.scenario).survive_directory_sync();
+        if !self.survives_minority() {
+            assumptions = assumptions.lose_at_most(0, (0..cluster.nodes()).map(NodeId));
         }
+        if let Some(timeout) = self.election_timeout() {
+            assumptions = assumptions.elect_after(timeout);
+        }
+        assumptions
     }
 
     /// Returns how much longer than the scenario says the program may need to recover, for example because it waits
