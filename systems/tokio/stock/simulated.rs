@@ -127,3 +127,17 @@ fn block_in_place_works_unless_it_waits_for_a_task() {
         "{failure}"
     );
 }
+
+#[test]
+fn a_task_of_a_join_set_can_be_overtaken() {
+    let client = || async {
+        for _ in 0..50 {
+            sleep(Duration::from_millis(1)).await;
+            let tasks: tokio::task::JoinSet<_> = (0..3).map(async |number| number).collect();
+            assert_eq!(tasks.join_all().await, [0, 1, 2], "overtaken");
+        }
+        Ok(())
+    };
+    let sim = Sim::new().host("server", stock::serve_http).client("alice", client);
+    assert!(sim.try_run().unwrap_err().contains("overtaken"));
+}

@@ -120,6 +120,7 @@ impl Run {
             delays: Delays::new(&cluster),
             // A test's clients often signal each other, and a service's nodes hardly ever.
             uptime_per_look: if self.script.is_some() { 1_000 } else { 32 },
+            timer_events: if self.script.is_some() { 100 } else { 0 },
             file_names: me.node().map(|node| Arc::clone(&self.file_names[node.index()])),
             is_surprised: Arc::clone(&self.surprises[usize::from(me.node().is_none())]),
         })

@@ -106,6 +106,29 @@ fn blocking_work_takes_time() {
 }
 
 #[test]
+fn tasks_that_use_no_socket_race_too() {
+    for pause in [None, Some(std::time::Duration::from_secs(1))] {
+        let client = move || async move {
+            let counter = Arc::new(Mutex::new(0));
+            let add = |counter: Arc<Mutex<u8>>| async move {
+                if let Some(pause) = pause {
+                    squall_tokio::time::sleep(pause).await;
+                }
+                let read = *counter.lock().await;
+                *counter.lock().await = read + 1;
+            };
+            for task in [(); 3].map(|()| squall_tokio::spawn(add(Arc::clone(&counter)))) {
+                task.await?;
+            }
+            assert_eq!(*counter.lock().await, 3, "lost update");
+            Ok(())
+        };
+        let sim = Sim::new().host("server", forever).client("alice", client);
+        assert_has(&try_sim(sim).unwrap_err(), &["lost update"]);
+    }
+}
+
+#[test]
 fn a_correct_counter_bears_any_delay() {
     try_sim(counter(Between::KeepsLock).set("system.task_delays", "100%")).unwrap();
 }

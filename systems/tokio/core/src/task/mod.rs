@@ -1,5 +1,11 @@
 //! Tokio's tasks. In a simulation the seed can delay them, and interrupt them at any of Tokio's operations.
 
+// Without the patch, a program may hand its set to a dependency, which needs Tokio's own type.
+#[cfg_attr(not(feature = "patch"), expect(dead_code, reason = "it is still to be checked"))]
+mod set;
+
+#[cfg(feature = "patch")]
+pub use set::JoinSet;
 pub use tokio::task::*;
 
 use crate::machine::find_current;
@@ -32,7 +38,6 @@ where
 
 /// [Tokio's `spawn_blocking`](tokio::task::spawn_blocking). In a simulation, only one thread runs at a time.
 #[track_caller]
-#[expect(clippy::disallowed_methods, reason = "the sleeps are simulated")]
 pub fn spawn_blocking<F, R>(work: F) -> JoinHandle<R>
 where
     F: FnOnce() -> R + Send + 'static,
@@ -40,15 +45,18 @@ where
 {
     match find_current() {
         None => tokio::task::spawn_blocking(work),
-        // A thread may be late whenever it wakes. So one piece of work can overtake another, and so can its result.
-        Some(machine) if machine.sees_waits() => tokio::task::spawn_blocking(|| {
-            std::thread::sleep(HANDOVER);
-            let result = work();
-            std::thread::sleep(HANDOVER);
-            result
-        }),
+        Some(machine) if machine.sees_waits() => tokio::task::spawn_blocking(|| hand_over(work)),
         Some(_) => spawn(async move { work() }),
     }
+}
+
+/// A simulated thread may be late whenever it wakes. So one piece of work can overtake another, and so can its result.
+#[expect(clippy::disallowed_methods, reason = "the sleeps are simulated")]
+fn hand_over<R>(work: impl FnOnce() -> R) -> R {
+    std::thread::sleep(HANDOVER);
+    let result = work();
+    std::thread::sleep(HANDOVER);
+    result
 }
 
 /// [Tokio's `block_in_place`](tokio::task::block_in_place). In a simulation the other tasks wait for `work`.

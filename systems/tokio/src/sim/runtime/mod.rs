@@ -59,6 +59,8 @@ pub(crate) struct Start {
     pub delays: Delays,
     /// See [`Runtime::plan_look`].
     pub uptime_per_look: u64,
+    /// See [`Runtime::timer_events`].
+    pub timer_events: u32,
     /// The paths on its disk, if it has one.
     pub file_names: Option<Arc<Mutex<Names>>>,
     pub is_surprised: Arc<AtomicBool>,
@@ -73,6 +75,9 @@ pub(crate) struct Runtime {
     paused: Option<PausedDriver>,
     uptime_per_look: u64,
     delays: Delays,
+    /// How many more timers become events even if their tasks then have no effect. Only an event can draw a delay, so
+    /// tasks that use no socket and no file would otherwise run in one order only.
+    timer_events: u32,
     /// When Tokio's timers must next be looked at. Like all times here, it counts from the start of the process.
     planned: Option<u64>,
     /// No task runs before this.
@@ -130,6 +135,7 @@ impl Runtime {
             paused,
             delays: start.delays,
             uptime_per_look: start.uptime_per_look,
+            timer_events: if sees_waits { start.timer_events } else { 0 },
             planned: Some(0),
             busy_until: None,
             has_started: false,
@@ -188,6 +194,9 @@ impl Runtime {
             return true;
         } else if self.planned.is_none_or(|planned| planned > now) && !self.is_woken_from_outside() {
             return false;
+        } else if self.timer_events > 0 {
+            self.timer_events -= 1;
+            return true;
         }
         let is_announced = state.clock.is_due();
         drop(state);
@@ -242,8 +251,9 @@ impl Runtime {
         if self.busy_until.take_if(|until| *until <= now).is_some() {
             owner.disturb("busy-ends", None, || "runs its tasks again".to_owned());
         }
-        // A process is not delayed before it listens, or each client would need to try again.
-        if self.has_started && self.busy_until.is_none() {
+        // A node is not delayed before it listens, or each client would need to try again.
+        let is_client = state.sockets.wiring.me.node().is_none();
+        if (self.has_started || is_client) && self.busy_until.is_none() {
             match self.delays.draw_for_event(is_packet, owner.stream()) {
                 Some(Drawn::Busy(length)) => {
                     self.busy_until = Some(now + length);

@@ -104,6 +104,7 @@ impl Plan {
             r#"schema = "squall-scenario/1"
             name = "{name}"
             system.resets = "{resets}%"
+            system.task_delays = ["5%", "40%"]
             cluster.nodes = {hosts}
             workload.clients = {clients}
             time = {{ chaos = "{chaos}ms", settle = "600s" }}
