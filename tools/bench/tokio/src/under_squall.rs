@@ -1,11 +1,7 @@
 //! The program under Squall: a whole run, with its digest and checks. Like the others, it cuts no reads short.
 
 pub use squall_tokio::net::{TcpListener, TcpStream};
-pub use squall_tokio::spawn;
-#[cfg(not(feature = "tokios-timers"))]
-pub use squall_tokio::time;
-#[cfg(feature = "tokios-timers")]
-pub use tokio::time;
+pub use squall_tokio::{spawn, time};
 
 use crate::cluster::{PORT, serve};
 use squall_engine::prelude::*;
