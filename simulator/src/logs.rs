@@ -21,11 +21,23 @@ mod tracing;
 #[cfg(any(test, feature = "log"))]
 pub use self::log::{LoggerTaken, forward_to};
 
-use crate::trace::HeldLines;
+use crate::trace::{HeldLines, LogLevel};
+use std::sync::OnceLock;
+
+static READ_OUTPUT: OnceLock<fn() -> String> = OnceLock::new();
+
+/// Makes records of what this process prints. `read` returns the lines since its last call. The process must make only
+/// one run.
+#[doc(hidden)]
+pub fn read_output_with(read: fn() -> String) {
+    READ_OUTPUT.get_or_init(|| read);
+}
 
 /// Takes the records that are written during the events of one world. It does nothing until its first event.
 #[derive(Default)]
 pub(crate) struct Listener {
+    /// Where printed lines go, during an event.
+    printed_to: Option<HeldLines>,
     #[cfg(any(test, feature = "log"))]
     log: Option<log::Listener>,
     #[cfg(any(test, feature = "tracing"))]
@@ -33,18 +45,22 @@ pub(crate) struct Listener {
 }
 
 impl Listener {
-    /// Attaches this thread's records to the last event in `_held` that is handled, until [`stop`](Self::stop).
-    pub fn start(&mut self, _held: &HeldLines) {
+    /// Attaches this thread's records to the last event in `held` that is handled, until [`stop`](Self::stop).
+    pub fn start(&mut self, held: &HeldLines) {
+        self.printed_to = READ_OUTPUT.get().map(|_| held.clone());
         #[cfg(any(test, feature = "log"))]
-        self.log.get_or_insert_with(|| log::Listener::new(_held)).start();
+        self.log.get_or_insert_with(|| log::Listener::new(held)).start();
         #[cfg(any(test, feature = "tracing"))]
-        self.tracing
-            .get_or_insert_with(|| tracing::Listener::new(_held))
-            .start();
+        self.tracing.get_or_insert_with(|| tracing::Listener::new(held)).start();
     }
 
     #[cold]
     pub fn stop(&mut self) {
+        if let (Some(held), Some(read)) = (self.printed_to.take(), READ_OUTPUT.get()) {
+            for line in read().lines() {
+                held.add_record(LogLevel::Info, "printed", line);
+            }
+        }
         #[cfg(any(test, feature = "log"))]
         self.log.iter_mut().for_each(log::Listener::stop);
         #[cfg(any(test, feature = "tracing"))]

@@ -131,9 +131,24 @@ fn a_lock_that_was_held_during_the_fork_only_costs_another_fork() {
 #[test]
 fn a_node_that_ends_its_process_fails_only_its_run() {
     let sim = Sim::new()
-        .host("server", || async { std::process::exit(3) })
+        .host("server", || async {
+            eprintln!("no configuration");
+            std::process::exit(3)
+        })
         .client("alice", forever);
-    assert_has(&try_sim(sim).unwrap_err(), &["process/exited", "exit status: 3"]);
+    assert_has(
+        &try_sim(sim).unwrap_err(),
+        &["process/exited", "exit status: 3", "no configuration"],
+    );
+}
+
+#[test]
+fn what_a_node_prints_is_in_the_story() {
+    let sim = Sim::new().host("server", forever).client("alice", || async {
+        println!("\x1b[32mabout\x1b[0m to fail");
+        panic!("failed")
+    });
+    assert_has(&try_sim(sim).unwrap_err(), &["printed: about to fail"]);
 }
 
 #[test]

@@ -36,8 +36,8 @@ use crate::{Escape, Kernel, inside};
 use libc::{c_char, c_int, c_long, c_void};
 use std::borrow::Cow;
 use std::ffi::CStr;
-use std::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 
 /// Returns whether this program's calls arrive here. Call it once before the first [`fork`].
 #[expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "it tries the clock")]

@@ -3,6 +3,7 @@
 //! Another thread may hold a lock at the instant of the fork, and the child would wait for it for ever. A run is
 //! deterministic, so the parent then simply forks again, and skips the trace events that it already has.
 
+use super::output::Output;
 use super::report::SentReport;
 use super::{TICK, execute_here};
 use crate::sim::lock;
@@ -65,7 +66,7 @@ pub(super) fn execute(job: &Job<'_>, steering: &mut Steering<'_>) -> Option<(Run
     let failure = loop {
         forks += 1;
         let is_last = forks == FORKS_MAX;
-        let (child, socket) = match start(job, listener.steering, is_last) {
+        let Fork { child, socket, output } = match start(job, listener.steering, is_last) {
             Ok(started) => started,
             Err(error) => {
                 let message = format!("no process could be started for this run: {error}");
@@ -75,18 +76,29 @@ pub(super) fn execute(job: &Job<'_>, steering: &mut Steering<'_>) -> Option<(Run
         let end = listener.listen(&child, socket, is_last);
         let (status, cpu) = child.end();
         add_delegated_time(cpu);
+        let is_repeated = matches!(end, Some(End::Waits(_))) && !is_last;
+        if !is_repeated {
+            // A closed standard error is no reason to lose the result.
+            _ = output.show();
+        }
         match end {
             Some(End::Report(sent)) => return Some(sent.into_report(job)),
             Some(End::Misfit) => return None,
             Some(End::Waits(callers)) if is_last => break describe_wait(callers),
             Some(End::Waits(_)) => std::thread::park_timeout(TICK),
-            None => break describe_death(status),
+            None => break describe_death(status, &output.read_last_words()),
         }
     };
     Some((RunReport::without_events(job.seed, job.draw, failure), Vec::new()))
 }
 
-fn start(job: &Job<'_>, steering: &Steering<'_>, is_last_fork: bool) -> io::Result<(Child, UnixStream)> {
+struct Fork {
+    child: Child,
+    socket: UnixStream,
+    output: Output,
+}
+
+fn start(job: &Job<'_>, steering: &Steering<'_>, is_last_fork: bool) -> io::Result<Fork> {
     // If another run's child inherited this one's end of the socket, the parent would not see it close.
     static FORKING: Mutex<()> = Mutex::new(());
     let _forking = lock(&FORKING);
@@ -97,7 +109,9 @@ fn start(job: &Job<'_>, steering: &Steering<'_>, is_last_fork: bool) -> io::Resu
         wants_remarks: sink.wants_remarks(),
     });
     let pulse = OnceLock::new();
+    let output = Output::new()?;
     let work = || {
+        output.redirect().expect("the child has a free descriptor");
         let socket = Mutex::new(BufWriter::new(
             theirs.try_clone().expect("the child has a free descriptor"),
         ));
@@ -124,7 +138,11 @@ fn start(job: &Job<'_>, steering: &Steering<'_>, is_last_fork: bool) -> io::Resu
             send(&Message::Reached(pulse.read()));
         }
     };
-    Ok((squall_libc::fork(&work, &watch)?, ours))
+    Ok(Fork {
+        child: squall_libc::fork(&work, &watch)?,
+        socket: ours,
+        output,
+    })
 }
 
 /// Errors are ignored: a parent that no longer listens kills the child.
@@ -240,19 +258,22 @@ fn describe_wait(callers: String) -> Failure {
     }
 }
 
-fn describe_death(status: ExitStatus) -> Failure {
+fn describe_death(status: ExitStatus, last_words: &str) -> Failure {
     const SIGABRT: i32 = 6;
     const SIGKILL: i32 = 9;
     let (rule, hint) = match status.signal() {
         None => ("exited", "the code under test has ended it"),
-        Some(SIGABRT) => ("aborted", "its last words are on standard error"),
+        Some(SIGABRT) => (
+            "aborted",
+            "perhaps an allocation has failed, or a destructor has panicked",
+        ),
         Some(SIGKILL) => ("killed", "perhaps the machine ran out of memory"),
         Some(_) => ("signal", "perhaps the code under test overflowed its stack"),
     };
-    Failure::new(
-        FailureKind::Panic,
-        PROCESS,
-        rule,
-        format!("the run's process ended with {status}; {hint}"),
-    )
+    let message = format!("the run's process ended with {status}; {hint}");
+    let mut failure = Failure::new(FailureKind::Panic, PROCESS, rule, message);
+    if !last_words.is_empty() {
+        failure.details = format!("it last printed:\n{}", last_words.trim_end());
+    }
+    failure
 }

@@ -1,11 +1,13 @@
 //! Keeps what one run leaves in statics and thread-locals away from the next.
 //!
-//! Under the command line, `check!` and [`Sim`](super::Sim), each run is made by a `forked` process, and `report`
-//! carries its result back. A test first moves to a process of its own (`test_process`). A program that calls the
-//! engine itself may share memory with its nodes, so there a run only gets a new thread.
+//! Under the command line, `check!` and [`Sim`](super::Sim), each run is made by a `forked` process. `report` carries
+//! its result back, and `output` what it prints. A test first moves to a process of its own (`test_process`). A program
+//! that calls the engine itself may share memory with its nodes, so there a run only gets a new thread.
 
 #[cfg(unix)]
 mod forked;
+#[cfg(unix)]
+mod output;
 #[cfg(unix)]
 mod report;
 mod test_process;
