@@ -14,6 +14,7 @@ use std::task::Poll;
 pub(crate) enum Operation {
     /// Asks which files exist.
     List,
+    /// Is refused if the file does not exist.
     Measure(FileId),
     Read(FileId, u64, u64),
     Write(FileId, u64, Vec<u8>),
@@ -85,6 +86,7 @@ impl Controller {
         let mut outcome = Ok(Outcome::Done);
         match operation {
             Operation::List => outcome = Ok(Outcome::Files(ctx.files().collect())),
+            Operation::Measure(file) if !ctx.file(file).exists() => outcome = Ok(Outcome::Refused),
             Operation::Measure(file) => outcome = Ok(Outcome::Length(ctx.file(file).len())),
             Operation::Read(file, offset, len) => {
                 let file = ctx.file(file);

@@ -240,6 +240,11 @@ impl Files {
             Some(_) if how.creates && how.is_exclusive => return Err(FileError::Exists),
             Some((_, None)) if how.needs_directory => return Err(FileError::NoDirectory),
             Some((_, Some(_))) if how.creates || how.truncates => return Err(FileError::IsDirectory),
+            // A crash has kept the name, but not the hidden sector.
+            Some((id, None)) if how.creates && self.measure_stored(id).await == Some(0) => {
+                self.create(id, Vec::new()).await?;
+                (id, None)
+            }
             Some(found) => found,
             None if place.is_tmp() && !how.creates => return Ok(Entry::Directory(Directory::TMP)),
             None if how.creates => {
@@ -269,7 +274,11 @@ impl Files {
     /// Returns the length of a file, or 0 for a directory.
     pub async fn measure(&self, entry: &Entry) -> u64 {
         match entry {
-            Entry::File(file) => self.measure_stored(file.id()).await.saturating_sub(HEADER_BYTES),
+            Entry::File(file) => self
+                .measure_stored(file.id())
+                .await
+                .unwrap_or(0)
+                .saturating_sub(HEADER_BYTES),
             Entry::Directory(_) => 0,
         }
     }
@@ -447,7 +456,7 @@ impl Files {
     async fn find(&self, place: &Place) -> Option<Found> {
         let numbers = self.names().numbers.get(place)?.clone();
         for (identity, id) in numbers.into_iter().rev() {
-            if self.measure_stored(id).await > 0 {
+            if self.measure_stored(id).await.is_some() {
                 return Some((id, identity));
             }
         }
@@ -479,10 +488,11 @@ impl Files {
             .map(drop)
     }
 
-    async fn measure_stored(&self, id: FileId) -> u64 {
+    /// Returns `None` if there is no such file. One whose name has outlived all its content has the length 0.
+    async fn measure_stored(&self, id: FileId) -> Option<u64> {
         match self.device.ask(Operation::Measure(id)).await {
-            Ok(Outcome::Length(len)) => len,
-            _ => 0,
+            Ok(Outcome::Length(len)) => Some(len),
+            _ => None,
         }
     }
 

@@ -156,3 +156,24 @@ fn a_test_that_could_check_nothing_is_refused() {
         &["scripts.rs", "the test has tickets.example, bob"],
     );
 }
+
+#[test]
+fn a_synced_name_outlives_its_unsynced_content() {
+    use squall_tokio::fs;
+    let server = || async {
+        if fs::read_dir(".").await?.next_entry().await?.is_some() {
+            assert!(fs::read("note").await?.len() <= 1);
+            fs::rename("note", "old").await?;
+            return Ok(fs::remove_file("old").await?);
+        }
+        fs::write("note", "x").await?;
+        Ok(fs::File::open(".").await?.sync_all().await?)
+    };
+    let client = || async {
+        sleep(Duration::from_secs(1)).await;
+        sim::restart("server");
+        sleep(Duration::from_secs(1)).await;
+        Ok(())
+    };
+    try_sim(Sim::new().host("server", server).client("alice", client)).unwrap();
+}
