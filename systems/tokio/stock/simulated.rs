@@ -141,3 +141,28 @@ fn a_task_of_a_join_set_can_be_overtaken() {
     let sim = Sim::new().host("server", stock::serve_http).client("alice", client);
     assert!(sim.try_run().unwrap_err().contains("overtaken"));
 }
+
+#[test]
+fn a_task_gets_between_the_two_locks_of_another() {
+    let client = || async {
+        for _ in 0..20 {
+            sleep(Duration::from_millis(1)).await;
+            let locks = Arc::new([tokio::sync::Mutex::new(0), tokio::sync::Mutex::new(0)]);
+            let shared = Arc::clone(&locks);
+            let reader = tokio::spawn(async move {
+                let stored = *shared[0].lock().await;
+                *shared[1].lock().await = stored;
+            });
+            tokio::task::yield_now().await;
+            let mut stored = locks[0].lock().await;
+            *stored = 1;
+            *locks[1].lock().await = 1;
+            drop(stored);
+            reader.await?;
+            assert_eq!(*locks[1].lock().await, 1, "a stale copy");
+        }
+        Ok(())
+    };
+    let failure = Sim::new().client("alice", client).try_run().unwrap_err();
+    assert!(failure.contains("a stale copy"), "{failure}");
+}

@@ -117,7 +117,7 @@ fn tasks_that_use_no_socket_race_too() {
                 let read = *counter.lock().await;
                 *counter.lock().await = read + 1;
             };
-            for task in [(); 3].map(|()| squall_tokio::spawn(add(Arc::clone(&counter)))) {
+            for task in [(); 2].map(|()| squall_tokio::spawn(add(Arc::clone(&counter)))) {
                 task.await?;
             }
             assert_eq!(*counter.lock().await, 3, "lost update");

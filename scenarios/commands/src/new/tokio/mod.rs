@@ -10,6 +10,7 @@ mod lock;
 mod manifest;
 mod patch;
 mod project;
+mod real;
 mod sources;
 mod tables;
 

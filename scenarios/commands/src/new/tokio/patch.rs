@@ -3,7 +3,7 @@
 //! | folder | package |
 //! |---|---|
 //! | `tokio` | the patch: the source of `squall-tokio-core` under Tokio's name |
-//! | `real-tokio` | Tokio's source. Taken from the registry, it would be patched too |
+//! | `real-tokio` | a [copy](super::real) of Tokio. Taken from the registry, it would be patched too |
 //! | `squall`, `squall-tokio` | links that re-export those crates, so that no committed file has their paths |
 
 use super::cargo;
@@ -19,7 +19,8 @@ use std::path::Path;
 const SHARED_FEATURES: [(&str, &str, &[&str]); 5] = [
     ("memchr", "2", &["default"]),
     ("num-traits", "0.2", &["std"]),
-    ("rustix", "1", &["process", "system", "termios"]),
+    // Without `use-libc` its system calls are raw, and would get past the simulation.
+    ("rustix", "1", &["process", "system", "termios", "use-libc"]),
     ("serde_json", "1", &["alloc"]),
     ("twox-hash", "2", &["xxhash64"]),
 ];
@@ -29,7 +30,10 @@ pub(super) fn write_packages(sources: &Sources, local: &Path, changes: &mut Chan
     let real = sources.package("tokio")?;
     let patch = describe_patch(sources.package("squall-tokio-core")?, real);
     write_manifest(&local.join("tokio"), &patch, changes)?;
-    write_manifest(&local.join("real-tokio"), &describe_copy(real), changes)?;
+    let folder = local.join("real-tokio");
+    let mut copy = describe_copy(real);
+    copy["lib"]["path"] = super::real::copy_source(real, &folder, changes)?.into();
+    write_manifest(&folder, &copy, changes)?;
     for name in ["squall", "squall-tokio"] {
         let folder = local.join(name);
         write_manifest(&folder, &describe_link(sources, name)?, changes)?;

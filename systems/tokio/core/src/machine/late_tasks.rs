@@ -1,7 +1,8 @@
 //! Holds up one task while the others go on, as happens to it on a runtime with several threads.
 //!
-//! A task can be held when it is woken, or before any of Tokio's operations, even one that need not wait, such as
-//! taking a free lock. For that it is left with little of its [budget](tokio::task::coop), so that Tokio makes it yield.
+//! A task can be held when it is woken, or at any of Tokio's operations, even one that need not wait. For that it is
+//! left with little of its [budget](tokio::task::coop), so that Tokio makes it yield. Tokio takes a free lock before it
+//! looks at the budget, and the patch turns that order round.
 
 use super::{Machine, with_current};
 use std::fmt;
@@ -45,7 +46,7 @@ impl fmt::Display for TaskName {
 /// The beginning or the end of a delay.
 #[derive(Clone, Copy, Debug)]
 pub enum Note {
-    /// The task has made `steps` operations since it was woken.
+    /// With no `steps`, the task has not run since it was woken.
     Held(TaskName, Delay),
     Released(TaskName),
 }
@@ -96,7 +97,7 @@ struct Task {
 enum Turn {
     Skipped,
     Whole,
-    /// With a budget of `steps`.
+    /// With a budget for the operations before the delay.
     Limited(Delay),
 }
 
@@ -139,7 +140,8 @@ impl Task {
             self.hold(machine, delay, context);
             return Turn::Skipped;
         }
-        spend_budget(BUDGET - delay.steps, context);
+        // The wake-up was the first step.
+        spend_budget(BUDGET - (delay.steps - 1), context);
         Turn::Limited(delay)
     }
 
@@ -148,9 +150,8 @@ impl Task {
         if unused == 0 && is_pending {
             self.hold(machine, delay, context);
         } else {
-            // The delay is for a later task. This one's wake-up was a step too.
-            let steps = unused.saturating_sub(1);
-            machine.lock().late_tasks.next = Some(Delay { steps, ..delay });
+            // The delay is for a later task.
+            machine.lock().late_tasks.next = Some(Delay { steps: unused, ..delay });
         }
     }
 

@@ -28,6 +28,8 @@ interpose! {
     fn unlinkat(base: c_int, path: Text, flags: c_int) -> c_int = |kernel| write(kernel, "unlinkat", path);
     fn rename(path: Text, to: Text) -> c_int = |kernel| write(kernel, "rename", path);
     fn renameat(base: c_int, path: Text, to_base: c_int, to: Text) -> c_int = |kernel| write(kernel, "renameat", path);
+    fn renameat2(base: c_int, path: Text, to_base: c_int, to: Text, flags: c_uint) -> c_int =
+        |kernel| write(kernel, "renameat2", path);
     fn link(from: Text, path: Text) -> c_int = |kernel| write(kernel, "link", path);
     fn linkat(from_base: c_int, from: Text, base: c_int, path: Text, flags: c_int) -> c_int =
         |kernel| write(kernel, "linkat", path);

@@ -1,0 +1,49 @@
+//! Copies Tokio's source for the patch, and adds one line to it.
+//!
+//! The simulation holds a task up by leaving it no cooperative budget. Tokio looks at that budget only after it has
+//! taken a lock, so no task could get between another one's two locks, as it can with several threads. The line makes
+//! it look before as well. `Mutex`, `RwLock`, `Semaphore` and bounded channels all pass through it.
+
+use super::cargo;
+use super::changes::Changes;
+use super::document::{read_text, text};
+use crate::error::CliError;
+use serde_json::Value;
+use squall_base::file_error::FileError;
+use std::fs;
+use std::path::Path;
+
+const EDITED_FILE: &str = "sync/batch_semaphore.rs";
+/// The first statement of `Acquire::poll`.
+const ANCHOR: &str = "trace_leaf(cx));";
+/// It goes on the same line, so that panics and backtraces keep Tokio's line numbers.
+const ADDED: &str = " ready!(crate::task::coop::poll_budget_available(cx));";
+
+/// Copies the source of `tokio` into `folder`, and returns the path of its library from there.
+pub(super) fn copy_source(tokio: &Value, folder: &Path, changes: &mut Changes) -> Result<String, CliError> {
+    // Backtraces tell Tokio's frames by this name.
+    let name = format!("tokio-{}/src", text(&tokio["version"]));
+    copy(&cargo::folder_of(tokio).join("src"), &folder.join(&name), changes)?;
+    Ok(format!("{name}/lib.rs"))
+}
+
+fn copy(from: &Path, to: &Path, changes: &mut Changes) -> Result<(), CliError> {
+    if from.is_dir() {
+        let entries = fs::read_dir(from).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+        for entry in entries.map_err(|error| FileError::unreadable(from, error))? {
+            copy(&entry.path(), &to.join(entry.file_name()), changes)?;
+        }
+        return Ok(());
+    }
+    let source = read_text(from)?.unwrap_or_default();
+    if !from.ends_with(EDITED_FILE) {
+        return changes.write(to, &source);
+    }
+    if source.matches(ANCHOR).count() != 1 {
+        return Err(CliError::Usage(format!(
+            "the patch does not fit {}: upgrade Squall, or run `cargo update tokio --precise 1.55.1` in your crate",
+            from.display()
+        )));
+    }
+    changes.write(to, &source.replace(ANCHOR, &format!("{ANCHOR}{ADDED}")))
+}
