@@ -106,6 +106,12 @@ impl FirstPanic {
 pub struct Swallowed((String, String));
 
 impl Swallowed {
+    /// Stands for a panic that the hook has not seen, because the code under test has replaced it.
+    #[doc(hidden)]
+    pub fn unseen(message: String, near: Option<&Location<'_>>) -> Self {
+        Self((message, near.map_or_else(|| "unknown".to_owned(), place)))
+    }
+
     /// Returns the latest panic of this thread that has not reached [`caught`], and forgets it.
     pub fn take() -> Option<Self> {
         LAST.take().map(Self)

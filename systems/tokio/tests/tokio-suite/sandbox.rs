@@ -152,6 +152,26 @@ fn what_a_node_prints_is_in_the_story() {
 }
 
 #[test]
+fn a_panic_hook_of_the_program_hides_no_panic() {
+    for is_blocking in [false, true] {
+        let client = move || async move {
+            std::panic::set_hook(Box::new(|_| {}));
+            let task: squall_tokio::task::JoinHandle<()> = if is_blocking {
+                squall_tokio::task::spawn_blocking(|| panic!("unheard"))
+            } else {
+                squall_tokio::spawn(async { panic!("unheard") })
+            };
+            _ = task.await;
+            Ok(())
+        };
+        assert_has(
+            &try_sim(Sim::new().client("alice", client)).unwrap_err(),
+            &["unheard", "sandbox.rs:"],
+        );
+    }
+}
+
+#[test]
 fn the_watchdog_names_the_event_in_which_a_forked_run_is_stuck() {
     let scenario = nodes(&[], "", |host| async move {
         while std::hint::black_box(host.id() == 1) {}

@@ -4,7 +4,7 @@
 //! left with little of its [budget](tokio::task::coop), so that Tokio makes it yield. Tokio takes a free lock before it
 //! looks at the budget, and the patch turns that order round.
 
-use super::{Machine, with_current};
+use super::{Machine, task_panics, with_current};
 use std::fmt;
 use std::panic::Location;
 use std::pin::Pin;
@@ -118,7 +118,7 @@ impl<F: Future> Future for Delayable<F> {
         if let Some(Turn::Skipped) = turn {
             return Poll::Pending;
         }
-        let polled = self.future.as_mut().poll(context);
+        let polled = task_panics::watch(self.task.name, || self.future.as_mut().poll(context));
         if let Some(Turn::Limited(delay)) = turn {
             with_current(|machine| self.task.end_turn(machine, delay, polled.is_pending(), context));
         }

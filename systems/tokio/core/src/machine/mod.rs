@@ -11,6 +11,7 @@ pub mod disk;
 pub mod late_tasks;
 pub mod packet;
 pub mod sockets;
+pub mod task_panics;
 
 use chance::Cuts;
 use clock::Clock;
@@ -70,6 +71,8 @@ pub struct State {
     pub reports: Vec<Box<dyn Any + Send>>,
     /// The first call that could not be simulated.
     pub refusal: Option<Refusal>,
+    /// The first panic that has ended a task.
+    pub panic: Option<task_panics::TaskPanic>,
     /// Events for the trace.
     pub notes: Vec<(&'static str, Value)>,
     /// What has happened to the tasks, for the trace.

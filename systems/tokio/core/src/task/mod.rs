@@ -8,8 +8,8 @@ mod set;
 pub use set::JoinSet;
 pub use tokio::task::*;
 
-use crate::machine::find_current;
 use crate::machine::late_tasks::{Delayable, TaskName};
+use crate::machine::{find_current, task_panics};
 use std::panic::Location;
 use std::time::Duration;
 
@@ -45,18 +45,22 @@ where
 {
     match find_current() {
         None => tokio::task::spawn_blocking(work),
-        Some(machine) if machine.sees_waits() => tokio::task::spawn_blocking(|| hand_over(work)),
+        Some(machine) if machine.sees_waits() => tokio::task::spawn_blocking(hand_over(work)),
         Some(_) => spawn(async move { work() }),
     }
 }
 
 /// A simulated thread may be late whenever it wakes. So one piece of work can overtake another, and so can its result.
 #[expect(clippy::disallowed_methods, reason = "the sleeps are simulated")]
-fn hand_over<R>(work: impl FnOnce() -> R) -> R {
-    std::thread::sleep(HANDOVER);
-    let result = work();
-    std::thread::sleep(HANDOVER);
-    result
+#[track_caller]
+fn hand_over<R>(work: impl FnOnce() -> R) -> impl FnOnce() -> R {
+    let name = TaskName::SpawnedAt(Location::caller());
+    move || {
+        std::thread::sleep(HANDOVER);
+        let result = task_panics::watch(name, work);
+        std::thread::sleep(HANDOVER);
+        result
+    }
 }
 
 /// [Tokio's `block_in_place`](tokio::task::block_in_place). In a simulation the other tasks wait for `work`.
@@ -68,10 +72,8 @@ pub fn block_in_place<F: FnOnce() -> R, R>(work: F) -> R {
         return tokio::task::block_in_place(work);
     }
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
-        let message = panic.downcast_ref::<String>().map(String::as_str);
-        let message = message.or(panic.downcast_ref::<&str>().copied());
         // Tokio refuses `block_on` and `blocking_send` on this thread, but would allow them in production.
-        if message.is_some_and(|message| message.contains("from within a runtime")) {
+        if task_panics::read_message(&*panic).contains("from within a runtime") {
             let advice =
                 "a simulated runtime has one thread, so that work cannot wait for a task. Use `spawn_blocking`";
             crate::machine::refuse_call("block_in_place", advice);

@@ -59,7 +59,7 @@ impl<T: 'static> JoinSet<T> {
     {
         match find_current() {
             None => self.0.spawn_blocking(work),
-            Some(machine) if machine.sees_waits() => self.0.spawn_blocking(|| hand_over(work)),
+            Some(machine) if machine.sees_waits() => self.0.spawn_blocking(hand_over(work)),
             Some(_) => self.spawn(async move { work() }),
         }
     }

@@ -17,6 +17,7 @@ use crate::machine::clock::{Clock, TICK};
 use crate::machine::late_tasks::{Delayable, LateTasks, TaskName};
 use crate::machine::packet::Packet;
 use crate::machine::sockets::{Sockets, Wiring};
+use crate::machine::task_panics::TaskPanic;
 use crate::machine::{Machine, Port, State};
 use delays::Drawn;
 use paused::PausedDriver;
@@ -124,6 +125,7 @@ impl Runtime {
             sockets: Sockets::new(start.wiring),
             reports: Vec::new(),
             refusal: None,
+            panic: None,
             notes: Vec::new(),
             late_notes: Vec::new(),
             blocked_reads: 0,
@@ -318,7 +320,8 @@ impl Runtime {
 
     /// Notes the first panic, before another machine runs on this thread.
     fn take_panic(&mut self) {
-        if let Some(panic) = self.panics.take() {
+        let of_task = self.machine.lock().panic.take();
+        if let Some(panic) = self.panics.take().or_else(|| of_task.map(describe_unseen)) {
             self.panic.get_or_insert(panic);
         }
     }
@@ -406,6 +409,17 @@ impl Parts<'_> {
             .run_due(self.now, &mut || self.delays.draw_for_thread(owner));
         has_delivered || has_served || have_threads_run
     }
+}
+
+fn describe_unseen(TaskPanic { task, message }: TaskPanic) -> Swallowed {
+    let place = match task {
+        TaskName::Main => None,
+        TaskName::SpawnedAt(place) => Some(place),
+    };
+    Swallowed::unseen(
+        format!("{message} (in {task}; the program's own panic hook hides the line)"),
+        place,
+    )
 }
 
 fn earlier(one: Option<u64>, other: Option<u64>) -> Option<u64> {

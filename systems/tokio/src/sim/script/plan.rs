@@ -27,7 +27,11 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    pub(super) fn new(sim: Sim) -> Result<&'static Self, String> {
+    pub(super) fn new(mut sim: Sim) -> Result<&'static Self, String> {
+        if sim.hosts.is_empty() && sim.faults.is_empty() {
+            // A world needs a node.
+            sim = sim.host("no-host", || async { Ok(()) });
+        }
         if !(1..=HOSTS_MAX).contains(&sim.hosts.len()) || !(1..=CLIENTS_MAX).contains(&sim.clients.len()) {
             return Err(format!(
                 "a test needs 1 to {HOSTS_MAX} hosts and 1 to {CLIENTS_MAX} clients, but has {} and {}",
