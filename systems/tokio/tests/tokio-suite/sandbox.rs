@@ -42,7 +42,7 @@ fn a_report_arrives_whole() {
 }
 
 #[test]
-fn a_run_after_others_equals_one_in_a_new_process() {
+fn a_run_after_others_equals_the_first_of_a_process() {
     static TABLE: LazyLock<HashSet<u8>> = LazyLock::new(|| (0..40).collect());
     static BOOTS: AtomicU32 = AtomicU32::new(0);
     let scenario = nodes(&[], "", |host| async move {
@@ -169,6 +169,14 @@ fn a_panic_hook_of_the_program_hides_no_panic() {
             &["unheard", "sandbox.rs:"],
         );
     }
+}
+
+#[test]
+fn each_case_of_a_test_is_simulated_whatever_their_order() {
+    let scenario = nodes(&[], "", |_| forever());
+    let cases: HashSet<String> = (0..20).map(|case| case.to_string()).collect();
+    let simulate = |case: &String| forked(&scenario, || Err(case.clone())).unwrap_err();
+    assert_eq!(cases.iter().map(simulate).collect::<HashSet<_>>(), cases);
 }
 
 #[test]

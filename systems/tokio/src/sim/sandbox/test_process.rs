@@ -1,39 +1,42 @@
-//! Moves a simulation from a `#[test]` to a new process, in which no other test has touched a static.
+//! Moves the simulations of a `#[test]` to a new process, in which no other test has touched a static.
 //!
-//! The test program is started again for that one test. When the test reaches the simulation there, it runs it, writes
-//! the result to a file and exits. A test may have several simulations, so the file first holds the results of the
-//! earlier ones, which are then skipped.
+//! The test program is started again for that one test. Both copies of the test then go from simulation to simulation in
+//! step: the child runs each, and the parent takes its result. One child serves them all, because two might go through
+//! a `HashSet` of cases in different orders, and between them leave one out.
 
-use std::cell::RefCell;
-use std::io::{self, BufRead, BufReader, Write as _};
+use std::cell::{Cell, RefCell};
+use std::io::{self, BufRead, BufReader, PipeReader, Write as _};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
-/// The variable with the path of that file.
-const RESULTS: &str = "SQUALL_TEST_RESULTS";
+/// The variable that is set in the child.
+const IS_CHILD: &str = "SQUALL_TEST_CHILD";
+/// The lines that the child prints before and after a simulation. The second goes on with the result, as JSON.
+const BEGINS: &str = "squall-simulation-begins";
+const ENDS: &str = "squall-simulation-ends ";
 
 type TestResult = Result<(), String>;
 
 thread_local! {
-    /// The results of the test's simulations so far. Each test has a thread.
-    static EARLIER: RefCell<Vec<TestResult>> = const { RefCell::new(Vec::new()) };
+    /// Each test has a thread.
+    static CHILD: RefCell<Option<TestProcess>> = const { RefCell::new(None) };
+    static HAS_PARENT_ENDED: Cell<bool> = const { Cell::new(false) };
 }
 
 pub(super) fn run(simulation: &dyn Fn() -> TestResult) -> TestResult {
     let Some((program, test)) = find_test() else {
         return simulation();
     };
-    let result = match std::env::var_os(RESULTS) {
-        Some(file) => run_as_child(Path::new(&file), simulation),
-        None => start_child(&program, &test).map(|result| result.unwrap_or_else(simulation)),
-    };
-    let result = result.unwrap_or_else(|error| {
-        Err(format!(
-            "the test could not run in a process of its own: {error}. To do without one, set SQUALL_FORK=off"
-        ))
-    });
-    EARLIER.with_borrow_mut(|earlier| earlier.push(result.clone()));
-    result
+    if std::env::var_os(IS_CHILD).is_some() {
+        return run_as_child(simulation);
+    }
+    match ask_child(&program, &test) {
+        Ok(Some(result)) => result,
+        Ok(None) => simulation(),
+        Err(error) => Err(format!(
+            "the test could not run in a process of its own: {error}\nTo do without one, set SQUALL_FORK=off"
+        )),
+    }
 }
 
 /// Returns the test program and the test's name, which is that of its thread, if this looks like a test of Cargo's.
@@ -46,41 +49,88 @@ fn find_test() -> Option<(PathBuf, String)> {
     Some((program, test))
 }
 
-fn read_results(file: &Path) -> io::Result<Vec<TestResult>> {
-    Ok(serde_json::from_slice(&std::fs::read(file)?)?)
+fn run_as_child(simulation: &dyn Fn() -> TestResult) -> TestResult {
+    if HAS_PARENT_ENDED.get() {
+        // The test has caught the unwinding below.
+        std::process::exit(0);
+    }
+    eprintln!("\n{BEGINS}");
+    let result = simulation();
+    let json = serde_json::json!(result).to_string();
+    eprintln!("\n{ENDS}{json}");
+    // The parent sends a line when it reaches the next simulation.
+    if io::stdin().lines().next().is_none() {
+        // Unlike an exit, this drops what the test holds, such as a temporary folder.
+        HAS_PARENT_ENDED.set(true);
+        std::panic::resume_unwind(Box::new(()));
+    }
+    result
 }
 
-fn run_as_child(file: &Path, simulation: &dyn Fn() -> TestResult) -> io::Result<TestResult> {
-    let mut results = read_results(file)?;
-    if let Some(known) = results.get(EARLIER.with_borrow(Vec::len)) {
-        return Ok(known.clone());
-    }
-    results.push(simulation());
-    std::fs::write(file, serde_json::to_vec(&results)?)?;
-    std::process::exit(0)
+/// Returns `None` if the child has passed without reaching the simulation, as when no test has the thread's name.
+fn ask_child(program: &Path, test: &str) -> io::Result<Option<TestResult>> {
+    CHILD.with_borrow_mut(|child| match child {
+        Some(child) => {
+            if let Some(input) = &mut child.process.stdin {
+                // If the child has ended, its status says more than this error.
+                _ = writeln!(input);
+            }
+            child.read_result()
+        }
+        None => child.insert(TestProcess::start(program, test)?).read_result(),
+    })
 }
 
-/// Returns `None` if the child has not reached the simulation, as when the thread's name is that of no test.
-fn start_child(program: &Path, test: &str) -> io::Result<Option<TestResult>> {
-    let earlier = EARLIER.with_borrow(Clone::clone);
-    let file = tempfile::NamedTempFile::new()?;
-    serde_json::to_writer(&file, &earlier)?;
-    squall_libc::fix_addresses();
-    let (output, writer) = io::pipe()?;
-    let mut child = Command::new(program)
-        .args([test, "--exact", "--include-ignored", "--nocapture", "--quiet"])
-        .env(RESULTS, file.path())
-        .stdin(Stdio::null())
-        .stdout(writer.try_clone()?)
-        .stderr(writer)
-        .spawn()?;
-    for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
-        pass_on(&String::from_utf8_lossy(&line));
+struct TestProcess {
+    process: Child,
+    output: BufReader<PipeReader>,
+}
+
+impl TestProcess {
+    fn start(program: &Path, test: &str) -> io::Result<Self> {
+        squall_libc::fix_addresses();
+        let (output, writer) = io::pipe()?;
+        let process = Command::new(program)
+            .args([test, "--exact", "--include-ignored", "--nocapture", "--quiet"])
+            .env(IS_CHILD, "1")
+            .stdin(Stdio::piped())
+            .stdout(writer.try_clone()?)
+            .stderr(writer)
+            .spawn()?;
+        let output = BufReader::new(output);
+        Ok(Self { process, output })
     }
-    let status = child.wait()?;
-    match read_results(file.path())?.get(earlier.len()) {
-        None if !status.success() => Err(io::Error::other(format!("it ended with {status}"))),
-        result => Ok(result.cloned()),
+
+    fn read_result(&mut self) -> io::Result<Option<TestResult>> {
+        // What the test prints outside a simulation, the parent has printed itself.
+        let mut outside = String::new();
+        let mut has_begun = false;
+        for line in (&mut self.output).split(b'\n') {
+            let line = String::from_utf8_lossy(&line?).into_owned();
+            if let Some(result) = line.strip_prefix(ENDS) {
+                return Ok(Some(serde_json::from_str(result)?));
+            } else if line == BEGINS {
+                has_begun = true;
+            } else if has_begun {
+                pass_on(&line);
+            } else {
+                outside += &format!("\n{line}");
+            }
+        }
+        let status = self.process.wait()?;
+        if status.success() && !has_begun {
+            return Ok(None);
+        }
+        Err(io::Error::other(format!("it ended with {status}{outside}")))
+    }
+}
+
+impl Drop for TestProcess {
+    fn drop(&mut self) {
+        drop(self.process.stdin.take());
+        // The child must not block on a full pipe while it unwinds.
+        _ = io::copy(&mut self.output, &mut io::sink());
+        _ = self.process.wait();
     }
 }
 
@@ -88,7 +138,7 @@ fn pass_on(line: &str) {
     if line.starts_with("squall: ") {
         // The notice of a slow run must not wait in the test harness's buffer.
         _ = writeln!(io::stderr(), "{line}");
-    } else if !line.is_empty() && line != "running 1 test" {
+    } else if !line.is_empty() {
         eprintln!("{line}");
     }
 }
