@@ -38,8 +38,8 @@ const OF_SINGLE: &[(&str, &str)] = scenarios!("single/": "calm", "broken-connect
 /// What makes two runs differ although the C library is interposed.
 const LEAKS: &str = "\
 the usual causes:
-  an order or a hash of addresses on the heap: use numbers of your own
-  randomness or time from the processor, /dev/urandom or a raw system call, as in aws-lc, quanta and rustix
+  an order or a hash of addresses on the heap, or of a thread's ID: use numbers of your own
+  randomness or time from the processor, /dev/urandom or a raw system call
   a value that was made before the run, such as a HashMap in the service: create all state in `serve`
   if runs are not forked, a static or Tokio's own seed: use `Sim`, `check!` or the command line";
 

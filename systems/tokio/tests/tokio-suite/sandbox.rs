@@ -180,6 +180,18 @@ fn each_case_of_a_test_is_simulated_whatever_their_order() {
 }
 
 #[test]
+fn fastrand_follows_the_seed_on_every_thread() {
+    let scenario = nodes(&[], "", |host| async move {
+        say(&host, fastrand::u32(..));
+        say(&host, squall_tokio::task::spawn_blocking(|| fastrand::u32(..)).await?);
+        forever().await
+    });
+    let [first, again, other] = [1, 1, 2].map(|seed| said(&pass(&scenario, seed)));
+    assert_eq!(first, again);
+    assert_ne!(first, other);
+}
+
+#[test]
 fn the_watchdog_names_the_event_in_which_a_forked_run_is_stuck() {
     let scenario = nodes(&[], "", |host| async move {
         while std::hint::black_box(host.id() == 1) {}

@@ -58,8 +58,7 @@ pub(super) struct Os {
     seed: u64,
     /// How often the keys of `HashMap` were set.
     turns: AtomicU64,
-    /// Made at its first use, since most processes have none.
-    random: Mutex<Option<Stream>>,
+    random: Mutex<Stream>,
     directory: Directory,
     file_names: Option<Arc<Mutex<Names>>>,
     /// The addresses to which real sockets pretend to be bound.
@@ -75,7 +74,7 @@ impl Os {
             parking: Arc::default(),
             seed,
             turns: AtomicU64::new(0),
-            random: Mutex::default(),
+            random: Mutex::new(Stream::new(seed, "getrandom", 0)),
             directory,
             file_names,
             addresses: Mutex::default(),
@@ -87,6 +86,14 @@ impl Os {
     pub(super) fn attach(self: &Arc<Self>, builder: &mut Builder) {
         self.parking.attach(builder);
         threads::attach(self, builder);
+        self.seed_thread();
+    }
+
+    /// fastrand would take its seed from the number of the calling thread, which depends on all earlier runs.
+    fn seed_thread(&self) {
+        let mut seed = [0; 8];
+        self.fill_random(&mut seed);
+        fastrand::seed(u64::from_le_bytes(seed));
     }
 
     /// Calls code of this process.
@@ -149,7 +156,6 @@ impl Kernel for Os {
 
     fn fill_random(&self, bytes: &mut [u8]) {
         let mut random = lock(&self.random);
-        let random = random.get_or_insert_with(|| Stream::new(self.seed, "getrandom", 0));
         for chunk in bytes.chunks_mut(8) {
             chunk.copy_from_slice(&random.next_u64().to_le_bytes()[..chunk.len()]);
         }

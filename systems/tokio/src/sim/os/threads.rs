@@ -115,6 +115,7 @@ fn begin(os: Arc<Os>) -> Option<()> {
     inheritance.logs.adopt();
     inheritance.panics.watch_this_thread();
     CURRENT.set(Some((thread, inheritance.machine.as_ref().map(Machine::enter))));
+    os.seed_thread();
     squall_libc::enter_thread(os);
     Some(())
 }
