@@ -177,3 +177,24 @@ fn a_synced_name_outlives_its_unsynced_content() {
     };
     try_sim(Sim::new().host("server", server).client("alice", client)).unwrap();
 }
+
+#[test]
+fn random_faults_reach_the_end_of_a_long_test() {
+    let server = || async {
+        let uptime = std::time::UNIX_EPOCH.elapsed()?.as_secs() % 86_400;
+        assert!(uptime < 35, "restarted late");
+        Ok(())
+    };
+    let client = || async {
+        sleep(Duration::from_secs(45)).await;
+        Ok(())
+    };
+    let sim = Sim::new().host("server", server).client("alice", client);
+    assert_has(&try_sim(sim.faults([Fault::Crashes])).unwrap_err(), &["restarted late"]);
+}
+
+#[test]
+fn an_error_is_known_by_the_first_words_of_its_cause() {
+    let sim = Sim::new().client("alice", || async { Err("Wrong total: 17".into()) });
+    assert_has(&try_sim(sim).unwrap_err(), &["test/alice-fails-wrong-total\n"]);
+}

@@ -12,7 +12,8 @@ pub fn draw_cut(rate: Ratio, stream: &mut Stream) -> Option<Cut> {
 }
 
 pub fn draw_break(rate: Ratio, stream: &mut Stream) -> bool {
-    stream.on(Topic::Link, |stream| stream.chance(rate))
+    // While a run shrinks, a recorded decision can fall to another question than its own.
+    stream.on(Topic::Link, |stream| stream.chance(rate)) && !rate.is_zero()
 }
 
 /// Draws whether `accept` fails once before it returns a connection. A run without that fault makes no decision.

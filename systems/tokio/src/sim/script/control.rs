@@ -29,6 +29,8 @@ thread_local! {
 
 pub(crate) struct Script {
     plan: &'static Plan,
+    /// When the random faults end, in nanoseconds, or 0 without any.
+    faults_end: u64,
     state: Mutex<ScriptState>,
 }
 
@@ -118,6 +120,11 @@ impl Script {
         };
         let script = Arc::new(Self {
             plan,
+            faults_end: if plan.sim.faults.is_empty() {
+                0
+            } else {
+                scenario.time.chaos_ns
+            },
             state: Mutex::new(state),
         });
         CURRENT.set(Some(Arc::clone(&script)));
@@ -193,12 +200,27 @@ impl Script {
         let failure = Failure::new(
             FailureKind::Safety,
             TEST,
-            &format!("{name}-fails"),
+            &format!("{name}-fails{}", name_cause(&**error)),
             format!("{name} {words}"),
         );
         lock(&self.state).failure.get_or_insert(failure);
         tell("fails", words);
     }
+}
+
+/// Returns the first words of an error's cause, for a signature. The shrinker would otherwise take any error for it.
+fn name_cause(mut error: &dyn std::error::Error) -> String {
+    const WORDS_MAX: usize = 3;
+    const LETTERS_MAX: usize = 16;
+    while let Some(cause) = error.source() {
+        error = cause;
+    }
+    let text = error.to_string().to_lowercase();
+    // What is no plain word is usually a value, which may change as the run shrinks.
+    let words = text.split([' ', ':']).take(WORDS_MAX).take_while(|word| {
+        (1..=LETTERS_MAX).contains(&word.len()) && word.chars().all(|letter| letter.is_ascii_alphabetic())
+    });
+    words.flat_map(|word| ["-", word]).collect()
 }
 
 /// Returns a failure if the scenario is not one of this test. Without this, the shrinker would take away the client for
@@ -226,8 +248,7 @@ impl TestScript for Script {
     }
 
     fn deadline(&self) -> Time {
-        let nanoseconds = self.plan.sim.timeout.as_nanos();
-        Time(nanoseconds.min(crate::machine::clock::HORIZON.into()) as u64)
+        Time(self.faults_end + self.plan.sim.timeout.as_nanos() as u64)
     }
 
     fn time_out(&self) -> Failure {

@@ -130,14 +130,14 @@ impl Sim {
         self
     }
 
-    /// Adds random faults. Their pace follows from how long the test takes without them, and they end after at most a
-    /// quarter of the [timeout](Self::timeout). Clients must then expect errors, and try again.
+    /// Adds random faults, so clients must expect errors and try again. The faults go on for one to four times as long
+    /// as the test takes without them, and for ten minutes at most. The [timeout](Self::timeout) counts from their end.
     pub fn faults(mut self, faults: impl IntoIterator<Item = Fault>) -> Self {
         self.faults.extend(faults);
         self
     }
 
-    /// Sets the simulated time within which all clients must return.
+    /// Sets the simulated time within which all clients must return, up to 23 hours.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self

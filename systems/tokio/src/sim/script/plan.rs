@@ -15,6 +15,10 @@ const HOSTS_MAX: usize = 7;
 const CLIENTS_MAX: usize = 64;
 /// The shortest phase of faults that a scenario may have.
 const CHAOS_MIN_MS: u64 = 100;
+/// The longest one.
+const CHAOS_MAX_MS: u64 = 600_000;
+/// A run lasts at most a day, with its faults.
+const TIMEOUT_MAX: std::time::Duration = std::time::Duration::from_hours(23);
 
 /// A test that is ready to run. It is leaked, like every registered system.
 pub(crate) struct Plan {
@@ -38,6 +42,8 @@ impl Plan {
                 sim.hosts.len(),
                 sim.clients.len()
             ));
+        } else if sim.timeout > TIMEOUT_MAX {
+            return Err("a test's timeout can be at most 23 hours".to_owned());
         } else if sim.seeds == 0 {
             return Err("a test needs at least one seed".to_owned());
         }
@@ -100,9 +106,15 @@ impl Plan {
     fn describe(&self, known: &KnownNames, length_ms: Option<u64>) -> Result<Scenario, String> {
         let sim = &self.sim;
         let faults = if length_ms.is_some() { &sim.faults[..] } else { &[] };
-        let chaos_max = u64::try_from(sim.timeout.as_millis() / 4).unwrap_or(u64::MAX);
-        let length = length_ms.unwrap_or(0).min(chaos_max).max(8);
-        let chaos = (4 * length).min(chaos_max).max(CHAOS_MIN_MS);
+        // Faults go on for as long as the clients need without them, and longer if that is brief. No single one may
+        // use up the timeout, since TCP then waits about as long again.
+        let calm_length = length_ms.unwrap_or(0);
+        let quarter = sim.timeout.as_millis() as u64 / 4;
+        let length = calm_length.min(quarter).clamp(8, CHAOS_MAX_MS);
+        let chaos = (4 * length)
+            .min(quarter)
+            .max(calm_length)
+            .clamp(CHAOS_MIN_MS, CHAOS_MAX_MS);
         let may_break = faults.contains(&Fault::Partitions) || faults.contains(&Fault::Loss);
         let mut text = format!(
             r#"schema = "squall-scenario/1"
@@ -111,7 +123,7 @@ impl Plan {
             system.task_delays = ["5%", "40%"]
             cluster.nodes = {hosts}
             workload.clients = {clients}
-            time = {{ chaos = "{chaos}ms", settle = "600s" }}
+            time = {{ chaos = "{chaos}ms", settle = "600s", max_time = "86400s" }}
             disk.directory_sync = true
             [network]
             clients = "datagrams"

@@ -95,8 +95,11 @@ impl Sockets {
         let gives_up = Duration::from_nanos(now - retry.since) > patience;
         if is_lost && (gives_up || is_due && draw_break(resets, port.stream())) {
             port.note("connection-breaks", json!({ "tcp": key.0, "to": connection.peer }));
-            connection.fail(if gives_up || connection.is_connecting {
+            connection.fail(if gives_up || connection.is_connecting && is_first_edition {
                 ErrorKind::TimedOut
+            } else if connection.is_connecting {
+                // Before its time is up, only a router's answer ends an attempt.
+                ErrorKind::HostUnreachable
             } else {
                 ErrorKind::ConnectionReset
             });
