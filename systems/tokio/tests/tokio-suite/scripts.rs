@@ -198,3 +198,20 @@ fn an_error_is_known_by_the_first_words_of_its_cause() {
     let sim = Sim::new().client("alice", || async { Err("Wrong total: 17".into()) });
     assert_has(&try_sim(sim).unwrap_err(), &["test/alice-fails-wrong-total\n"]);
 }
+
+#[test]
+fn a_story_tells_of_a_client_that_hangs_up() {
+    let server = || async {
+        listen().await.accept().await?.0.read_to_end(&mut Vec::new()).await?;
+        Err("cancelled".into())
+    };
+    let client = || async {
+        let mut stream = TcpStream::connect("server:7").await?;
+        stream.write_u8(1).await?;
+        sleep(Duration::from_secs(1)).await;
+        drop(stream);
+        forever().await
+    };
+    let failure = try_sim(Sim::new().host("server", server).client("alice", client)).unwrap_err();
+    assert_has(&failure, &["alice has hung up before its answer"]);
+}

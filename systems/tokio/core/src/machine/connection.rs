@@ -61,6 +61,8 @@ pub struct Connection {
     error: Option<ErrorKind>,
     /// Whether Tokio takes it for readable, which it does until a read finds too little.
     pub seems_readable: bool,
+    /// Whether bytes have arrived since this end last sent any.
+    pub is_unanswered: bool,
     /// `TCP_USER_TIMEOUT`: how long what was sent may take to arrive.
     pub user_timeout: Option<Duration>,
     is_first_edition: bool,
@@ -95,6 +97,7 @@ impl Connection {
             error: None,
             // Tokio assumes that an accepted stream has something to read.
             seems_readable: end == 1,
+            is_unanswered: false,
             user_timeout: None,
             is_first_edition,
             is_dropped: false,
@@ -296,6 +299,7 @@ impl Connection {
         self.kept = arrived;
         let segment = self.cut_segment(self.sent, false);
         self.sent = segment.end();
+        self.is_unanswered = false;
         Some(segment)
     }
 
@@ -390,6 +394,7 @@ impl Connection {
             _ => {}
         }
         self.seems_readable |= new > 0;
+        self.is_unanswered |= new > 0;
         self.readers.wake();
         true
     }

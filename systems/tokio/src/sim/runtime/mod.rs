@@ -217,6 +217,12 @@ impl Runtime {
     /// If they have done what cannot be simulated, this ends the run.
     pub(crate) fn run(&mut self, local: u64, packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
         let now = self.begin_event(local, packet.is_some(), owner);
+        // A server such as hyper then drops the request's handler, and nothing that it sends would show that.
+        if let Some((Endpoint::Client(client), packet)) = &packet
+            && self.machine.lock().sockets.is_hang_up(packet)
+        {
+            owner.disturb("hang-up", None, || format!("{client} has hung up before its answer"));
+        }
         if !std::mem::replace(&mut self.has_started, true) {
             // It listens before the first packet arrives.
             self.drive(now, |_| false);

@@ -4,7 +4,7 @@ use super::Sockets;
 use crate::machine::Port;
 use crate::machine::chance::{draw_accept_error, draw_cut};
 use crate::machine::connection::Connection;
-use crate::machine::packet::{Body, Link, Packet, Signal};
+use crate::machine::packet::{Body, Link, Packet, Segment, Signal};
 use serde_json::json;
 use simulator::Endpoint;
 use std::io::ErrorKind;
@@ -12,6 +12,19 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 impl Sockets {
+    /// Returns whether a packet ends a connection whose latest bytes the program has not answered.
+    pub fn is_hang_up(&self, packet: &Packet) -> bool {
+        let Body::Tcp { link, to, signal } = &packet.body else {
+            return false;
+        };
+        let ends = matches!(signal, Signal::Reset | Signal::Data(Segment { is_last: true, .. }));
+        ends && !self.wiring.is_first_edition
+            && self
+                .connections
+                .get(&(link.id, *to))
+                .is_some_and(|it| it.is_unanswered && !it.is_dropped)
+    }
+
     pub fn receive(&mut self, from: Endpoint, packet: Packet, now: u64, port: &mut impl Port) {
         let (link, end, signal) = match packet.body {
             Body::Tcp { link, to, signal } => (link, to, signal),
