@@ -380,7 +380,8 @@ impl Check {
         ))
     }
 
-    /// Returns the command that replays a capsule. A test cannot know what the crate calls its binary, or if it has one.
+    /// Returns the command that replays a capsule. A test cannot know what the crate calls its binary, or if it has
+    /// one.
     fn advise_replay(&self, capsule: &Path) -> String {
         if !self.has_binary {
             return format!(

@@ -167,7 +167,7 @@ fn a_synced_name_outlives_its_unsynced_content() {
             return Ok(fs::remove_file("old").await?);
         }
         fs::write("note", "x").await?;
-        Ok(fs::File::open(".").await?.sync_all().await?)
+        Ok(File::open(".").await?.sync_all().await?)
     };
     let client = || async {
         sleep(Duration::from_secs(1)).await;
@@ -196,7 +196,7 @@ fn random_faults_reach_the_end_of_a_long_test() {
 #[test]
 fn an_error_is_known_by_the_first_words_of_its_cause() {
     let sim = Sim::new().client("alice", || async { Err("Wrong total: 17".into()) });
-    assert_has(&try_sim(sim).unwrap_err(), &["test/alice-fails-wrong-total\n"]);
+    assert_has(&try_sim(sim).unwrap_err(), &["test/alice-fails-wrong-total alice returns"]);
 }
 
 #[test]

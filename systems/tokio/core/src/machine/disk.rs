@@ -3,8 +3,8 @@
 //! As on Tokio's pool of threads, an operation goes on if its future is dropped. Others overtake a sync, but no other
 //! operation, since those that take several steps must not be interleaved.
 //!
-//! The exception is a write for which its `File` does not wait. By a decision of the simulator's stream it is *late*: it
-//! stays in the queue while a few later operations pass, or until the tasks have nothing else to do.
+//! The exception is a write for which its `File` does not wait. By a decision of the simulator's stream it is *late*:
+//! it stays in the queue while a few later operations pass, or until the tasks have nothing else to do.
 
 use super::Machine;
 use crate::fs::failure::Failure;

@@ -129,8 +129,8 @@ impl Os {
         }
     }
 
-    /// Serves a task that blocks the runtime's thread, such as for a lock that blocking work holds. The simulator cannot
-    /// go on meanwhile, so the process's clock runs ahead of it.
+    /// Serves a task that blocks the runtime's thread, such as for a lock that blocking work holds. The simulator
+    /// cannot go on meanwhile, so the process's clock runs ahead of it.
     fn block_runtime(&self, futex: Option<&Futex<'_>>, deadline: Option<u64>) -> Waited {
         let limit = deadline.unwrap_or(self.time.now() + BLOCKED_MAX);
         while !futex.is_some_and(Futex::has_changed) {

@@ -47,7 +47,8 @@ impl Parking {
         .await
     }
 
-    /// Returns whether a wait until `deadline` is that of the idle runtime, which then goes on with [`wait`](Self::wait).
+    /// Returns whether a wait until `deadline` is that of the idle runtime, which then goes on with
+    /// [`wait`](Self::wait).
     pub(super) fn end_park(&self, deadline: Option<u64>) -> bool {
         let Some(deadline) = deadline.filter(|_| self.is_parking.load(Relaxed)) else {
             return false;

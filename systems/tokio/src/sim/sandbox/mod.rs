@@ -83,7 +83,8 @@ fn may_fork() -> bool {
 }
 
 fn begin_forking() {
-    // hashbrown's hasher may take its seed from an address on the heap. That varies from fork to fork, but not yet here.
+    // hashbrown's hasher may take its seed from an address on the heap. That varies from fork to fork, but not yet
+    // here.
     squall_libc::on_frozen_thread(|| {
         foldhash::SharedSeed::global_random();
         foldhash_01::SharedSeed::global_random();

@@ -1,8 +1,8 @@
 //! Moves the simulations of a `#[test]` to a new process, in which no other test has touched a static.
 //!
-//! The test program is started again for that one test. Both copies of the test then go from simulation to simulation in
-//! step: the child runs each, and the parent takes its result. One child serves them all, because two might go through
-//! a `HashSet` of cases in different orders, and between them leave one out.
+//! The test program is started again for that one test. Both copies of the test then go from simulation to simulation
+//! in step: the child runs each, and the parent takes its result. One child serves them all, because two might go
+//! through a `HashSet` of cases in different orders, and between them leave one out.
 
 use std::cell::{Cell, RefCell};
 use std::io::{self, BufRead, BufReader, PipeReader, Write as _};

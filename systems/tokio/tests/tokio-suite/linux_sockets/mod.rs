@@ -1,8 +1,8 @@
 //! Sockets behave as those of Tokio on Linux do.
 //!
-//! A seeded script of calls is played on Tokio over the loopback interface. The same outcomes must come from our sockets
-//! outside a simulation, within one simulated node, and between two. Each call's packets arrive before the next call,
-//! so a script has only one outcome. Races, full buffers and lost packets are not compared.
+//! A seeded script of calls is played on Tokio over the loopback interface. The same outcomes must come from our
+//! sockets outside a simulation, within one simulated node, and between two. Each call's packets arrive before the next
+//! call, so a script has only one outcome. Races, full buffers and lost packets are not compared.
 
 #![cfg(target_os = "linux")]
 #![allow(clippy::duplicate_mod, reason = "the same source is compiled against both")]

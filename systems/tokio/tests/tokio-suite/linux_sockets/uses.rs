@@ -1,4 +1,5 @@
-//! One use of each public method and trait of Tokio's sockets, with its types. It is compiled against both, and never run.
+//! One use of each public method and trait of Tokio's sockets, with its types. It is compiled against both, and never
+//! run.
 
 #![allow(dead_code, deprecated, reason = "it only has to compile")]
 
