@@ -85,7 +85,7 @@ fn lasting(printed: &str) -> String {
     const VARYING: [(&str, &str); 4] = [
         (r"sweep [0-9a-f]{12}\b", "sweep …"),
         (
-            r"(simulated|operations?|closing ones|attempts|states) in [\d.,]+ \w+",
+            r"(simulated|operations?|final checks|attempts|states) in [\d.,]+ \w+",
             "$1 in …",
         ),
         (r"[\d.,]+ runs per CPU second", "… runs per CPU second"),

@@ -38,8 +38,7 @@ fn reqwest_gets_a_file_from_axum() {
         .run();
 }
 
-#[test]
-fn a_race_between_two_handlers_of_axum_is_found_and_shrunk() {
+fn two_requests_never_get_the_same_number() {
     let client = || async {
         let client = reqwest::Client::new();
         let count = async || client.post("http://server/count").send().await?.text().await;
@@ -49,12 +48,16 @@ fn a_race_between_two_handlers_of_axum_is_found_and_shrunk() {
         }
         Ok(())
     };
-    let failure = Sim::new()
+    Sim::new()
         .host("server", stock::serve_http)
         .client("alice", client)
-        .try_run()
-        .unwrap_err();
-    println!("{failure}");
+        .run();
+}
+
+#[test]
+fn a_race_between_two_handlers_of_axum_is_found_and_shrunk() {
+    let panic = std::panic::catch_unwind(two_requests_never_get_the_same_number).unwrap_err();
+    let failure = panic.downcast::<String>().unwrap();
     assert!(failure.contains("a number twice") && failure.contains("shrunk:"));
 }
 

@@ -1,9 +1,9 @@
 //! Searches for deep bugs: those that need several rare things to happen in one run.
 //!
-//! Plain seeds pay the product of the odds. A search keeps the moments at which something rare has happened (`archive`)
-//! and branches from them, so it pays nearer to their sum. It learns which faults lead to rare situations (`ambush`)
-//! and which features they need (`needs`). `search` chooses each next `candidate`, and `warm_up` how many plain
-//! seeds come first. Those are the runs of a sweep that is given only a time.
+//! Plain seeds find such a bug only when all those things fall in one run. A search keeps the moments at which
+//! something rare has happened (`archive`) and branches from them, so it can wait for one at a time. It learns which
+//! faults lead to rare situations (`ambush`) and which features they need (`needs`). `search` chooses each next
+//! `candidate`, and `warm_up` how many plain seeds come first. Those are the runs of a sweep that is given only a time.
 //!
 //! This module runs a generation of candidates in parallel and learns from them in order, so a search with a given seed
 //! and run count does not depend on the threads. `docs/measurements/search.md` has the measurements.
