@@ -129,14 +129,16 @@ pub struct Names {
 pub const SCRATCH: [FileId; 2] = [FileId(u16::MAX - 1), FileId(u16::MAX)];
 
 impl Names {
-    /// Returns whether the node has ever created something at `path`, which starts at the root. The root and `/tmp`
-    /// do not count, since every machine has them.
+    /// Returns whether the node has ever created something at `path`, which starts at the root, or in it if it is `.`.
+    /// `/` and `/tmp` do not count, since every machine has them.
     pub fn knows(&self, path: &str) -> bool {
         let mut names = normalize(path);
         if names == ["tmp"] {
             return false;
         }
-        let Some(last) = names.pop() else { return false };
+        let Some(last) = names.pop() else {
+            return path.starts_with('.') && !self.numbers.is_empty();
+        };
         // Several directories can have had one name, one after the other.
         let mut parents = BTreeSet::from([Directory::ROOT]);
         for name in names {

@@ -343,7 +343,7 @@ impl Check {
         }) = &report
             && failure.is_unsupported()
         {
-            return "not kept: this is a limit of the simulation, and no finding".to_owned();
+            return "not kept: the simulation could not go on, so this is no finding".to_owned();
         }
         let not_kept = match report.and_then(|report| self.repeat(report, 2)) {
             Ok(None) => return self.save(seed).unwrap_or_else(|error| format!("not kept: {error}")),

@@ -11,7 +11,7 @@ use crate::values;
 use checker::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
-use simulator::trace::LogRecord;
+use simulator::trace::{LogLevel, LogRecord};
 
 /// What introduces the changes of state in a sentence, and each log record.
 pub(super) const LEADS: [&str; 2] = ["; state: ", "; log: "];
@@ -148,6 +148,24 @@ fn add_columns(path: &str, values: &[Option<&Value>], columns: &mut Vec<Ingredie
     });
 }
 
+/// Returns whether a library that only carries bytes reports its routine. Each message brings several such records,
+/// which would take the room of the steps. The page and JSON have them.
+fn is_chatter(record: &LogRecord) -> bool {
+    const TRANSPORTS: [&str; 9] = [
+        "axum",
+        "h2",
+        "hyper",
+        "hyper_util",
+        "reqwest",
+        "rustls",
+        "tokio_util",
+        "tonic",
+        "tower",
+    ];
+    let package = record.target.split("::").next().unwrap_or_default();
+    record.level >= LogLevel::Debug && TRANSPORTS.contains(&package)
+}
+
 impl Steps<'_> {
     /// Returns the end of a step's sentence: what it changed in the node's state, and what it logged.
     pub(crate) fn describe_reported(&self, root: Row) -> String {
@@ -159,7 +177,7 @@ impl Steps<'_> {
             text += &format!("{state}{since}{changes}");
         }
         let records = self.timeline.events[root].log_records();
-        let records = records.iter().map(|record| {
+        let records = records.iter().filter(|record| !is_chatter(record)).map(|record| {
             // A program's standard error has no levels.
             let text = record.to_string();
             (

@@ -236,6 +236,14 @@ pub(crate) fn format_error(error: &dyn std::error::Error) -> String {
     squall_engine::plain::line(&text).to_string()
 }
 
+/// Returns a hint if a failure's text has this error, which names no path.
+pub(crate) fn explain_missing_file(text: &str) -> Option<&'static str> {
+    text.contains("No such file or directory").then_some(
+        "A simulated disk starts empty: real files and folders are not on it, temporary ones included. Create what \
+         the program needs with `tokio::fs`, before it starts.",
+    )
+}
+
 struct NodePort<'a, 'c> {
     ctx: &'a mut Ctx<'c>,
     disk: &'a mut Disk,
@@ -296,6 +304,7 @@ impl Property<Node> for KeepsRunning {
             return Ok(());
         };
         let remedy = "If something restarts your server whenever it stops, say so in `Service::is_supervised`.";
+        let remedy = explain_missing_file(how).unwrap_or(remedy);
         let broken = Broken::new(
             "stops",
             format!("{id} has stopped with no recent error of its disk: `serve` {how}"),

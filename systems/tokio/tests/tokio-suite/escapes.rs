@@ -146,3 +146,11 @@ fn a_task_that_blocks_for_ever_is_named_and_not_shrunk() {
         ],
     );
 }
+
+#[test]
+fn std_does_not_list_the_real_folder_in_place_of_the_simulated_one() {
+    assert_refused("opendir", |_| async {
+        squall_tokio::fs::write("log", "").await?;
+        Ok(std::fs::read_dir(".").map(drop)?)
+    });
+}

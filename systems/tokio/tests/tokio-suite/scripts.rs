@@ -196,7 +196,10 @@ fn random_faults_reach_the_end_of_a_long_test() {
 #[test]
 fn an_error_is_known_by_the_first_words_of_its_cause() {
     let sim = Sim::new().client("alice", || async { Err("Wrong total: 17".into()) });
-    assert_has(&try_sim(sim).unwrap_err(), &["test/alice-fails-wrong-total alice returns"]);
+    assert_has(
+        &try_sim(sim).unwrap_err(),
+        &["test/alice-fails-wrong-total alice returns"],
+    );
 }
 
 #[test]
@@ -214,4 +217,47 @@ fn a_story_tells_of_a_client_that_hangs_up() {
     };
     let failure = try_sim(Sim::new().host("server", server).client("alice", client)).unwrap_err();
     assert_has(&failure, &["alice has hung up before its answer"]);
+}
+
+#[test]
+fn a_capsule_brings_no_fault_that_the_test_has_given_up() {
+    let sim = || {
+        let server = || async { Ok(File::create_new("once").await?.sync_all().await?) };
+        let client = || async {
+            sleep(Duration::from_secs(1)).await;
+            Ok(())
+        };
+        Sim::new().host("server", server).client("alice", client)
+    };
+    let failure = try_sim(sim().faults([Fault::Crashes])).unwrap_err();
+    let capsule = failure.lines().find_map(|line| line.strip_prefix("capsule: ")).unwrap();
+    // Each simulation of a test has a name of its own, so the capsule is given that of the next.
+    let folder = std::path::Path::new(capsule).parent().unwrap();
+    let name = folder.file_name().unwrap().to_str().unwrap();
+    let next = format!("{name}-sim2");
+    let text = std::fs::read_to_string(capsule).unwrap().replace(name, &next);
+    std::fs::create_dir_all(folder.with_file_name(&next)).unwrap();
+    std::fs::write(folder.with_file_name(&next).join("old.capsule.json"), text).unwrap();
+    let failure = sim().keeping_in(folder.parent().unwrap()).try_run().unwrap_err();
+    assert_has(&failure, &["capsule/misfit"]);
+}
+
+#[test]
+fn a_real_file_is_missing_with_a_reason() {
+    let server = || async { Ok(File::open("Cargo.toml").await.map(drop)?) };
+    let failure = try_sim(Sim::new().host("server", server).client("alice", forever)).unwrap_err();
+    assert_has(&failure, &["disk starts empty"]);
+}
+
+#[test]
+fn a_story_leaves_out_the_chatter_of_transport_libraries() {
+    let sim = Sim::new().client("alice", || async {
+        log::trace!(target: "hyper_util::client", "polling");
+        log::warn!(target: "hyper_util::client", "broken");
+        log::trace!(target: "hyperion", "mine");
+        panic!("failed")
+    });
+    let failure = try_sim(sim).unwrap_err();
+    assert_has(&failure, &["broken", "mine"]);
+    assert!(!failure.contains("polling"), "{failure}");
 }

@@ -9,7 +9,7 @@ use squall_engine::verdict::{Failure, FailureKind};
 use std::backtrace::Backtrace;
 
 /// How many callers are shown.
-const CALLERS_MAX: usize = 4;
+const CALLERS_MAX: usize = 8;
 
 /// The crates that only pass a call on.
 const GO_BETWEENS: [&str; 12] = [
@@ -46,7 +46,16 @@ pub(crate) fn unsupported(what: &str, message: String) -> Failure {
 /// because its error often leads to a panic.
 pub(super) fn find(machine: &Machine, panic: Option<&Swallowed>) -> Option<Failure> {
     let mut state = machine.lock();
-    let me = state.sockets.wiring.me;
+    if state.refusal.is_none() && panic.is_none() {
+        return None;
+    }
+    let wiring = &state.sockets.wiring;
+    let named = wiring
+        .directory
+        .names
+        .iter()
+        .find(|(_, endpoint)| *endpoint == wiring.me);
+    let me = named.map_or_else(|| wiring.me.to_string(), |(name, _)| name.clone());
     if let Some(refusal) = state.refusal.take() {
         let advice = plain::line(&refusal.advice);
         let message = format!("{me}'s call of `{}` was refused: {advice}", refusal.call);

@@ -249,9 +249,10 @@ impl Listener<'_, '_> {
 }
 
 fn describe_wait(callers: String) -> Failure {
-    let message = "a task blocks its thread until another task acts, as on a lock of `std` that is held across an await. \
-                   A simulated runtime has one thread, so that never happens; with more it may. Use `tokio::sync`, or \
-                   `spawn_blocking`";
+    let message = "a task blocks its thread for ever. If it takes a lock that it already holds, that is a real \
+                   deadlock. If it waits for another task, as for a lock of `std` that is held across an await, a \
+                   runtime with more threads might go on: use `tokio::sync` or `spawn_blocking`. A thread that was \
+                   started before the run does not exist in it";
     Failure {
         details: callers,
         ..unsupported("blocked-thread", message.to_owned())

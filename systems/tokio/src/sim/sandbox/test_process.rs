@@ -8,6 +8,8 @@ use std::cell::{Cell, RefCell};
 use std::io::{self, BufRead, BufReader, PipeReader, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::time::Duration;
 
 /// The variable that is set in the child.
 const IS_CHILD: &str = "SQUALL_TEST_CHILD";
@@ -105,12 +107,14 @@ impl TestProcess {
         // What the test prints outside a simulation, the parent has printed itself.
         let mut outside = String::new();
         let mut has_begun = false;
+        let mut notice = Some(warn_unless_dropped());
         for line in (&mut self.output).split(b'\n') {
             let line = String::from_utf8_lossy(&line?).into_owned();
             if let Some(result) = line.strip_prefix(ENDS) {
                 return Ok(Some(serde_json::from_str(result)?));
             } else if line == BEGINS {
                 has_begun = true;
+                drop(notice.take());
             } else if has_begun {
                 pass_on(&line);
             } else {
@@ -132,6 +136,23 @@ impl Drop for TestProcess {
         _ = io::copy(&mut self.output, &mut io::sink());
         _ = self.process.wait();
     }
+}
+
+/// Says what the child may be waiting for, unless the result is dropped in time.
+#[expect(clippy::disallowed_methods, reason = "this thread is in no run")]
+fn warn_unless_dropped() -> Sender<()> {
+    const PATIENCE: Duration = Duration::from_secs(15);
+    let (sender, receiver) = channel();
+    let test = std::thread::current().name().unwrap_or_default().to_owned();
+    std::thread::spawn(move || {
+        if receiver.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {
+            pass_on(&format!(
+                "squall: {test} was started again in a process of its own, and has not reached its simulation there. \
+                 Does it wait for a lock or a port that it holds here? SQUALL_FORK=off keeps it in one process"
+            ));
+        }
+    });
+    sender
 }
 
 fn pass_on(line: &str) {

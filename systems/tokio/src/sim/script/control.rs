@@ -227,10 +227,11 @@ fn name_cause(mut error: &dyn std::error::Error) -> String {
 /// which another one waits, and take that for the same failure.
 fn find_misfit(plan: &Plan, scenario: &Scenario) -> Option<Failure> {
     let calm = plan.calm.get()?;
-    let fits = scenario.cluster.nodes == calm.cluster.nodes
+    let fits = scenario.about == calm.about
+        && scenario.cluster.nodes == calm.cluster.nodes
         && scenario.workload.clients == calm.workload.clients
         && scenario.network.client_latency == calm.network.client_latency;
-    let message = "the test has had other hosts, clients or latencies since this capsule was saved: delete it";
+    let message = "the test has had other hosts, clients, faults or settings since this capsule was saved: delete it";
     (!fits).then(|| Failure::new(FailureKind::Inconclusive, "capsule", "misfit", message.to_owned()))
 }
 

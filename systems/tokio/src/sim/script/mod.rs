@@ -166,10 +166,9 @@ impl Sim {
         }
     }
 
-    /// Like [`run`](Self::run), without the panic.
-    ///
-    /// # Errors
-    /// Returns the text of the first failure.
+    /// Like [`run`](Self::run), without the panic, for Squall's own tests. It is not offered, because the result is
+    /// that of the test's other process, which may have reached its simulations in another order.
+    #[doc(hidden)]
     pub fn try_run(self) -> Result<(), String> {
         let plan = Plan::new(self)?;
         TokioSandbox.run_test(&|| plan.check())

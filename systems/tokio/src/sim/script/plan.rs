@@ -2,6 +2,7 @@
 
 use super::control::Script;
 use super::{Fault, Sim, story};
+use crate::sim::node::explain_missing_file;
 use crate::sim::{Error, Host, Service, lock, system};
 use simulator::Endpoint;
 use squall_engine::check::Check;
@@ -150,14 +151,25 @@ impl Plan {
                 "[[fault]]\n{kind}\ntarget = \"any\"\nevery = \"{shortest}ms..{length}ms\"\nfor = \"1ms..{length}ms\"\n"
             );
         }
-        scenario::parse(&self.name, &text, &sim.settings, known).map_err(|error| error.to_string())
+        let mut scenario =
+            scenario::parse(&self.name, &text, &sim.settings, known).map_err(|error| error.to_string())?;
+        // A capsule brings its own faults and settings. By this it can tell whether the test still asks for them.
+        scenario.about = format!(
+            "A test with the faults {:?} and the settings {:?}.",
+            sim.faults, sim.settings
+        );
+        Ok(scenario)
     }
 }
 
 fn run_seed(check: &Check, seed: u64) -> Result<(), String> {
-    check
-        .seed(seed)
-        .map_err(|failure| format!("seed {seed}: {failure}\n{}", check.keep(seed)))
+    let Err(mut failure) = check.seed(seed) else {
+        return Ok(());
+    };
+    if let Some(hint) = explain_missing_file(&failure) {
+        failure += &format!("\n{hint}");
+    }
+    Err(format!("seed {seed}: {failure}\n{}", check.keep(seed)))
 }
 
 /// Returns the name of the running test in kebab case, with a number if it has had a simulation before.

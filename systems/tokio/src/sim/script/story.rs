@@ -3,6 +3,7 @@
 use super::Plan;
 use simulator::Endpoint;
 use simulator::trace::format::Trace;
+use squall_base::text::counted;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::strip_str;
 use squall_engine::atomic_file;
@@ -46,7 +47,11 @@ fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
         sentence.place = rename(plan, &sentence.place);
         sentence.text = rename(plan, &sentence.text);
     }
-    let story = strip_str(&render_sentences(&explanation.story, Layout::PLAIN)).to_string();
+    let mut story = strip_str(&render_sentences(&explanation.story, Layout::PLAIN)).to_string();
+    if explanation.story_left_out > 0 {
+        let steps = counted(explanation.story_left_out as u64, "more step");
+        story += &format!("  (left out: {steps} that may matter; the page has them all)\n");
+    }
     let legend: Vec<String> = plan.names.iter().map(|(name, id)| format!("{id} is {name}")).collect();
     let page = match write_page(path, &trace) {
         Ok(page) => format!("page:    {} ({})", page.display(), legend.join(", ")),
