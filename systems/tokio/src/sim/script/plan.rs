@@ -154,10 +154,9 @@ impl Plan {
         let mut scenario =
             scenario::parse(&self.name, &text, &sim.settings, known).map_err(|error| error.to_string())?;
         // A capsule brings its own faults and settings. By this it can tell whether the test still asks for them.
-        scenario.about = format!(
-            "A test with the faults {:?} and the settings {:?}.",
-            sim.faults, sim.settings
-        );
+        let asked = format!("{:?} {:?}", sim.faults, sim.settings);
+        let hash = squall_engine::logbook::digest(asked.as_bytes(), 0);
+        scenario.about = format!("A test whose faults and settings have the hash {hash:016x}.");
         Ok(scenario)
     }
 }
