@@ -216,7 +216,7 @@ fn a_story_tells_of_a_client_that_hangs_up() {
         forever().await
     };
     let failure = try_sim(Sim::new().host("server", server).client("alice", client)).unwrap_err();
-    assert_has(&failure, &["alice has hung up before its answer"]);
+    assert_has(&failure, &["sees alice hang up before its answer"]);
 }
 
 #[test]

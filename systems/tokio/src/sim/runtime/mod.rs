@@ -221,7 +221,7 @@ impl Runtime {
         if let Some((Endpoint::Client(client), packet)) = &packet
             && self.machine.lock().sockets.is_hang_up(packet)
         {
-            owner.disturb("hang-up", None, || format!("{client} has hung up before its answer"));
+            owner.disturb("hang-up", None, || format!("sees {client} hang up before its answer"));
         }
         if !std::mem::replace(&mut self.has_started, true) {
             // It listens before the first packet arrives.
