@@ -120,11 +120,12 @@ fn tasks_that_use_no_socket_race_too() {
             for task in [(); 2].map(|()| squall_tokio::spawn(add(Arc::clone(&counter)))) {
                 task.await?;
             }
-            assert_eq!(*counter.lock().await, 3, "lost update");
+            assert_eq!(*counter.lock().await, 2, "lost update");
             Ok(())
         };
-        let sim = Sim::new().host("server", forever).client("alice", client);
-        assert_has(&try_sim(sim).unwrap_err(), &["lost update"]);
+        let sim = || Sim::new().client("alice", client);
+        assert_has(&try_sim(sim()).unwrap_err(), &["lost update"]);
+        try_sim(sim().set("system.task_delays", "0%")).unwrap();
     }
 }
 
