@@ -141,8 +141,9 @@ fn a_task_of_a_join_set_can_be_overtaken() {
         }
         Ok(())
     };
-    let sim = Sim::new().host("server", stock::serve_http).client("alice", client);
-    assert!(sim.try_run().unwrap_err().contains("overtaken"));
+    let sim = || Sim::new().client("alice", client);
+    assert!(sim().try_run().unwrap_err().contains("failed: overtaken"));
+    sim().set("system.task_delays", "0%").run();
 }
 
 #[test]
@@ -166,6 +167,21 @@ fn a_task_gets_between_the_two_locks_of_another() {
         }
         Ok(())
     };
-    let failure = Sim::new().client("alice", client).try_run().unwrap_err();
-    assert!(failure.contains("a stale copy"), "{failure}");
+    let sim = || Sim::new().client("alice", client);
+    assert!(sim().try_run().unwrap_err().contains("a stale copy"));
+    sim().set("system.task_delays", "0%").run();
+}
+
+#[test]
+fn a_local_set_gets_the_tasks_that_are_spawned_within_it() {
+    let client = || async {
+        let set = tokio::task::LocalSet::new();
+        let entered = set.enter();
+        let task = tokio::task::spawn_local(sleep(Duration::from_secs(1)));
+        drop(entered);
+        set.await;
+        assert!(task.is_finished());
+        Ok(())
+    };
+    Sim::new().client("alice", client).run();
 }

@@ -41,7 +41,7 @@ fn each_mistake_is_found_where_the_server_passes() {
         (
             "short-read",
             "unsynced-names --set system.partial_io=100%",
-            "linearizable/kv",
+            "is damaged",
         ),
         (
             "no-reconnect",

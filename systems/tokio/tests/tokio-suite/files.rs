@@ -313,3 +313,14 @@ fn a_capsule_replays_late_writes() {
         assert_eq!(said(&capsule.run(options)), said(&pass(&scenario, seed)));
     }
 }
+
+#[test]
+fn an_append_is_never_partial() {
+    let scenario = nodes(&[("system.partial_io", "100%")], "", |_| async {
+        let mut log = File::options().create(true).append(true).open("log").await?;
+        assert_eq!(log.write(b"a record").await?, 8);
+        assert!(File::create("other").await?.write(b"a record").await? < 8);
+        forever().await
+    });
+    pass(&scenario, 1);
+}

@@ -130,6 +130,22 @@ fn tasks_that_use_no_socket_race_too() {
 }
 
 #[test]
+fn a_new_task_can_start_late() {
+    let client = || async {
+        for _ in 0..10 {
+            squall_tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+            let task = squall_tokio::spawn(async {});
+            yield_now().await;
+            assert!(task.is_finished(), "not yet");
+        }
+        Ok(())
+    };
+    let sim = || Sim::new().client("alice", client);
+    assert_has(&try_sim(sim()).unwrap_err(), &["not yet", "is woken"]);
+    try_sim(sim().set("system.task_delays", "0%")).unwrap();
+}
+
+#[test]
 fn a_correct_counter_bears_any_delay() {
     try_sim(counter(Between::KeepsLock).set("system.task_delays", "100%")).unwrap();
 }
@@ -138,11 +154,12 @@ fn a_correct_counter_bears_any_delay() {
 fn a_capsule_has_the_delays_and_its_edition_and_an_older_one_has_neither() {
     let set = [("system.task_delays", "20%"), ("workload.clients", "4")];
     let scenario = with_client(&set, "", |_| serve(Between::Nothing), |_| increment());
-    let capsule = Capsule::of_seed("lab", &scenario, 1, None).unwrap();
+    let seed = (0..10).find(|seed| run(&scenario, *seed).failure.is_some()).unwrap();
+    let capsule = Capsule::of_seed("lab", &scenario, seed, None).unwrap();
     let text = capsule.to_json();
     assert_has(&text, &["own-work n0", "lost update"]);
     let replay = |text: &str| Capsule::parse("a capsule", text).unwrap().run(Default::default());
-    assert_eq!(replay(&text).digest, run(&scenario, 1).digest);
+    assert_eq!(replay(&text).digest, run(&scenario, seed).digest);
     assert_eq!(replay(&text.replace("tokio_edition = 2", "")).failure, None);
     assert!(
         !Scenario::to_toml(&scenario).contains("tokio_edition"),

@@ -1,8 +1,4 @@
-//! Copies Tokio's source for the patch, and adds one line to it.
-//!
-//! The simulation holds a task up by leaving it no cooperative budget. Tokio looks at that budget only after it has
-//! taken a lock, so no task could get between another one's two locks, as it can with several threads. The line makes
-//! it look before as well. `Mutex`, `RwLock`, `Semaphore` and bounded channels all pass through it.
+//! Copies Tokio's source for the patch, with the two edits that cannot be made from outside it.
 
 use super::cargo;
 use super::changes::Changes;
@@ -13,11 +9,29 @@ use squall_base::file_error::FileError;
 use std::fs;
 use std::path::Path;
 
-const EDITED_FILE: &str = "sync/batch_semaphore.rs";
-/// The first statement of `Acquire::poll`.
-const ANCHOR: &str = "trace_leaf(cx));";
-/// It goes on the same line, so that panics and backtraces keep Tokio's line numbers.
-const ADDED: &str = " ready!(crate::task::coop::poll_budget_available(cx));";
+/// Text that is added to a file. It stays on the anchor's line, so panics and backtraces keep Tokio's line numbers.
+struct Edit {
+    file: &'static str,
+    anchor: &'static str,
+    added: &'static str,
+}
+
+const EDITS: [Edit; 2] = [
+    // The simulation holds a task up by leaving it no cooperative budget. Tokio looks at that only after it has taken
+    // a lock, so no task could get between another one's two locks, as it can with several threads. `Mutex`, `RwLock`,
+    // `Semaphore` and bounded channels all pass through this line.
+    Edit {
+        file: "sync/batch_semaphore.rs",
+        anchor: "trace_leaf(cx));",
+        added: " ready!(crate::task::coop::poll_budget_available(cx));",
+    },
+    // A node has a `LocalRuntime`, which would take the tasks that `spawn_local` means for the program's `LocalSet`.
+    Edit {
+        file: "task/local.rs",
+        anchor: "if handle.is_local()",
+        added: " && CURRENT.with(|local| local.ctx.get().is_none())",
+    },
+];
 
 /// Copies the source of `tokio` into `folder`, and returns the path of its library from there.
 pub(super) fn copy_source(tokio: &Value, folder: &Path, changes: &mut Changes) -> Result<String, CliError> {
@@ -36,14 +50,14 @@ fn copy(from: &Path, to: &Path, changes: &mut Changes) -> Result<(), CliError> {
         return Ok(());
     }
     let source = read_text(from)?.unwrap_or_default();
-    if !from.ends_with(EDITED_FILE) {
+    let Some(Edit { anchor, added, .. }) = EDITS.iter().find(|edit| from.ends_with(edit.file)) else {
         return changes.write(to, &source);
-    }
-    if source.matches(ANCHOR).count() != 1 {
+    };
+    if source.matches(anchor).count() != 1 {
         return Err(CliError::Usage(format!(
             "the patch does not fit {}: upgrade Squall, or run `cargo update tokio --precise 1.55.1` in your crate",
             from.display()
         )));
     }
-    changes.write(to, &source.replace(ANCHOR, &format!("{ANCHOR}{ADDED}")))
+    changes.write(to, &source.replace(anchor, &format!("{anchor}{added}")))
 }

@@ -190,7 +190,12 @@ impl OpenFile {
             let room = self.bytes_max - bytes.len();
             bytes.extend_from_slice(&slice[..slice.len().min(room)]);
         }
-        let len = shorten(&self.machine, &self.path, "partial-write", bytes.len());
+        // Tokio and Linux append a buffer in one piece, and tasks that share a log rely on that.
+        let len = if self.access.appends && !self.machine.has_first_edition_files() {
+            bytes.len()
+        } else {
+            shorten(&self.machine, &self.path, "partial-write", bytes.len())
+        };
         bytes.truncate(len);
         self.reading = None;
         self.start_write(bytes);

@@ -17,10 +17,20 @@ const BUDGET: u64 = 128;
 /// A delay that has been drawn for whichever task it hits. Tasks cannot reach the simulator's stream themselves.
 #[derive(Clone, Copy, Debug)]
 pub struct Delay {
-    /// How many wake-ups and operations of the machine's tasks come first. It is less than Tokio's budget.
+    pub moment: Moment,
+    /// How many such moments of the machine's tasks come first. It is less than Tokio's budget.
     pub steps: u64,
     /// In nanoseconds.
     pub length: u64,
+}
+
+/// Where a task is held up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Moment {
+    /// Before it runs, also for the first time.
+    Wake,
+    /// At one of Tokio's operations.
+    Operation,
 }
 
 /// What a story calls a task.
@@ -46,7 +56,6 @@ impl fmt::Display for TaskName {
 /// The beginning or the end of a delay.
 #[derive(Clone, Copy, Debug)]
 pub enum Note {
-    /// With no `steps`, the task has not run since it was woken.
     Held(TaskName, Delay),
     Released(TaskName),
 }
@@ -135,13 +144,17 @@ impl Task {
         let Some(delay) = state.late_tasks.next.take() else {
             return Turn::Whole;
         };
+        if delay.moment == Moment::Wake && delay.steps > 0 {
+            let steps = delay.steps - 1;
+            state.late_tasks.next = Some(Delay { steps, ..delay });
+            return Turn::Whole;
+        }
         drop(state);
-        if delay.steps == 0 {
+        if delay.moment == Moment::Wake {
             self.hold(machine, delay, context);
             return Turn::Skipped;
         }
-        // The wake-up was the first step.
-        spend_budget(BUDGET - (delay.steps - 1), context);
+        spend_budget(BUDGET - delay.steps, context);
         Turn::Limited(delay)
     }
 
@@ -150,8 +163,10 @@ impl Task {
         if unused == 0 && is_pending {
             self.hold(machine, delay, context);
         } else {
-            // The delay is for a later task.
-            machine.lock().late_tasks.next = Some(Delay { steps: unused, ..delay });
+            // The delay is for a later task. Tokio does not charge for the operation in which this one waits. If that
+            // did not count here either, no delay could reach the first operation of the next task.
+            let steps = unused.saturating_sub(1);
+            machine.lock().late_tasks.next = Some(Delay { steps, ..delay });
         }
     }
 

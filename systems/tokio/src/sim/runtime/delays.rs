@@ -3,7 +3,7 @@
 //! Each is a decision whose neutral value is no delay, so the shrinker removes those that do not matter.
 
 use super::Owner;
-use crate::machine::late_tasks::{Delay, Note};
+use crate::machine::late_tasks::{Delay, Moment, Note};
 use crate::sim::settings::{EDITION, TASK_DELAYS};
 use simulator::{Ratio, Stream, Topic};
 use squall_base::text::span;
@@ -13,8 +13,9 @@ use squall_engine::system::Cluster;
 const LONGEST: u64 = 16_000_000;
 /// A delay is the longest one, halved up to this many times.
 const HALVINGS_MAX: u64 = 6;
-/// A late task is hit within 2 to the power of this many steps.
-const STEP_BITS_MAX: u64 = 5;
+/// A late task is hit within 2 to the power of this many operations, or wake-ups.
+const OPERATION_BITS_MAX: u64 = 5;
+const WAKE_BITS_MAX: u64 = 3;
 /// Blocking work is late this many times as often as a task, since it is what takes time.
 const THREAD_FACTOR: u32 = 4;
 
@@ -49,12 +50,15 @@ impl Delays {
     pub(super) fn draw_for_event(self, is_packet: bool, stream: &mut Stream) -> Option<Drawn> {
         stream.on(Topic::OwnWork, |stream| {
             let length = self.draw_length(self.ppm, stream)?;
-            if stream.below(3) == 2 && is_packet {
-                return Some(Drawn::Busy(length));
-            }
-            let bits = STEP_BITS_MAX - stream.below(STEP_BITS_MAX - 1);
+            let (moment, bits_max) = match stream.below(4) {
+                3 if is_packet => return Some(Drawn::Busy(length)),
+                2 => (Moment::Wake, WAKE_BITS_MAX),
+                _ => (Moment::Operation, OPERATION_BITS_MAX),
+            };
+            // Most events have only a few steps, so the first are the likeliest.
+            let bits = bits_max - stream.below(bits_max);
             let steps = stream.below(1 << bits);
-            Some(Drawn::LateTask(Delay { steps, length }))
+            Some(Drawn::LateTask(Delay { moment, steps, length }))
         })
     }
 
@@ -85,11 +89,11 @@ pub(super) fn tell_busy(length: u64, owner: &mut impl Owner) {
 
 pub(super) fn tell_late_task(note: Note, owner: &mut impl Owner) {
     match note {
-        Note::Held(task, Delay { steps, length }) => owner.disturb("task-late", Some(length), || {
+        Note::Held(task, Delay { moment, length, .. }) => owner.disturb("task-late", Some(length), || {
             let length = span(length.into());
-            match steps {
-                0 => format!("{task} is woken {length} late"),
-                _ => format!("{task} is held up at an await for {length}"),
+            match moment {
+                Moment::Wake => format!("{task} is woken {length} late"),
+                Moment::Operation => format!("{task} is held up at an await for {length}"),
             }
         }),
         Note::Released(task) => owner.disturb("task-resumes", None, || format!("{task} goes on after its delay")),

@@ -252,7 +252,8 @@ fn describe_wait(callers: String) -> Failure {
     let message = "a task blocks its thread for ever. If it takes a lock that it already holds, that is a real \
                    deadlock. If it waits for another task, as for a lock of `std` that is held across an await, a \
                    runtime with more threads might go on: use `tokio::sync` or `spawn_blocking`. A thread that was \
-                   started before the run does not exist in it";
+                   started before the run does not exist in it, and another executor's `block_on` needs \
+                   `tokio::task::unconstrained`";
     Failure {
         details: callers,
         ..unsupported("blocked-thread", message.to_owned())
