@@ -1,4 +1,4 @@
-//! Compares two lists of digests, run by run.
+//! Compares two lists of digests, run by run. A *digest* is a hash of all events of a run.
 
 use crate::diff::{DETAIL, DiffResult, LISTED, cut};
 use simulator::DigestAlgorithm;
@@ -34,29 +34,52 @@ pub fn parse_digests(text: &str) -> Result<BTreeMap<String, String>, String> {
     Ok(digests)
 }
 
+/// Returns whether both lists have a run, with digests by different hash functions.
+fn has_mixed_algorithms(one: Option<&String>, other: Option<&String>) -> bool {
+    one.zip(other)
+        .is_some_and(|(one, other)| DigestAlgorithm::of_recorded(one) != DigestAlgorithm::of_recorded(other))
+}
+
+/// Returns the beginning of a digest, which is enough for a reader to tell two apart.
+fn abbreviate(digest: Option<&String>) -> &str {
+    digest.map_or("(missing)", |digest| &digest[..16])
+}
+
 /// Compares two lists of digests, and returns the result with its text.
 pub fn compare_digests(a: &BTreeMap<String, String>, b: &BTreeMap<String, String>) -> (DiffResult, String) {
     let runs: BTreeSet<&String> = a.keys().chain(b.keys()).collect();
-    // Digests by different hash functions say nothing about each other. That includes those that fold many runs, whose
-    // length does not show the function.
-    let algorithm = |digest: &String| DigestAlgorithm::of_recorded(digest);
-    let both = |run: &String| a.get(run).zip(b.get(run));
-    let is_mixed = |run: &String| both(run).is_some_and(|(one, other)| algorithm(one) != algorithm(other));
-    let is_folded = |run: &String| both(run).is_some_and(|(one, _)| one.trim_start_matches("0x").len() == FOLDED);
-    let any_mixed = a.keys().any(is_mixed);
-    let (open, differing): (Vec<String>, Vec<String>) = runs
-        .iter()
-        .filter(|run| a.get(**run) != b.get(**run))
-        .map(|run| (*run).clone())
-        .partition(|run| is_mixed(run) || any_mixed && is_folded(run));
-    let equal = runs.len() - differing.len() - open.len();
-    let same = (open.is_empty() || !differing.is_empty()).then_some(differing.is_empty());
+    let any_mixed = a.keys().any(|run| has_mixed_algorithms(a.get(run), b.get(run)));
+    let mut differing = Vec::new();
+    let mut not_compared = 0;
+    for &run in &runs {
+        let one = a.get(run);
+        let other = b.get(run);
+        if one == other {
+            continue;
+        }
+        // Digests by different hash functions say nothing about each other. The length of a digest that folds many runs
+        // does not show its function, so it is distrusted if any other pair is mixed.
+        let is_folded = other.is_some() && one.is_some_and(|one| one.trim_start_matches("0x").len() == FOLDED);
+        if has_mixed_algorithms(one, other) || (any_mixed && is_folded) {
+            not_compared += 1;
+        } else {
+            differing.push(run.clone());
+        }
+    }
+    let equal = runs.len() - differing.len() - not_compared;
+    let same = if !differing.is_empty() {
+        Some(false)
+    } else if not_compared > 0 {
+        None
+    } else {
+        Some(true)
+    };
     let mut text = String::new();
-    let shown = |digest: Option<&String>| digest.map_or("(missing)".to_owned(), |digest| digest[..16].to_owned());
     let names: Vec<String> = differing.iter().take(LISTED).map(|run| cut(run, DETAIL)).collect();
     let width = names.iter().map(|run| run.chars().count()).max().unwrap_or(0);
     for (run, name) in differing.iter().zip(&names) {
-        let (one, other) = (shown(a.get(run)), shown(b.get(run)));
+        let one = abbreviate(a.get(run));
+        let other = abbreviate(b.get(run));
         let _ = writeln!(text, "{name:<width$}  {BAD}{one:<16}{BAD:#}  {GOOD}{other}{GOOD:#}");
     }
     if differing.len() > LISTED {
@@ -65,8 +88,7 @@ pub fn compare_digests(a: &BTreeMap<String, String>, b: &BTreeMap<String, String
     if any_mixed {
         let _ = writeln!(
             text,
-            "{} not compared, as the hash functions differ: make both lists with the same one",
-            open.len()
+            "{not_compared} not compared, as the hash functions differ: make both lists with the same one"
         );
     }
     let _ = match same {

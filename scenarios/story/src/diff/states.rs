@@ -20,22 +20,27 @@ pub(super) struct StateDifference {
 }
 
 impl StateDifference {
-    /// Takes an event that has the same line in both traces.
+    /// Notes whether a line that both traces have shows any state. Searching the text saves parsing it.
     pub(super) fn take_same(&mut self, line: &str) {
         if self.is_shown != [true; 2] && line.contains("\"squall:state\":") {
             self.is_shown = [true; 2];
         }
     }
 
-    /// Takes two events that are equal but for their remarks.
+    /// Compares the changes of state in two events that are otherwise equal, and describes the first that differ.
     pub(super) fn take(&mut self, events: [&TraceEvent; 2]) {
         if !self.text.is_empty() {
             return;
         }
         let updates = events.map(TraceEvent::state_update);
-        self.is_shown = [0, 1].map(|side| self.is_shown[side] || updates[side].is_some());
+        self.is_shown[0] |= updates[0].is_some();
+        self.is_shown[1] |= updates[1].is_some();
         let [one, other] = updates.map(|update| update.unwrap_or_default().changes);
-        let Some(node) = place(events[0]).filter(|_| self.is_shown == [true; 2] && one != other) else {
+        // A trace that shows no state at all would differ at every change.
+        if self.is_shown != [true; 2] || one == other {
+            return;
+        }
+        let Some(node) = place(events[0]) else {
             return;
         };
         self.text = format!(

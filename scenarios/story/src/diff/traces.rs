@@ -7,7 +7,6 @@ use serde_json::{Map, Value, json};
 use similar::algorithms::{Capture, Compact, Replace, myers};
 use simulator::trace::format::{Reader, TraceError, TraceFooter, TraceHeader};
 use simulator::{DigestAlgorithm, TraceEvent};
-use squall_base::text::style::Style;
 use squall_base::text::style::{BAD, DIM, GOOD};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Write as _;
@@ -51,6 +50,19 @@ impl<R: BufRead> Side<R> {
         let is_second = self.is_second;
         self.reader.next_event().map_err(|error| DiffError { is_second, error })
     }
+
+    /// Returns the next event of a kind that every schema records.
+    fn next_step(&mut self) -> Result<Option<TraceEvent>, DiffError> {
+        const STEPS: [&str; 10] = [
+            "boot", "crash", "restart", "timer", "send", "deliver", "request", "response", "drop", "sync",
+        ];
+        while let Some(event) = self.next_event()? {
+            if STEPS.contains(&&*event.kind) {
+                return Ok(Some(event));
+            }
+        }
+        Ok(None)
+    }
 }
 
 /// Reads both traces in lockstep, keeping only the `context` events to display on each side of the first difference.
@@ -63,19 +75,30 @@ pub fn compare_traces<R: BufRead>(
     a: Reader<R>,
     b: Reader<R>,
 ) -> Result<(DiffResult, String), DiffError> {
-    let [mut a, mut b] = [(a, false), (b, true)].map(|(reader, is_second)| Side { reader, is_second });
+    let mut a = Side {
+        reader: a,
+        is_second: false,
+    };
+    let mut b = Side {
+        reader: b,
+        is_second: true,
+    };
     if a.reader.header().schema != b.reader.header().schema {
         return compare_across_schemas(context, a, b);
     }
-    let (mut equal, mut before) = (0, VecDeque::new());
+    let mut equal = 0;
+    let mut before = VecDeque::new();
     let mut states = StateDifference::default();
-    let mut first = loop {
-        let (one, other) = (a.next_line()?, b.next_line()?);
+    let (first_of_a, first_of_b) = loop {
+        let one = a.next_line()?;
+        let other = b.next_line()?;
         let (Some(one), Some(other)) = (one, other) else {
             break (one.map(parse_event), other.map(parse_event));
         };
         if one != other {
-            let (one, other) = (parse_event(one), parse_event(other));
+            // Different lines can be the same event: a node's state and its log records do not count.
+            let one = parse_event(one);
+            let other = parse_event(other);
             if one != other {
                 break (Some(one), Some(other));
             }
@@ -92,8 +115,8 @@ pub fn compare_traces<R: BufRead>(
         }
     };
     let before: Vec<TraceEvent> = before.iter().map(|line| parse_event(line)).collect();
-    let a = read_excerpt(first.0.take(), context, a)?;
-    let b = read_excerpt(first.1.take(), context, b)?;
+    let a = read_excerpt(first_of_a, context, a)?;
+    let b = read_excerpt(first_of_b, context, b)?;
     let (result, text) = render_diff(equal, &before, &a, &b);
     Ok((result, states.text + &text))
 }
@@ -105,34 +128,22 @@ fn compare_across_schemas<R: BufRead>(
     mut a: Side<R>,
     mut b: Side<R>,
 ) -> Result<(DiffResult, String), DiffError> {
-    const STEPS: [&str; 10] = [
-        "boot", "crash", "restart", "timer", "send", "deliver", "request", "response", "drop", "sync",
-    ];
-    let next_step = |trace: &mut Side<R>| loop {
-        match trace.next_event()? {
-            Some(event) if !STEPS.contains(&&*event.kind) => {}
-            step => return Ok::<_, DiffError>(step),
-        }
-    };
-    let outline = |event: &TraceEvent| {
-        let peers = ["from", "to", "type"].map(|name| event.fields.value(name));
-        (event.t, place(event), event.kind.clone(), peers)
-    };
-    let (mut equal, mut before) = (0, VecDeque::new());
+    let mut equal = 0;
+    let mut before = VecDeque::new();
     let (one, other) = loop {
-        match (next_step(&mut a)?, next_step(&mut b)?) {
-            (Some(one), Some(other)) if outline(&one) == outline(&other) => before.push_back(one),
-            parted => break parted,
+        match (a.next_step()?, b.next_step()?) {
+            (Some(one), Some(other)) if is_same_step(&one, &other) => before.push_back(one),
+            different_or_ended => break different_or_ended,
         }
         equal += 1;
         if before.len() > context {
             before.pop_front();
         }
     };
-    let (a, b) = (read_excerpt(one, context, a)?, read_excerpt(other, context, b)?);
+    let a = read_excerpt(one, context, a)?;
+    let b = read_excerpt(other, context, b)?;
     let (mut result, mut text) = render_diff(equal, before.make_contiguous(), &a, &b);
-    let algorithm = |trace: &TraceExcerpt| DigestAlgorithm::of_recorded(&trace.footer.digest);
-    if result.same == Some(true) && algorithm(&a) != algorithm(&b) {
+    if result.same == Some(true) && !has_same_hash_function(&a, &b) {
         result.same = None;
         text = format!(
             "{BAD}INCONCLUSIVE{BAD:#} the {equal} steps are equal, but the digests have different hash functions: \
@@ -143,11 +154,26 @@ fn compare_across_schemas<R: BufRead>(
     Ok((result, format!("{note}\n{text}")))
 }
 
+/// Returns whether two events have the same time, place, kind, peers and type of message.
+fn is_same_step(one: &TraceEvent, other: &TraceEvent) -> bool {
+    one.t == other.t
+        && place(one) == place(other)
+        && one.kind == other.kind
+        && ["from", "to", "type"]
+            .iter()
+            .all(|name| one.fields.value(name) == other.fields.value(name))
+}
+
+fn has_same_hash_function(a: &TraceExcerpt, b: &TraceExcerpt) -> bool {
+    DigestAlgorithm::of_recorded(&a.footer.digest) == DigestAlgorithm::of_recorded(&b.footer.digest)
+}
+
 /// Parses a line that the reader has already validated.
 fn parse_event(line: &str) -> TraceEvent {
     TraceEvent::of_line(line).expect("the reader has seen that it is an event")
 }
 
+/// Reads `context` events from the `first` that differs, and then skips to the end of the trace for its footer.
 fn read_excerpt(
     first: Option<TraceEvent>,
     context: usize,
@@ -171,37 +197,30 @@ fn read_excerpt(
     })
 }
 
+/// Decides the verdict and writes its text. `equal` events precede the excerpts, and `before` has the last of those.
 fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceExcerpt) -> (DiffResult, String) {
-    let (one, other) = (a.events.first(), b.events.first());
-    let mut described = described(a, b);
+    let one = a.events.first();
+    let other = b.events.first();
+    let mut described = compare_metadata(a, b);
     // If a trace is truncated before it diverges, the comparison is inconclusive.
     let is_open = one.is_none() && a.cut_short.is_some() || other.is_none() && b.cut_short.is_some();
-    let parts = !is_open && (one.is_some() || other.is_some());
+    let diverges = !is_open && (one.is_some() || other.is_some());
     // Identical runs can have different metadata: the name, the invocation and the tool version.
-    let came_out_otherwise = described.iter().any(|(name, ..)| is_of_end(name));
-    let same = !parts && !came_out_otherwise;
-    let same = (!(same && is_open)).then_some(same);
+    let has_other_outcome = described.iter().any(|(name, ..)| is_outcome_field(name));
+    let same = if diverges || has_other_outcome {
+        Some(false)
+    } else if is_open {
+        None
+    } else {
+        Some(true)
+    };
     let described_left_out = described.len().saturating_sub(LISTED);
     described.truncate(LISTED);
-    let value = |event: Option<&TraceEvent>| event.map_or(Value::Null, json_of);
     let differing = match (one, other) {
-        (Some(one), Some(other)) => differing(&json_of(one), &json_of(other)),
+        (Some(one), Some(other)) => list_differing_fields(&json_of(one), &json_of(other)),
         _ => Vec::new(),
     };
-    let mut text = String::new();
-    let widths = described.iter().map(|(name, ..)| cut(name, NAME).chars().count());
-    let width = widths.fold(12, usize::max);
-    for (name, a, b) in &described {
-        let mut label = cut(name, NAME);
-        let is_line = name.contains(':');
-        for (style, mark, value) in [(BAD, '-', a), (GOOD, '+', b)] {
-            // A line that only one text has is shown once.
-            if !(is_line && value.is_null()) {
-                let label = std::mem::take(&mut label);
-                let _ = writeln!(text, "{label:<width$} {style}{mark}{style:#} {}", brief(value));
-            }
-        }
-    }
+    let mut text = render_metadata(&described);
     if described_left_out > 0 {
         let _ = writeln!(text, "and {described_left_out} more lines of differing metadata");
     }
@@ -210,7 +229,7 @@ fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceE
             let _ = writeln!(text, "{which}: {sentence}");
         }
     }
-    if parts {
+    if diverges {
         let _ = writeln!(text, "{equal} equal events, then");
         text.push_str(&side_by_side(before, a, b));
         if !differing.is_empty() {
@@ -249,7 +268,7 @@ fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceE
         schema: "squall-diff/1",
         same,
         equal,
-        events: parts.then(|| (value(one), value(other))),
+        events: diverges.then(|| (one.map_or(Value::Null, json_of), other.map_or(Value::Null, json_of))),
         differing,
         described,
         described_left_out,
@@ -258,48 +277,76 @@ fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceE
     (result, text)
 }
 
-/// The footer fields that are compared. They describe the run's outcome.
-const END: [&str; 3] = ["verdict", "digest", "end"];
+/// Renders each differing field of the metadata as its name, with a line for each of its two values.
+fn render_metadata(differences: &[(String, Value, Value)]) -> String {
+    let mut text = String::new();
+    let widths = differences.iter().map(|(name, ..)| cut(name, NAME).chars().count());
+    let width = widths.fold(12, usize::max);
+    for (name, a, b) in differences {
+        let mut label = cut(name, NAME);
+        // A name such as `run.toml:7` stands for one line of a longer text.
+        let is_line = name.contains(':');
+        for (style, mark, value) in [(BAD, '-', a), (GOOD, '+', b)] {
+            // A line that only one text has is shown once.
+            if is_line && value.is_null() {
+                continue;
+            }
+            let _ = writeln!(text, "{label:<width$} {style}{mark}{style:#} {}", format_value(value));
+            label.clear();
+        }
+    }
+    text
+}
 
-/// Returns whether `name` is one of the [`END`] fields or is nested in one.
-fn is_of_end(name: &str) -> bool {
+/// The footer fields that are compared. They describe the run's outcome.
+const OUTCOME: [&str; 3] = ["verdict", "digest", "end"];
+
+/// Returns whether `name` is one of the [`OUTCOME`] fields or is nested in one.
+fn is_outcome_field(name: &str) -> bool {
     let field = name.split(['.', ':']).next().unwrap_or_default();
-    END.contains(&field)
+    OUTCOME.contains(&field)
 }
 
 fn json_of(event: &TraceEvent) -> Value {
     serde_json::to_value(event).expect("a trace event is JSON")
 }
 
-/// Compares the headers and footers leaf by leaf. Multi-line strings present in both are compared line by line.
-fn described(a: &TraceExcerpt, b: &TraceExcerpt) -> Vec<(String, Value, Value)> {
-    let whole = |trace: &TraceExcerpt| {
-        let mut all = BTreeMap::new();
-        let header = serde_json::to_value(&trace.header).expect("a header is JSON");
+/// Flattens the fields of a trace's header and footer that can be compared with those of `other`.
+fn comparable_metadata(trace: &TraceExcerpt, other: &TraceExcerpt) -> BTreeMap<String, Value> {
+    let mut all = BTreeMap::new();
+    let header = serde_json::to_value(&trace.header).expect("a header is JSON");
+    flatten("", &header, &mut all);
+    // The footer of a truncated trace is only a placeholder.
+    if trace.cut_short.is_none() && other.cut_short.is_none() {
         let footer = json!({ "verdict": trace.footer.verdict, "digest": trace.footer.digest, "end": trace.footer.end });
-        leaves("", &header, &mut all);
-        if a.cut_short.is_none() && b.cut_short.is_none() {
-            leaves("", &footer, &mut all);
-        }
-        // Digests by different hash functions say nothing about each other.
-        if DigestAlgorithm::of_recorded(&a.footer.digest) != DigestAlgorithm::of_recorded(&b.footer.digest) {
-            all.remove("digest");
-        }
-        all
-    };
-    let (one, other) = (whole(a), whole(b));
+        flatten("", &footer, &mut all);
+    }
+    if !has_same_hash_function(trace, other) {
+        all.remove("digest");
+    }
+    all
+}
+
+/// Returns the lines of a value, if it is a string.
+fn split_lines(value: Option<&Value>) -> Option<Vec<String>> {
+    Some(value?.as_str()?.lines().map(str::to_owned).collect())
+}
+
+/// Compares the headers and footers leaf by leaf. Multi-line strings present in both are compared line by line.
+fn compare_metadata(a: &TraceExcerpt, b: &TraceExcerpt) -> Vec<(String, Value, Value)> {
+    let one = comparable_metadata(a, b);
+    let other = comparable_metadata(b, a);
     let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
     let mut changed = Vec::new();
     for name in names.into_iter().filter(|name| one.get(*name) != other.get(*name)) {
-        let lines = |all: &BTreeMap<String, Value>| Some(all.get(name)?.as_str()?.lines().map(str::to_owned).collect());
-        let texts: (Option<Vec<String>>, Option<Vec<String>>) = (lines(&one), lines(&other));
-        match texts {
+        match (split_lines(one.get(name)), split_lines(other.get(name))) {
             (Some(one), Some(other)) if one.len() > 1 || other.len() > 1 => {
                 changed.extend(compare_lines(name, &one, &other));
             }
             _ => {
-                let get = |all: &BTreeMap<String, Value>| all.get(name).map_or(Value::Null, summed_up);
-                changed.push((name.clone(), get(&one), get(&other)));
+                let first = one.get(name).map_or(Value::Null, summarize);
+                let second = other.get(name).map_or(Value::Null, summarize);
+                changed.push((name.clone(), first, second));
             }
         }
     }
@@ -312,18 +359,24 @@ fn compare_lines(name: &str, one: &[String], other: &[String]) -> Vec<(String, V
     const BLOCK: usize = 2_000;
     let mut changed = Vec::new();
     for start in (0..one.len().max(other.len())).step_by(BLOCK) {
-        let block = |lines: &[String]| start.min(lines.len())..(start + BLOCK).min(lines.len());
+        let old_block = start.min(one.len())..(start + BLOCK).min(one.len());
+        let new_block = start.min(other.len())..(start + BLOCK).min(other.len());
         // `similar::capture_diff` does the same, but compiles all six of its algorithms.
         let mut edits = Compact::new(Replace::new(Capture::new()), one, other);
-        let Ok(()) = myers::diff(&mut edits, one, block(one), other, block(other));
+        let Ok(()) = myers::diff(&mut edits, one, old_block, other, new_block);
         for edit in edits.into_inner().into_inner().into_ops() {
             let (tag, mut old, mut new) = edit.as_tag_tuple();
-            while tag != similar::DiffTag::Equal
-                && let (old, new) = (old.next(), new.next())
-                && let Some(at) = old.or(new)
-            {
-                let line = |lines: &[String], at: Option<usize>| at.map_or(Value::Null, |at| lines[at].as_str().into());
-                changed.push((format!("{name}:{}", at + 1), line(one, old), line(other, new)));
+            if tag == similar::DiffTag::Equal {
+                continue;
+            }
+            // Pair the removed lines with the added ones. The side that runs out first goes on with nulls.
+            loop {
+                let old_index = old.next();
+                let new_index = new.next();
+                let Some(index) = old_index.or(new_index) else { break };
+                let old_line = Value::from(old_index.map(|at| one[at].as_str()));
+                let new_line = Value::from(new_index.map(|at| other[at].as_str()));
+                changed.push((format!("{name}:{}", index + 1), old_line, new_line));
             }
         }
     }
@@ -331,7 +384,7 @@ fn compare_lines(name: &str, one: &[String], other: &[String]) -> Vec<(String, V
 }
 
 /// Replaces a multi-line string with its line count, and leaves other values unchanged.
-fn summed_up(value: &Value) -> Value {
+fn summarize(value: &Value) -> Value {
     match value.as_str().map(|text| text.lines().count()) {
         Some(lines) if lines > 1 => format!("({lines} lines)").into(),
         _ => value.clone(),
@@ -339,23 +392,18 @@ fn summed_up(value: &Value) -> Value {
 }
 
 /// Flattens a JSON value into a map from dotted paths to leaves.
-fn leaves(path: &str, value: &Value, all: &mut BTreeMap<String, Value>) {
-    let deeper = |name: &str| {
-        if path.is_empty() {
-            name.to_owned()
-        } else {
-            format!("{path}.{name}")
-        }
-    };
+fn flatten(path: &str, value: &Value, all: &mut BTreeMap<String, Value>) {
+    let dot = if path.is_empty() { "" } else { "." };
     match value {
-        Value::Object(fields) => fields
-            .iter()
-            .for_each(|(name, value)| leaves(&deeper(name), value, all)),
+        Value::Object(fields) => {
+            for (name, value) in fields {
+                flatten(&format!("{path}{dot}{name}"), value, all);
+            }
+        }
         Value::Array(items) => {
-            items
-                .iter()
-                .enumerate()
-                .for_each(|(index, value)| leaves(&deeper(&index.to_string()), value, all));
+            for (index, value) in items.iter().enumerate() {
+                flatten(&format!("{path}{dot}{index}"), value, all);
+            }
         }
         leaf => {
             all.insert(path.to_owned(), leaf.clone());
@@ -363,11 +411,12 @@ fn leaves(path: &str, value: &Value, all: &mut BTreeMap<String, Value>) {
     }
 }
 
-/// The fields in which two events differ. Remarks are no fields.
-fn differing(one: &Value, other: &Value) -> Vec<String> {
-    let (mut a, mut b) = (BTreeMap::new(), BTreeMap::new());
-    leaves("", one, &mut a);
-    leaves("", other, &mut b);
+/// Returns the fields in which two events differ. Those under `squall:`, a node's state and log records, do not count.
+fn list_differing_fields(one: &Value, other: &Value) -> Vec<String> {
+    let mut a = BTreeMap::new();
+    let mut b = BTreeMap::new();
+    flatten("", one, &mut a);
+    flatten("", other, &mut b);
     let names: BTreeSet<&String> = a.keys().chain(b.keys()).collect();
     names
         .into_iter()
@@ -379,12 +428,9 @@ fn differing(one: &Value, other: &Value) -> Vec<String> {
 /// Renders the last equal events and then the events of each side, in columns.
 fn side_by_side(before: &[TraceEvent], a: &TraceExcerpt, b: &TraceExcerpt) -> String {
     let mut rows = vec![];
-    let mut add = |mark: &'static str, style: Style, events: &[TraceEvent]| {
-        rows.extend(events.iter().map(|event| (mark, style, cells(event))));
-    };
-    add(" ", DIM, before);
-    add("-", BAD, &a.events);
-    add("+", GOOD, &b.events);
+    for (mark, style, events) in [(" ", DIM, before), ("-", BAD, &a.events), ("+", GOOD, &b.events)] {
+        rows.extend(events.iter().map(|event| (mark, style, to_cells(event))));
+    }
     let widths: Vec<usize> = (0..5)
         .map(|column| {
             rows.iter()
@@ -410,11 +456,11 @@ fn side_by_side(before: &[TraceEvent], a: &TraceExcerpt, b: &TraceExcerpt) -> St
 }
 
 /// Returns an event's sequence number, time, location, kind, cause and remaining fields.
-fn cells(event: &TraceEvent) -> [String; 6] {
+fn to_cells(event: &TraceEvent) -> [String; 6] {
     let mut fields = event.fields.to_map();
     let mut kind = cut(&event.kind, NAME);
-    if let Some(Value::String(sort)) = fields.remove("type") {
-        let _ = write!(kind, " {}", cut(&sort, NAME));
+    if let Some(Value::String(message_type)) = fields.remove("type") {
+        let _ = write!(kind, " {}", cut(&message_type, NAME));
     }
     [
         format!("#{}", event.seq),
@@ -422,17 +468,19 @@ fn cells(event: &TraceEvent) -> [String; 6] {
         place(event).map_or_else(|| "–".to_owned(), |place| place.to_string()),
         kind,
         event.cause.map_or_else(String::new, |cause| format!("by #{cause}")),
-        words(&fields),
+        format_fields(&fields),
     ]
 }
 
-fn words(fields: &Map<String, Value>) -> String {
+/// Formats fields as `name=value`, as many as fit on a line.
+fn format_fields(fields: &Map<String, Value>) -> String {
     let words = fields.iter().map(|(name, value)| format!("{name}={value}"));
     // Skip the fields that cannot fit anyway.
     cut(&words.take(DETAIL).collect::<Vec<_>>().join(" "), DETAIL)
 }
 
-fn brief(value: &Value) -> String {
+/// Formats a value for one line. A string gets no quotes.
+fn format_value(value: &Value) -> String {
     value
         .as_str()
         .map_or_else(|| cut(&value.to_string(), DETAIL), |text| cut(text, DETAIL))

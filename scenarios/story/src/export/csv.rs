@@ -1,5 +1,5 @@
-//! CSV export: one line per event, quoted per RFC 4180. The last column holds the remaining fields and the remarks as
-//! JSON.
+//! CSV export: one line per event, quoted per RFC 4180. The last column holds the remaining fields as JSON, with any
+//! changes of the node's state and its log records.
 //!
 //! No text becomes a formula in a spreadsheet, even in one that splits the lines at semicolons or tabs.
 
@@ -19,17 +19,15 @@ pub fn head(out: &mut dyn Write) -> io::Result<()> {
 pub fn line(event: &TraceEvent, out: &mut dyn Write) -> io::Result<()> {
     let mut fields = event.fields.to_map();
     if event.state_update().is_some() || !event.log_records().is_empty() {
+        // These two are not among the fields. Only the serialized event has them, under keys that begin with `squall:`.
         let Value::Object(line) = serde_json::to_value(event)? else {
             unreachable!("an event is an object")
         };
         fields.extend(line.into_iter().filter(|(key, _)| key.starts_with("squall:")));
     }
-    let mut text = |name: &str| match fields.remove(name) {
-        Some(Value::String(text)) => defuse(&text),
-        Some(other) => format_json(&other),
-        None => String::new(),
-    };
-    let (sort, from, to) = (text("type"), text("from"), text("to"));
+    let message_type = format_cell(fields.remove("type"));
+    let from = format_cell(fields.remove("from"));
+    let to = format_cell(fields.remove("to"));
     let detail = if fields.is_empty() {
         String::new()
     } else {
@@ -39,15 +37,24 @@ pub fn line(event: &TraceEvent, out: &mut dyn Write) -> io::Result<()> {
         event.seq.to_string(),
         event.t.to_string(),
         place(event).map_or_else(String::new, |place| place.to_string()),
-        defuse(&event.kind),
+        escape_formulas(&event.kind),
         event.cause.map_or_else(String::new, |cause| cause.to_string()),
-        sort,
+        message_type,
         from,
         to,
         detail,
     ];
     let line: Vec<String> = cells.iter().map(|cell| quoted(cell)).collect();
     write!(out, "{}\r\n", line.join(","))
+}
+
+/// Formats a field that has a column of its own.
+fn format_cell(field: Option<Value>) -> String {
+    match field {
+        Some(Value::String(text)) => escape_formulas(&text),
+        Some(other) => format_json(&other),
+        None => String::new(),
+    }
 }
 
 /// Returns whether a spreadsheet would evaluate a cell that begins with `text`.
@@ -57,22 +64,24 @@ fn is_formula(text: &str) -> bool {
 }
 
 /// Puts an apostrophe before whatever could begin a cell and would be a formula there.
-fn defuse(text: &str) -> String {
+fn escape_formulas(text: &str) -> String {
     let parts = text.split_inclusive([';', '\t', '\r', '\n']);
     parts
         .flat_map(|part| [if is_formula(part) { "'" } else { "" }, part])
         .collect()
 }
 
-/// Formats a value as JSON in which no formula follows a semicolon. Those are all in strings, where an escape means
-/// the same.
+/// Formats a value as JSON in which no formula follows a semicolon. JSON has semicolons only in strings, where the
+/// escape `\u003b` means the same.
 fn format_json(value: &Value) -> String {
     let text = value.to_string();
     let mut parts = text.split(';');
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |text, part| {
-        text + if is_formula(part) { "\\u003b" } else { ";" } + part
-    })
+    let mut safe = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        safe += if is_formula(part) { "\\u003b" } else { ";" };
+        safe += part;
+    }
+    safe
 }
 
 fn quoted(cell: &str) -> String {

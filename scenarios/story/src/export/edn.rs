@@ -16,65 +16,86 @@ use std::io::Write;
 /// Writes the history of `key`, or of the only key there is.
 pub(crate) fn write(chronicle: &Chronicle, key: Option<&str>, out: &mut dyn Write) -> Result<(), ExportError> {
     let history = operations::build_history(chronicle).ok_or(ExportError::NoHistory)?;
-    let key = chosen(&history, key)?;
-    let mut lines: Vec<(u64, u8, String)> = Vec::new();
-    let mut ends: BTreeMap<u32, (u64, u8)> = BTreeMap::new();
+    let key = choose_key(&history, key)?;
+    let mut lines: Vec<(Moment, String)> = Vec::new();
+    let mut last_returns: BTreeMap<u32, Moment> = BTreeMap::new();
     for operation in history.operations().filter(|operation| operation.op.key() == key) {
-        let call = (operation.call, call_phase(ends.get(&operation.client), operation.call));
-        lines.push((call.0, call.1, invoked(&history, &operation)));
+        let call = Moment::after(
+            last_returns.get(&operation.client).copied(),
+            operation.call,
+            Moment::CALLS,
+        );
+        lines.push((call, format_invocation(&history, &operation)));
         if let Some(returned) = operation.returned {
-            let end = (returned, if returned == call.0 { call.1 + 1 } else { 1 });
-            ends.insert(operation.client, end);
-            lines.push((end.0, end.1, completed(&history, &operation)));
+            let end = Moment::after(Some(call), returned, Moment::RETURNS);
+            last_returns.insert(operation.client, end);
+            lines.push((end, format_completion(&history, &operation)));
         }
     }
-    sort::by_any_key(&mut lines, |(time, phase, _)| (*time, *phase));
+    sort::by_any_key(&mut lines, |(moment, _)| (moment.time, moment.phase));
     writeln!(out, "[")?;
-    for (index, (time, _, line)) in lines.into_iter().enumerate() {
+    for (index, (Moment { time, .. }, line)) in lines.into_iter().enumerate() {
         writeln!(out, " {{{line}, :time {time}, :index {index}}}")?;
     }
     writeln!(out, "]")?;
     Ok(())
 }
 
-/// Within an instant, calls precede returns, because operations that touch count as concurrent. However, a client's own
-/// return precedes its next call.
-fn call_phase(end: Option<&(u64, u8)>, call: u64) -> u8 {
-    match end {
-        Some((time, phase)) if *time == call => phase + 1,
-        _ => 0,
+/// The place of a line in the file: its time, and its order among the lines with that time.
+#[derive(Clone, Copy)]
+struct Moment {
+    time: u64,
+    phase: u8,
+}
+
+impl Moment {
+    // Within an instant, calls precede returns, because operations that touch count as concurrent.
+    const CALLS: u8 = 0;
+    const RETURNS: u8 = 1;
+
+    /// Returns the moment of a client's line at `time`. It has the `usual` phase, unless it must follow that client's
+    /// `previous` line within one instant.
+    fn after(previous: Option<Self>, time: u64, usual: u8) -> Self {
+        let phase = match previous {
+            Some(previous) if previous.time == time => previous.phase + 1,
+            _ => usual,
+        };
+        Self { time, phase }
     }
 }
 
 /// Returns the requested key, or the only key if none was requested.
-fn chosen(history: &History, key: Option<&str>) -> Result<Atom, ExportError> {
+fn choose_key(history: &History, key: Option<&str>) -> Result<Atom, ExportError> {
     let keys: BTreeSet<Atom> = history.operations().map(|operation| operation.op.key()).collect();
-    let name = |key: &Atom| match history.value(*key) {
+    let found = match key {
+        Some(wanted) => keys.iter().find(|key| name_key(history, **key) == wanted),
+        None if keys.len() == 1 => keys.first(),
+        None => None,
+    };
+    if let Some(found) = found {
+        return Ok(*found);
+    }
+    let mut names: Vec<String> = keys.iter().map(|key| name_key(history, *key)).collect();
+    sort::ascending(&mut names);
+    Err(match key {
+        Some(wanted) => ExportError::UnknownKey {
+            key: wanted.to_owned(),
+            keys: names,
+        },
+        None => ExportError::SeveralKeys { keys: names },
+    })
+}
+
+/// Returns a key as the user types it, without quotes.
+fn name_key(history: &History, key: Atom) -> String {
+    match history.value(key) {
         Value::Text(text) => text.to_owned(),
         other => other.to_string(),
-    };
-    let names = || {
-        let mut names: Vec<String> = keys.iter().map(name).collect();
-        sort::ascending(&mut names);
-        names
-    };
-    match (key, keys.first()) {
-        (Some(wanted), _) => {
-            keys.iter()
-                .find(|key| name(key) == wanted)
-                .copied()
-                .ok_or_else(|| ExportError::UnknownKey {
-                    key: wanted.to_owned(),
-                    keys: names(),
-                })
-        }
-        (None, Some(only)) if keys.len() == 1 => Ok(*only),
-        (None, _) => Err(ExportError::SeveralKeys { keys: names() }),
     }
 }
 
 /// Formats the fields of a map, except for its time and index.
-fn event(operation: &Operation, kind: &str, value: &str) -> String {
+fn format_event(operation: &Operation, kind: &str, value: &str) -> String {
     format!(
         ":process {}, :type :{kind}, :f :{}, :value {value}",
         operation.client,
@@ -82,8 +103,13 @@ fn event(operation: &Operation, kind: &str, value: &str) -> String {
     )
 }
 
-fn asked(history: &History, operation: &Operation) -> String {
-    let arguments: Vec<String> = operation.op.arguments().map(|atom| text(history.value(atom))).collect();
+/// Formats an operation's arguments: `nil` for a read, the value for a write, and `[from to]` for a compare-and-set.
+fn format_arguments(history: &History, operation: &Operation) -> String {
+    let arguments: Vec<String> = operation
+        .op
+        .arguments()
+        .map(|atom| format_value(history.value(atom)))
+        .collect();
     match &arguments[..] {
         [] => "nil".to_owned(),
         [only] => only.clone(),
@@ -91,27 +117,28 @@ fn asked(history: &History, operation: &Operation) -> String {
     }
 }
 
-fn invoked(history: &History, operation: &Operation) -> String {
-    event(operation, "invoke", &asked(history, operation))
+fn format_invocation(history: &History, operation: &Operation) -> String {
+    format_event(operation, "invoke", &format_arguments(history, operation))
 }
 
-fn completed(history: &History, operation: &Operation) -> String {
+/// Formats a completion. As in Jepsen, a read has its result as its value, and all others repeat their arguments.
+fn format_completion(history: &History, operation: &Operation) -> String {
     match operation.output {
-        Some(Output::Value(read)) => event(operation, "ok", &text(history.value(read))),
-        Some(Output::Done(false)) => event(operation, "fail", &asked(history, operation)),
-        _ => event(operation, "ok", &asked(history, operation)),
+        Some(Output::Value(read)) => format_event(operation, "ok", &format_value(history.value(read))),
+        Some(Output::Done(false)) => format_event(operation, "fail", &format_arguments(history, operation)),
+        _ => format_event(operation, "ok", &format_arguments(history, operation)),
     }
 }
 
 /// Formats a value as EDN, escaping strings as needed.
-fn text(value: Value<'_>) -> String {
+fn format_value(value: Value<'_>) -> String {
     let text = match value {
         Value::Null => return "nil".to_owned(),
         Value::Integer(integer) => return integer.to_string(),
         Value::Other(text) => return text.to_owned(),
         Value::Text(text) => text,
         Value::List(list) => {
-            let items: Vec<String> = list.iter().map(text).collect();
+            let items: Vec<String> = list.iter().map(format_value).collect();
             return format!("[{}]", items.join(" "));
         }
     };

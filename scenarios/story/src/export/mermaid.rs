@@ -13,8 +13,8 @@ const NOTE_MAX: usize = 160;
 
 /// Writes the diagram.
 pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
-    let told = chronicle.explain(Question { at: None, last: 0 });
-    let story = told.map(|told| told.story).unwrap_or_default();
+    let explanation = chronicle.explain(Question { at: None, last: 0 });
+    let story = explanation.map(|explanation| explanation.story).unwrap_or_default();
     let steps: Vec<Step<'_>> = story.iter().filter_map(|one| Step::of(chronicle, one)).collect();
     let header = &chronicle.header;
     let verdict = chronicle
@@ -23,14 +23,14 @@ pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()
     writeln!(
         out,
         "%% {} seed {}: {}",
-        plain(&header.scenario),
-        plain(&header.seed),
-        plain(&verdict)
+        escape(&header.scenario),
+        escape(&header.seed),
+        escape(&verdict)
     )?;
     writeln!(out, "sequenceDiagram")?;
     let taking_part: BTreeSet<usize> = steps.iter().flat_map(|step| [step.at, step.from]).flatten().collect();
-    let is_shown = |lane: &usize| *lane < chronicle.nodes() || taking_part.contains(lane);
-    for lane in (0..chronicle.lanes.len()).filter(is_shown) {
+    // Every node gets a column, but a client only if the story mentions it.
+    for lane in (0..chronicle.lanes.len()).filter(|lane| *lane < chronicle.nodes() || taking_part.contains(lane)) {
         let sort = match chronicle.lanes[lane] {
             Endpoint::Node(_) => "participant",
             Endpoint::Client(_) => "actor",
@@ -40,7 +40,7 @@ pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()
     for step in &steps {
         step.write(chronicle, out)?;
     }
-    if let Some(note) = violation(chronicle) {
+    if let Some(note) = violation_note(chronicle) {
         writeln!(out, "    {note}")?;
     }
     Ok(())
@@ -52,61 +52,65 @@ struct Step<'a> {
     /// The lane of the event. `from` is the lane of the sender that triggered it.
     at: Option<usize>,
     from: Option<usize>,
-    told: &'a Sentence,
+    sentence: &'a Sentence,
 }
 
 impl<'a> Step<'a> {
-    fn of(chronicle: &'a Chronicle, told: &'a Sentence) -> Option<Self> {
-        let event = chronicle.events.iter().find(|event| event.seq == told.seq)?;
+    fn of(chronicle: &'a Chronicle, sentence: &'a Sentence) -> Option<Self> {
+        let event = chronicle.events.iter().find(|event| event.seq == sentence.seq)?;
         Some(Self {
             event,
             at: chronicle.lane_of(event),
             from: chronicle.peer_of(event).filter(|_| event.kind != "send"),
-            told,
+            sentence,
         })
     }
 
+    /// Writes the step as an arrow if a message caused it, and otherwise as a note.
     fn write(&self, chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
         let Some(at) = self.at else {
+            // An event without a place, such as a partition, is noted across all nodes.
             if chronicle.lanes.is_empty() {
-                return writeln!(out, "    %% {}", plain(&self.told.text));
+                return writeln!(out, "    %% {}", escape(&self.sentence.text));
             }
             let last = chronicle.nodes().saturating_sub(1);
             let over = format!("{},{}", chronicle.lanes[0], chronicle.lanes[last]);
-            return writeln!(out, "    Note over {over}: {}", plain(&self.told.text));
+            return writeln!(out, "    Note over {over}: {}", escape(&self.sentence.text));
         };
         let name = chronicle.lanes[at];
         let Some(from) = self.from else {
-            return writeln!(out, "    Note over {name}: {}", plain(&self.told.text));
+            return writeln!(out, "    Note over {name}: {}", escape(&self.sentence.text));
         };
         let sort = self.event.fields.text("type").unwrap_or(self.event.kind.to_string());
         let arrow = if self.event.kind == "drop" { "-x" } else { "->>" };
-        writeln!(out, "    {}{arrow}{name}: {}", chronicle.lanes[from], plain(&sort))?;
+        writeln!(out, "    {}{arrow}{name}: {}", chronicle.lanes[from], escape(&sort))?;
         // The arrow shows the message and the note shows the reaction.
-        match self.told.text.split_once(": ") {
-            Some((_, effects)) => writeln!(out, "    Note over {name}: {}", plain(effects)),
+        match self.sentence.text.split_once(": ") {
+            Some((_, effects)) => writeln!(out, "    Note over {name}: {}", escape(effects)),
             None => Ok(()),
         }
     }
 }
 
-fn violation(chronicle: &Chronicle) -> Option<String> {
+/// Returns the closing note that names the violated property, if the run failed at a node.
+fn violation_note(chronicle: &Chronicle) -> Option<String> {
     let judged = &chronicle.events[chronicle.failing()?];
     let lane = chronicle.lane_of(judged).filter(|lane| *lane < chronicle.nodes())?;
     let property = chronicle.violated()?.property;
-    let what = match squall_base::names::is_conformance(&property) {
-        true => "BEHAVIOUR CHANGED",
-        false => "VIOLATION",
+    let what = if squall_base::names::is_conformance(&property) {
+        "BEHAVIOUR CHANGED"
+    } else {
+        "VIOLATION"
     };
     Some(format!(
         "Note over {}: {what} {}",
         chronicle.lanes[lane],
-        plain(&property)
+        escape(&property)
     ))
 }
 
-/// Escapes characters that are special in Mermaid as entities.
-fn plain(text: &str) -> String {
+/// Escapes characters that are special in Mermaid as entities, and cuts the text at [`NOTE_MAX`].
+fn escape(text: &str) -> String {
     let mut plain = String::new();
     for c in text.chars().take(NOTE_MAX) {
         match c {

@@ -68,7 +68,9 @@ pub fn write(trace: &Trace, format: Format, key: Option<&str>, out: &mut dyn Wri
         Format::Jsonl => format::write(out, &trace.header, &trace.events, &trace.footer)?,
         Format::Csv => {
             csv::head(out)?;
-            trace.events.iter().try_for_each(|event| csv::line(event, out))?;
+            for event in &trace.events {
+                csv::line(event, out)?;
+            }
         }
         _ => Chronicle::new(trace).export(format, key, out)?,
     }

@@ -3,7 +3,7 @@
 //! Clocks are derived from causes: an arrival merges the sender's clock at the time of the send. Events that belong to
 //! no node or client have no clock and are omitted.
 
-use crate::chronicle::{Chronicle, narrow};
+use crate::chronicle::{Chronicle, Event, narrow};
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
@@ -12,10 +12,13 @@ pub(crate) const PATTERN: &str = r"(?<host>\S+) (?<clock>\{[^}]*\}) (?<event>.*)
 /// The maximum length of an event's description, in characters.
 const SHOWN: usize = 200;
 
+/// For each lane (a node or a client) that is known to have had events, their number. Sorted by lane.
+type VectorClock = Vec<(usize, u64)>;
+
 /// Writes all events with their clocks.
 pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "{PATTERN}\n")?;
-    let mut clocks: Vec<Vec<(usize, u64)>> = vec![Vec::new(); chronicle.lanes.len()];
+    let mut clocks = vec![VectorClock::new(); chronicle.lanes.len()];
     // The clock of a send is kept only until the last event that it causes.
     let mut last_effects = vec![0; chronicle.events.len()];
     for row in 0..chronicle.events.len() {
@@ -23,15 +26,15 @@ pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()
             last_effects[cause] = narrow(row);
         }
     }
-    let mut sent: BTreeMap<usize, Vec<(usize, u64)>> = BTreeMap::new();
+    let mut sent: BTreeMap<usize, VectorClock> = BTreeMap::new();
     for (row, event) in chronicle.events.iter().enumerate() {
-        let seen = match chronicle.cause(row) {
+        let senders_clock = match chronicle.cause(row) {
             Some(cause) if last_effects[cause] == narrow(row) => sent.remove(&cause),
             cause => cause.and_then(|cause| sent.get(&cause).cloned()),
         };
         let Some(lane) = chronicle.lane_of(event) else { continue };
         if matches!(&*event.kind, "deliver" | "request" | "response") {
-            for (other, count) in seen.unwrap_or_default() {
+            for (other, count) in senders_clock.unwrap_or_default() {
                 raise(&mut clocks[lane], other, count);
             }
         }
@@ -43,34 +46,42 @@ pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()
             .iter()
             .map(|(lane, count)| format!("\"{}\":{count}", chronicle.lanes[*lane]))
             .collect();
-        let sort = event.fields.text("type").unwrap_or_default();
-        let peer = chronicle
-            .peer_of(event)
-            .map_or_else(String::new, |peer| format!(" {}", chronicle.lanes[peer]));
-        let own = event.to_own().map(|own| own.to_string());
-        let changes = event.state_update().unwrap_or_default().changes;
-        let remarks = own.into_iter().chain(changes.iter().map(ToString::to_string));
-        let remarks = remarks.chain(event.log_records().into_iter().map(|record| record.to_string()));
-        let remarks: String = remarks.flat_map(|remark| ["; ".to_owned(), remark]).collect();
-        let text: String = format!("{} {sort}{peer} #{} t={}{remarks}", event.kind, event.seq, event.t)
-            .chars()
-            .map(|c| if c.is_control() { ' ' } else { c })
-            .take(SHOWN)
-            .collect();
+        let text = describe(chronicle, event);
         writeln!(out, "{} {{{}}} {text}", chronicle.lanes[lane], clock.join(","))?;
     }
     Ok(())
 }
 
+/// Describes an event on one line, with what its node says of itself.
+fn describe(chronicle: &Chronicle, event: &Event) -> String {
+    let message_type = event.fields.text("type").unwrap_or_default();
+    let peer = chronicle
+        .peer_of(event)
+        .map_or_else(String::new, |peer| format!(" {}", chronicle.lanes[peer]));
+    let mut parts = vec![format!(
+        "{} {message_type}{peer} #{} t={}",
+        event.kind, event.seq, event.t
+    )];
+    if let Some(own) = event.to_own() {
+        parts.push(own.to_string());
+    }
+    let changes = event.state_update().unwrap_or_default().changes;
+    parts.extend(changes.iter().map(ToString::to_string));
+    parts.extend(event.log_records().iter().map(ToString::to_string));
+    let line = parts.join("; ").replace(char::is_control, " ");
+    line.chars().take(SHOWN).collect()
+}
+
 /// Raises one component of a clock. Clocks are short sorted lists, since most processes hear from few others.
-fn raise(clock: &mut Vec<(usize, u64)>, lane: usize, count: u64) {
+fn raise(clock: &mut VectorClock, lane: usize, count: u64) {
     match clock.binary_search_by_key(&lane, |(lane, _)| *lane) {
         Ok(place) => clock[place].1 = clock[place].1.max(count),
         Err(place) => clock.insert(place, (lane, count)),
     }
 }
 
-fn tick(clock: &mut Vec<(usize, u64)>, lane: usize) {
+/// Counts one more event of `lane`.
+fn tick(clock: &mut VectorClock, lane: usize) {
     let now = clock
         .iter()
         .find(|(own, _)| *own == lane)

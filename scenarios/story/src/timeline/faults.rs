@@ -1,7 +1,9 @@
 //! Faults as intervals, each from its start event to its end event.
+//!
+//! A *row* is the index of an event in time order, and a *lane* is the index of a node or a client.
 
 use super::{Row, Timeline, place};
-use crate::chronicle::Chronicle;
+use crate::chronicle::{Chronicle, Event};
 use serde_json::Value;
 use simulator::{Duration, Endpoint, HoldFilter, Impairment, Latency, TraceEvent};
 use squall_base::ranges::ranged;
@@ -34,127 +36,171 @@ impl Band {
     }
 }
 
-/// The indices of active bands, keyed by fault kind and node or cut id.
-type Open = BTreeMap<(&'static str, u64), Vec<usize>>;
+/// Identifies a lasting fault, so that the event that ends it can find it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum FaultKey {
+    Crash { node: u16 },
+    Pause { node: u16 },
+    Cut { id: u64 },
+    Hold { id: u64 },
+    Impair { id: u64 },
+    Network,
+}
+
+/// Returns the lasting fault that an event begins.
+fn fault_begun_by(event: &Event) -> Option<FaultKey> {
+    let node = event.node.unwrap_or(u16::MAX);
+    Some(match &*event.kind {
+        "crash" => FaultKey::Crash { node },
+        "pause" => FaultKey::Pause { node },
+        "cut" => FaultKey::Cut { id: read_id(event) },
+        "hold-links" => FaultKey::Hold { id: read_id(event) },
+        "impair-links" => FaultKey::Impair { id: read_id(event) },
+        "network" => FaultKey::Network,
+        _ => return None,
+    })
+}
+
+/// Returns the lasting fault that an event ends. A crash ends a pause, and a fault of the network replaces an earlier
+/// one with the same id.
+fn fault_ended_by(event: &Event) -> Option<FaultKey> {
+    let node = event.node.unwrap_or(u16::MAX);
+    Some(match &*event.kind {
+        "restart" => FaultKey::Crash { node },
+        "resume" | "crash" => FaultKey::Pause { node },
+        "mend" | "cut" => FaultKey::Cut { id: read_id(event) },
+        "release" | "hold-links" => FaultKey::Hold { id: read_id(event) },
+        "restore" | "impair-links" => FaultKey::Impair { id: read_id(event) },
+        "network" => FaultKey::Network,
+        _ => return None,
+    })
+}
+
+fn read_id(event: &Event) -> u64 {
+    event.fields.number("id").unwrap_or(u64::MAX)
+}
+
+/// Returns whether an event is an action of the fault plan that took place. Those at time 0 only set the world up.
+fn is_fault_action(event: &Event) -> bool {
+    event.t > 0 && event.kind != "skip" && event.cause().is_none() && event.fields.text("action").is_some()
+}
 
 /// Returns all faults, ordered by start.
 pub fn bands(timeline: &Timeline<'_>) -> Vec<Band> {
     list_bands(&timeline.chronicle)
 }
 
-/// Like [`bands`].
-pub(crate) fn list_bands(timeline: &Chronicle) -> Vec<Band> {
-    let (mut bands, mut open) = (Vec::new(), Open::new());
-    for (row, event) in timeline.events.iter().enumerate() {
-        let node = u64::from(event.node.unwrap_or(u16::MAX));
-        // Read the id lazily: most events are not faults, and reading a field is slow.
-        let number = |kind| (kind, event.fields.number("id").unwrap_or(u64::MAX));
-        let (ends, begins) = match &*event.kind {
-            "crash" => (Some(("pause", node)), Some(("crash", node))),
-            "restart" => (Some(("crash", node)), None),
-            "pause" => (None, Some(("pause", node))),
-            "resume" => (Some(("pause", node)), None),
-            "cut" => (Some(number("cut")), Some(number("cut"))),
-            "mend" => (Some(number("cut")), None),
-            "hold-links" => (Some(number("hold")), Some(number("hold"))),
-            "release" => (Some(number("hold")), None),
-            "impair-links" => (Some(number("impair")), Some(number("impair"))),
-            "restore" => (Some(number("impair")), None),
-            "network" => (Some(("network", 0)), Some(("network", 0))),
-            "heal" => {
-                let lasting = |(kind, _): &&(&str, u64)| *kind != "crash" && *kind != "pause";
-                let keys: Vec<_> = open.keys().filter(lasting).copied().collect();
-                keys.into_iter()
-                    .for_each(|key| end(&mut bands, &mut open, key, (row, event.t)));
-                (None, None)
+/// Returns all faults, ordered by start, by pairing the events that begin and end them.
+pub(crate) fn list_bands(chronicle: &Chronicle) -> Vec<Band> {
+    let mut bands = Vec::new();
+    // The indices of the bands that have not ended.
+    let mut open: BTreeMap<FaultKey, Vec<usize>> = BTreeMap::new();
+    for (row, event) in chronicle.events.iter().enumerate() {
+        if event.kind == "heal" {
+            // This ends all faults of the network. Nodes come back by events of their own.
+            let healed = open.extract_if(.., |key, _| {
+                !matches!(key, FaultKey::Crash { .. } | FaultKey::Pause { .. })
+            });
+            for (_, indices) in healed {
+                end_bands(&mut bands, &indices, row, event.t);
             }
-            "skip" => continue,
-            // Any other fault action is instantaneous.
-            _ if event.cause().is_none() && event.fields.text("action").is_some() => (None, None),
-            _ => continue,
-        };
-        if let Some(key) = ends {
-            end(&mut bands, &mut open, key, (row, event.t));
+            continue;
         }
-        if let Some(key) = begins {
+        let ended = fault_ended_by(event);
+        if let Some(indices) = ended.and_then(|key| open.remove(&key)) {
+            end_bands(&mut bands, &indices, row, event.t);
+        }
+        if let Some(key) = fault_begun_by(event) {
             open.entry(key).or_default().push(bands.len());
-        }
-        // The world's initial conditions are not faults.
-        if begins.is_some() || (event.kind != "heal" && event.t > 0 && ends.is_none()) {
-            let ends = begins.is_none().then_some((row, event.t));
-            bands.push(band(timeline, &event.restore(), row, ends));
+            bands.push(begin_band(chronicle, &event.restore(), row));
+        } else if ended.is_none() && is_fault_action(event) {
+            // Any other fault, such as the jump of a clock, is over at once.
+            bands.push(Band {
+                end: Some(row),
+                to: event.t,
+                ..begin_band(chronicle, &event.restore(), row)
+            });
         }
     }
-    let last = timeline.end();
-    bands
-        .iter_mut()
-        .filter(|band| band.end.is_none())
-        .for_each(|band| band.to = last);
     bands
 }
 
-fn end(bands: &mut [Band], open: &mut Open, key: (&'static str, u64), (row, at): (Row, u64)) {
-    for index in open.remove(&key).unwrap_or_default() {
-        (bands[index].end, bands[index].to) = (Some(row), at);
+/// Ends the bands with these `indices` by the event in `row`, whose time is `at`.
+fn end_bands(bands: &mut [Band], indices: &[usize], row: Row, at: u64) {
+    for &index in indices {
+        bands[index].end = Some(row);
+        bands[index].to = at;
     }
 }
 
 /// Returns a short description of a fault.
-pub(crate) fn label(timeline: &Chronicle, event: &TraceEvent) -> String {
-    band(timeline, event, 0, None).label
+pub(crate) fn label(chronicle: &Chronicle, event: &TraceEvent) -> String {
+    begin_band(chronicle, event, 0).label
 }
 
-fn band(timeline: &Chronicle, event: &TraceEvent, row: Row, ends: Option<(Row, u64)>) -> Band {
-    let own = || find_lane(timeline, event).into_iter().collect();
+/// Returns the band of the fault that `event` begins, as if it lasted to the end of the run.
+fn begin_band(chronicle: &Chronicle, event: &TraceEvent, row: Row) -> Band {
+    let own_lane = Vec::from_iter(find_lane(chronicle, event));
     let (label, lanes) = match &*event.kind {
-        "cut" => cut(timeline, event),
-        "impair-links" => impaired(timeline, event),
-        "hold-links" => held(timeline, event),
+        "cut" => describe_cut(chronicle, event),
+        "impair-links" => describe_impairment(chronicle, event),
+        "hold-links" => describe_hold(chronicle, event),
         "network" => ("network settings changed".to_owned(), Vec::new()),
-        "clock" => (clock(event), own()),
-        kind @ ("crash" | "pause") => (format!("{} {kind}", name(event)), own()),
+        "clock" => (describe_clock(event), own_lane),
+        kind @ ("crash" | "pause") => (format!("{} {kind}", name_node(event)), own_lane),
         kind => {
             let action = event.fields.get("action").and_then(Value::as_str).unwrap_or(kind);
-            (format!("{} {action}", name(event)), own())
+            (format!("{} {action}", name_node(event)), own_lane)
         }
     };
     Band {
         kind: event.kind.to_string(),
         label,
         row,
-        end: ends.map(|(row, _)| row),
+        end: None,
         from: event.t,
-        to: ends.map_or(u64::MAX, |(_, to)| to),
+        to: chronicle.end(),
         lanes,
     }
 }
 
-fn find_lane(timeline: &Chronicle, event: &TraceEvent) -> Option<usize> {
-    timeline.lane(place(event)?)
+fn find_lane(chronicle: &Chronicle, event: &TraceEvent) -> Option<usize> {
+    chronicle.lane(place(event)?)
 }
 
-fn name(event: &TraceEvent) -> String {
+fn name_node(event: &TraceEvent) -> String {
     event.node.map_or_else(String::new, |node| format!("n{node}"))
 }
 
-fn clock(event: &TraceEvent) -> String {
-    let number = |field: &str| event.fields.get(field).and_then(Value::as_i64);
-    match (number("by"), number("ppm")) {
-        (Some(by), _) => format!("{} clock {:+} ms", name(event), by / 1_000_000),
-        (None, Some(ppm)) => format!("{} clock drifts {ppm:+} ppm", name(event)),
-        (None, None) => format!("{} clock", name(event)),
+/// Describes the jump of a clock, or the change of its rate.
+fn describe_clock(event: &TraceEvent) -> String {
+    let jump_ns = event.fields.get("by").and_then(Value::as_i64);
+    let drift_ppm = event.fields.get("ppm").and_then(Value::as_i64);
+    match (jump_ns, drift_ppm) {
+        (Some(by), _) => format!("{} clock {:+} ms", name_node(event), by / 1_000_000),
+        (None, Some(ppm)) => format!("{} clock drifts {ppm:+} ppm", name_node(event)),
+        (None, None) => format!("{} clock", name_node(event)),
     }
 }
 
 /// The endpoints that a field lists.
-fn side(event: &TraceEvent, field: &str) -> Vec<Endpoint> {
+fn read_side(event: &TraceEvent, field: &str) -> Vec<Endpoint> {
     let names = event.fields.get(field).and_then(Value::as_array);
-    let parsed = |name: &Value| name.as_str()?.parse().ok();
-    names.into_iter().flatten().filter_map(parsed).collect()
+    names
+        .into_iter()
+        .flatten()
+        .filter_map(|name| name.as_str()?.parse().ok())
+        .collect()
+}
+
+/// Lists endpoints by name, with consecutive ones as a range.
+fn list_names(endpoints: &[Endpoint]) -> String {
+    let names: Vec<String> = endpoints.iter().map(ToString::to_string).collect();
+    ranged(&names).join(" ")
 }
 
 /// Describes which messages are held back on which links.
-fn held(timeline: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
+fn describe_hold(chronicle: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
     let chosen = event
         .fields
         .get("chosen")
@@ -172,7 +218,7 @@ fn held(timeline: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
         (Some(node), Some("in")) => format!("to n{node}"),
         (Some(node), Some("out")) => format!("from n{node}"),
         (Some(node), _) => format!("to and from n{node}"),
-        (None, _) => link(event),
+        (None, _) => describe_link(event),
     };
     let after = match chosen.skip {
         0 => String::new(),
@@ -181,38 +227,38 @@ fn held(timeline: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
     let order = if chosen.reversed { ", to arrive in reverse" } else { "" };
     (
         format!("{what} {links} held back{after}{order}"),
-        affected_lanes(timeline, event),
+        affected_lanes(chronicle, event),
     )
 }
 
 /// Describes the links between two sides.
-fn link(event: &TraceEvent) -> String {
-    let names = |field| {
-        let names: Vec<String> = side(event, field).iter().map(ToString::to_string).collect();
-        ranged(&names).join(" ")
-    };
+fn describe_link(event: &TraceEvent) -> String {
     let is_one_way = event.fields.get("one_way") == Some(&Value::Bool(true));
     let arrow = if is_one_way { "→" } else { "–" };
-    format!("{} {arrow} {}", names("from"), names("to"))
+    format!(
+        "{} {arrow} {}",
+        list_names(&read_side(event, "from")),
+        list_names(&read_side(event, "to"))
+    )
 }
 
 /// Returns the lane of the event's node, or else the lanes at the ends of its links.
-fn affected_lanes(timeline: &Chronicle, event: &TraceEvent) -> Vec<usize> {
-    let ends = [side(event, "from"), side(event, "to")].concat();
-    match find_lane(timeline, event) {
+fn affected_lanes(chronicle: &Chronicle, event: &TraceEvent) -> Vec<usize> {
+    let ends = [read_side(event, "from"), read_side(event, "to")].concat();
+    match find_lane(chronicle, event) {
         Some(lane) => vec![lane],
-        None => ends.iter().filter_map(|end| timeline.lane(*end)).collect(),
+        None => ends.iter().filter_map(|end| chronicle.lane(*end)).collect(),
     }
 }
 
 /// Describes which links are impaired and how.
-fn impaired(timeline: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
+fn describe_impairment(chronicle: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
     let one_way = event.fields.get("one_way");
     let links = match (event.node, one_way.and_then(Value::as_str)) {
         (Some(node), Some("in")) => format!("links to n{node}"),
         (Some(node), Some("out")) => format!("links from n{node}"),
         (Some(node), _) => format!("links of n{node}"),
-        (None, _) => format!("link {}", link(event)),
+        (None, _) => format!("link {}", describe_link(event)),
     };
     let by = event
         .fields
@@ -224,49 +270,55 @@ fn impaired(timeline: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
         Latency { min, max, .. } if min == max => format!("{max} later"),
         Latency { min, max, .. } => format!("{min} to {max} later"),
     };
-    let said = [
+    let effects = [
         (!by.loss.is_zero()).then(|| format!("{} lost", by.loss)),
         (by.latency.max > Duration::ZERO).then_some(latency),
         (by.bandwidth > 0).then(|| format!("{} bytes/s", by.bandwidth)),
     ];
-    let said: Vec<String> = said.into_iter().flatten().collect();
+    let effects: Vec<String> = effects.into_iter().flatten().collect();
     (
-        format!("{links} impaired: {}", said.join(", ")),
-        affected_lanes(timeline, event),
+        format!("{links} impaired: {}", effects.join(", ")),
+        affected_lanes(chronicle, event),
     )
 }
 
 /// Describes a cut and returns the lanes of its smaller side.
-fn cut(timeline: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
-    let (from, to) = (side(event, "from"), side(event, "to"));
-    let nodes = |side: &[Endpoint]| side.iter().filter(|end| end.node().is_some()).count();
+fn describe_cut(chronicle: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
+    let from = read_side(event, "from");
+    let to = read_side(event, "to");
     let one_way = event.fields.get("one_way") == Some(&Value::Bool(true));
     let arrow = if one_way { "⇥" } else { "∥" };
-    let names = |side: &[Endpoint]| {
-        let nodes: Vec<String> = side
-            .iter()
-            .filter(|end| end.node().is_some())
-            .map(ToString::to_string)
-            .collect();
-        if side.is_empty() {
-            return "nobody".to_owned();
-        }
-        if nodes.is_empty() {
-            return ranged(&Vec::from_iter(side.iter().map(ToString::to_string))).join(" ");
-        }
-        let clients = side.len() - nodes.len();
-        let more = if clients > 0 {
-            format!(" +{}", squall_base::text::counted(clients as u64, "client"))
-        } else {
-            String::new()
-        };
-        format!("{}{more}", ranged(&nodes).join(" "))
-    };
-    let smaller = if nodes(&to) < nodes(&from) && nodes(&to) > 0 {
+    // Sides are measured in nodes, and the second does not count as smaller if it has only clients.
+    let nodes_in_to = nodes_among(&to).len();
+    let smaller = if nodes_in_to > 0 && nodes_in_to < nodes_among(&from).len() {
         &to
     } else {
         &from
     };
-    let lanes = smaller.iter().filter_map(|end| timeline.lane(*end)).collect();
-    (format!("{} {arrow} {}", names(&from), names(&to)), lanes)
+    let lanes = smaller.iter().filter_map(|end| chronicle.lane(*end)).collect();
+    (
+        format!("{} {arrow} {}", describe_side(&from), describe_side(&to)),
+        lanes,
+    )
+}
+
+fn nodes_among(side: &[Endpoint]) -> Vec<Endpoint> {
+    side.iter().copied().filter(|end| end.node().is_some()).collect()
+}
+
+/// Describes one side of a cut. Beside nodes, clients are only counted: `n0 n2 +3 clients`.
+fn describe_side(side: &[Endpoint]) -> String {
+    if side.is_empty() {
+        return "nobody".to_owned();
+    }
+    let nodes = nodes_among(side);
+    let clients = side.len() - nodes.len();
+    if nodes.is_empty() || clients == 0 {
+        return list_names(side);
+    }
+    format!(
+        "{} +{}",
+        list_names(&nodes),
+        squall_base::text::counted(clients as u64, "client")
+    )
 }

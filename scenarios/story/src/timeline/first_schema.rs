@@ -18,42 +18,47 @@ pub const CAVEAT: &str = "this trace has the schema squall-trace/1, which record
     restarted node may be shown as it last reported; replay it with --trace for a full one";
 
 /// Returns [`CAVEAT`], and a sentence for each node whose term and vote at `focus` date from before its restart.
-pub(crate) fn caveats(timeline: &Chronicle, focus: Row) -> Vec<String> {
-    let stale = |lane: usize| {
-        let mut events = timeline.events[..=focus].iter().rev();
-        let tells = |event: &&Event| matches!(&*event.kind, "role" | "restart" | "crash");
-        let last = events.find(|event| tells(event) && timeline.lane_of(event) == Some(lane))?;
-        (last.kind == "restart").then(|| {
-            format!(
-                "{} has not reported its term since it restarted (#{}): it may have recovered an older term, vote or log",
-                timeline.lanes[lane], last.seq
-            )
-        })
-    };
+pub(crate) fn caveats(chronicle: &Chronicle, focus: Row) -> Vec<String> {
     let mut caveats = vec![CAVEAT.to_owned()];
-    caveats.extend((0..timeline.nodes()).filter_map(stale));
+    for lane in 0..chronicle.nodes() {
+        if let Some(last) = find_last(chronicle, lane, focus, &["role", "restart", "crash"])
+            && last.kind == "restart"
+        {
+            caveats.push(format!(
+                "{} has not reported its term since it restarted (#{}): it may have recovered an older term, vote or \
+                 log",
+                chronicle.lanes[lane], last.seq
+            ));
+        }
+    }
     caveats
 }
 
+/// Returns the last event of one of these `kinds` that the node in `lane` had, up to and including `focus`.
+fn find_last<'a>(chronicle: &'a Chronicle, lane: usize, focus: Row, kinds: &[&str]) -> Option<&'a Event> {
+    let mut events = chronicle.events[..=focus].iter();
+    events.rfind(|event| kinds.contains(&&*event.kind) && chronicle.lane_of(event) == Some(lane))
+}
+
 /// Returns whether the trace has the first schema and a node has reported nothing between its restart and `focus`.
-pub(crate) fn is_unknown(timeline: &Chronicle, lane: usize, focus: Row) -> bool {
+pub(crate) fn is_unknown(chronicle: &Chronicle, lane: usize, focus: Row) -> bool {
     const REPORTS: [&str; 8] = [
         "restart", "role", "vote", "append", "truncate", "install", "commit", "apply",
     ];
-    let is_report = |event: &&Event| REPORTS.contains(&&*event.kind) && timeline.lane_of(event) == Some(lane);
-    let last = || timeline.events[..=focus].iter().rev().find(is_report);
-    timeline.header.is_first_schema() && last().is_some_and(|event| event.kind == "restart")
+    chronicle.header.is_first_schema()
+        && find_last(chronicle, lane, focus, &REPORTS).is_some_and(|event| event.kind == "restart")
 }
 
 /// Returns the first event of the step that a violation judged. It was noted right after that step, without a cause.
-pub(crate) fn find_judged(timeline: &Chronicle, violation: Row) -> Option<Row> {
-    let events = &timeline.events;
+pub(crate) fn find_judged(chronicle: &Chronicle, violation: Row) -> Option<Row> {
+    let events = &chronicle.events;
     let node = events[violation].node;
     // The violation of a client's view has no place, and follows the response that showed it.
     let mut row = events[..violation]
         .iter()
         .rposition(|event| node.is_none() || event.node == node)?;
-    while let Some(cause) = timeline.cause(row) {
+    // That is the step's last event. Follow its causes back for as long as they have the same time and place.
+    while let Some(cause) = chronicle.cause(row) {
         let event = &events[row];
         let starts_step = matches!(
             &*event.kind,
@@ -68,17 +73,17 @@ pub(crate) fn find_judged(timeline: &Chronicle, violation: Row) -> Option<Row> {
 }
 
 /// Returns the violation. It names no entries, no operations and no node but the one that was judged.
-pub(crate) fn read_violation(timeline: &Chronicle) -> Option<Violated> {
-    let row = timeline.events.iter().rposition(|event| event.kind == "violation")?;
-    let event = &timeline.events[row];
+pub(crate) fn read_violation(chronicle: &Chronicle) -> Option<Violated> {
+    let row = chronicle.events.iter().rposition(|event| event.kind == "violation")?;
+    let event = &chronicle.events[row];
     let property = event.fields.text("property")?;
-    let rule = timeline.footer.verdict.strip_prefix(&format!("{property}/"));
+    let rule = chronicle.footer.verdict.strip_prefix(&format!("{property}/"));
     Some(Violated {
         // A trace that is cut short has no footer.
         rule: rule.unwrap_or("?").to_owned(),
         property,
         message: event.fields.text("message")?,
-        event: timeline.events[timeline.cause(row).unwrap_or(row)].seq,
+        event: chronicle.events[chronicle.cause(row).unwrap_or(row)].seq,
         at: event.t,
         nodes: event.node.map(u64::from).into_iter().collect(),
         entries: Vec::new(),
@@ -87,26 +92,27 @@ pub(crate) fn read_violation(timeline: &Chronicle) -> Option<Violated> {
 }
 
 /// Returns the state changes of all nodes, indexed by lane.
-pub(super) fn lives(timeline: &Chronicle) -> Vec<Life> {
+pub(super) fn lives(chronicle: &Chronicle) -> Vec<Life> {
     // Nodes did not report that they start as followers.
-    let started = match ReportedState::detect(timeline).roles {
-        true => DisplayStatus::Role(TracedRole::Follower),
-        false => DisplayStatus::Up,
+    let started = if ReportedState::detect(chronicle).roles {
+        DisplayStatus::Role(TracedRole::Follower)
+    } else {
+        DisplayStatus::Up
     };
-    let mut lives = vec![Life::default(); timeline.nodes()];
+    let mut lives = vec![Life::default(); chronicle.nodes()];
     let mut nodes = vec![Node::default(); lives.len()];
-    for (row, event) in timeline.events.iter().enumerate() {
-        let Some(lane) = timeline.lane_of(event).filter(|lane| *lane < lives.len()) else {
+    for (row, event) in chronicle.events.iter().enumerate() {
+        let Some(lane) = chronicle.lane_of(event).filter(|lane| *lane < lives.len()) else {
             continue;
         };
         let node = &mut nodes[lane];
         match &*event.kind {
             "boot" => node.state.stand = started,
             "restart" => {
-                restart(node, &lives[lane], &timeline.events[row..]);
+                restart(node, &lives[lane], &chronicle.events[row..]);
                 node.state.stand = started;
             }
-            _ => take(node, event, timeline.cause(row).map(|cause| &timeline.events[cause])),
+            _ => apply_event(node, event, chronicle.cause(row).map(|cause| &chronicle.events[cause])),
         }
         node.state.last = node.log.last();
         lives[lane].note(row, node);
@@ -115,8 +121,7 @@ pub(super) fn lives(timeline: &Chronicle) -> Vec<Life> {
 }
 
 /// Applies an event of a node other than its start.
-fn take(node: &mut Node, event: &Event, cause: Option<&Event>) {
-    let number = |name| event.fields.number(name);
+fn apply_event(node: &mut Node, event: &Event, cause: Option<&Event>) {
     match &*event.kind {
         "role" => {
             // A vote was reported when its candidate changed, so the same candidate in the next term has no event.
@@ -132,15 +137,16 @@ fn take(node: &mut Node, event: &Event, cause: Option<&Event>) {
                 ..NodeState::default()
             };
         }
-        "snapshot" => node.state.snapshot = number("index").unwrap_or(node.state.snapshot),
+        "snapshot" => node.state.snapshot = event.fields.number("index").unwrap_or(node.state.snapshot),
         "install" => {
-            let (Some(index), Some(term)) = (number("index"), number("term")) else {
+            let (Some(index), Some(term)) = (event.fields.number("index"), event.fields.number("term")) else {
                 return;
             };
+            // As in Raft, the log is kept only if it has the snapshot's last entry.
             if term_at(&node.log, index) != Some(term) {
                 node.log = end_at(LogMark { index, term });
             }
-            (node.state.snapshot, node.state.commit, node.state.applied) = (index, index, index);
+            node.state.reset_to_snapshot(index);
         }
         // Entries that replace as many others change no length, so only their write shows that they were accepted.
         "write" => {
@@ -148,17 +154,23 @@ fn take(node: &mut Node, event: &Event, cause: Option<&Event>) {
                 .and_then(Delivered::read)
                 .filter(|delivered| delivered.replaces(node))
             {
-                delivered.entries.iter().for_each(|entry| put(&mut node.log, *entry));
+                for entry in delivered.entries {
+                    put(&mut node.log, entry);
+                }
             }
         }
         "append" | "truncate" => {
-            let Some(last) = number("last") else { return };
+            let Some(last) = event.fields.number("last") else {
+                return;
+            };
             let entries = cause.and_then(Delivered::read).map(|delivered| delivered.entries);
             let entries = entries.unwrap_or_default();
-            entries.iter().for_each(|entry| put(&mut node.log, *entry));
-            if let Some(term) = number("term") {
-                // What a node appends without having been sent it, it appends as the leader of one term.
-                if entries.is_empty() && number("was") == Some(node.log.last()) {
+            for entry in &entries {
+                put(&mut node.log, *entry);
+            }
+            if let Some(term) = event.fields.number("term") {
+                // Entries that no message delivered were appended by this node as the leader, so all have one term.
+                if entries.is_empty() && event.fields.number("was") == Some(node.log.last()) {
                     let was = node.log.last();
                     state::append(&mut node.log, was, vec![(term, last)]);
                 }
@@ -173,22 +185,25 @@ fn take(node: &mut Node, event: &Event, cause: Option<&Event>) {
 
 /// Restarts a node with what it last reported, corrected by what it reports next. `events` starts with the restart.
 fn restart(node: &mut Node, life: &Life, events: &[Event]) {
-    let own = events.iter().filter(|event| event.node == events[0].node);
-    let until_crash = || own.clone().take_while(|event| event.kind != "crash");
-    // The first change of a number says what it was before, unless a snapshot was installed first.
-    let recovered = |kinds: &[&str]| {
-        let first = until_crash().find(|event| event.kind == "install" || kinds.contains(&&*event.kind))?;
-        first.fields.number("was")
-    };
-    let snapshot = recovered(&["commit"]).unwrap_or(node.state.snapshot);
-    (node.state.snapshot, node.state.commit, node.state.applied) = (snapshot, snapshot, snapshot);
-    if let Some(last) = recovered(&["append", "truncate"]) {
+    // A node starts with its commit index at its snapshot.
+    let snapshot = find_recovered(events, &["commit"]).unwrap_or(node.state.snapshot);
+    node.state.reset_to_snapshot(snapshot);
+    if let Some(last) = find_recovered(events, &["append", "truncate"]) {
         // The log may be longer than before the crash, if its truncation was not durable.
         let mut logs = life.logs_until(Row::MAX).rev().map(|(_, log)| log);
         let fitting = logs.find(|log| (log.start.index..=log.last()).contains(&last));
         node.log = fitting.unwrap_or_else(|| end_at(LogMark { index: last, term: 0 }));
         state::truncate(&mut node.log, last);
     }
+}
+
+/// Returns the index with which a node restarted in `events[0]`. The first event of the `kinds` that change that index
+/// says what it `was`, unless the node crashed again or installed a snapshot before.
+fn find_recovered(events: &[Event], kinds: &[&str]) -> Option<u64> {
+    let own = events.iter().filter(|event| event.node == events[0].node);
+    let mut until_crash = own.take_while(|event| event.kind != "crash");
+    let first = until_crash.find(|event| event.kind == "install" || kinds.contains(&&*event.kind))?;
+    first.fields.number("was")
 }
 
 /// Returns a log of which only the last entry is known.
@@ -205,6 +220,7 @@ fn put(log: &mut RetainedLog, entry: LogMark) {
         return;
     }
     if entry.index - 1 > log.last() {
+        // The trace has not told the entries in between, so only this one is known.
         *log = end_at(entry);
     } else {
         state::append(log, entry.index - 1, vec![(entry.term, entry.index)]);
@@ -218,19 +234,28 @@ struct Delivered {
     entries: Vec<LogMark>,
 }
 
+fn read_mark(value: &Value) -> Option<LogMark> {
+    Some(LogMark {
+        index: value["index"].as_u64()?,
+        term: value["term"].as_u64()?,
+    })
+}
+
 impl Delivered {
+    /// Reads the delivery of a message that appends entries. Returns `None` for any other event.
     fn read(event: &Event) -> Option<Self> {
-        let message = (event.kind == "deliver").then(|| event.fields.value("message"))??;
-        let mark = |value: &Value| {
-            Some(LogMark {
-                index: value["index"].as_u64()?,
-                term: value["term"].as_u64()?,
-            })
-        };
+        if event.kind != "deliver" {
+            return None;
+        }
+        let message = event.fields.value("message")?;
         Some(Self {
             term: message["term"].as_u64()?,
-            previous: mark(&message["body"]["prev"])?,
-            entries: message["body"]["entries"].as_array()?.iter().filter_map(mark).collect(),
+            previous: read_mark(&message["body"]["prev"])?,
+            entries: message["body"]["entries"]
+                .as_array()?
+                .iter()
+                .filter_map(read_mark)
+                .collect(),
         })
     }
 
@@ -238,7 +263,10 @@ impl Delivered {
     fn replaces(&self, node: &Node) -> bool {
         let LogMark { index, term } = self.previous;
         let follows = index == 0 || term_at(&node.log, index) == Some(term);
-        let conflicts = |entry: &LogMark| term_at(&node.log, entry.index).is_some_and(|own| own != entry.term);
-        self.term >= node.state.term && follows && self.entries.iter().any(conflicts)
+        let conflicts = self
+            .entries
+            .iter()
+            .any(|entry| term_at(&node.log, entry.index).is_some_and(|own| own != entry.term));
+        self.term >= node.state.term && follows && conflicts
     }
 }

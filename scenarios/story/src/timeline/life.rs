@@ -52,8 +52,14 @@ impl StateChange {
 
 /// Returns whether two logs differ at most in the end of their last term.
 fn is_alike(one: &RetainedLog, other: &RetainedLog) -> bool {
-    let [ones, others] = [one, other].map(|log| log.terms.split_last().map(|((term, _), before)| (term, before)));
-    one.start == other.start && ones == others
+    let has_same_terms = match (one.terms.split_last(), other.terms.split_last()) {
+        (Some(((term, _), earlier)), Some(((other_term, _), other_earlier))) => {
+            term == other_term && earlier == other_earlier
+        }
+        (None, None) => true,
+        _ => false,
+    };
+    one.start == other.start && has_same_terms
 }
 
 impl Life {
@@ -64,6 +70,7 @@ impl Life {
         note(&mut self.members, row, &node.members);
     }
 
+    /// Records a changed state. It shares the latest base if only its indices differ, and otherwise becomes a new base.
     fn note_state(&mut self, row: u32, state: &NodeState) {
         if self.states.last().map(|last| self.expand(last)).unwrap_or_default() == *state {
             return;
@@ -82,6 +89,7 @@ impl Life {
         self.states.push(change);
     }
 
+    /// Records a changed log. It shares the latest base if only its end has moved, and otherwise becomes a new base.
     fn note_log(&mut self, row: u32, log: &RetainedLog) {
         match self.logs.last().zip(self.log_bases.last()) {
             Some((change, base)) if is_alike(base, log) && change.last == log.last() => return,
@@ -140,6 +148,7 @@ impl Life {
         at(&self.members, row)
     }
 
+    /// Expands every change to a whole state or log, which takes much more memory.
     pub(super) fn write_out(self) -> NodeLife {
         NodeLife {
             states: self.states_until(Row::MAX).collect(),

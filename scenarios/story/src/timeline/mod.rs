@@ -153,8 +153,9 @@ impl Timeline<'_> {
 }
 
 impl Chronicle {
-    /// Like [`Timeline::passages`].
+    /// Returns the fate of every copy of every message, in send order. A duplicated message has several.
     pub(crate) fn passages(&self) -> Vec<Passage> {
+        // Each arrival or drop with the send that caused it, sorted by that send.
         let mut ends: Vec<(Row, Row)> = Vec::new();
         for (row, event) in self.events.iter().enumerate() {
             if matches!(&*event.kind, "deliver" | "request" | "response" | "drop") {
@@ -167,16 +168,23 @@ impl Chronicle {
             if event.kind != "send" {
                 continue;
             }
-            let whole = |ended: Option<Row>| Passage {
-                sent,
-                ended,
-                lost: ended.is_some_and(|row| self.events[row].kind == "drop"),
-            };
-            let own = &ends[ends.partition_point(|end| end.0 < sent)..ends.partition_point(|end| end.0 <= sent)];
-            if own.is_empty() {
-                passages.push(whole(None));
+            let first = ends.partition_point(|(cause, _)| *cause < sent);
+            let after_last = ends.partition_point(|(cause, _)| *cause <= sent);
+            if first == after_last {
+                // The message was still in flight when the trace ended.
+                passages.push(Passage {
+                    sent,
+                    ended: None,
+                    lost: false,
+                });
             }
-            passages.extend(own.iter().map(|(_, row)| whole(Some(*row))));
+            for &(_, row) in &ends[first..after_last] {
+                passages.push(Passage {
+                    sent,
+                    ended: Some(row),
+                    lost: self.events[row].kind == "drop",
+                });
+            }
         }
         passages
     }

@@ -12,6 +12,7 @@ use checker::sort;
 use serde_json::Value;
 use simulator::TraceEvent;
 use simulator::trace::events::{HistoryChecked, HistoryVerdict};
+use squall_base::text::plural;
 use std::collections::BTreeMap;
 
 /// The maximum displayed length of a value, in characters.
@@ -28,7 +29,7 @@ pub enum OperationStatus {
     Open,
 }
 
-/// An operation's role in a refusal.
+/// An operation's role in a *refusal*: the checker's account of why a history has no linearization.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum RefusalRole {
     /// The operation is not involved.
@@ -81,17 +82,13 @@ pub fn operations(timeline: &Timeline<'_>) -> Operations {
     list_operations(&timeline.chronicle)
 }
 
-/// Like [`operations`].
-pub(crate) fn list_operations(timeline: &Chronicle) -> Operations {
-    let mut list = paired(timeline);
-    sort::by_any_key(&mut list, |operation| {
-        (timeline.events[operation.call].t, operation.process, operation.call)
-    });
+/// Returns all operations, with what the run's check of its history said of them.
+pub(crate) fn list_operations(chronicle: &Chronicle) -> Operations {
     let mut found = Operations {
-        list,
+        list: pair_calls_with_returns(chronicle),
         ..Operations::default()
     };
-    place(timeline, &mut found);
+    add_verdict(chronicle, &mut found);
     found
 }
 
@@ -100,45 +97,48 @@ pub fn history(timeline: &Timeline<'_>) -> Option<History> {
     build_history(&timeline.chronicle)
 }
 
-/// Like [`history`].
-pub(crate) fn build_history(timeline: &Chronicle) -> Option<History> {
-    let mut list = paired(timeline);
-    sort::by_any_key(&mut list, |operation| {
-        (timeline.events[operation.call].t, operation.process, operation.call)
-    });
+/// Builds a history of the reads, writes, appends and compare-and-sets, or returns `None` if there are none.
+pub(crate) fn build_history(chronicle: &Chronicle) -> Option<History> {
     let mut history = History::new();
-    for operation in &list {
-        let event = &timeline.events[operation.call].restore();
-        let Some(key) = key(event).filter(|_| event.kind == "invoke") else {
+    for operation in pair_calls_with_returns(chronicle) {
+        let event = &chronicle.events[operation.call].restore();
+        let Some(key) = read_key(event).filter(|_| event.kind == "invoke") else {
             continue;
         };
-        let Some(op) = op(event, &key) else { continue };
-        let returned = operation.returned.map(|row| timeline.events[row].restore());
+        let Some(op) = read_op(event, &key) else { continue };
+        let returned = operation.returned.map(|row| chronicle.events[row].restore());
         let returned = returned.as_ref();
         // A client returns a refusal only if it takes it as final, and the operation is then no part of the history.
-        let is_refusal = |reply: &Value| reply == "refused" || reply.get("not-leader").is_some();
-        if returned.is_some_and(|event| event.fields.get("reply").is_some_and(is_refusal)) {
+        let reply = returned.and_then(|event| event.fields.get("reply"));
+        if reply.is_some_and(|reply| reply == "refused" || reply.get("not-leader").is_some()) {
             continue;
         }
         let id = history.invoke(operation.process, event.t, op);
-        let reply = returned.and_then(|event| Some((event.t, output(event.fields.get("reply")?)?)));
-        if let Some((time, output)) = reply.filter(|(_, output)| fits(&op, output)) {
-            history.complete(id, time, output);
+        // Without a fitting reply the operation stays open: it may or may not have taken effect.
+        if let Some(returned) = returned
+            && let Some(output) = reply.and_then(read_output)
+            && fits(&op, &output)
+        {
+            history.complete(id, returned.t, output);
         }
     }
     (!history.is_empty()).then_some(history)
 }
 
-fn paired(timeline: &Chronicle) -> Vec<TracedOperation> {
+/// Returns the operations of clients (`invoke`, `return`) and of the operator (`order`, `ordered`), in the order in
+/// which the run's history has them.
+fn pair_calls_with_returns(chronicle: &Chronicle) -> Vec<TracedOperation> {
     let mut list: Vec<TracedOperation> = Vec::new();
+    // For each client's lane, the index of its operation in flight.
     let mut open: BTreeMap<usize, usize> = BTreeMap::new();
-    for (row, event) in timeline.events.iter().enumerate() {
-        let Some(lane) = timeline.lane_of(event) else { continue };
+    for (row, event) in chronicle.events.iter().enumerate() {
+        let Some(lane) = chronicle.lane_of(event) else { continue };
         match &*event.kind {
             "invoke" | "order" => {
+                // A client has one operation at a time, so a new call means that it has given up on the last.
                 if let Some(given_up) = open.insert(lane, list.len()) {
-                    let given_up: &mut TracedOperation = &mut list[given_up];
-                    (given_up.returned, given_up.outcome) = (Some(row), OperationStatus::Unknown);
+                    list[given_up].returned = Some(row);
+                    list[given_up].outcome = OperationStatus::Unknown;
                 }
                 let process = event
                     .fields
@@ -172,12 +172,17 @@ fn paired(timeline: &Chronicle) -> Vec<TracedOperation> {
             _ => {}
         }
     }
+    sort::by_any_key(&mut list, |operation| {
+        (chronicle.events[operation.call].t, operation.process, operation.call)
+    });
     list
 }
 
 /// Abbreviates a value by removing padding and excess characters, and appends its original length.
-fn shown(value: &Value) -> String {
+/// Workloads pad a value to its size by repeating one character, so 200 characters may become `"c1-7…" (200)`.
+fn abbreviate(value: &Value) -> String {
     if let Some(text) = value.as_str().filter(|text| is_abbreviated(text)) {
+        // The trace's reader has shortened it already, and only the quotes are missing.
         let (head, length) = text.rsplit_once("… (").unwrap_or((text, ""));
         return format!("{:?} ({length}", format!("{head}…"));
     }
@@ -194,6 +199,7 @@ fn shown(value: &Value) -> String {
         Some(text) => (text.chars().count(), "\""),
         None => (text.chars().count(), ""),
     };
+    // Fewer than eight repetitions may well be part of the value, as in 1000.
     if bare.len() + 8 > inner.len() && length <= SHOWN {
         return text;
     }
@@ -210,12 +216,12 @@ fn is_abbreviated(text: &str) -> bool {
 /// Describes an operation by its name, key and remaining fields.
 pub(crate) fn asked(operation: &Value) -> String {
     let Some(fields) = operation.as_object() else {
-        return shown(operation);
+        return abbreviate(operation);
     };
     let name = fields.get("op").and_then(Value::as_str).unwrap_or("?");
     let key = fields.get("key").map_or_else(String::new, |key| match key.as_u64() {
         Some(key) => format!(" k{key}"),
-        None => format!(" {}", shown(key)),
+        None => format!(" {}", abbreviate(key)),
     });
     if let Some(words) = describe_order(name, operation).or_else(|| describe_call(&key, operation)) {
         return words;
@@ -225,9 +231,9 @@ pub(crate) fn asked(operation: &Value) -> String {
         .filter(|(field, _)| !["op", "key"].contains(&field.as_str()));
     let others: Vec<String> = others
         .map(|(field, value)| match field.as_str() {
-            "value" | "from" => shown(value),
-            "to" if name == "cas" => format!("→ {}", shown(value)),
-            _ => format!("{field} {}", shown(value)),
+            "value" | "from" => abbreviate(value),
+            "to" if name == "cas" => format!("→ {}", abbreviate(value)),
+            _ => format!("{field} {}", abbreviate(value)),
         })
         .collect();
     let gap = if others.is_empty() { "" } else { " " };
@@ -236,27 +242,31 @@ pub(crate) fn asked(operation: &Value) -> String {
 
 /// Describes an operator's command, or returns `None` for any other operation.
 fn describe_order(name: &str, order: &Value) -> Option<String> {
-    let node = |field: &str| Some(format!("n{}", order[field].as_u64()?));
-    let nodes = |field: &str| {
-        let nodes = order[field].as_array()?.iter().filter_map(Value::as_u64);
-        Some(nodes.map(|node| format!("n{node}")).collect::<Vec<_>>())
-    };
-    let group = |nodes: Vec<String>, noun: &str| match &nodes[..] {
-        [] => format!("no {noun}s"),
-        [only] => format!("the {noun} {only}"),
-        several => format!("the {noun}s {}", squall_base::ranges::ranged(several).join(" ")),
-    };
     Some(match name {
         "change" => format!(
             "change to {} and {}",
-            group(nodes("voters")?, "voter"),
-            group(nodes("learners")?, "learner")
+            describe_members(&order["voters"], "voter")?,
+            describe_members(&order["learners"], "learner")?
         ),
-        "join" if order["learner"] == true => format!("add {} as a learner", node("node")?),
-        "join" => format!("add {} as a voter", node("node")?),
-        "leave" => format!("remove {}", node("node")?),
-        "transfer" => format!("transfer the leadership to {}", node("to")?),
+        "join" if order["learner"] == true => format!("add {} as a learner", name_node(&order["node"])?),
+        "join" => format!("add {} as a voter", name_node(&order["node"])?),
+        "leave" => format!("remove {}", name_node(&order["node"])?),
+        "transfer" => format!("transfer the leadership to {}", name_node(&order["to"])?),
         _ => return None,
+    })
+}
+
+fn name_node(number: &Value) -> Option<String> {
+    Some(format!("n{}", number.as_u64()?))
+}
+
+/// Describes an array of node numbers, as in `the voters n0 n2` or `no learners`.
+fn describe_members(numbers: &Value, noun: &str) -> Option<String> {
+    let nodes: Vec<String> = numbers.as_array()?.iter().filter_map(name_node).collect();
+    Some(match &nodes[..] {
+        [] => format!("no {noun}s"),
+        [only] => format!("the {noun} {only}"),
+        several => format!("the {noun}s {}", squall_base::ranges::ranged(several).join(" ")),
     })
 }
 
@@ -264,44 +274,44 @@ fn describe_order(name: &str, order: &Value) -> Option<String> {
 fn describe_call(key: &str, operation: &Value) -> Option<String> {
     let (object, call) = operation["call"].as_object()?.iter().next()?;
     let call = match call.as_object().and_then(|call| call.iter().next()) {
-        Some((name, arguments)) => format!("{name} {}", shown(arguments)),
+        Some((name, arguments)) => format!("{name} {}", abbreviate(arguments)),
         None => call.as_str()?.to_owned(),
     };
     Some(format!("{call} on {object}{key}"))
 }
 
+/// Describes a reply in a few words: the value read, whether a compare-and-set swapped, or an object's response.
 pub(crate) fn answered(reply: &Value) -> String {
-    match output(reply) {
-        Some(Output::Value(history::Value::Text(text))) => shown(&Value::from(text)),
+    match read_output(reply) {
+        Some(Output::Value(history::Value::Text(text))) => abbreviate(&Value::from(text)),
         Some(Output::Done(swapped)) => if swapped { "swapped" } else { "not swapped" }.to_owned(),
         _ => match reply.get("answer").and_then(|answer| answer.get("answer")) {
-            Some(answer) => object_answer(answer),
-            None => reply.as_str().map_or_else(|| shown(reply), str::to_owned),
+            Some(answer) => describe_object_answer(answer),
+            None => reply.as_str().map_or_else(|| abbreviate(reply), str::to_owned),
         },
     }
 }
 
-/// Describes an object's response.
-fn object_answer(answer: &Value) -> String {
+/// Returns the value inside a serialized enum such as `{"number": 1}`, or else the item itself.
+fn strip_tag(item: &Value) -> &Value {
+    item.as_object()
+        .and_then(|tagged| tagged.values().next())
+        .unwrap_or(item)
+}
+
+/// Describes the response of an object such as a queue, without the tags of its enums: `{"value": {"number": 1}}` is 1.
+fn describe_object_answer(answer: &Value) -> String {
     match answer.as_object().and_then(|fields| fields.iter().next()) {
         // A list of data is tagged item by item.
-        Some((_, Value::Array(items))) => {
-            let untag = |item: &Value| {
-                item.as_object()
-                    .and_then(|tagged| tagged.values().next())
-                    .unwrap_or(item)
-                    .clone()
-            };
-            shown(&items.iter().map(untag).collect())
-        }
-        Some((_, inner @ (Value::Object(_) | Value::String(_)))) => object_answer(inner),
-        Some((_, inner)) => shown(inner),
-        None => answer.as_str().map_or_else(|| shown(answer), str::to_owned),
+        Some((_, Value::Array(items))) => abbreviate(&items.iter().map(strip_tag).cloned().collect()),
+        Some((_, inner @ (Value::Object(_) | Value::String(_)))) => describe_object_answer(inner),
+        Some((_, inner)) => abbreviate(inner),
+        None => answer.as_str().map_or_else(|| abbreviate(answer), str::to_owned),
     }
 }
 
 /// Converts a reply to the checker's form. Returns `None` for an unknown outcome.
-fn output(reply: &Value) -> Option<Output<history::Value<'_>>> {
+fn read_output(reply: &Value) -> Option<Output<history::Value<'_>>> {
     match reply {
         Value::String(done) if done == "done" => Some(Output::Ok),
         Value::Object(fields) => {
@@ -317,19 +327,19 @@ fn output(reply: &Value) -> Option<Output<history::Value<'_>>> {
 }
 
 /// Converts an invocation to the checker's form.
-fn op<'a>(event: &'a TraceEvent, key: &'a str) -> Option<Op<history::Value<'a>>> {
-    let fields = event.fields.get("operation")?.as_object()?;
-    let text = |name: &str| fields.get(name).and_then(Value::as_str);
-    Some(match fields.get("op")?.as_str()? {
+fn read_op<'a>(event: &'a TraceEvent, key: &'a str) -> Option<Op<history::Value<'a>>> {
+    let operation = event.fields.get("operation")?;
+    Some(match operation["op"].as_str()? {
         "read" => Op::read(key),
-        "write" => Op::write(key, text("value")?),
-        "cas" => Op::cas(key, text("from")?, text("to")?),
-        "append" => Op::append(key, text("value")?),
+        "write" => Op::write(key, operation["value"].as_str()?),
+        "cas" => Op::cas(key, operation["from"].as_str()?, operation["to"].as_str()?),
+        "append" => Op::append(key, operation["value"].as_str()?),
         _ => return None,
     })
 }
 
-fn key(event: &TraceEvent) -> Option<String> {
+/// Returns the name of the key that an invocation is for, such as `k3`.
+fn read_key(event: &TraceEvent) -> Option<String> {
     event
         .fields
         .get("operation")?
@@ -349,39 +359,41 @@ fn fits(op: &Op<history::Value<'_>>, output: &Output<history::Value<'_>>) -> boo
 }
 
 /// Annotates the operations with the run's verdict.
-fn place(timeline: &Chronicle, found: &mut Operations) {
-    let Some(judged) = timeline.events.iter().rev().find_map(Event::read::<HistoryChecked>) else {
+fn add_verdict(chronicle: &Chronicle, found: &mut Operations) {
+    let Some(judged) = chronicle.events.iter().rev().find_map(Event::read::<HistoryChecked>) else {
         return;
     };
+    // The verdict names each operation by the sequence number of its call.
     let calls = found.list.iter().enumerate();
     let places: BTreeMap<u64, usize> = calls
-        .map(|(index, operation)| (timeline.events[operation.call].seq, index))
+        .map(|(index, operation)| (chronicle.events[operation.call].seq, index))
         .collect();
-    let place = |call: &u64| places.get(call).copied();
     for order in &judged.orders {
-        number(timeline, &mut found.list, order.iter().filter_map(place));
+        let indices = order.iter().filter_map(|call| places.get(call).copied());
+        add_points(chronicle, &mut found.list, indices);
     }
+    // An operation may be in several of these lists, and the most important comes last.
     let parts = [
         (RefusalRole::Context, &judged.context[..]),
         (RefusalRole::Core, &judged.core[..]),
         (RefusalRole::Stuck, judged.stuck.as_slice()),
     ];
     for (part, calls) in parts {
-        calls
-            .iter()
-            .filter_map(place)
-            .for_each(|index| found.list[index].part = part);
+        for &index in calls.iter().filter_map(|call| places.get(call)) {
+            found.list[index].part = part;
+        }
     }
     let verdict = match judged.verdict {
         HistoryVerdict::Linearizable => "linearizable",
         HistoryVerdict::NotLinearizable => "not linearizable",
         HistoryVerdict::Undecided => "not decided within the budget",
     };
-    let many = |count: u64, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
     found.verdict = format!(
-        "{} on {}, by the model {}: {verdict}",
-        many(judged.operations, "operation"),
-        many(judged.objects, "object"),
+        "{} operation{} on {} object{}, by the model {}: {verdict}",
+        judged.operations,
+        plural(judged.operations),
+        judged.objects,
+        plural(judged.objects),
         judged.model
     );
     if judged.verdict == HistoryVerdict::NotLinearizable {
@@ -390,10 +402,10 @@ fn place(timeline: &Chronicle, found: &mut Operations) {
 }
 
 /// Numbers the operations of a linearization and gives each the earliest possible time.
-fn number(timeline: &Chronicle, list: &mut [TracedOperation], order: impl Iterator<Item = usize>) {
+fn add_points(chronicle: &Chronicle, list: &mut [TracedOperation], order: impl Iterator<Item = usize>) {
     let mut latest = 0;
     for (number, index) in (1..).zip(order) {
-        latest = latest.max(timeline.events[list[index].call].t);
+        latest = latest.max(chronicle.events[list[index].call].t);
         list[index].point = Some((number, latest));
     }
 }

@@ -17,6 +17,7 @@ impl Chronicle {
     /// Like [`Timeline::state_at`].
     pub(crate) fn state_at(&self, lane: usize, row: Row) -> Option<Value> {
         let node = self.lanes.get(lane)?.node()?.0;
+        // Most updates hold only changes. Go back to one that has the whole state, or to a gap, and replay from there.
         let mut updates = Vec::new();
         for event in self.events.get(..=row)?.iter().rev() {
             if event.node != Some(node) {

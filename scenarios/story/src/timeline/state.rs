@@ -119,6 +119,13 @@ pub struct NodeState {
 }
 
 impl NodeState {
+    /// Sets the indices to those of a node that has just loaded the snapshot that ends at `index`.
+    pub(super) fn reset_to_snapshot(&mut self, index: u64) {
+        self.snapshot = index;
+        self.commit = index;
+        self.applied = index;
+    }
+
     /// Returns the name of the node's status, preferring the system's own role name.
     pub fn name(&self) -> &str {
         self.own.as_ref().map_or(self.stand.name(), |own| own.word.as_str())
@@ -141,10 +148,10 @@ impl NodeState {
     }
 
     /// Describes the status and, where applicable, the epoch: `leader of term 3`, `primary, epoch 3`, `up`.
-    pub fn in_words(&self, tells: ReportedState) -> String {
+    pub fn in_words(&self, reported: ReportedState) -> String {
         match self.own {
-            Some(own) if tells.epochs => format!("{}, epoch {}", self.name(), own.epoch),
-            None if tells.roles => format!("{} of term {}", self.name(), self.term),
+            Some(own) if reported.epochs => format!("{}, epoch {}", self.name(), own.epoch),
+            None if reported.roles => format!("{} of term {}", self.name(), self.term),
             _ => self.name().to_owned(),
         }
     }
@@ -172,25 +179,32 @@ impl ReportedState {
     }
 
     /// Like [`of`](Self::of).
-    pub(crate) fn detect(timeline: &Chronicle) -> Self {
-        timeline.events.iter().fold(Self::default(), |mut tells, event| {
+    pub(crate) fn detect(chronicle: &Chronicle) -> Self {
+        let mut reported = Self::default();
+        for event in &chronicle.events {
             match &*event.kind {
                 // Such a trace has no `recovered`, and its nodes report their logs even if none has an entry yet.
-                "role" if timeline.header.is_first_schema() => (tells.roles, tells.log) = (true, true),
-                "role" | "vote" => tells.roles = true,
-                "recovered" => (tells.roles, tells.log) = (true, true),
-                "append" | "truncate" | "compact" | "snapshot" | "install" | "commit" | "apply" => tells.log = true,
+                "role" if chronicle.header.is_first_schema() => {
+                    reported.roles = true;
+                    reported.log = true;
+                }
+                "role" | "vote" => reported.roles = true,
+                "recovered" => {
+                    reported.roles = true;
+                    reported.log = true;
+                }
+                "append" | "truncate" | "compact" | "snapshot" | "install" | "commit" | "apply" => reported.log = true,
                 "stand" => {
-                    if let Some(stood) = event.read::<StatusChanged>() {
-                        tells.words |= stood.word.is_some();
-                        tells.epochs |= stood.epoch > 0;
-                        tells.primaries |= stood.primary;
+                    if let Some(status) = event.read::<StatusChanged>() {
+                        reported.words |= status.word.is_some();
+                        reported.epochs |= status.epoch > 0;
+                        reported.primaries |= status.primary;
                     }
                 }
                 _ => {}
             }
-            tells
-        })
+        }
+        reported
     }
 
     /// Returns the union of both sets.
@@ -269,16 +283,22 @@ impl Node {
                     ..Self::default()
                 };
             }
-            "crash" | "exit" => (now.stand, now.own, now.paused) = (DisplayStatus::Crashed, None, false),
+            "crash" | "exit" => {
+                now.stand = DisplayStatus::Crashed;
+                now.own = None;
+                now.paused = false;
+            }
             "pause" => now.paused = true,
             "resume" => now.paused = false,
-            _ => self.told(event),
+            _ => self.apply_report(event),
         }
         self.state.last = self.log.last();
     }
 
-    fn told(&mut self, event: &TraceEvent) {
-        let (now, log) = (&mut self.state, &mut self.log);
+    /// Applies an event in which the node reports a change of its own. Any other event is ignored.
+    fn apply_report(&mut self, event: &TraceEvent) {
+        let now = &mut self.state;
+        let log = &mut self.log;
         if let Some(recovered) = Recovered::read(event) {
             *now = NodeState {
                 // A node always restarts as a follower.
@@ -290,17 +310,20 @@ impl Node {
                 snapshot: recovered.snapshot.index,
                 ..*now
             };
-            *log = bounded(recovered.log);
+            *log = sanitize(recovered.log);
         } else if let Some(RoleChanged { role, term }) = RoleChanged::read(event) {
-            now.vote = now.vote.filter(|_| term == now.term);
-            (now.stand, now.term) = (DisplayStatus::Role(role), term);
+            // A vote holds for one term.
+            if term != now.term {
+                now.vote = None;
+            }
+            now.stand = DisplayStatus::Role(role);
+            now.term = term;
         } else if let Some(StatusChanged { word, epoch, primary }) = StatusChanged::read(event) {
-            let own = |word: String| CustomRole {
+            now.own = word.map(|word| CustomRole {
                 word: RoleName::new(&word),
                 epoch,
                 primary,
-            };
-            now.own = word.map(own);
+            });
         } else if let Some(Vote { candidate, .. }) = Vote::read(event) {
             now.vote = candidate;
         } else if let Some(Append { was, terms, .. }) = Append::read(event) {
@@ -312,9 +335,8 @@ impl Node {
         } else if let Some(Snapshot { index, .. }) = Snapshot::read(event) {
             now.snapshot = index;
         } else if let Some(installed) = Install::read(event) {
-            let index = installed.index;
-            (now.snapshot, now.commit, now.applied) = (index, index, index);
-            *log = bounded(installed.log);
+            now.reset_to_snapshot(installed.index);
+            *log = sanitize(installed.log);
         } else if let Some(Commit { index, .. }) = Commit::read(event) {
             now.commit = index;
         } else if let Some(Apply { index, .. }) = Apply::read(event) {
@@ -362,6 +384,7 @@ impl NodeLife {
     }
 }
 
+/// Adds `now` to a list of changes, unless it equals the last. An empty list stands for the default value.
 pub(super) fn note<T: Clone + PartialEq + Default>(noted: &mut Vec<(Row, T)>, row: Row, now: &T) {
     match noted.last() {
         Some((_, last)) if last == now => {}
@@ -370,6 +393,7 @@ pub(super) fn note<T: Clone + PartialEq + Default>(noted: &mut Vec<(Row, T)>, ro
     }
 }
 
+/// Returns the value that a list of changes gives for the moment just after `row`.
 pub(super) fn at<T>(noted: &[(Row, T)], row: Row) -> Option<&T> {
     let after = noted.partition_point(|(from, _)| *from <= row);
     after.checked_sub(1).map(|at| &noted[at].1)
@@ -377,17 +401,23 @@ pub(super) fn at<T>(noted: &[(Row, T)], row: Row) -> Option<&T> {
 
 /// Returns the term of the entry at `index`, if it is in the log or immediately precedes it.
 pub fn term_at(log: &RetainedLog, index: u64) -> Option<u64> {
-    if index == log.start.index {
-        return Some(log.start.term).filter(|_| index > 0);
+    // Entries count from 1, and those before the start have been compacted away.
+    if index == 0 || index < log.start.index {
+        return None;
     }
-    let spans = log.terms.iter().find(|(_, last)| index <= *last);
-    spans.map(|(term, _)| *term).filter(|_| index > log.start.index)
+    if index == log.start.index {
+        return Some(log.start.term);
+    }
+    let (term, _) = log.terms.iter().find(|(_, last)| index <= *last)?;
+    Some(*term)
 }
 
-/// Appends entries with these terms after index `was`.
+/// Appends entries after index `was`. Each span is a term with the index of its last entry, so after index 4,
+/// `[(2, 5), (3, 7)]` adds entry 5 of term 2, and entries 6 and 7 of term 3.
 pub(super) fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
     truncate(log, was);
     for (term, last) in terms {
+        // A trace may be damaged, and the spans must stay sorted.
         if last <= log.last() {
             continue;
         }
@@ -396,7 +426,7 @@ pub(super) fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
             _ => log.terms.push((term, last)),
         }
     }
-    bound(log);
+    limit_terms(log);
 }
 
 /// Keeps the entries up to `last`.
@@ -404,6 +434,7 @@ pub(super) fn truncate(log: &mut RetainedLog, last: u64) {
     if last >= log.last() {
         return;
     }
+    // The span that contains `last` stays, and now ends there.
     let keep = log.terms.partition_point(|(_, end)| *end < last);
     log.terms.truncate(keep + 1);
     if let Some((_, end)) = log.terms.last_mut() {
@@ -421,7 +452,7 @@ fn compact(log: &mut RetainedLog, start: LogMark) {
 }
 
 /// Drops the oldest terms beyond `TERMS_MAX`. No real run has that many.
-fn bound(log: &mut RetainedLog) {
+fn limit_terms(log: &mut RetainedLog) {
     while log.terms.len() > TERMS_MAX {
         let (term, index) = log.terms[0];
         compact(log, LogMark { index, term });
@@ -429,12 +460,12 @@ fn bound(log: &mut RetainedLog) {
 }
 
 /// Sanitizes a reported log, keeping only spans whose indices increase.
-fn bounded(told: RetainedLog) -> RetainedLog {
+fn sanitize(reported: RetainedLog) -> RetainedLog {
     let mut log = RetainedLog {
-        start: told.start,
+        start: reported.start,
         terms: TermSpans::new(),
     };
-    append(&mut log, told.start.index, told.terms);
+    append(&mut log, reported.start.index, reported.terms);
     log
 }
 
@@ -447,19 +478,19 @@ pub fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
 }
 
 /// Like [`lives`].
-pub(crate) fn list_lives(timeline: &Chronicle) -> Vec<Life> {
-    if timeline.header.is_first_schema() {
-        return first_schema::lives(timeline);
+pub(crate) fn list_lives(chronicle: &Chronicle) -> Vec<Life> {
+    if chronicle.header.is_first_schema() {
+        return first_schema::lives(chronicle);
     }
-    let mut lives = vec![Life::default(); timeline.nodes()];
+    let mut lives = vec![Life::default(); chronicle.nodes()];
     let mut nodes = vec![Node::default(); lives.len()];
-    for (row, event) in timeline
+    for (row, event) in chronicle
         .events
         .iter()
         .enumerate()
         .filter(|(_, event)| !is_traffic(event))
     {
-        let Some(lane) = timeline.lane_of(event).filter(|lane| *lane < lives.len()) else {
+        let Some(lane) = chronicle.lane_of(event).filter(|lane| *lane < lives.len()) else {
             continue;
         };
         nodes[lane].take(&event.restore());
@@ -520,15 +551,15 @@ mod tests {
         ];
         let trace = crate::timeline::tests::written(&lines, "pass");
         let timeline = Timeline::new(&trace);
-        let tells = ReportedState::of(&timeline);
+        let reported = ReportedState::of(&timeline);
         assert!(
-            !tells.roles && !tells.log && tells.words && tells.epochs && tells.primaries,
-            "{tells:?}"
+            !reported.roles && !reported.log && reported.words && reported.epochs && reported.primaries,
+            "{reported:?}"
         );
         let life = &lives(&timeline)[0];
         let said = |row: Row| {
             let state = life.state_at(row);
-            (state.in_words(tells), state.leads(), state.epoch())
+            (state.in_words(reported), state.leads(), state.epoch())
         };
         let words = |text: &str, leads, epoch| (text.to_owned(), leads, epoch);
         assert_eq!(said(0), words("up", false, 0));
