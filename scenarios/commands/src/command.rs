@@ -1,7 +1,7 @@
 //! Custom commands that a program adds to the engine's. They are registered by its `main`, appear in `--help`, and
 //! share the global options, formats, signal handling and exit codes.
 
-pub use crate::shared::parse::{parse_size, parse_time};
+pub use crate::parse::{parse_size, parse_time};
 pub use squall_base::text::style::{BAD, GOOD};
 pub use squall_base::text::{grouped, span};
 

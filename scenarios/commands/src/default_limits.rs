@@ -35,7 +35,7 @@ fn lift(option: Arg) -> Arg {
 mod tests {
     use super::*;
     use crate::Cli;
-    use crate::shared::parse::parse_time;
+    use crate::parse::parse_time;
     use clap::CommandFactory;
     use std::collections::BTreeSet;
 

@@ -1,9 +1,9 @@
 //! `squall explain`: describes a failure in prose.
 
 use crate::error::{CliError, Done};
+use crate::parse;
 use crate::shared::args::{self, processors};
 use crate::shared::chronicle::read_chronicle;
-use crate::shared::parse;
 use crate::terminal::options::Global;
 use crate::terminal::output::{self, layout};
 use crate::terminal::progress;

@@ -1,9 +1,9 @@
 //! `squall explore`: searches for deep bugs by branching from rare moments.
 
 use crate::error::{CliError, Done};
+use crate::parse;
 use crate::shared::args::{Changes, parse_strategy, processors};
 use crate::shared::cut_run::to_failure;
-use crate::shared::parse;
 use crate::terminal::options::{Global, ProgressMode};
 use crate::terminal::signals::{self, interruption};
 use crate::terminal::{output, progress};

@@ -24,6 +24,7 @@ mod list;
 mod manual;
 mod merge;
 mod new;
+mod parse;
 mod replay;
 mod run;
 mod schema;

@@ -11,8 +11,9 @@ use crate::terminal::options::{Global, OutputFormat};
 use crate::terminal::output;
 use crate::terminal::signals::interruption;
 use clap::Args;
+use squall_report::sweep;
 use squall_report::sweep::document::SweepResult;
-use squall_report::sweep::{self, SavedFailure, stored};
+use squall_report::sweep::stored::{self, SavedFailure};
 use squall_search::shard_folders::{self, MergedShards};
 use std::path::PathBuf;
 

@@ -1,9 +1,9 @@
 //! `squall shrink`: finds the smallest capsule with the same failure as a seed or a capsule.
 
 use crate::error::{CliError, Done};
+use crate::parse;
 use crate::shared::args::{Changes, processors};
 use crate::shared::cut_run::WatchedRun;
-use crate::shared::parse;
 use crate::shared::publish::Reports;
 use crate::terminal::options::Global;
 use crate::terminal::output;
@@ -17,8 +17,8 @@ use squall_engine::shrink::{Options, ShrinkError};
 use squall_engine::verdict::Failure;
 use squall_engine::watchdog::Cut;
 use squall_report::shrink::ShrinkResult;
+use squall_search::input::{Input, Kind};
 use squall_search::store::draft::Draft;
-use squall_search::store::input::{Input, Kind};
 use squall_search::store::rerun::capsule_of;
 use squall_search::store::{failures, files};
 use squall_search::subject::Subject;

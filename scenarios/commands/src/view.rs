@@ -1,8 +1,9 @@
 //! `squall view`: a trace as one HTML page.
 
 use crate::error::{CliError, Done};
+use crate::parse;
+use crate::shared::args;
 use crate::shared::chronicle::read_chronicle;
-use crate::shared::{args, parse};
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::Args;

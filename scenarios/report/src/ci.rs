@@ -7,7 +7,7 @@ use squall_base::text::style::strip_str;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::{expectation, scenario};
 use squall_search::store::failures::STORY;
-use squall_search::store::files;
+use squall_search::subject::read_scenario;
 use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -225,7 +225,7 @@ impl Case {
     /// Returns the line of the scenario file to annotate: the unmet expectation, or else the scenario's name.
     fn line(&self) -> Option<usize> {
         let path = self.file.as_deref().map(Path::new).filter(|path| path.is_file())?;
-        let text = files::read_scenario(path).ok()?;
+        let text = read_scenario(path).ok()?;
         let key = expectation::key_of(&self.failed.as_ref()?.failure);
         key.and_then(|key| scenario::line_of(&text, &key))
             .or_else(|| scenario::line_of(&text, "name"))

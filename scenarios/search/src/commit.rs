@@ -13,8 +13,8 @@ pub fn git(folder: &Path, arguments: &[&str]) -> Result<String, LoadError> {
     if output.status.success() {
         return Ok(text(&output.stdout));
     }
-    let said = text(&output.stderr);
-    Err(LoadError::Usage(format!("git {}: {said}", arguments.join(" "))))
+    let message = text(&output.stderr);
+    Err(LoadError::Usage(format!("git {}: {message}", arguments.join(" "))))
 }
 
 fn run(folder: &Path, arguments: &[&str]) -> Result<Output, LoadError> {
@@ -35,7 +35,7 @@ pub fn here() -> Option<String> {
     Some(if changed.is_empty() { commit } else { commit + "+" })
 }
 
-/// Abbreviates a commit hash.
+/// Abbreviates a commit hash, and keeps what follows it, such as the `+` of [`here`]. Other names stay as they are.
 pub fn short(commit: &str) -> String {
     const DIGITS: usize = 10;
     let is_hash = commit

@@ -50,6 +50,11 @@ pub struct Checkpoint {
 }
 
 impl Checkpoint {
+    fn untried(t: u64) -> Self {
+        Self { t, ..Self::default() }
+    }
+
+    /// Returns whether every future from here had the original failure.
     fn is_certain(&self) -> bool {
         self.futures > 0 && self.same == self.futures
     }
@@ -84,29 +89,31 @@ pub fn search_forks(
     fork_source: &ForkSource,
     signature: &str,
     failed_at: u64,
-    effort: ForkBudget,
+    budget: ForkBudget,
     interrupted: &AtomicBool,
     observer: &dyn ForkObserver,
 ) -> Forks {
     let search = ForkSearch {
         fork_source,
         parameters: fork_source.draw(),
-        judge: signature.starts_with(LINEARIZABLE),
+        checks_history: signature.starts_with(LINEARIZABLE),
         signature,
-        until: failed_at.saturating_add(effort.slack),
-        effort,
+        until: failed_at.saturating_add(budget.slack),
+        budget,
         watch: Stopwatch::start(),
         interrupted,
         observer,
     };
+    // The first pass is coarse: 0.5 ms before the failure, then 1 ms, 2 ms and so on, and the start of the run.
     let mut times: Vec<u64> = std::iter::successors(Some(NEAREST), |before| before.checked_mul(2))
         .map_while(|before| failed_at.checked_sub(before))
         .collect();
     times.push(0);
     times.reverse();
     let mut checkpoints = search.try_checkpoints(&times);
-    let (mut avoidable, mut inevitable) = find_turn(&checkpoints);
+    let (mut avoidable, mut inevitable) = find_turning_point(&checkpoints);
     if let (Some(low), Some(high)) = (avoidable, inevitable) {
+        // The second pass divides the interval in which the failure became certain.
         let step = (high - low) / (FINER + 1);
         let finer: Vec<u64> = (1..=FINER)
             .map(|at| low + at * step)
@@ -114,11 +121,11 @@ pub fn search_forks(
             .collect();
         checkpoints.extend(search.try_checkpoints(&finer));
         sort::by_any_key(&mut checkpoints, |checkpoint| checkpoint.t);
-        (avoidable, inevitable) = find_turn(&checkpoints);
+        (avoidable, inevitable) = find_turning_point(&checkpoints);
     }
     let incomplete = checkpoints
         .iter()
-        .any(|checkpoint| checkpoint.futures < u64::from(effort.futures));
+        .any(|checkpoint| checkpoint.futures < u64::from(budget.futures));
     Forks {
         until: search.until,
         checkpoints,
@@ -129,7 +136,7 @@ pub fn search_forks(
 }
 
 /// Returns the last checkpoint at which the failure was avoidable, and the one after it, if any.
-fn find_turn(checkpoints: &[Checkpoint]) -> (Option<u64>, Option<u64>) {
+fn find_turning_point(checkpoints: &[Checkpoint]) -> (Option<u64>, Option<u64>) {
     let tried: Vec<&Checkpoint> = checkpoints.iter().filter(|one| one.futures > 0).collect();
     let last = tried.iter().rposition(|checkpoint| !checkpoint.is_certain());
     let next = last.map_or(0, |last| last + 1);
@@ -170,6 +177,7 @@ impl ForkSource {
         }
     }
 
+    /// Returns the run's parameters, such as its numbers of nodes and clients.
     fn draw(&self) -> Parameters {
         match self {
             Self::Seed(subject, seed) => Parameters::new(&subject.scenario, *seed),
@@ -180,7 +188,8 @@ impl ForkSource {
         }
     }
 
-    /// Shows the calling thread's futures to the watchdog. No seed gives one of them.
+    /// Registers the calling thread with the watchdog until the result is dropped. It names no seed, because no seed
+    /// reproduces a future.
     fn begin_shift(&self) -> Shift {
         let scenario = match self {
             Self::Seed(subject, _) => &subject.scenario,
@@ -215,10 +224,11 @@ impl ForkSource {
 struct ForkSearch<'s> {
     fork_source: &'s ForkSource,
     parameters: Parameters,
-    judge: bool,
+    /// Whether each future's history is checked, which only a failure of linearizability needs.
+    checks_history: bool,
     signature: &'s str,
     until: u64,
-    effort: ForkBudget,
+    budget: ForkBudget,
     watch: Stopwatch,
     interrupted: &'s AtomicBool,
     observer: &'s dyn ForkObserver,
@@ -228,8 +238,8 @@ impl ForkSearch<'_> {
     /// Follows futures from each of these times, on all threads.
     #[expect(clippy::disallowed_methods, reason = "futures of one moment are independent")]
     fn try_checkpoints(&self, times: &[u64]) -> Vec<Checkpoint> {
-        self.observer.plan(times.len() as u64 * u64::from(self.effort.futures));
-        let jobs = self.effort.jobs.max(1);
+        self.observer.plan(times.len() as u64 * u64::from(self.budget.futures));
+        let jobs = self.budget.jobs.max(1);
         let parts: Vec<Vec<Checkpoint>> = std::thread::scope(|scope| {
             let threads: Vec<_> = (0..jobs)
                 .map(|job| scope.spawn(move || self.run_share(times, job, jobs)))
@@ -239,22 +249,15 @@ impl ForkSearch<'_> {
                 .map(|thread| thread.join().expect("a future's panic is its failure"))
                 .collect()
         });
-        let sum = |at: usize| {
-            let zero = Checkpoint {
-                t: times[at],
-                ..Checkpoint::default()
-            };
-            parts
-                .iter()
-                .filter_map(|part| part.get(at))
-                .fold(zero, |sum, one| Checkpoint {
-                    t: sum.t,
-                    futures: sum.futures + one.futures,
-                    same: sum.same + one.same,
-                    otherwise: sum.otherwise + one.otherwise,
-                })
-        };
-        (0..times.len()).map(sum).collect()
+        let mut totals: Vec<Checkpoint> = times.iter().copied().map(Checkpoint::untried).collect();
+        for part in parts {
+            for (total, counted) in totals.iter_mut().zip(part) {
+                total.futures += counted.futures;
+                total.same += counted.same;
+                total.otherwise += counted.otherwise;
+            }
+        }
+        totals
     }
 
     /// Runs one thread's share: every `jobs`th future, cycling through the checkpoints.
@@ -268,20 +271,15 @@ impl ForkSearch<'_> {
             if run.advance(Time(t)).is_err() {
                 break;
             }
-            forks.push((
-                run.copied(),
-                Checkpoint {
-                    t,
-                    ..Checkpoint::default()
-                },
-            ));
+            forks.push((run.copied(), Checkpoint::untried(t)));
         }
-        for number in (job..self.effort.futures as usize).step_by(jobs) {
+        // The checkpoints take turns, so that all have had about as many futures if the time runs out.
+        for number in (job..self.budget.futures as usize).step_by(jobs) {
             for (fork, checkpoint) in &mut forks {
-                if self.watch.elapsed() > self.effort.time || self.interrupted.load(Ordering::Relaxed) {
+                if self.watch.elapsed() > self.budget.time || self.interrupted.load(Ordering::Relaxed) {
                     return forks.into_iter().map(|(_, checkpoint)| checkpoint).collect();
                 }
-                let failure = fork.future(number as u64, Time(self.until), self.judge);
+                let failure = fork.future(number as u64, Time(self.until), self.checks_history);
                 let is_same = failure
                     .as_ref()
                     .is_some_and(|failure| failure.signature == self.signature);
@@ -312,7 +310,7 @@ mod tests {
                 .zip(shares)
                 .map(|(t, (futures, same))| checkpoint(t, *futures, *same))
                 .collect();
-            find_turn(&all)
+            find_turning_point(&all)
         };
         assert_eq!(of(&[(9, 1), (9, 9), (9, 8), (9, 9), (9, 9)]), (Some(2), Some(3)));
         assert_eq!(of(&[(9, 9), (9, 9)]), (None, Some(0)));

@@ -8,7 +8,7 @@
     reason = "the date never reaches a run"
 )]
 
-use chrono::{DateTime, Local, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, TimeZone, Utc};
+use chrono::{DateTime, Local, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, TimeZone, Utc};
 use simulator::Stream;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -36,12 +36,19 @@ pub fn until(time: NaiveTime) -> Duration {
     between(&Local::now(), time)
 }
 
+/// Returns the duration from `now` until the clock of its time zone next shows `time`.
 fn between<Zone: TimeZone>(now: &DateTime<Zone>, time: NaiveTime) -> Duration {
-    let local = |at: NaiveDateTime| at.and_local_timezone(now.timezone()).earliest();
-    // The change to summer time skips an hour.
-    let on = |day: NaiveDate| local(day.and_time(time)).or_else(|| local(day.and_time(time) + TimeDelta::hours(1)));
-    let next = now.date_naive().iter_days().filter_map(on).find(|at| at > now);
+    let days = now.date_naive().iter_days();
+    let next = days
+        .filter_map(|day| in_zone(day.and_time(time), &now.timezone()))
+        .find(|at| at > now);
     next.and_then(|at| (at - now).to_std().ok()).unwrap_or_default()
+}
+
+/// Returns the first instant at which the clocks of `zone` show `local`, or an hour more if summer time skips it.
+fn in_zone<Zone: TimeZone>(local: NaiveDateTime, zone: &Zone) -> Option<DateTime<Zone>> {
+    let exact = zone.from_local_datetime(&local).earliest();
+    exact.or_else(|| zone.from_local_datetime(&(local + TimeDelta::hours(1))).earliest())
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 //! | module | owns |
 //! |---|---|
 //! | `sweep` | parallel runs; `sweep/journal` records progress for resuming, `sweep/merge` combines journals from several machines, and `sweep/isolate` uses worker processes |
-//! | `stuck` | the report of a run that the engine's watchdog finds in one event for too long |
+//! | `stuck` | replaces a thread whose run the engine's watchdog finds in one event for too long |
 //! | `explore` | the search for deep bugs |
 //! | `bugs` | how quickly planted bugs are found, also without the properties or a part of the storm (`bugs/ablation`); gated bugs share their runs (`bugs/trial`) |
 //! | `campaign` | the state that is kept between nightly sweeps |
@@ -16,12 +16,13 @@
 //!
 //! | module | owns |
 //! |---|---|
+//! | `input`, `zstd` | opens every file that is read, unpacks it, and recognizes it by its content |
 //! | `subject` | scenarios by name or path |
 //! | `shard`, `shard_folders` | how seeds are split, and how the shards' folders are merged |
 //! | `night`, `commit` | a campaign's night, its retries and bisection; what Git says of the code under test |
 //! | `forks` | the search for the moment at which a failure became certain |
 //! | `workers` | child processes, for runs that may crash or hang |
-//! | `store` | traces, histories, corpora, journals, trials (saved as they finish) and ledgers; `store/input` opens them all, and tells them by their content |
+//! | `store` | traces, histories, corpora, journals, trials (saved as they finish) and ledgers |
 
 #![warn(unreachable_pub)]
 
@@ -39,6 +40,8 @@ pub mod error;
 #[cfg(feature = "cli")]
 pub mod forks;
 #[cfg(feature = "cli")]
+pub mod input;
+#[cfg(feature = "cli")]
 pub mod night;
 #[cfg(feature = "cli")]
 pub mod shard;
@@ -50,3 +53,5 @@ pub mod store;
 pub mod subject;
 #[cfg(feature = "cli")]
 pub mod workers;
+#[cfg(feature = "cli")]
+pub mod zstd;

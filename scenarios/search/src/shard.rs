@@ -38,10 +38,9 @@ impl Shard {
         if text == "auto" {
             return Self::scheduled(variable);
         }
-        let wrong = || "write K/N for the K-th of N shards, as in 2/8, or `auto`".to_owned();
-        let parts = text.split_once('/').ok_or_else(wrong)?;
-        let count = |text: &str| text.parse::<u64>().map_err(|_| wrong());
-        Self::new(count(parts.0)?, count(parts.1)?).ok_or_else(wrong)
+        let numbers = text.split_once('/');
+        let shard = numbers.and_then(|(number, of)| Self::new(number.parse().ok()?, of.parse().ok()?));
+        shard.ok_or_else(|| "write K/N for the K-th of N shards, as in 2/8, or `auto`".to_owned())
     }
 
     /// The shard `number`, counted from 1; `None` if there is no such shard.
@@ -86,12 +85,18 @@ impl Shard {
         if count < self.of {
             return Err(format!("{count} seeds cannot be split among {} shards", self.of));
         }
-        let at = |shard: u64| (u128::from(count) * u128::from(shard) / u128::from(self.of)) as u64;
-        let (from, to) = (at(self.number - 1), at(self.number));
+        let from = self.seeds_in_first(self.number - 1, count);
+        let to = self.seeds_in_first(self.number, count);
         Ok(Seeds::Range {
             first: first.wrapping_add(from),
             count: to - from,
         })
+    }
+
+    /// Returns how many of `count` seeds the first `shards` shards have together. Three shards divide 10 seeds at 3 and
+    /// 6.
+    fn seeds_in_first(self, shards: u64, count: u64) -> u64 {
+        (u128::from(count) * u128::from(shards) / u128::from(self.of)) as u64
     }
 }
 
@@ -156,9 +161,10 @@ pub fn count_shards(subjects: &[Subject], header: &Header, time: Duration) -> Re
     };
     let report = sweep(&plan, &AtomicBool::new(false), &mut Silent);
     let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
-    let took = report.cpu.unwrap_or(report.wall).as_millis();
-    let all = u128::from(header.seeds.count()) * scenarios.len() as u128 * took / u128::from(runs.max(1));
-    Ok(u64::try_from(all.div_ceil(time.as_millis().max(1))).unwrap_or(u64::MAX))
+    let sample_ms = report.cpu.unwrap_or(report.wall).as_millis();
+    let total_runs = u128::from(header.seeds.count()) * scenarios.len() as u128;
+    let total_ms = total_runs * sample_ms / u128::from(runs.max(1));
+    Ok(u64::try_from(total_ms.div_ceil(time.as_millis().max(1))).unwrap_or(u64::MAX))
 }
 
 #[cfg(test)]

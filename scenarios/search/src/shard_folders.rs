@@ -12,6 +12,7 @@ use squall_base::seed::format_seed;
 use squall_base::shell::quote;
 use squall_engine::checker::sort;
 use squall_engine::system::Info;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 /// One shard's output directory and journal.
@@ -54,11 +55,12 @@ impl ShardOutput {
         u128::from(self.first)
     }
 
+    /// Returns the seed after the shard's last, which may not fit into 64 bits.
     fn end(&self) -> u128 {
         u128::from(self.first) + u128::from(self.count)
     }
 
-    /// Returns the end of an advice that this binary cannot follow, because another ran the shard.
+    /// Returns a clause to append to a suggested command if another binary ran the shard, and otherwise nothing.
     fn name_other_binary(&self) -> String {
         let writer = self.kept.header.other_writer();
         writer.map_or_else(String::new, |writer| {
@@ -78,7 +80,8 @@ impl ShardOutput {
             ));
         }
         let header = &self.kept.header;
-        let (folder, made) = (self.folder.display(), self.kept.begun.runs());
+        let folder = self.folder.display();
+        let made = self.kept.begun.runs();
         if !self.kept.begun.is_over(header.max_fail) {
             return None;
         }
@@ -131,15 +134,20 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
         }
     }
     if shards.is_empty() {
-        let explain = |folder: &PathBuf| Some(format!("{}: {}", folder.display(), Journal::explain_absence(folder)?));
-        let why = folders.iter().find_map(explain);
+        let why = folders.iter().find_map(|folder| {
+            let reason = Journal::explain_absence(folder)?;
+            Some(format!("{}: {reason}", folder.display()))
+        });
         let why = why.unwrap_or_else(|| "no directory holds a sweep that has started".to_owned());
         return Err(LoadError::Nothing(why));
     }
     check_one_sweep(&shards)?;
     // If a job ran twice, keep the attempt that got furthest.
-    let farthest = |shard: &ShardOutput| std::cmp::Reverse((shard.kept.begun.runs(), shard.kept.took.is_some()));
-    sort::by_any_key(&mut shards, |shard| (shard.first, shard.count, farthest(shard)));
+    sort::by_any_key(&mut shards, |shard| {
+        let progress = (shard.kept.begun.runs(), shard.kept.took.is_some());
+        (shard.first, shard.count, std::cmp::Reverse(progress))
+    });
+    // An attempt that is dropped may have had a failure that depends on its machine, so collect all failures first.
     let found: Vec<Group> = shards
         .iter()
         .flat_map(|shard| shard.kept.begun.groups())
@@ -150,7 +158,9 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
     let mut missing = list_gaps(&shards, system)?;
     // Shards record the full seed range. Without it, an empty directory might stand for missing seeds.
     if shards.iter().any(|shard| shard.kept.header.whole.is_some()) {
-        empty.iter().for_each(|line| notices.notice(line));
+        for line in &empty {
+            notices.notice(line);
+        }
     } else {
         sort::ascending(&mut empty);
         missing.extend(empty);
@@ -211,7 +221,7 @@ fn check_one_sweep(shards: &[ShardOutput]) -> Result<(), LoadError> {
 /// Checks that sorted shards with the same seeds made the same checks, since only one of them counts.
 fn check_attempts(shards: &[ShardOutput]) -> Result<(), LoadError> {
     for (one, next) in shards.iter().zip(&shards[1..]) {
-        let is_same_job = (one.first, one.count) == (next.first, next.count);
+        let is_same_job = one.first == next.first && one.count == next.count;
         if is_same_job && one.kept.header.conformance_every != next.kept.header.conformance_every {
             return Err(LoadError::Usage(format!(
                 "{} ({}) and {} ({}) have the same seeds but another --conformance: leave out the one that checked \
@@ -232,28 +242,19 @@ fn check_attempts(shards: &[ShardOutput]) -> Result<(), LoadError> {
 /// Fails if the seeds of two shards overlap.
 fn list_gaps(shards: &[ShardOutput], system: &Info) -> Result<Vec<String>, LoadError> {
     let mut all = Vec::new();
-    let mut gap = |from: u128, to: u128| {
-        let first = u64::try_from(from).unwrap_or(u64::MAX);
-        let seeds = format!("{}+{}", format_seed(first), to - from);
-        let (line, with) = (shards[0].kept.header.line(system), shards[0].name_other_binary());
-        all.push(format!(
-            "no directory has the seeds {seeds}: `{line} --seeds {seeds} --out DIR` runs them{with}"
-        ));
-    };
+    let first = &shards[0];
+    let last = &shards[shards.len() - 1];
     // The whole sweep may start before the first shard and end after the last.
-    let wholes = || {
-        shards
-            .iter()
-            .filter_map(|shard| shard.kept.header.whole.as_ref())
-            .filter_map(ends)
-    };
-    let (first, last) = (&shards[0], &shards[shards.len() - 1]);
-    if let Some(begin) = wholes()
-        .map(|(begin, _)| begin)
-        .min()
-        .filter(|begin| *begin < first.begin())
-    {
-        gap(begin, first.begin());
+    let mut begin = first.begin();
+    let mut end = last.end();
+    for shard in shards {
+        if let Some(Seeds::Range { first, count }) = shard.kept.header.whole {
+            begin = begin.min(u128::from(first));
+            end = end.max(u128::from(first) + u128::from(count));
+        }
+    }
+    if begin < first.begin() {
+        all.push(describe_gap(begin..first.begin(), first, system));
     }
     for (one, next) in shards.iter().zip(&shards[1..]) {
         if next.begin() < one.end() {
@@ -266,20 +267,21 @@ fn list_gaps(shards: &[ShardOutput], system: &Info) -> Result<Vec<String>, LoadE
             )));
         }
         if one.end() < next.begin() {
-            gap(one.end(), next.begin());
+            all.push(describe_gap(one.end()..next.begin(), first, system));
         }
     }
-    if let Some(end) = wholes().map(|(_, end)| end).max().filter(|end| *end > last.end()) {
-        gap(last.end(), end);
+    if last.end() < end {
+        all.push(describe_gap(last.end()..end, first, system));
     }
     all.extend(shards.iter().filter_map(ShardOutput::missing));
     Ok(all)
 }
 
-/// Returns the start and exclusive end of a seed range.
-fn ends(seeds: &Seeds) -> Option<(u128, u128)> {
-    match *seeds {
-        Seeds::Range { first, count } => Some((u128::from(first), u128::from(first) + u128::from(count))),
-        Seeds::List(_) => None,
-    }
+/// Says that the seeds of `gap` are missing, and which command runs them with the arguments that `shard` had.
+fn describe_gap(gap: Range<u128>, shard: &ShardOutput, system: &Info) -> String {
+    let first = u64::try_from(gap.start).unwrap_or(u64::MAX);
+    let seeds = format!("{}+{}", format_seed(first), gap.end - gap.start);
+    let command = shard.kept.header.line(system);
+    let caveat = shard.name_other_binary();
+    format!("no directory has the seeds {seeds}: `{command} --seeds {seeds} --out DIR` runs them{caveat}")
 }

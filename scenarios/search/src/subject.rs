@@ -2,9 +2,10 @@
 //! formats their replay commands.
 
 use crate::error::LoadError;
-use crate::store::files;
+use crate::input::{Input, Kind};
 use crate::sweep::isolate::{Limits, PROCESS};
 use glob::Pattern;
+use squall_base::file_error::FileError;
 use squall_base::program;
 use squall_base::seed::format_seed;
 use squall_base::shell::quote;
@@ -28,15 +29,21 @@ pub const DEFAULT: &str = "storm";
 #[doc(hidden)]
 pub const GENERIC_ONLY: &str = "expect.generic-only";
 
+/// Reads the text of a scenario file.
+pub fn read_scenario(path: &Path) -> Result<String, FileError> {
+    let input = Input::open(path)?.require(&[Kind::Scenario])?;
+    input.read_without_marks("a scenario", scenario::MAX_TEXT)
+}
+
 /// Returns a warning if overriding a swarm has removed all of the scenario's expectations.
 fn expects_nothing(scenario: &Scenario, set: &[(String, String)]) -> Option<String> {
     let expect = &scenario.expect;
     let is_changed = set.iter().any(|(path, _)| path.starts_with("swarm."));
-    let is_said = set
+    let user_expects = set
         .iter()
         .any(|(path, _)| path.starts_with("expect") && !path.starts_with("expect.skip"));
     let is_empty = expect.reach.is_empty() && expect.fired.iter().flatten().next().is_none();
-    (scenario.swarm.is_some() && is_changed && is_empty && !is_said).then(|| {
+    (scenario.swarm.is_some() && is_changed && is_empty && !user_expects).then(|| {
         format!(
             "nothing that `{}` expects is checked: its rates assume its own [swarm]; specify what must occur \
              with --set 'expect.fired=[{{ name = \"crash\", rate = \"1/50\" }}]'",
@@ -88,8 +95,11 @@ impl Loader<'_> {
     /// # Errors
     /// Fails if one is invalid.
     pub fn list_builtin(self) -> Result<Vec<Subject>, LoadError> {
-        let load = |builtin: &Builtin| self.load_one(builtin.name, false);
-        self.system.scenarios.iter().map(load).collect()
+        self.system
+            .scenarios
+            .iter()
+            .map(|builtin| self.load_one(builtin.name, false))
+            .collect()
     }
 
     /// Loads those of the named scenarios that have all the `tags`. With a tag and no name, it chooses among all
@@ -98,23 +108,27 @@ impl Loader<'_> {
     /// # Errors
     /// Fails like [`load_all`](Self::load_all), or if no scenario has the tags.
     pub fn load_tagged(self, names: &[String], tags: &[String]) -> Result<Vec<Subject>, LoadError> {
-        let subjects = match names.is_empty() && !tags.is_empty() {
-            true => self.load_matching("*")?,
-            false => self.load_all(names)?,
+        let subjects = if names.is_empty() && !tags.is_empty() {
+            self.load_matching("*")?
+        } else {
+            self.load_all(names)?
         };
         Subject::keep_tagged(subjects, tags)
     }
 
-    /// `is_chosen` is false for a scenario that runs only because the user has named none, or a pattern.
-    fn load_one(self, name: &str, is_chosen: bool) -> Result<Subject, LoadError> {
+    /// Returns the text of the file or the built-in scenario that `name` stands for.
+    fn read_text(self, name: &str) -> Result<String, LoadError> {
         let path = Path::new(name);
         let is_path = name.contains('/')
             || path
                 .extension()
                 .is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
             || (self.system.scenario(name).is_err() && path.is_file());
+        if is_path {
+            return Ok(read_scenario(path)?);
+        }
+        // Whoever names a test such as `glomers-3c` here has forgotten `--program`.
         if let Some(declared) = shorthands::find_declared()
-            && !is_path
             && self.system.scenario(name).is_err()
             && (declared.is_test)(name)
         {
@@ -123,20 +137,24 @@ impl Loader<'_> {
                 "`{name}` is a scenario of the system {system}: name yours with --{system}"
             )));
         }
-        let text = if is_path {
-            files::read_scenario(path)?
-        } else {
-            self.system.scenario(name)?.text.to_owned()
-        };
+        Ok(self.system.scenario(name)?.text.to_owned())
+    }
+
+    /// Parses a scenario with its overrides, and collects its warnings. `is_chosen` is false for a scenario that runs
+    /// only because the user has named none, or a pattern.
+    fn load_one(self, name: &str, is_chosen: bool) -> Result<Subject, LoadError> {
+        let text = self.read_text(name)?;
         let mut set = self.set.to_vec();
         set.retain(|(path, _)| path != GENERIC_ONLY);
         let mut scenario = scenario::parse(name, &text, &set, &self.system.known)?;
         // Only now is the system known, since a file may name its own.
-        if set.len() < self.set.len() {
+        let is_generic_only = set.len() < self.set.len();
+        if is_generic_only {
             let specific = system::of(&scenario).specific_properties();
             set.extend(specific.map(|property| (scenario::SKIP_ALSO.to_owned(), property.to_owned())));
             scenario = scenario::parse(name, &text, &set, &self.system.known)?;
         }
+        // Options such as `--node-count` stand for overrides. An explicit `--set` of the same key wins.
         let mut implied = shorthands::expand(&scenario).map_err(LoadError::Usage)?;
         implied.retain(|(path, _)| set.iter().all(|(explicit, _)| explicit != path));
         if !implied.is_empty() {
@@ -181,9 +199,10 @@ impl Loader<'_> {
         }
         let mut subjects = Vec::new();
         for name in names {
-            match is_pattern(name) {
-                true => subjects.extend(self.load_matching(name)?),
-                false => subjects.push(self.load(name)?),
+            if is_pattern(name) {
+                subjects.extend(self.load_matching(name)?);
+            } else {
+                subjects.push(self.load(name)?);
             }
         }
         // A scenario that is named twice is swept once.
@@ -192,10 +211,12 @@ impl Loader<'_> {
         Ok(subjects)
     }
 
+    /// Returns whether a scenario is a test of one workload, such as `glomers-3c`, which runs only if it is asked for.
     fn is_on_request(self, builtin: &Builtin) -> bool {
         shorthands::is_test(self.system.name, builtin.name)
     }
 
+    /// Loads the built-in scenarios that match `GLOB` or `TAG/GLOB`. Fails if there are none.
     fn load_matching(self, pattern: &str) -> Result<Vec<Subject>, LoadError> {
         if let Some((tag, glob)) = pattern.split_once('/') {
             return Subject::keep_tagged(self.load_matching(glob)?, &[tag.to_owned()]);
@@ -251,7 +272,7 @@ impl Subject {
         }
     }
 
-    /// Finds what the scenario's runs need from outside.
+    /// Finds what the scenario's runs need from outside, such as the file that `--program` names.
     ///
     /// # Errors
     /// Fails if something is missing or unfit.
@@ -320,11 +341,13 @@ impl Subject {
         )
     }
 
-    /// Returns the command that replays a failing seed, with `--isolate` for a process-level failure. Runs that differ
-    /// need a sweep, which makes two.
+    /// Returns the command that replays a failing seed, with `--isolate` for a process-level failure. For
+    /// non-determinism it is a sweep, since only that runs the seed twice and compares.
     pub fn replay_of(&self, seed: u64, failure: &Failure) -> String {
         if failure.kind == FailureKind::NonDeterminism {
-            let (program, name, seed) = (program::name(), quote(&self.name), format_seed(seed));
+            let program = program::name();
+            let name = quote(&self.name);
+            let seed = format_seed(seed);
             let options = self.changes_line() + &system_option(&self.scenario);
             return format!("{program} sweep {name} --seeds {seed}+1 --verify-determinism all{options}");
         }

@@ -2,7 +2,7 @@
 
 use crate::bugs::measuring::{self, MeasurementArgs};
 use crate::error::Done;
-use crate::shared::parse;
+use crate::parse;
 use crate::terminal::options::{Global, OutputFormat};
 use crate::terminal::output::{self, layout};
 use crate::terminal::signals::{self, interruption};

@@ -9,8 +9,8 @@ use indicatif::ProgressBar;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::PlantedBug;
 use squall_search::bugs::TrialProgress;
+use squall_search::input::Input;
 use squall_search::store::files;
-use squall_search::store::input::Input;
 use squall_search::subject::{Loader, Subject};
 use std::path::PathBuf;
 

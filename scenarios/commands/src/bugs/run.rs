@@ -2,7 +2,8 @@
 
 use crate::bugs::measuring::{self, MeasurementArgs};
 use crate::error::Done;
-use crate::shared::{args, parse};
+use crate::parse;
+use crate::shared::args;
 use crate::terminal::options::{Global, OutputFormat};
 use crate::terminal::output::{self, layout};
 use crate::terminal::progress;

@@ -79,8 +79,8 @@ pub(crate) fn bisect(args: &BisectArgs, global: &Global) -> Done {
     }
     let brought = found?;
     if let [commit] = &brought[..] {
-        let mut book = LedgerFile::open(&args.folder)?;
-        book.add(
+        let mut ledger_file = LedgerFile::open(&args.folder)?;
+        ledger_file.add(
             Entry::Bisected(Bisected {
                 signature: args.signature.clone(),
                 commit: commit.commit.clone(),

@@ -8,7 +8,7 @@ use squall_base::text::grouped;
 use squall_base::text::style::{BAD, GOOD};
 use squall_engine::shrink::Options;
 use squall_report::campaign::night;
-use squall_report::sweep::SavedFailure;
+use squall_report::sweep::stored::SavedFailure;
 use squall_search::campaign::FailureStatus;
 use squall_search::error::LoadError;
 use squall_search::night::retry::RetryResult;

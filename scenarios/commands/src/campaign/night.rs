@@ -2,8 +2,8 @@
 
 use crate::campaign::display::NightDisplay;
 use crate::error::{CliError, Done};
+use crate::parse;
 use crate::shared::args::{Changes, IsolateArgs, processors};
-use crate::shared::parse;
 use crate::shared::publish::{Reports, publish};
 use crate::terminal::options::Global;
 use crate::terminal::output::{self, layout};
@@ -14,8 +14,9 @@ use squall_base::program;
 use squall_base::seed::parse_seed;
 use squall_report::campaign::night::{NightResult, head};
 use squall_report::campaign::page;
+use squall_report::sweep;
 use squall_report::sweep::document::{FailureGroup, SweepResult};
-use squall_report::sweep::{self, SavedFailure};
+use squall_report::sweep::stored::SavedFailure;
 use squall_search::campaign::{Entry, FailureStatus, Ledger, Night};
 use squall_search::night::outcome::{attribute_to_first_runs, decide_exit_code, merge_batches};
 use squall_search::night::outlook::Outlook;
@@ -133,8 +134,8 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
         );
     }
     let drafts = args.reports.drafts(global);
-    let mut book = LedgerFile::open(&args.folder)?;
-    let weigh = |subject: &Subject| weight::weigh(&book.ledger, subject, &args.weight);
+    let mut ledger_file = LedgerFile::open(&args.folder)?;
+    let weigh = |subject: &Subject| weight::weigh(&ledger_file.ledger, subject, &args.weight);
     let weights: Vec<Weight> = subjects.iter().map(weigh).collect();
     if weights.iter().all(|weight| weight.weight == 0) {
         let what = "every scenario has weight 0: there is nothing to run".to_owned();
@@ -148,9 +149,9 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
         bug: bug.map(|bug| bug.id.to_owned()),
         host: host::name(),
     };
-    let before = book.ledger.clone();
-    book.add(Entry::Night(code.clone()), global);
-    let number = book.ledger.nights.len();
+    let before = ledger_file.ledger.clone();
+    ledger_file.add(Entry::Night(code.clone()), global);
+    let number = ledger_file.ledger.nights.len();
     output::notice(global, &head(number, &code, &weights, layout()));
     let plan = NightPlan {
         folder: &args.folder,
@@ -172,7 +173,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
         isolated: args.isolate.limits(),
         interrupted: &interrupted,
     };
-    let mut runner = NightRunner::new(plan, book, global);
+    let mut runner = NightRunner::new(plan, ledger_file, global);
     let mut display = NightDisplay::new(global, &args.folder, &interrupted);
     let retried = runner.retry_all(&mut display);
     runner.sweep(&weights, &mut display);
@@ -184,7 +185,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
         return Err(CliError::Nothing(what));
     }
     if !report.interrupted {
-        runner.book.add(Entry::End(report.took()), global);
+        runner.ledger_file.add(Entry::End(report.took()), global);
     }
     let exit_code = match report.interrupted {
         true => signals::exit_code(),
@@ -203,7 +204,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     let failures = sweep::list_failures(&ran, &report, keep);
     let known = list_still_failing(&args.folder, &before, &retried, &report);
     let result = SweepResult::new(&ran, &report, failures, args.jobs()).with_known(known, exit_code);
-    let found = runner.book.ledger.known[before.known.len()..].iter();
+    let found = runner.ledger_file.ledger.known[before.known.len()..].iter();
     let found = found.filter(|known| !runner.in_corpus.contains_key(&known.failure.signature));
     let night = NightResult {
         schema: "squall-night/1",
@@ -216,13 +217,13 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
         back,
         retried,
         in_corpus: &runner.in_corpus,
-        outlook: Outlook::of(&runner.book.ledger),
+        outlook: Outlook::of(&runner.ledger_file.ledger),
         sweep: &result,
     };
     let suite = result.suite(&ran);
     publish(global, drafts, &night, &suite, || night.text(global.verbose, layout()));
     sweep::write_results(global, &args.folder, &result);
-    page::write_page(&runner.book.ledger, &args.folder, global);
+    page::write_page(&runner.ledger_file.ledger, &args.folder, global);
     Ok(exit_code)
 }
 

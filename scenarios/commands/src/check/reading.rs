@@ -11,9 +11,9 @@ use checker::recorded::test_directory::{self, FoundHistory, HISTORIES};
 use squall_base::file_error::FileError;
 use squall_report::check::TestDirectory;
 use squall_search::error::LoadError;
+use squall_search::input::{Input, Kind};
 use squall_search::store::files;
 use squall_search::store::history::read_history;
-use squall_search::store::input::{Input, Kind};
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 

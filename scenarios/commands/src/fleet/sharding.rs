@@ -1,8 +1,8 @@
 //! Defines a sweep for many machines, and decides how many shards it has.
 
 use crate::error::CliError;
+use crate::parse;
 use crate::shared::args::{Changes, IsolateArgs};
-use crate::shared::parse;
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::Args;

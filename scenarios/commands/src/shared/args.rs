@@ -1,7 +1,7 @@
 //! Arguments that several commands take.
 
 use crate::error::CliError;
-use crate::shared::parse;
+use crate::parse;
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::builder::{PathBufValueParser, TypedValueParser};

@@ -5,7 +5,7 @@
 
 use crate::error::CliError;
 use crate::terminal::output::{self, print_error};
-use crate::terminal::watchdog::exit_now;
+use crate::terminal::shutdown::exit_now;
 use simulator::{EventLine, NodeId, TraceSink};
 use squall_base::plain;
 use squall_base::shell::quote_argument;

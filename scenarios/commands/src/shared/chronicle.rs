@@ -6,7 +6,7 @@ use squall_base::notices::Notices;
 use squall_base::program;
 use squall_engine::run::RunOptions;
 use squall_search::error::LoadError;
-use squall_search::store::input::Input;
+use squall_search::input::Input;
 use squall_search::store::trace::{Length, TraceReader};
 use squall_search::store::{files, rerun};
 use squall_story::chronicle::{Chronicle, ChronicleBuilder};

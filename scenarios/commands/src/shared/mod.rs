@@ -5,6 +5,5 @@ pub(crate) mod breakpoint;
 pub(crate) mod chronicle;
 pub(crate) mod cut_run;
 pub(crate) mod one_run;
-pub(crate) mod parse;
 pub(crate) mod publish;
 pub(crate) mod saving;

@@ -10,7 +10,7 @@ use squall_base::json_log::line_of;
 use squall_engine::shrink::Options;
 use squall_engine::verdict::FailureKind;
 use squall_report::shrink::ShrinkSummary;
-use squall_report::sweep::SavedFailure;
+use squall_report::sweep::stored::SavedFailure;
 use squall_search::store::header::{Header, SweepRules};
 use squall_search::subject::Subject;
 use squall_search::sweep::isolate::{Limits, PROCESS};

@@ -3,9 +3,9 @@
 mod failed;
 
 use crate::error::{CliError, Done};
+use crate::parse;
 use crate::shared::args::processors;
 use crate::shared::args::{AutoShrinkArgs, Changes, IsolateArgs};
-use crate::shared::parse;
 use crate::shared::publish::{Drafts, Reports, announce, publish_sweep};
 use crate::shared::saving::Saver;
 use crate::terminal::options::Global;
@@ -64,16 +64,18 @@ pub(crate) struct SweepArgs {
     /// Run only the scenarios with this tag (`squall list tags`); if repeated, all tags must match
     #[arg(long, value_name = "TAG", conflicts_with_all = ["resume", "failed"])]
     tag: Vec<String>,
-    /// Seeds to run for each scenario: A..B (excluding B), A+N (N seeds from A) or S,S,… (default: 0..1000, unless
-    /// --time is given)
+    /// Seeds to run for each scenario: A..B (excluding B), A+N (N seeds from A) or S,S,… (default without --time:
+    /// 0..1000, or 2 to 20 seeds if a scenario is a Maelstrom test with a rate)
     #[arg(long, value_parser = parse::parse_set, allow_negative_numbers = true, env = "SQUALL_SEEDS")]
     seeds: Option<Seeds>,
     /// Run only the K-th of N parts of the seeds (2/8), or use `auto` to ask the scheduler (Slurm, Kubernetes, GitLab
     /// and others); `squall merge` combines the parts
     #[arg(long, value_name = "K/N", value_parser = Shard::parse, conflicts_with_all = ["resume", "failed"])]
     shard: Option<Shard>,
-    /// Stop after this long (500ms, 60s, 10m, 2h), with a second more for the runs under way; without --seeds, seeds
-    /// count up from 0 until then, and with no scenario, tag or shard either, faster in those that find most bugs
+    /// Stop after this long (500ms, 60s, 10m, 2h); without --seeds, seeds count up from 0 until then
+    ///
+    /// The runs under way get one more second. If you choose no scenario, tag, seeds or shard, the scenarios that find
+    /// most bugs get more of the time.
     #[arg(long, value_name = "TIME", value_parser = parse::parse_time)]
     time: Option<Duration>,
     /// Number of threads (default: one per CPU)
@@ -135,9 +137,9 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         None => prepare_sweep(args, global)?,
     };
 
-    subjects
-        .iter()
-        .for_each(|subject| output::print_warnings(global, subject));
+    for subject in &subjects {
+        output::print_warnings(global, subject);
+    }
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let drafts = args.reports.drafts(global);
     let isolation = header.isolation()?;
@@ -164,16 +166,21 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         }
     }
     let unfinished = display.unfinished;
-    let runs = || report.scenarios.iter().map(|tally| tally.runs);
-    if !report.interrupted && runs().all(|runs| runs == 0) && unfinished.is_empty() {
+    let has_no_runs = report.scenarios.iter().all(|tally| tally.runs == 0);
+    if !report.interrupted && has_no_runs && unfinished.is_empty() {
         return Err(CliError::Nothing(
             "--time was up before the first run began: nothing was tested".to_owned(),
         ));
     }
-    // A merge takes a sweep that has ended for whole, and so would miss a failure behind an unfinished run.
-    let is_open = UnfinishedRow::spoil_pass(&unfinished, runs().min().unwrap_or(0))
-        || !unfinished.is_empty() && !report.groups.is_empty();
-    if let Some(journal) = journal.as_mut().filter(|_| !report.interrupted && !is_open) {
+    // A merge trusts a journal with an end record to be complete. So none is written if an unfinished run could still
+    // change the result.
+    let fewest_runs = report.scenarios.iter().map(|tally| tally.runs).min().unwrap_or(0);
+    let is_open =
+        UnfinishedRow::spoil_pass(&unfinished, fewest_runs) || !unfinished.is_empty() && !report.groups.is_empty();
+    if let Some(journal) = &mut journal
+        && !report.interrupted
+        && !is_open
+    {
         journal.add(&Record::End(report.took()), global);
     }
     let folder = args.resume.as_deref().or(args.out.as_deref());
@@ -336,10 +343,10 @@ fn header_from_args(
     global: &Global,
     journal: Option<&Header>,
 ) -> Result<(Vec<Subject>, Header), CliError> {
-    let says_what = !args.scenarios.is_empty() || !args.changes.is_empty();
-    let subjects = match journal.filter(|_| !says_what) {
-        Some(header) => header.subjects(global.system())?,
-        None => args.changes.loader(global).load_tagged(&args.scenarios, &args.tag)?,
+    let chooses_subjects = !args.scenarios.is_empty() || !args.changes.is_empty();
+    let subjects = match journal {
+        Some(header) if !chooses_subjects => header.subjects(global.system())?,
+        _ => args.changes.loader(global).load_tagged(&args.scenarios, &args.tag)?,
     };
     let seeds = args
         .seeds

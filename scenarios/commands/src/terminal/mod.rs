@@ -3,5 +3,6 @@
 pub(crate) mod options;
 pub(crate) mod output;
 pub(crate) mod progress;
+pub(crate) mod shutdown;
 pub(crate) mod signals;
 pub(crate) mod watchdog;

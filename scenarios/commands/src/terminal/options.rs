@@ -1,6 +1,6 @@
 //! The options that every command takes.
 
-use crate::shared::parse;
+use crate::parse;
 use clap::{Args, ValueEnum};
 #[cfg(feature = "bugs")]
 use squall_base::atomic_file::fault::Injected;

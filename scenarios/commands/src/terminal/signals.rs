@@ -5,7 +5,7 @@
 //! are named at once, no partial file is left behind and the exit code identifies the signal. `watchdog` ends a command
 //! that does not heed the flag.
 
-use crate::terminal::watchdog;
+use crate::terminal::shutdown;
 use squall_base::clock::WallWatch;
 use squall_base::exit;
 use std::io;
@@ -75,16 +75,16 @@ fn handle_signal(signal: i32) {
         .compare_exchange(0, number, Ordering::Relaxed, Ordering::Relaxed)
         .is_ok();
     // Look before the flag lets the runs end, and say it before a SIGKILL can follow.
-    let runs = watchdog::list_runs();
+    let runs = shutdown::list_runs();
     if is_first && !runs.is_empty() && !IS_SILENT.load(Ordering::Relaxed) {
         let line = |run| format!("{}: under way: {run}", name().unwrap_or("signal"));
-        watchdog::say(runs.iter().map(line).collect::<Vec<_>>().join("\n"));
+        shutdown::say(runs.iter().map(line).collect::<Vec<_>>().join("\n"));
     }
     match FLAG.get() {
         Some(flag) if is_first || is_echo || signal != signal_hook::consts::SIGINT => {
             flag.store(true, Ordering::Relaxed);
         }
-        _ => watchdog::exit_now(128 + number),
+        _ => shutdown::exit_now(128 + number),
     }
 }
 

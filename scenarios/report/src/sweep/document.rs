@@ -4,6 +4,7 @@ use crate::ci::{Case, CaseFailure, Remark, Suite};
 use crate::counts::{Counts, Recovered};
 use crate::cut::UnfinishedRow;
 use crate::shrink::ShrinkSummary;
+use crate::sweep::figures::RunFigures;
 use crate::sweep::stored::ReplaySpec;
 use crate::sweep::thin::ScenarioGaps;
 use crate::unchecked::Unchecked;
@@ -18,10 +19,11 @@ use squall_engine::expectation::{self, Goal};
 use squall_engine::pairs::Pairs;
 use squall_engine::scenario::Scenario;
 use squall_engine::tally::Recoveries;
+use squall_engine::tally::Tally;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_search::campaign::KnownFailure;
 use squall_search::subject::Subject;
-use squall_search::sweep::{Group, SweepReport, Tally};
+use squall_search::sweep::{Group, SweepReport};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -98,7 +100,7 @@ pub struct SweepResult {
     /// What the system's own workload measures in the first seed of each scenario without faults.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
-    pub(super) figures: Vec<super::figures::RunFigures>,
+    pub(super) figures: Vec<RunFigures>,
     /// The time spent.
     pub(super) time: Cost,
     /// Whether the system brings its own workload. Situations and election timeouts then say little.

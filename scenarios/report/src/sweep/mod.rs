@@ -9,8 +9,8 @@ mod thin;
 
 use crate::artifacts;
 use crate::sweep::document::{FailureGroup, SweepResult};
-use crate::sweep::stored::ReplaySpec;
-pub use crate::sweep::stored::SavedFailure;
+use crate::sweep::figures::RunFigures;
+use crate::sweep::stored::{ReplaySpec, SavedFailure};
 use squall_base::notices::{Notices, attempt};
 use squall_base::seed::format_seed;
 use squall_engine::account::describe_size;
@@ -52,4 +52,19 @@ pub fn list_failures(
         }
     };
     report.groups.iter().map(write).collect()
+}
+
+impl SweepResult {
+    /// Adds the figures of `seed`, which is run once more for them.
+    #[must_use]
+    pub fn with_figures(mut self, subjects: &[Subject], seed: Option<u64>) -> Self {
+        let Some(seed) = seed.filter(|_| self.verdict == "pass") else {
+            return self;
+        };
+        let swept = subjects.iter().zip(&self.scenarios).filter(|(_, row)| row.runs > 0);
+        self.figures = swept
+            .filter_map(|(subject, _)| RunFigures::measure(subject, seed))
+            .collect();
+        self
+    }
 }

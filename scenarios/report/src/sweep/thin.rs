@@ -45,7 +45,7 @@ impl ScenarioGaps {
         let thin = rows.filter(|((_, thin), _)| !thin.is_empty());
         let of = |((scenario, thin), tally): (
             (&'a Scenario, &Vec<squall_engine::expectation::MissedGoal>),
-            &squall_search::sweep::Tally,
+            &squall_engine::tally::Tally,
         )| Self {
             scenario: scenario.name.clone(),
             runs: tally.runs,

@@ -6,9 +6,7 @@
 use serde::{Serialize, Serializer};
 use squall_engine::recovery::RECOVERS;
 use squall_engine::run::LINEARIZABLE;
-use squall_engine::scenario::{
-    Choice, DurationRange, Fault, FaultKind, PermanentLoss, Scenario, SettingValue, When, log,
-};
+use squall_engine::scenario::{Choice, DurationRange, FaultKind, PermanentLoss, Scenario, SettingValue, When, log};
 use squall_engine::swarm;
 
 const MILLISECOND: u64 = 1_000_000;
@@ -49,7 +47,7 @@ pub const ABLATIONS: &[Ablation] = &[
         name: "crashes",
         about: "no node crashes, and none stays down",
         apply: |scenario| {
-            without(scenario, |kind| CRASHES.contains(&kind.name()));
+            remove_faults(scenario, |kind| CRASHES.contains(&kind.name()));
             if matches!(scenario.recovery.lasting, PermanentLoss::Down | PermanentLoss::Any) {
                 scenario.recovery.lasting = PermanentLoss::Cut;
             }
@@ -59,7 +57,7 @@ pub const ABLATIONS: &[Ablation] = &[
         name: "network",
         about: "no partition, no isolation, no clogged link, no loss and no reordering",
         apply: |scenario| {
-            without(scenario, |kind| NETWORK.contains(&kind.name()));
+            remove_faults(scenario, |kind| NETWORK.contains(&kind.name()));
             scenario.network.loss_ppm = 0;
             scenario.network.reorder_ppm = 0;
             scenario.network.tail_ppm = 0;
@@ -69,30 +67,29 @@ pub const ABLATIONS: &[Ablation] = &[
         name: "disk faults",
         about: "a crash loses and tears nothing, and no disk fails, fills up, lies or decays",
         apply: |scenario| {
-            without(scenario, |kind| matches!(kind, FaultKind::Disk(_)));
+            remove_faults(scenario, |kind| matches!(kind, FaultKind::Disk(_)));
             let disk = &mut scenario.disk;
-            (
-                disk.lost_ppm,
-                disk.torn_ppm,
-                disk.reorder_ppm,
-                disk.error_ppm,
-                disk.slow_ppm,
-            ) = (0, 0, 0, 0, 0);
+            disk.lost_ppm = 0;
+            disk.torn_ppm = 0;
+            disk.reorder_ppm = 0;
+            disk.error_ppm = 0;
+            disk.slow_ppm = 0;
         },
     },
     Ablation {
         name: "clock faults",
         about: "all clocks show true time",
         apply: |scenario| {
-            without(scenario, |kind| kind.name().starts_with("clock"));
-            (scenario.clock.offset_max_ns, scenario.clock.drift_max_ppm) = (0, 0);
+            remove_faults(scenario, |kind| kind.name().starts_with("clock"));
+            scenario.clock.offset_max_ns = 0;
+            scenario.clock.drift_max_ppm = 0;
         },
     },
     Ablation {
         name: "duplication",
         about: "no message arrives twice",
         apply: |scenario| {
-            without(scenario, |kind| matches!(kind, FaultKind::ReplayOld { .. }));
+            remove_faults(scenario, |kind| matches!(kind, FaultKind::ReplayOld { .. }));
             scenario.network.duplicate_ppm = 0;
         },
     },
@@ -101,8 +98,9 @@ pub const ABLATIONS: &[Ablation] = &[
         about: "the membership never changes",
         apply: |scenario| {
             if let Some(operator) = &mut scenario.operator {
-                let mix = &mut operator.mix;
-                (mix.change, mix.replace, mix.single) = (0, 0, 0);
+                operator.mix.change = 0;
+                operator.mix.replace = 0;
+                operator.mix.single = 0;
             }
             scenario.operator.take_if(|operator| operator.mix.total() == 0);
         },
@@ -115,7 +113,7 @@ pub const ABLATIONS: &[Ablation] = &[
     Ablation {
         name: "masks",
         about: "three nodes with the usual batches, windows, features and clients, whatever was drawn",
-        apply: usual,
+        apply: reset_to_defaults,
     },
     Ablation {
         name: "triggers",
@@ -154,15 +152,18 @@ const NETWORK: [&str; 10] = [
     "hold",
 ];
 
-fn without(scenario: &mut Scenario, is_out: impl Fn(&FaultKind) -> bool) {
+fn remove_faults(scenario: &mut Scenario, is_out: impl Fn(&FaultKind) -> bool) {
     scenario.retain_faults(|_, fault| !is_out(&fault.kind));
 }
 
-fn usual(scenario: &mut Scenario) {
-    let names_more = |fault: &Fault| fault.kind.fewest_nodes() > 3;
+/// Replaces the cluster size, features and clients that a seed has drawn by ordinary ones.
+fn reset_to_defaults(scenario: &mut Scenario) {
+    // A scenario that names a fourth node, in a fault or in a `[[node]]` section, would be invalid with three.
+    let mut configured_nodes = scenario.apart.iter().flat_map(|section| &section.nodes);
+    let needs_more_nodes =
+        scenario.faults.iter().any(|fault| fault.kind.fewest_nodes() > 3) || configured_nodes.any(|node| *node > 2);
     let cluster = &mut scenario.cluster;
-    let mut apart = scenario.apart.iter().flat_map(|apart| &apart.nodes);
-    if !scenario.faults.iter().any(names_more) && !apart.any(|node| *node > 2) {
+    if !needs_more_nodes {
         cluster.nodes = Choice::one(3);
         if let Some(operator) = &mut scenario.operator {
             operator.min_voters = operator.min_voters.min(3 + cluster.spares.smallest());

@@ -30,7 +30,7 @@ use squall_engine::watchdog::{Crew, News, Orders};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use trial::{Sent, Standing};
+use trial::{IfStuck, TrialMessage};
 
 /// The number of seeds in each range.
 pub const RANGE: u64 = 1 << 32;
@@ -136,6 +136,13 @@ pub struct FinishedTrial {
     pub trial: Trial,
 }
 
+impl FinishedTrial {
+    /// Returns whether this is the trial of that bug, range and kind.
+    pub(crate) fn is_of(&self, bug: &str, range: u64, blind: bool) -> bool {
+        self.bug == bug && self.range == range && self.blind == blind
+    }
+}
+
 /// Runs the plan's trials. Once `interrupted` is set, no new run starts and unfinished trials are omitted. A run that
 /// makes no progress is its trial's finding, `process/timeout`; after too many of those the rest is omitted too.
 pub fn measure(plan: &Plan<'_>, interrupted: &AtomicBool, mut observer: impl FnMut(TrialProgress)) -> Vec<BugReport> {
@@ -173,18 +180,22 @@ pub fn resume_in_full(
         "a measurement has a thread and a range"
     );
     let mut reports: Vec<BugReport> = plan.bugs.iter().map(|bug| BugReport::new(bug)).collect();
-    let mut tasks = tasks(plan);
-    let total = tasks.len() as u64;
-    let (mut done, mut found) = (0, 0);
-    tasks.retain(|task| {
-        let is_it = |ended: &&FinishedTrial| (ended.range, ended.blind) == (task.range, task.blind);
-        let mut of_bug = known.iter().filter(|ended| ended.bug == plan.bugs[task.bug].id);
-        let Some(ended) = of_bug.find(is_it) else { return true };
-        done += 1;
-        found += u64::from(ended.trial.found.is_some());
-        reports[task.bug].add(task.blind, ended.trial.clone());
-        false
-    });
+    let all_tasks = list_trials(plan);
+    let total = all_tasks.len() as u64;
+    let mut done = 0;
+    let mut found = 0;
+    // Count the trials that are known, and keep the others to be run.
+    let mut tasks = Vec::new();
+    for task in all_tasks {
+        let bug = plan.bugs[task.bug].id;
+        if let Some(ended) = known.iter().find(|ended| ended.is_of(bug, task.range, task.blind)) {
+            done += 1;
+            found += u64::from(ended.trial.found.is_some());
+            reports[task.bug].add(task.blind, ended.trial.clone());
+        } else {
+            tasks.push(task);
+        }
+    }
     let orders = Orders {
         jobs: plan.jobs,
         ..Orders::new(interrupted)
@@ -193,8 +204,8 @@ pub fn resume_in_full(
     let mut unrelated = BTreeSet::new();
     while let Some(news) = crew.next() {
         let (ended, failure) = match news {
-            News::Done(Sent::Ended(task, trial)) => (vec![(task, trial)], None),
-            News::Done(Sent::Unrelated(finding)) => {
+            News::Done(TrialMessage::Ended(task, trial)) => (vec![(task, trial)], None),
+            News::Done(TrialMessage::Unrelated(finding)) => {
                 if unrelated.insert(finding.signature.clone()) {
                     on_unrelated(&finding);
                 }
@@ -208,9 +219,11 @@ pub fn resume_in_full(
             News::Nothing => (Vec::new(), None),
         };
         if ended.is_empty() {
+            // The observer is called all the same, so that it can refresh its display.
             observer(TrialProgress { done, total, found }, None, None);
         }
         for (task, trial) in ended {
+            // A stuck run also ends the trials that only shared its search, but it is not their failure.
             let failure = failure.as_ref().filter(|_| trial.found.is_some());
             done += 1;
             found += u64::from(trial.found.is_some());
@@ -228,14 +241,12 @@ pub fn resume_in_full(
 }
 
 /// Starts the threads that run the trials. They get a copy of the plan, since they may outlive it.
-fn start_crew<'a>(plan: &Plan<'_>, tasks: &[TrialKey], orders: Orders<'a>) -> Crew<'a, Standing, Sent> {
-    let is_gated = |task: &TrialKey| plan.bugs[task.bug].is_gated();
-    let can_share = |one: &TrialKey, other: &TrialKey| {
-        is_gated(one) && is_gated(other) && (one.range, one.blind) == (other.range, other.blind)
-    };
-    let groups: Vec<Vec<TrialKey>> = tasks.chunk_by(can_share).map(<[_]>::to_vec).collect();
-    let (bugs, sighted) = (plan.bugs.to_vec(), plan.scenarios.to_vec());
-    let blind: Vec<Scenario> = sighted.iter().map(blinded).collect();
+fn start_crew<'a>(plan: &Plan<'_>, tasks: &[TrialKey], orders: Orders<'a>) -> Crew<'a, IfStuck, TrialMessage> {
+    let groups = tasks.chunk_by(|one, other| can_share_search(plan, one, other));
+    let groups: Vec<Vec<TrialKey>> = groups.map(<[_]>::to_vec).collect();
+    let bugs = plan.bugs.to_vec();
+    let sighted = plan.scenarios.to_vec();
+    let blind: Vec<Scenario> = sighted.iter().map(make_blind).collect();
     let bare: Plan<'static> = Plan {
         bugs: &[],
         scenarios: &[],
@@ -256,11 +267,19 @@ fn start_crew<'a>(plan: &Plan<'_>, tasks: &[TrialKey], orders: Orders<'a>) -> Cr
     })
 }
 
+/// Returns whether two trials can use the same runs. A gated bug changes nothing until its run has reached certain
+/// situations, so most runs are the same for all such bugs.
+fn can_share_search(plan: &Plan<'_>, one: &TrialKey, other: &TrialKey) -> bool {
+    let are_gated = plan.bugs[one.bug].is_gated() && plan.bugs[other.bug].is_gated();
+    are_gated && one.range == other.range && one.blind == other.blind
+}
+
 /// Lists the trials range by range, so that an interrupted measurement still has results for every bug.
-fn tasks(plan: &Plan<'_>) -> Vec<TrialKey> {
+fn list_trials(plan: &Plan<'_>) -> Vec<TrialKey> {
+    let kinds: &[bool] = if plan.blind { &[false, true] } else { &[false] };
     let mut tasks = Vec::new();
     for range in plan.first_range..plan.first_range + plan.ranges {
-        for blind in [false, true].into_iter().take(1 + usize::from(plan.blind)) {
+        for &blind in kinds {
             tasks.extend((0..plan.bugs.len()).map(|bug| TrialKey { bug, range, blind }));
         }
     }
@@ -269,7 +288,7 @@ fn tasks(plan: &Plan<'_>) -> Vec<TrialKey> {
 
 /// Returns a copy of the scenario that checks only client-visible behaviour: the history, and whether service resumes.
 /// Clients know nothing of elections or convergence, so the only deadline is `time.settle`.
-fn blinded(scenario: &Scenario) -> Scenario {
+fn make_blind(scenario: &Scenario) -> Scenario {
     let mut blind = scenario.clone();
     blind
         .expect
@@ -277,7 +296,9 @@ fn blinded(scenario: &Scenario) -> Scenario {
         .retain(|name| name == LINEARIZABLE || name == RECOVERS);
     // Clients do not see situations.
     blind.expect.never.clear();
-    let recovery = &mut blind.recovery;
-    [recovery.elect, recovery.converge, recovery.serve, recovery.durable] = [UNBOUNDED; 4];
+    blind.recovery.elect = UNBOUNDED;
+    blind.recovery.converge = UNBOUNDED;
+    blind.recovery.serve = UNBOUNDED;
+    blind.recovery.durable = UNBOUNDED;
     blind
 }

@@ -1,4 +1,6 @@
 //! Statistics over one bug's trials: how often it was found, by which oracle, and quantiles of the cost.
+//!
+//! A trial that ran out of its budget is *censored*: we know only that finding the bug would have cost more.
 
 use super::{Finding, Trial};
 use serde::Serialize;
@@ -37,6 +39,7 @@ impl BugReport {
         }
     }
 
+    /// Inserts a trial in the order of the seed ranges, whatever the order in which the threads finish.
     pub(super) fn add(&mut self, blind: bool, trial: Trial) {
         let trials = if blind { &mut self.blind } else { &mut self.trials };
         let at = trials.partition_point(|other| other.first_seed < trial.first_seed);
@@ -45,12 +48,14 @@ impl BugReport {
 
     /// Returns the number of trials that found the bug.
     pub fn times_found(&self) -> usize {
-        found(&self.trials).count()
+        findings(&self.trials).count()
     }
 
     /// Returns the number of those trials that ended only because a conformance check saw the behaviour change.
     pub fn times_changed(&self) -> usize {
-        found(&self.trials).filter(|finding| finding.is_conformance()).count()
+        findings(&self.trials)
+            .filter(|finding| finding.is_conformance())
+            .count()
     }
 
     /// Returns the trials, with those that a conformance check ended as if they had found nothing by then.
@@ -65,26 +70,28 @@ impl BugReport {
 
     /// Returns the number of blind trials that found the bug.
     pub fn times_found_blind(&self) -> usize {
-        found(&self.blind).count()
+        findings(&self.blind).count()
     }
 
     /// Returns whether blind trials found the bug, but only by clients that were never served again.
     pub fn is_only_an_outage(&self) -> bool {
-        self.times_found_blind() > 0 && found(&self.blind).all(|finding| finding.property == RECOVERS)
+        self.times_found_blind() > 0 && findings(&self.blind).all(|finding| finding.property == RECOVERS)
     }
 
     /// Returns whether a client could have seen the bug, as a non-linearizable history or a failure to recover.
     pub fn is_visible(&self) -> bool {
-        let outside = |finding: &Finding| [LINEARIZABLE, RECOVERS].contains(&finding.property.as_str());
-        found(&self.blind).any(outside) || found(&self.trials).any(outside)
+        let mut all = findings(&self.blind).chain(findings(&self.trials));
+        all.any(|finding| finding.property == LINEARIZABLE || finding.property == RECOVERS)
     }
 
     /// Returns the first finding with the most frequent pair of scenario and property.
     pub fn typical(&self) -> Option<&Finding> {
-        let alike = |one: &Finding, other: &Finding| one.scenario == other.scenario && one.property == other.property;
-        let count = |finding: &Finding| found(&self.trials).filter(|other| alike(finding, other)).count();
         // `max_by_key` returns the last maximum, so reverse to get the first.
-        found(&self.trials).rev().max_by_key(|finding| count(finding))
+        findings(&self.trials).rev().max_by_key(|finding| {
+            findings(&self.trials)
+                .filter(|other| other.scenario == finding.scenario && other.property == finding.property)
+                .count()
+        })
     }
 
     /// Returns the given percentile of runs (one seed each) until detection, or `None` if there are no trials.
@@ -106,26 +113,32 @@ impl BugReport {
 /// Returns the median over all bugs of the median CPU time until detection, in microseconds, or `None` if there are no
 /// bugs. Bugs found in fewer than half of their trials rank last.
 pub fn median_of_medians<'a>(reports: impl IntoIterator<Item = &'a BugReport>) -> Option<Quantile> {
-    let place = |quantile: &Quantile| match *quantile {
+    let mut medians: Vec<Quantile> = reports.into_iter().filter_map(|report| report.cpu_us(50)).collect();
+    sort::by_any_key(&mut medians, |median| match *median {
         Quantile::Exactly(value) => (false, value),
         Quantile::MoreThan(value) => (true, value),
-    };
-    let mut medians: Vec<Quantile> = reports.into_iter().filter_map(|report| report.cpu_us(50)).collect();
-    sort::by_any_key(&mut medians, place);
-    medians.get(medians.len().div_ceil(2).checked_sub(1)?).copied()
+    });
+    // Of an even number, take the lower of the two in the middle.
+    let middle = medians.len().checked_sub(1)? / 2;
+    Some(medians[middle])
 }
 
-fn found(trials: &[Trial]) -> impl DoubleEndedIterator<Item = &Finding> {
+fn findings(trials: &[Trial]) -> impl DoubleEndedIterator<Item = &Finding> {
     trials.iter().filter_map(|trial| trial.found.as_ref())
 }
 
 /// Computes a nearest-rank quantile, ranking censored trials after all others.
-fn quantile(trials: &[Trial], percent: usize, of: impl Fn(&Trial) -> u64) -> Option<Quantile> {
-    let mut values: Vec<(bool, u64)> = trials.iter().map(|trial| (trial.found.is_none(), of(trial))).collect();
+fn quantile(trials: &[Trial], percent: usize, cost: impl Fn(&Trial) -> u64) -> Option<Quantile> {
+    let mut values: Vec<(bool, u64)> = trials
+        .iter()
+        .map(|trial| (trial.found.is_none(), cost(trial)))
+        .collect();
     sort::ascending(&mut values);
     let rank = (values.len() * percent).div_ceil(100).max(1);
-    values.get(rank - 1).map(|(censored, value)| match censored {
-        true => Quantile::MoreThan(*value),
-        false => Quantile::Exactly(*value),
+    let &(is_censored, value) = values.get(rank - 1)?;
+    Some(if is_censored {
+        Quantile::MoreThan(value)
+    } else {
+        Quantile::Exactly(value)
     })
 }

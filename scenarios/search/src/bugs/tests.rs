@@ -103,7 +103,7 @@ fn a_blind_trial_sees_an_outage_but_not_a_failure_to_recover_that_clients_miss()
     let [outage, hidden] = ["R2", "L13"].map(|id| raft_kv::bug(id).unwrap());
     assert!(measured(&[outage], 5, 1)[0].is_only_an_outage());
     // The contract may see this bug first, so show separately that a run of the blind trial fails to recover.
-    let blind = blinded(&scenario("follower-reads"));
+    let blind = make_blind(&scenario("follower-reads"));
     let options = RunOptions {
         bug: Some(hidden),
         ..RunOptions::default()

@@ -1,5 +1,7 @@
 //! Runs trials: one search, until its bugs are found or its budget is spent.
 //!
+//! A *gated* bug is active only once its run has reached certain situations in order, which *opens* its gate.
+//!
 //! Gated bugs can share a search, because a run is the same with or without such a bug until its gate opens. The search
 //! then runs without any bug, and each run that opens a gate is repeated with that bug. For plain seeds this finds the
 //! very run that a trial of its own would. A branching search differs in that it learns from the runs without the bug.
@@ -16,126 +18,160 @@ use squall_engine::watchdog::{Hand, PROCESS, TIMEOUT};
 use std::time::Duration;
 
 /// What a search tells its measurement.
-pub(super) enum Sent {
+pub(super) enum TrialMessage {
     /// A trial has ended.
     Ended(TrialKey, Trial),
     /// A run fails without any bug.
     Unrelated(Finding),
 }
 
-/// What becomes of the open trials of a search if the run under way is stuck.
+/// What becomes of the open trials of a search if the run under way is stuck. A stuck thread cannot say so itself, so
+/// it gives this to the watching thread before each run.
 #[derive(Clone, Debug)]
-pub(super) struct Standing {
+pub(super) struct IfStuck {
     /// Each open trial, and whether the run is one of its own.
     open: Vec<(TrialKey, bool)>,
     /// The trial that the run would end.
     trial: Trial,
 }
 
-impl Standing {
+impl IfStuck {
     /// Ends the trials, `spent` of CPU time into the stuck run. Those that only shared the search are censored.
     pub(super) fn end_stuck(self, spent: Duration) -> Vec<(TrialKey, Trial)> {
-        let end = |(key, is_own): (TrialKey, bool)| {
+        let mut ended = Vec::new();
+        for (key, is_own) in self.open {
             let mut trial = self.trial.clone();
-            trial.found.take_if(|_| !is_own);
-            trial.cpu_us += if is_own { spent.as_micros() as u64 } else { 0 };
-            (key, trial)
-        };
-        self.open.iter().copied().map(end).collect()
+            if is_own {
+                trial.cpu_us += spent.as_micros() as u64;
+            } else {
+                trial.found = None;
+            }
+            ended.push((key, trial));
+        }
+        ended
+    }
+}
+
+/// What a search has cost so far.
+#[derive(Clone, Copy, Default)]
+struct Cost {
+    runs: u64,
+    events: u64,
+    cpu: Duration,
+}
+
+impl Cost {
+    /// Returns the trial over the seeds of `range` that ends at this cost.
+    fn to_trial(self, range: u64, found: Option<Finding>) -> Trial {
+        Trial {
+            first_seed: range * RANGE,
+            runs: self.runs,
+            events: self.events,
+            cpu_us: u64::try_from(self.cpu.as_micros()).unwrap_or(u64::MAX),
+            found,
+        }
     }
 }
 
 /// Runs the trials of `keys`, which are one trial or those of gated bugs over one range, and sends each as it ends. An
 /// interrupted trial says nothing, and is not sent; the result is then `None`.
-pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<Standing, Sent>) -> Option<()> {
+pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<IfStuck, TrialMessage>) -> Option<()> {
     let scenarios = plan.scenarios;
     let watch = ThreadStopwatch::start();
-    let (TrialKey { bug, range, blind }, is_shared) = (keys[0], keys.len() > 1);
+    let TrialKey { bug, range, blind } = keys[0];
+    let is_shared = keys.len() > 1;
     let strategy = plan.strategy.unwrap_or(Strategy::Random);
     let options = RunOptions {
         bug: (!is_shared).then_some(plan.bugs[bug]),
         sightings: is_shared || strategy == Strategy::Branch,
         ..RunOptions::default()
     };
+    // The trials whose bug has not been found yet, each with that bug's gate.
     let mut open: Vec<(TrialKey, Vec<Situation>)> = keys
         .iter()
         .map(|key| (*key, plan.bugs[key.bug].gate().collect()))
         .collect();
     let mut search = Search::new(scenarios, strategy, range * RANGE);
-    let (mut runs, mut events) = (0, 0);
+    let mut cost = Cost::default();
     // No trial is charged for the checks of gates and the repeated runs.
     let mut uncharged = Duration::ZERO;
-    let trial = |(runs, events), cpu: Duration, found| Trial {
-        first_seed: range * RANGE,
-        runs,
-        events,
-        cpu_us: u64::try_from(cpu.as_micros()).unwrap_or(u64::MAX),
-        found,
-    };
     let budget = if blind { plan.blind_budget } else { plan.budget };
-    while !open.is_empty() && runs < plan.runs && watch.cpu().saturating_sub(uncharged) < budget {
-        hand.is_wanted().then_some(())?;
-        let batch = search.propose().at_most(plan.runs - runs);
+    while !open.is_empty() && cost.runs < plan.runs && watch.cpu().saturating_sub(uncharged) < budget {
+        if !hand.is_wanted() {
+            return None;
+        }
+        let batch = search.propose().at_most(plan.runs - cost.runs);
         let scenario = &scenarios[batch.first().scenario];
         let ablated = plan
             .ablation
             .and_then(|ablation| ablation.of(scenario, batch.first().seed));
         let scenario = ablated.as_ref().unwrap_or(scenario);
-        let cpu = watch.cpu().saturating_sub(uncharged);
-        let standing = Standing {
-            open: open.iter().map(|(key, _)| (*key, true)).collect(),
-            trial: trial((runs + 1, events), cpu, Some(find_stuck(batch.first(), scenario))),
+        cost.cpu = watch.cpu().saturating_sub(uncharged);
+        let with_next_run = Cost {
+            runs: cost.runs + 1,
+            ..cost
         };
-        for outcome in hand.attend(standing, || batch.run(scenario, options))? {
-            (runs, events) = (runs + 1, events + outcome.events);
+        let if_stuck = IfStuck {
+            open: open.iter().map(|(key, _)| (*key, true)).collect(),
+            trial: with_next_run.to_trial(range, Some(stuck_finding(batch.first(), scenario))),
+        };
+        for outcome in hand.attend(if_stuck, || batch.run(scenario, options))? {
+            cost.runs += 1;
+            cost.events += outcome.events;
             search.learn(&outcome);
-            let cpu = watch.cpu().saturating_sub(uncharged);
+            cost.cpu = watch.cpu().saturating_sub(uncharged);
             // The bug explains a failure only if the same run passes without it.
-            let mut unrelated = finding(&outcome, scenario, blind);
+            let mut unrelated = to_finding(&outcome, scenario, blind);
             if unrelated.is_some() && !is_shared {
-                let standing = Standing {
+                let if_stuck = IfStuck {
                     open: open.iter().map(|(key, _)| (*key, false)).collect(),
-                    trial: trial((runs, events), cpu, None),
+                    trial: cost.to_trial(range, None),
                 };
                 let again = Batch::of(outcome.candidate.clone());
-                let control = hand.attend(standing, || again.run(scenario, RunOptions { bug: None, ..options }))?;
-                unrelated = finding(&control[0], scenario, blind);
+                let control = hand.attend(if_stuck, || again.run(scenario, RunOptions { bug: None, ..options }))?;
+                unrelated = to_finding(&control[0], scenario, blind);
             }
+            // End each open trial whose bug this run shows.
             let mut at = 0;
-            while let Some((key, gate)) = open.get(at).filter(|_| unrelated.is_none()) {
+            while unrelated.is_none()
+                && let Some((key, gate)) = open.get(at)
+            {
                 let found = if is_shared && opens(gate, &outcome) {
-                    let standing = Standing {
+                    // The shared run had no bug. This bug would have changed it, so repeat it with the bug.
+                    let if_stuck = IfStuck {
                         open: open.iter().map(|(other, _)| (*other, other.bug == key.bug)).collect(),
-                        trial: trial((runs, events), cpu, Some(find_stuck(&outcome.candidate, scenario))),
+                        trial: cost.to_trial(range, Some(stuck_finding(&outcome.candidate, scenario))),
                     };
-                    let (again, bug) = (Batch::of(outcome.candidate.clone()), Some(plan.bugs[key.bug]));
-                    let again = hand.attend(standing, || again.run(scenario, RunOptions { bug, ..options }))?;
-                    finding(&again[0], scenario, blind)
+                    let again = Batch::of(outcome.candidate.clone());
+                    let bug = Some(plan.bugs[key.bug]);
+                    let again = hand.attend(if_stuck, || again.run(scenario, RunOptions { bug, ..options }))?;
+                    to_finding(&again[0], scenario, blind)
                 } else {
-                    finding(&outcome, scenario, blind)
+                    to_finding(&outcome, scenario, blind)
                 };
-                match found {
-                    Some(_) => hand.send(Sent::Ended(open.remove(at).0, trial((runs, events), cpu, found))),
-                    None => at += 1,
+                if found.is_some() {
+                    let (key, _) = open.remove(at);
+                    hand.send(TrialMessage::Ended(key, cost.to_trial(range, found)));
+                } else {
+                    at += 1;
                 }
             }
             if let Some(finding) = unrelated {
-                hand.send(Sent::Unrelated(finding));
+                hand.send(TrialMessage::Unrelated(finding));
             }
-            uncharged = watch.cpu().saturating_sub(cpu);
+            uncharged = watch.cpu().saturating_sub(cost.cpu);
         }
     }
+    // The budget is spent, and the remaining trials end without a finding.
+    cost.cpu = watch.cpu().saturating_sub(uncharged);
     for (key, _) in open {
-        hand.send(Sent::Ended(
-            key,
-            trial((runs, events), watch.cpu().saturating_sub(uncharged), None),
-        ));
+        hand.send(TrialMessage::Ended(key, cost.to_trial(range, None)));
     }
     Some(())
 }
 
 /// Returns the finding for a run that is stuck.
-fn find_stuck(candidate: &Candidate, scenario: &Scenario) -> Finding {
+fn stuck_finding(candidate: &Candidate, scenario: &Scenario) -> Finding {
     Finding {
         scenario: scenario.name.clone(),
         seed: candidate.seed,
@@ -149,10 +185,12 @@ fn find_stuck(candidate: &Candidate, scenario: &Scenario) -> Finding {
 /// Returns whether a run reached the situations of `gate` in order.
 fn opens(gate: &[Situation], outcome: &CandidateOutcome) -> bool {
     let mut reached = outcome.situations();
+    // Each `any` goes on where the last one stopped, which is what demands the order.
     gate.iter().all(|next| reached.any(|(situation, _)| situation == *next))
 }
 
-fn finding(outcome: &CandidateOutcome, scenario: &Scenario, blind: bool) -> Option<Finding> {
+/// Returns a run's failure if it counts as a detection. A `blind` trial counts only what clients can see.
+fn to_finding(outcome: &CandidateOutcome, scenario: &Scenario, blind: bool) -> Option<Finding> {
     let failure = outcome.failure.as_ref()?;
     // A checker giving up is not a detection, and clients that are served do not notice a member that stays behind.
     let is_unseen = blind && outcome.served && failure.property == RECOVERS;

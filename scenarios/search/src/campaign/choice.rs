@@ -5,7 +5,7 @@
 //! situations.
 
 use super::Ledger;
-use crate::sweep::Tally;
+use squall_engine::tally::Tally;
 
 /// The number of nights that count as recent.
 const RECENT_NIGHTS: usize = 3;
@@ -49,30 +49,37 @@ pub fn reasons(ledger: &Ledger, scenario: &str) -> Vec<Reason> {
     let mut own = Tally::default();
     let mut all = Tally::default();
     for past in &ledger.nights {
-        past.scenarios
-            .get(scenario)
-            .into_iter()
-            .for_each(|tally| own.merge(tally));
-        past.scenarios.values().for_each(|tally| all.merge(tally));
+        if let Some(tally) = past.scenarios.get(scenario) {
+            own.merge(tally);
+        }
+        all.merge(&past.total());
     }
     if own.runs == 0 {
         return vec![Reason::New];
     }
-    let lately = ledger.nights.iter().rev().take(RECENT_NIGHTS);
-    let mut failed = lately.filter_map(|past| past.scenarios.get(scenario));
-    let is_rare = |(with, of_all): (u64, u64)| with > 0 && all.runs >= RUNS_LEAST && of_all * RARE < all.runs;
-    let situations = own.runs_with_situation.iter();
-    let mut situations = situations.map(|(situation, with)| (with, all.runs_with_situation.count(situation)));
-    let faults = own.runs_with_fault.iter();
-    let mut faults = faults.map(|(class, with)| (with, all.runs_with_fault.count(class)));
-    let reasons = [
-        (failed.any(|tally| tally.failed > 0), Reason::FailedLately),
-        (situations.any(is_rare) || faults.any(is_rare), Reason::ReachesRare),
-    ];
+    let mut reasons = Vec::new();
+    let recent = ledger.nights.iter().rev().take(RECENT_NIGHTS);
+    if recent
+        .filter_map(|past| past.scenarios.get(scenario))
+        .any(|tally| tally.failed > 0)
+    {
+        reasons.push(Reason::FailedLately);
+    }
+    if reaches_something_rare(&own, &all) {
+        reasons.push(Reason::ReachesRare);
+    }
     reasons
-        .into_iter()
-        .filter_map(|(is_so, reason)| is_so.then_some(reason))
-        .collect()
+}
+
+/// Returns whether a scenario's `own` runs had a situation or a fault that is rare among `all` runs.
+fn reaches_something_rare(own: &Tally, all: &Tally) -> bool {
+    if all.runs < RUNS_LEAST {
+        return false;
+    }
+    let mut situations = own.runs_with_situation.iter();
+    let mut faults = own.runs_with_fault.iter();
+    situations.any(|(situation, runs)| runs > 0 && all.runs_with_situation.count(situation) * RARE < all.runs)
+        || faults.any(|(class, runs)| runs > 0 && all.runs_with_fault.count(class) * RARE < all.runs)
 }
 
 /// A scenario's share of a night.
@@ -89,11 +96,11 @@ pub struct Share {
 /// Returns the index of the share with the fewest events per weight, or `None` if there are no shares. Ties go to the
 /// one with the fewest earlier runs.
 pub fn next(shares: &[Share]) -> Option<usize> {
-    let all = shares.iter().enumerate();
-    let had = |one: &Share, other: &Share| u128::from(one.events) * u128::from(other.weight);
-    let next = all.min_by(|(_, one), (_, other)| {
-        let by_events = had(one, other).cmp(&had(other, one));
-        by_events.then(one.before.cmp(&other.before))
-    });
-    next.map(|(place, _)| place)
+    let (index, _) = shares.iter().enumerate().min_by(|(_, one), (_, other)| {
+        // Cross-multiplying compares the two fractions `events / weight` without rounding.
+        let left = u128::from(one.events) * u128::from(other.weight);
+        let right = u128::from(other.events) * u128::from(one.weight);
+        left.cmp(&right).then(one.before.cmp(&other.before))
+    })?;
+    Some(index)
 }

@@ -8,9 +8,10 @@ pub mod risk;
 #[cfg(test)]
 mod tests;
 
+use crate::sweep::SweepState;
 use crate::sweep::journal::{Record, Took};
-use crate::sweep::{SweepState, Tally};
 use serde::{Deserialize, Serialize};
+use squall_engine::tally::Tally;
 use squall_engine::verdict::Failure;
 use std::collections::BTreeMap;
 
@@ -189,7 +190,7 @@ pub enum LedgerError {
 impl Night {
     /// Returns whether both nights run the same code, so that a seed behaves identically in both.
     pub fn is_same_code(&self, other: &Self) -> bool {
-        (&self.build, &self.bug) == (&other.build, &other.bug)
+        self.build == other.build && self.bug == other.bug
     }
 }
 
@@ -202,7 +203,9 @@ impl NightSummary {
     /// Returns the combined tally of all scenarios.
     pub fn total(&self) -> Tally {
         let mut total = Tally::default();
-        self.scenarios.values().for_each(|tally| total.merge(tally));
+        for tally in self.scenarios.values() {
+            total.merge(tally);
+        }
         total
     }
 }
@@ -230,11 +233,12 @@ impl Ledger {
                 is_over: false,
             }),
             Entry::Found(found) => {
-                let night = self.nights.len().checked_sub(1).ok_or(LedgerError::NoNight)?;
-                self.saw(found.run, &found.failure, 0, night);
+                // The run is not counted yet: the entry of its batch will do that.
+                let night = self.current_night()?;
+                self.record_failure(found.run, &found.failure, 0, night);
             }
             Entry::Retried(retried) => {
-                let night = self.nights.len().checked_sub(1).ok_or(LedgerError::NoNight)?;
+                let night = self.current_night()?;
                 let known = self.known_mut(&retried.signature)?;
                 known.now = retried.now;
                 if known.is_open() {
@@ -244,7 +248,7 @@ impl Ledger {
                     known.shown = night;
                 }
             }
-            Entry::Batch(batch) => self.count(*batch)?,
+            Entry::Batch(batch) => self.add_batch(*batch)?,
             Entry::Bisected(bisected) => self.known_mut(&bisected.signature)?.since = Some(bisected.commit),
             Entry::End(_) => self.nights.last_mut().ok_or(LedgerError::NoNight)?.is_over = true,
         }
@@ -257,18 +261,25 @@ impl Ledger {
         found.ok_or_else(|| LedgerError::Unknown(signature.to_owned()))
     }
 
-    fn count(&mut self, batch: Batch) -> Result<(), LedgerError> {
-        let night = self.nights.len().checked_sub(1).ok_or(LedgerError::NoNight)?;
-        let mut begun = SweepState::new(1);
-        let came = batch.came.without_unknown_counters();
-        begun.add(came).map_err(|gap| LedgerError::Runs(gap.to_string()))?;
+    /// Returns the index of the night that began last.
+    fn current_night(&self) -> Result<usize, LedgerError> {
+        self.nights.len().checked_sub(1).ok_or(LedgerError::NoNight)
+    }
+
+    /// Adds a batch's time, counters and failures to the current night, and marks its seeds as used.
+    fn add_batch(&mut self, batch: Batch) -> Result<(), LedgerError> {
+        let night = self.current_night()?;
+        // A batch is stored as the journal record of a sweep of one scenario, perhaps by a build with other counters.
+        let mut results = SweepState::new(1);
+        let record = batch.came.without_unknown_counters();
+        results.add(record).map_err(|gap| LedgerError::Runs(gap.to_string()))?;
         let past = &mut self.nights[night];
         past.wall_ms += batch.took.wall_ms;
         past.cpu_ms = past.cpu_ms.zip(batch.took.cpu_ms).map(|(all, more)| all + more);
         let tally = past.scenarios.entry(batch.scenario.clone()).or_default();
-        tally.merge(&begun.tallies()[0]);
+        tally.merge(&results.tallies()[0]);
         let bug = past.night.bug.clone();
-        for group in begun.groups() {
+        for group in results.groups() {
             let failed = &mut self.nights[night].failed;
             *failed.entry(group.failure.signature.clone()).or_default() += group.count;
             let run = RunSpec {
@@ -277,16 +288,18 @@ impl Ledger {
                 bug: bug.clone(),
                 seed: group.seed.unwrap_or_default(),
             };
-            self.saw(run, &group.failure, group.count, night);
+            self.record_failure(run, &group.failure, group.count, night);
         }
         let next = batch.first.wrapping_add(batch.runs);
         self.next.insert(batch.scenario, next);
         Ok(())
     }
 
-    fn saw(&mut self, run: RunSpec, failure: &Failure, runs: u64, night: usize) {
+    /// Records that `runs` more runs had this failure in `night`. `run` is the first of them.
+    fn record_failure(&mut self, run: RunSpec, failure: &Failure, runs: u64, night: usize) {
         if let Ok(known) = self.known_mut(&failure.signature) {
             if !known.is_open() {
+                // A fixed failure is back. Its old run passes, so later nights must retry the new one.
                 known.run = run;
                 known.shown = night;
             }
@@ -334,7 +347,9 @@ impl Ledger {
     /// Like [`Ledger::seen`], but counts runs per situation instead of per failure.
     pub fn situations_seen(&self) -> risk::Frequencies {
         let mut total = Tally::default();
-        self.on_last_code().for_each(|past| total.merge(&past.total()));
+        for past in self.on_last_code() {
+            total.merge(&past.total());
+        }
         let counts = total.runs_with_situation.iter().map(|(_, runs)| runs);
         risk::Frequencies {
             runs: total.runs,
@@ -344,11 +359,9 @@ impl Ledger {
 
     /// The nights that ran the same code as the last one.
     fn on_last_code(&self) -> impl Iterator<Item = &NightSummary> {
-        let is_same = |past: &&NightSummary| {
-            self.nights
-                .last()
-                .is_some_and(|last| past.night.is_same_code(&last.night))
-        };
-        self.nights.iter().filter(is_same)
+        let last = self.nights.last();
+        self.nights
+            .iter()
+            .filter(move |past| last.is_some_and(|last| past.night.is_same_code(&last.night)))
     }
 }

@@ -57,18 +57,22 @@ impl Frequencies {
         self.counts.iter().filter(|count| **count == runs).count() as f64
     }
 
+    /// Expresses `count` occurrences among all runs as "one in N".
+    fn one_in(&self, count: f64) -> u64 {
+        ((self.runs as f64 / count) as u64).max(1)
+    }
+
     /// Estimates the probability of a new failure in the next run. Returns `None` if there were no runs.
     pub fn unseen(&self) -> Option<Unseen> {
         if self.runs == 0 {
             return None;
         }
-        let one_in = |mean: f64| ((self.runs as f64 / mean) as u64).max(1);
         let once = self.shown_by(1);
         let (least, most) = bounds(once);
         Some(Unseen {
-            one_in: (once > 0.0).then(|| one_in(once)),
-            at_most_one_in: one_in(most),
-            at_least_one_in: (least > 0.0).then(|| one_in(least)),
+            one_in: (once > 0.0).then(|| self.one_in(once)),
+            at_most_one_in: self.one_in(most),
+            at_least_one_in: (least > 0.0).then(|| self.one_in(least)),
         })
     }
 
@@ -77,7 +81,11 @@ impl Frequencies {
     pub fn forecast(&self, runs: u64) -> Forecast {
         let runs = runs.min(self.runs);
         let ratio = runs as f64 / (self.runs as f64).max(1.0);
-        let (mut sum, mut variance, mut power) = (0.0, 0.0, -1.0);
+        // Good and Toulmin's series is r·f1 − r²·f2 + r³·f3 − …, where r is `ratio` and f2 counts the failures seen
+        // twice.
+        let mut sum = 0.0;
+        let mut variance = 0.0;
+        let mut power = -1.0;
         for times in 1..=OFTEN {
             power *= -ratio;
             let weight = power * smoothing_weight(times, ratio);
@@ -108,11 +116,13 @@ fn bounds(count: f64) -> (f64, f64) {
     if count < 1.0 {
         return (0.0, NONE_SEEN);
     }
-    let bound = |count: f64, z: f64| {
-        let root = 1.0 - 1.0 / (9.0 * count) + z / (3.0 * count.sqrt());
-        count * root * root * root
-    };
-    (bound(count, -Z), bound(count + 1.0, Z))
+    (byar_bound(count, -Z), byar_bound(count + 1.0, Z))
+}
+
+/// Returns one end of that interval. `z` is the quantile of the standard normal distribution.
+fn byar_bound(count: f64, z: f64) -> f64 {
+    let root = 1.0 - 1.0 / (9.0 * count) + z / (3.0 * count.sqrt());
+    count * root * root * root
 }
 
 /// Returns the weight of failures seen `times` times: the probability of at least `times` successes in [`OFTEN`]
@@ -123,6 +133,7 @@ fn smoothing_weight(times: u32, ratio: f64) -> f64 {
     let mut chances = [0.0; OFTEN as usize + 1];
     chances[0] = 1.0;
     for throw in 1..=OFTEN as usize {
+        // Downwards, so that `chances[hits - 1]` is still that of the previous trial.
         for hits in (0..=throw).rev() {
             let before = if hits > 0 { chances[hits - 1] * hit } else { 0.0 };
             chances[hits] = chances[hits] * (1.0 - hit) + before;

@@ -5,19 +5,20 @@
 //! which adds to their visits, so no cell holds its attention for long. The number of cells is bounded.
 
 use super::candidate::{Candidate, CandidateOutcome};
-use super::weighted;
+use super::draw_weighted;
 use simulator::{Ratio, Stream, Time};
 use squall_engine::situations::{ClusterShape, Landmark, SITUATIONS_MAX, Situation};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The part of the draws that go to shapes. There are far fewer shapes than orders.
+/// The part of the draws that go to shapes. There are far fewer shapes than pairs of situations.
 const SHAPES: Ratio = Ratio::from_percent(25);
-/// The merit of a run whose faults a search may choose and prolong. Merit is measured in quarters of a bit of surprise.
-const FREEDOM: i64 = 60;
-/// The merit that a moment loses each time it is drawn, so that it gives way to others.
-const WEAR: i64 = 16;
-/// A run loses one point of merit for this many events in the time of an election.
+/// The score of a run whose faults a search may choose and prolong. For scale, a situation that is half as frequent as
+/// another scores 4 points more.
+const ANY_FAULT_BONUS: i64 = 60;
+/// The score that a moment loses each time it is drawn, so that it gives way to others.
+const DRAW_PENALTY: i64 = 16;
+/// A run loses one point of score for this many events in the time of an election.
 const EVENTS_PER_POINT: u64 = 7;
 
 /// A moment of a run.
@@ -28,7 +29,7 @@ pub(super) struct Moment {
     /// The situations of the whole run.
     pub situations: Arc<[Situation]>,
     /// High if many rare situations came before, and if the run is cheap and has much time left.
-    merit: i64,
+    score: i64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -38,17 +39,23 @@ struct Cell {
 }
 
 impl Cell {
+    /// Counts a visit, and keeps its moment if that is at least as good as the best. `None` is a visit from which no
+    /// branch can start.
     fn visit(&mut self, moment: Option<&Moment>) {
         self.visits += 1;
-        if moment.is_some_and(|new| self.best.as_ref().is_none_or(|best| new.merit >= best.merit)) {
+        if moment.is_some_and(|new| self.best.as_ref().is_none_or(|best| new.score >= best.score)) {
             self.best = moment.cloned();
         }
     }
 
+    /// Returns the cell's weight in a draw, which falls with the square of its visits. It is 0 only if the cell has no
+    /// moment to branch from.
     fn weight(&self) -> u64 {
-        self.best
-            .as_ref()
-            .map_or(0, |_| 1 + (1 << 48) / (self.visits + 8).saturating_pow(2))
+        if self.best.is_none() {
+            return 0;
+        }
+        // Fixed point, since no float may decide anything.
+        1 + (1 << 48) / (self.visits + 8).saturating_pow(2)
     }
 }
 
@@ -56,8 +63,8 @@ impl Cell {
 pub(super) struct Archive {
     /// Indexed by `later * SITUATIONS_MAX + earlier`, and empty before the first run. The diagonal is for a situation
     /// alone.
-    orders: Vec<Cell>,
-    orders_visited: usize,
+    pairs: Vec<Cell>,
+    pairs_visited: usize,
     shapes: BTreeMap<ClusterShape, Cell>,
     runs: u64,
 }
@@ -65,43 +72,46 @@ pub(super) struct Archive {
 impl Archive {
     /// Returns the number of cells that a run has visited.
     pub(crate) fn visited(&self) -> usize {
-        self.orders_visited + self.shapes.len()
+        self.pairs_visited + self.shapes.len()
     }
 
     /// Counts the visits of a run that `reached` these situations, and keeps its moments where they beat a cell's best.
     pub(crate) fn add(&mut self, outcome: &CandidateOutcome, reached: &[Situation]) {
         self.runs += 1;
-        self.orders.resize_with(SITUATIONS_MAX * SITUATIONS_MAX, Cell::default);
-        let cost = outcome.events / (outcome.end.0 / outcome.election.0).max(1) / EVENTS_PER_POINT;
-        let mut merit = i64::from(outcome.is_free) * FREEDOM - cost.cast_signed();
+        self.pairs.resize_with(SITUATIONS_MAX * SITUATIONS_MAX, Cell::default);
+        let length_in_elections = (outcome.end.0 / outcome.election.0).max(1);
+        let cost = outcome.events / length_in_elections / EVENTS_PER_POINT;
+        let mut score = i64::from(outcome.allows_any_fault) * ANY_FAULT_BONUS - cost.cast_signed();
         let mut moment = Moment {
             run: Arc::new(outcome.candidate.clone()),
             at: Time(0),
             situations: reached.into(),
-            merit,
+            score,
         };
-        let last_turn = outcome.candidate.turns.last().map_or(Time(0), |turn| turn.at);
-        let (mut seen, mut seen_before, mut shapes) = (0_u128, [0_u128; SITUATIONS_MAX], Vec::new());
+        let last_branch = outcome.candidate.branch_points.last().map_or(Time(0), |point| point.at);
+        // A run visits each cell at most once. `seen` is the bit set of its situations so far, and `paired` has, for
+        // each situation, those with which it has been counted already.
+        let mut seen = 0_u128;
+        let mut paired = [0_u128; SITUATIONS_MAX];
+        let mut shapes = Vec::new();
         for sighting in &outcome.sightings {
             if let Landmark::Situation(situation) = sighting.landmark
                 && seen & situation.bit() == 0
             {
                 seen |= situation.bit();
-                merit += self.surprise(situation);
+                score += self.surprise(situation);
             }
             moment.at = sighting.at;
-            moment.merit = merit - (moment.at.0 / outcome.election.0).cast_signed();
-            let can_branch = outcome.failure.is_none() && last_turn < moment.at && moment.at < outcome.branchable_until;
+            // A later moment costs more to return to, and leaves less time.
+            moment.score = score - (moment.at.0 / outcome.election.0).cast_signed();
+            // The moments before the last branch point belong to the run from which this one branched.
+            let can_branch =
+                outcome.failure.is_none() && last_branch < moment.at && moment.at < outcome.branchable_until;
             let moment = can_branch.then_some(&moment);
             match sighting.landmark {
                 Landmark::Situation(later) => {
-                    let mut earlier = seen & !std::mem::replace(&mut seen_before[later.index()], seen);
-                    while earlier != 0 {
-                        let cell = &mut self.orders[later.index() * SITUATIONS_MAX + earlier.trailing_zeros() as usize];
-                        self.orders_visited += usize::from(cell.visits == 0);
-                        cell.visit(moment);
-                        earlier &= earlier - 1;
-                    }
+                    self.visit_pairs(seen & !paired[later.index()], later, moment);
+                    paired[later.index()] = seen;
                 }
                 Landmark::Shape(shape) if !shapes.contains(&shape) => {
                     shapes.push(shape);
@@ -112,9 +122,21 @@ impl Archive {
         }
     }
 
-    /// Returns the merit of reaching a situation: one bit, and another each time its frequency halves.
+    /// Visits the cell "`later` after this one" of each situation in the bit set `earlier`.
+    fn visit_pairs(&mut self, mut earlier: u128, later: Situation, moment: Option<&Moment>) {
+        while earlier != 0 {
+            let cell = &mut self.pairs[later.index() * SITUATIONS_MAX + earlier.trailing_zeros() as usize];
+            self.pairs_visited += usize::from(cell.visits == 0);
+            cell.visit(moment);
+            // Clear the lowest bit.
+            earlier &= earlier - 1;
+        }
+    }
+
+    /// Returns the score for reaching a situation: 4 points, and 4 more each time its frequency halves.
     fn surprise(&self, situation: Situation) -> i64 {
-        let visits = self.orders[situation.index() * (SITUATIONS_MAX + 1)].visits;
+        let visits = self.pairs[situation.index() * (SITUATIONS_MAX + 1)].visits;
+        // Squaring doubles the resolution of the integer logarithm.
         let odds_squared = u128::from(self.runs).pow(2) / u128::from(visits + 1).pow(2);
         4 + 2 * i64::from(odds_squared.max(1).ilog2())
     }
@@ -122,15 +144,15 @@ impl Archive {
     /// Draws the moment of a seldom visited cell, or returns `None` if there is none to draw.
     pub(crate) fn draw(&mut self, stream: &mut Stream) -> Option<Moment> {
         let cell = if stream.chance(SHAPES) && !self.shapes.is_empty() {
-            let shape = weighted(self.shapes.iter().map(|(shape, cell)| (*shape, cell.weight())), stream)?;
+            let shape = draw_weighted(self.shapes.iter().map(|(shape, cell)| (*shape, cell.weight())), stream)?;
             self.shapes.get_mut(&shape)?
         } else {
-            let index = weighted(self.orders.iter().map(Cell::weight).enumerate(), stream)?;
-            &mut self.orders[index]
+            let index = draw_weighted(self.pairs.iter().map(Cell::weight).enumerate(), stream)?;
+            &mut self.pairs[index]
         };
         cell.visits += 1;
         let moment = cell.best.as_mut()?;
-        moment.merit -= WEAR;
+        moment.score -= DRAW_PENALTY;
         Some(moment.clone())
     }
 }

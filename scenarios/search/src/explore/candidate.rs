@@ -1,6 +1,9 @@
 //! The runs that a search proposes, and how they are carried out.
+//!
+//! A *swarm* is a scenario that draws other faults and features, its *ingredients*, for each seed. Lengths of time are
+//! counted in *elections*, the time that one election takes, so that they suit fast and slow clusters alike.
 
-use super::ambush::Ambush;
+use super::added_fault::AddedFault;
 use simulator::{Duration, Time};
 use squall_engine::capsule::ProposedRun;
 use squall_engine::expectation;
@@ -28,15 +31,15 @@ pub struct Candidate {
     pub seed: u64,
     /// Ingredients of a pairwise swarm that the seed does not draw itself.
     pub(super) added: Vec<usize>,
-    pub(super) turns: Vec<Turn>,
+    pub(super) branch_points: Vec<BranchPoint>,
 }
 
 /// A [`Branch`] whose faults are not yet fitted to a scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Turn {
+pub(super) struct BranchPoint {
     pub at: Time,
     pub seed: u64,
-    pub ambushes: Vec<Ambush>,
+    pub faults: Vec<AddedFault>,
 }
 
 /// Candidates that differ at most in the seed and the faults of their last branch.
@@ -61,7 +64,7 @@ pub struct CandidateOutcome {
     /// The time that an election takes.
     pub(super) election: Duration,
     /// Whether a search may add any fault and prolong the faults.
-    pub(super) is_free: bool,
+    pub(super) allows_any_fault: bool,
     /// The true time at which the run ended.
     pub(super) end: Time,
 }
@@ -73,13 +76,13 @@ impl Candidate {
             scenario,
             seed,
             added: Vec::new(),
-            turns: Vec::new(),
+            branch_points: Vec::new(),
         }
     }
 
     /// Returns whether the seed alone reproduces the run.
     pub fn is_plain(&self) -> bool {
-        self.added.is_empty() && self.turns.is_empty()
+        self.added.is_empty() && self.branch_points.is_empty()
     }
 
     /// Returns the scenario that this candidate runs: `scenario` as its seed draws it, with a fault phase that ends
@@ -87,29 +90,40 @@ impl Candidate {
     pub fn resolve(&self, scenario: &Scenario) -> Scenario {
         let resolved = swarm::resolve_with(scenario, self.seed, &self.added);
         let mut resolved = resolved.map_or_else(|_| scenario.clone(), std::borrow::Cow::into_owned);
-        if let Some(last) = self.turns.last() {
-            let end = last.at.0 + HORIZON * Scales::of(&resolved).election;
-            // The scenario format refuses commands that would come after the faults.
-            let commands = resolved.orders.iter().map(|scripted| scripted.at_ns);
-            let commands = commands.chain(resolved.operator.map(|operator| operator.every.min_ns));
-            let end = commands.fold(end.max(Timing::CHAOS_MIN_NS), |end, at| end.max(at + 1));
-            let (usual, end) = (resolved.time.chaos_ns, end.min(longest(scenario, &resolved).0));
-            let operations = u64::from(Parameters::new(&resolved, self.seed).operations) * end.div_ceil(usual);
-            resolved.workload.operations = Choice::one(operations.min(OPERATIONS_MAX.into()) as u32);
-            // A longer fault phase takes more events, and so do the added faults.
-            let longer = u32::try_from(end.div_ceil(usual) + 1).unwrap_or(u32::MAX);
-            if resolved.time.max_events < Timing::MAX_EVENTS {
-                resolved.time.max_events = resolved.time.max_events.saturating_mul(longer);
-            }
-            resolved.time.chaos_ns = end;
+        if let Some(last) = self.branch_points.last() {
+            self.fit_fault_phase(&mut resolved, scenario, last.at);
         }
         resolved
+    }
+
+    /// Ends the fault phase of `resolved` soon after the last branch, and scales the limits that depend on its length.
+    fn fit_fault_phase(&self, resolved: &mut Scenario, scenario: &Scenario, last_branch: Time) {
+        let mut end = (last_branch.0 + HORIZON * Scales::of(resolved).election).max(Timing::CHAOS_MIN_NS);
+        // The scenario format refuses an operator's commands that would come after the faults.
+        for scripted in &resolved.orders {
+            end = end.max(scripted.at_ns + 1);
+        }
+        if let Some(operator) = &resolved.operator {
+            end = end.max(operator.every.min_ns + 1);
+        }
+        end = end.min(latest_end_of_faults(scenario, resolved).0);
+
+        // The clients must not run out of operations in a longer phase.
+        let growth = end.div_ceil(resolved.time.chaos_ns);
+        let operations = u64::from(Parameters::new(resolved, self.seed).operations) * growth;
+        resolved.workload.operations = Choice::one(operations.min(OPERATIONS_MAX.into()) as u32);
+        // A longer fault phase takes more events, and so do the added faults.
+        if resolved.time.max_events < Timing::MAX_EVENTS {
+            let factor = u32::try_from(growth + 1).unwrap_or(u32::MAX);
+            resolved.time.max_events = resolved.time.max_events.saturating_mul(factor);
+        }
+        resolved.time.chaos_ns = end;
     }
 
     /// Runs the candidate. The result is the same every time.
     pub fn run(&self, scenario: &Scenario, options: RunOptions) -> RunReport {
         let resolved = self.resolve(scenario);
-        let branches = fitted(&self.turns, scenario, &resolved);
+        let branches = to_branches(&self.branch_points, scenario, &resolved);
         run::run_branched(&resolved, self.seed, options, &branches)
     }
 }
@@ -143,7 +157,7 @@ impl CandidateOutcome {
             sightings: Vec::new(),
             branchable_until: Time(0),
             election: Duration(0),
-            is_free: false,
+            allows_any_fault: false,
             end: Time(0),
         }
     }
@@ -175,61 +189,82 @@ impl Batch {
         &self.0[0]
     }
 
-    /// Runs the candidates.
+    /// Runs the candidates, and returns their outcomes in the same order.
     pub fn run(self, scenario: &Scenario, options: RunOptions) -> Vec<CandidateOutcome> {
-        let (first, resolved) = (self.first(), self.first().resolve(scenario));
-        let reports = match first.turns.split_last() {
+        let first = self.first();
+        let resolved = first.resolve(scenario);
+        let reports = match first.branch_points.split_last() {
             None => vec![run::guarded(&resolved, first.seed, options)],
             Some((_, trunk)) => {
-                let futures = self.0.iter().filter_map(|candidate| candidate.turns.last());
-                let (trunk, futures) = (fitted(trunk, scenario, &resolved), fitted(futures, scenario, &resolved));
+                // All candidates have the same branch points but for the last, so the way there can be shared.
+                let trunk = to_branches(trunk, scenario, &resolved);
+                let last_points = self.0.iter().filter_map(|candidate| candidate.branch_points.last());
+                let futures = to_branches(last_points, scenario, &resolved);
                 run::run_futures(&resolved, first.seed, options, (&trunk, &futures))
             }
         };
         let election = Duration(Scales::of(&resolved).election);
         let last = match scenario.expect.verdict {
-            Verdict::Pass => longest(scenario, &resolved).0.saturating_sub(election.0),
+            // A branch needs at least one election's time for its faults.
+            Verdict::Pass => latest_end_of_faults(scenario, &resolved).0.saturating_sub(election.0),
             // A branch may well miss a failure that the scenario is written to show.
             _ => 0,
         };
-        let outcome = |(candidate, report): (Candidate, RunReport)| CandidateOutcome {
-            candidate,
-            events: report.events,
-            served: report.recovered[Milestone::Durable as usize].is_some(),
-            failure: expectation::judged(scenario, report.failure),
-            sightings: report.sightings,
-            branchable_until: Time(resolved.time.chaos_ns.min(last)),
-            election,
-            is_free: is_free(scenario),
-            end: report.end,
-        };
-        self.0.into_iter().zip(reports).map(outcome).collect()
+        let outcomes = self
+            .0
+            .into_iter()
+            .zip(reports)
+            .map(|(candidate, report)| CandidateOutcome {
+                candidate,
+                events: report.events,
+                served: report.recovered[Milestone::Durable as usize].is_some(),
+                failure: expectation::judged(scenario, report.failure),
+                sightings: report.sightings,
+                branchable_until: Time(resolved.time.chaos_ns.min(last)),
+                election,
+                allows_any_fault: allows_any_fault(scenario),
+                end: report.end,
+            });
+        outcomes.collect()
     }
 }
 
 /// Returns whether a search may add any fault and prolong the faults. Only a swarm that rules nothing out allows that.
-fn is_free(scenario: &Scenario) -> bool {
+fn allows_any_fault(scenario: &Scenario) -> bool {
     scenario.swarm.as_ref().is_some_and(|swarm| swarm.classes.is_none()) && scenario.expect.never.is_empty()
 }
 
 /// Returns the latest time at which the faults of a candidate may end.
-fn longest(scenario: &Scenario, resolved: &Scenario) -> Time {
+fn latest_end_of_faults(scenario: &Scenario, resolved: &Scenario) -> Time {
     let time = &scenario.time;
+    if !allows_any_fault(scenario) {
+        return Time(time.chaos_ns);
+    }
+    // Stay well within the run's time limit, so that the cluster has time to recover.
     let prolonged = LONGEST * Scales::of(resolved).election;
     let prolonged = prolonged
         .min(time.max_time_ns.saturating_sub(time.settle_ns) / 2)
         .min(Timing::CHAOS_MAX_NS);
-    Time(time.chaos_ns.max(if is_free(scenario) { prolonged } else { 0 }))
+    Time(time.chaos_ns.max(prolonged))
 }
 
-fn fitted<'a>(turns: impl IntoIterator<Item = &'a Turn>, scenario: &Scenario, resolved: &Scenario) -> Vec<Branch> {
-    let branch = |turn: &Turn| {
-        let fault = |ambush: &Ambush| ambush.fault(resolved, is_free(scenario), turn.at);
-        Branch {
-            at: turn.at,
-            seed: turn.seed,
-            faults: turn.ambushes.iter().filter_map(fault).collect(),
-        }
-    };
-    turns.into_iter().map(branch).collect()
+/// Turns branch points into branches, with concrete faults for `resolved`, which a seed has drawn from `scenario`.
+fn to_branches<'a>(
+    points: impl IntoIterator<Item = &'a BranchPoint>,
+    scenario: &Scenario,
+    resolved: &Scenario,
+) -> Vec<Branch> {
+    let mut branches = Vec::new();
+    for point in points {
+        let faults = point
+            .faults
+            .iter()
+            .filter_map(|added| added.fault(resolved, allows_any_fault(scenario), point.at));
+        branches.push(Branch {
+            at: point.at,
+            seed: point.seed,
+            faults: faults.collect(),
+        });
+    }
+    branches
 }

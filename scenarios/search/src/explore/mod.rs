@@ -2,13 +2,13 @@
 //!
 //! Plain seeds find such a bug only when all those things fall in one run. A search keeps the moments at which
 //! something rare has happened (`archive`) and branches from them, so it can wait for one at a time. It learns which
-//! faults lead to rare situations (`ambush`) and which features they need (`needs`). `search` chooses each next
+//! faults lead to rare situations (`added_fault`) and which features they need (`needs`). `search` chooses each next
 //! `candidate`, and `warm_up` how many plain seeds come first. Those are the runs of a sweep that is given only a time.
 //!
 //! This module runs a generation of candidates in parallel and learns from them in order, so a search with a given seed
 //! and run count does not depend on the threads. `docs/measurements/search.md` has the measurements.
 
-mod ambush;
+mod added_fault;
 mod archive;
 mod candidate;
 mod needs;
@@ -59,6 +59,14 @@ pub struct Exploration<'a> {
     pub time: Option<Duration>,
     /// The exploration stops after this many distinct signatures; 0 means no limit.
     pub max_fail: usize,
+}
+
+impl Exploration<'_> {
+    /// Returns whether the limit on runs or that on failures has been reached.
+    fn is_done(&self, report: &ExplorationReport) -> bool {
+        let has_enough_failures = self.max_fail > 0 && report.found.len() >= self.max_fail;
+        has_enough_failures || self.runs.is_some_and(|limit| report.runs >= limit)
+    }
 }
 
 /// The result of an exploration. Apart from the timings, it is the same for any number of threads.
@@ -144,14 +152,14 @@ pub fn explore_in_full(
     let scenarios: Arc<[Scenario]> = exploration.scenarios.into();
     let mut search =
         Search::new(exploration.scenarios, exploration.strategy, exploration.seed).steering_after(exploration.plain);
-    let (mut report, mut rest) = (ExplorationReport::default(), Remainder::default());
-    let must_stop =
-        || interrupted.load(Ordering::Relaxed) || exploration.time.is_some_and(|limit| watch.elapsed() >= limit);
-    let is_done = |report: &ExplorationReport| {
-        exploration.runs.is_some_and(|limit| report.runs >= limit)
-            || (1..=report.found.len()).contains(&exploration.max_fail)
-    };
-    while !must_stop() && !is_done(&report) && !rest.is_crippled {
+    let mut report = ExplorationReport::default();
+    let mut rest = Remainder::default();
+    while !exploration.is_done(&report) && !rest.is_crippled {
+        let is_out_of_time = exploration.time.is_some_and(|limit| watch.elapsed() >= limit);
+        if is_out_of_time || interrupted.load(Ordering::Relaxed) {
+            break;
+        }
+        // A whole generation is chosen before any of it runs, so the choice cannot depend on which thread ends first.
         let mut left = exploration.runs.map_or(u64::MAX, |limit| limit - report.runs);
         let mut batches = Vec::new();
         while batches.len() < GENERATION && left > 0 {
@@ -183,7 +191,7 @@ pub fn explore_in_full(
                 elapsed: watch.elapsed(),
             };
             observer(progress, &report.found);
-            !is_done(&report)
+            !exploration.is_done(&report)
         });
     }
     report.interrupted = interrupted.load(Ordering::Relaxed);
@@ -212,13 +220,17 @@ struct Remainder {
 }
 
 impl Generation {
-    /// Passes the outcomes of the batches to `goes_on` in order, and none while it waits, until that returns `false`.
+    /// Runs the batches, and passes their outcomes to `goes_on` in order until that returns `false`. While no batch
+    /// ends, `goes_on` gets an empty list now and then, so that it can show progress.
     fn run(self, orders: Orders<'_>, mut goes_on: impl FnMut(Vec<CandidateOutcome>) -> bool) -> Remainder {
         let generation = Arc::new(self);
         let first = |index: usize| generation.batches[index].first().clone();
         let theirs = Arc::clone(&generation);
         let mut crew = Crew::start(orders, move |hand| theirs.work(hand));
-        let (mut ended, mut due, mut is_crippled) = (BTreeMap::new(), 0, false);
+        // Outcomes wait in `ended` until all earlier batches have ended. `due` is the next batch to pass on.
+        let mut ended = BTreeMap::new();
+        let mut due = 0;
+        let mut is_crippled = false;
         while let Some(news) = crew.next() {
             match news {
                 News::Done((index, outcomes)) => drop(ended.insert(index, outcomes)),
@@ -237,7 +249,11 @@ impl Generation {
             }
         }
         // These came after a batch that was cut off, which must not hide their failures.
-        ended.into_values().all(goes_on);
+        for outcomes in ended.into_values() {
+            if !goes_on(outcomes) {
+                break;
+            }
+        }
         let mut unfinished = crew.into_unfinished();
         sort::by_any_key(&mut unfinished, |left| left.job);
         Remainder {
@@ -246,6 +262,7 @@ impl Generation {
         }
     }
 
+    /// The loop of one thread: takes the next batch, runs it under the watchdog, and sends its outcomes.
     fn work(&self, hand: &Hand<usize, (usize, Vec<CandidateOutcome>)>) {
         let options = RunOptions {
             bug: self.bug,
@@ -263,16 +280,21 @@ impl Generation {
 }
 
 /// Draws an item with a probability in proportion to its weight, or returns `None` if all weights are zero.
-fn weighted<T>(mut items: impl Iterator<Item = (T, u64)> + Clone, stream: &mut Stream) -> Option<T> {
+fn draw_weighted<T>(items: impl Iterator<Item = (T, u64)> + Clone, stream: &mut Stream) -> Option<T> {
     let total: u64 = items.clone().map(|(_, weight)| weight).sum();
-    let (drawn, mut sum) = (stream.range(0, total.checked_sub(1)?), 0);
-    items.find_map(|(item, weight)| {
+    let drawn = stream.range(0, total.checked_sub(1)?);
+    let mut sum = 0;
+    for (item, weight) in items {
         sum += weight;
-        (drawn < sum).then_some(item)
-    })
+        if drawn < sum {
+            return Some(item);
+        }
+    }
+    None
 }
 
 impl ExplorationReport {
+    /// Counts a run, and keeps its failure if that is the first with its signature.
     fn fold(&mut self, outcome: CandidateOutcome) {
         self.runs += 1;
         self.events += outcome.events;
@@ -280,8 +302,11 @@ impl ExplorationReport {
         self.steered += u64::from(!candidate.is_plain());
         let Some(failure) = outcome.failure else { return };
         self.failed += 1;
-        let known = |found: &&mut ExplorationFailure| found.failure.signature == failure.signature;
-        match self.found.iter_mut().find(known) {
+        match self
+            .found
+            .iter_mut()
+            .find(|found| found.failure.signature == failure.signature)
+        {
             Some(found) => found.count += 1,
             None => self.found.push(ExplorationFailure {
                 failure,

@@ -1,9 +1,12 @@
 //! Learns which ingredients of a pairwise swarm each situation needs.
 //!
+//! A *pairwise swarm* is a scenario that turns on a few *ingredients* for each seed: features and classes of faults,
+//! which are known here by their indices.
+//!
 //! No branch can give a run a feature that its seed did not draw. So a search also starts runs that have what several
 //! rare situations need, all at once.
 
-use super::weighted;
+use super::draw_weighted;
 use simulator::Stream;
 use squall_engine::situations::Situation;
 use std::collections::BTreeMap;
@@ -37,6 +40,8 @@ impl Presence {
         }
     }
 
+    /// Returns about how many percent of the runs had `ingredient`. One more run is assumed that lacked it, so a few
+    /// runs prove little, and the result stays below 100.
     fn percent(&self, ingredient: usize) -> u64 {
         100 * self.with[&ingredient] / (self.runs + 1)
     }
@@ -56,9 +61,14 @@ impl Needs {
     pub(crate) fn draw(&self, stream: &mut Stream) -> Vec<usize> {
         let mut ingredients = Vec::new();
         for _ in 0..stream.range(2, AIMS_MAX) {
+            // Choose a situation, with a weight that falls with the number of runs that reached it.
             let rare = self.given.values().map(|given| (given, (1 << 32) / (given.runs + 2)));
-            let Some(given) = weighted(rare, stream) else { break };
+            let Some(given) = draw_weighted(rare, stream) else {
+                break;
+            };
             for &ingredient in given.with.keys() {
+                // If 20% of all runs have the ingredient and 60% of this situation's do, the excess is 40 of 80, or
+                // 50%.
                 let usual = self.all.percent(ingredient);
                 let excess = 100 * given.percent(ingredient).saturating_sub(usual) / (100 - usual);
                 if stream.range(NOISE, CERTAIN) < excess && !ingredients.contains(&ingredient) {

@@ -1,12 +1,12 @@
 //! Chooses what to run next.
 
-use super::ambush::{Ambush, Recipes};
+use super::added_fault::{AddedFault, LearnedFaults};
 use super::archive::{Archive, Moment};
-use super::candidate::{Batch, Candidate, CandidateOutcome, Turn};
+use super::candidate::{Batch, BranchPoint, Candidate, CandidateOutcome};
+use super::draw_weighted;
 use super::needs::Needs;
 use super::warm_up::WarmUp;
-use super::weighted;
-use crate::sweep::rota::{Job, Rota, look_up_shares};
+use crate::sweep::schedule::{Job, Schedule, look_up_shares};
 use serde::{Deserialize, Serialize};
 use simulator::{Ratio, Stream, Time};
 use squall_engine::scenario::Scenario;
@@ -20,9 +20,9 @@ const PLAIN: Ratio = Ratio::from_percent(15);
 const ENRICHED: Ratio = Ratio::from_percent(60);
 /// The number of futures that share the way to one moment.
 const FUTURES: usize = 4;
-/// The most ambushes that wait in one future.
-const AMBUSHES_MAX: u64 = 10;
-/// The part of the ambushes that are learned ones. The others are new.
+/// The most added faults that wait for a situation in one future.
+const WAITING_FAULTS_MAX: u64 = 10;
+/// The part of those faults that have led to a situation before. The others are new.
 const LEARNED: Ratio = Ratio::from_percent(85);
 
 /// How runs are chosen.
@@ -63,12 +63,12 @@ pub struct Search<'a> {
     strategy: Strategy,
     stream: Stream,
     warm_up: WarmUp,
-    rota: Rota,
+    schedule: Schedule,
     first_seed: u64,
     /// The number of plain seeds so far.
     plain: u64,
     archive: Archive,
-    recipes: Recipes,
+    learned_faults: LearnedFaults,
     /// What was learned about each pairwise swarm, by its index in `scenarios`.
     needs: BTreeMap<usize, Needs>,
 }
@@ -82,11 +82,11 @@ impl<'a> Search<'a> {
             strategy,
             stream: Stream::new(first_seed, "explore", 0),
             warm_up: WarmUp::default(),
-            rota: Rota::new(scenarios.len(), &look_up_shares(scenarios)),
+            schedule: Schedule::new(scenarios.len(), &look_up_shares(scenarios)),
             first_seed,
             plain: 0,
             archive: Archive::default(),
-            recipes: Recipes::default(),
+            learned_faults: LearnedFaults::default(),
             needs: BTreeMap::new(),
         }
     }
@@ -107,24 +107,32 @@ impl<'a> Search<'a> {
     /// [`RunOptions::sightings`](squall_engine::run::RunOptions).
     pub fn propose(&mut self) -> Batch {
         let steers = self.strategy == Strategy::Branch && self.warm_up.is_over() && !self.stream.chance(PLAIN);
-        let steered = steers.then(|| self.enriched().or_else(|| self.branches())).flatten();
-        steered.unwrap_or_else(|| self.next_plain())
+        if steers && let Some(batch) = self.propose_enriched().or_else(|| self.propose_branches()) {
+            return batch;
+        }
+        self.propose_plain()
     }
 
-    fn next_plain(&mut self) -> Batch {
-        let Job { scenario, seed_index } = self.rota.look_up(self.plain);
+    /// Proposes the next unchanged seed. Each scenario gets its share of these.
+    fn propose_plain(&mut self) -> Batch {
+        let Job { scenario, seed_index } = self.schedule.look_up(self.plain);
         self.plain += 1;
         Batch::of(Candidate::of_seed(scenario, self.first_seed.wrapping_add(seed_index)))
     }
 
-    fn enriched(&mut self) -> Option<Batch> {
-        let (scenario, needs) = weighted(self.needs.iter().map(|swarm| (swarm, 1)), &mut self.stream)?;
-        let added = self.stream.chance(ENRICHED).then(|| needs.draw(&mut self.stream))?;
+    /// Sometimes proposes a new seed of a pairwise swarm, with the features and faults added that rare situations need.
+    fn propose_enriched(&mut self) -> Option<Batch> {
+        let (scenario, needs) = draw_weighted(self.needs.iter().map(|swarm| (swarm, 1)), &mut self.stream)?;
+        if !self.stream.chance(ENRICHED) {
+            return None;
+        }
+        let added = needs.draw(&mut self.stream);
         let seed = Candidate::of_seed(*scenario, self.stream.next_u64());
         (!added.is_empty()).then(|| Batch(vec![Candidate { added, ..seed }]))
     }
 
-    fn branches(&mut self) -> Option<Batch> {
+    /// Proposes several futures of one rare moment, or `None` if no moment is known yet.
+    fn propose_branches(&mut self) -> Option<Batch> {
         let moment = self.archive.draw(&mut self.stream)?;
         Some(Batch((0..FUTURES).map(|_| self.future(&moment)).collect()))
     }
@@ -132,21 +140,30 @@ impl<'a> Search<'a> {
     /// Draws a way to go on from `moment`.
     fn future(&mut self, moment: &Moment) -> Candidate {
         let stream = &mut self.stream;
-        let mut ambushes = Vec::new();
+        let mut faults = Vec::new();
+        // Half of the futures begin with a fault at once.
         if stream.below(2) == 0 {
             let variant = stream.next_u64();
-            ambushes.push(Ambush { on: None, variant });
+            faults.push(AddedFault { on: None, variant });
         }
-        for _ in 0..stream.range(0, AMBUSHES_MAX) {
-            let learned = stream.chance(LEARNED).then(|| self.recipes.draw(stream)).flatten();
-            ambushes.push(learned.unwrap_or_else(|| Ambush {
+        for _ in 0..stream.range(0, WAITING_FAULTS_MAX) {
+            let learned = if stream.chance(LEARNED) {
+                self.learned_faults.draw(stream)
+            } else {
+                None
+            };
+            // A new fault waits for a situation that the original run reached, and so is likely to come again.
+            faults.push(learned.unwrap_or_else(|| AddedFault {
                 on: stream.pick(&moment.situations).copied(),
                 variant: stream.next_u64(),
             }));
         }
         let mut future = Candidate::clone(&moment.run);
-        let (at, seed) = (moment.at, stream.next_u64());
-        future.turns.push(Turn { at, seed, ambushes });
+        future.branch_points.push(BranchPoint {
+            at: moment.at,
+            seed: stream.next_u64(),
+            faults,
+        });
         future
     }
 
@@ -157,13 +174,15 @@ impl<'a> Search<'a> {
         if outcome.sightings.is_empty() {
             return;
         }
+        // A bit set lists each situation once, and in a fixed order.
         let reached = outcome
             .situations()
             .fold(0, |set, (situation, _)| set | situation.bit());
         let reached: Vec<Situation> = Situation::all().filter(|one| reached & one.bit() != 0).collect();
         self.archive.add(outcome, &reached);
-        if let Some(turn) = run.turns.last() {
-            self.recipes.credit(turn, outcome);
+        // A branch tells which added faults help. A run without one tells which ingredients do.
+        if let Some(point) = run.branch_points.last() {
+            self.learned_faults.credit(point, outcome);
         } else if self.strategy == Strategy::Branch && outcome.branchable_until > Time(0) {
             let ingredients = swarm::ingredients_of(&self.scenarios[run.scenario], run.seed, &run.added);
             if !ingredients.is_empty() {

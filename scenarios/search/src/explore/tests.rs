@@ -1,4 +1,4 @@
-use super::ambush::Ambush;
+use super::added_fault::AddedFault;
 use super::needs::Needs;
 use super::*;
 use raft_kv::find;
@@ -26,7 +26,7 @@ fn twice_branched(swarm: &Scenario) -> (Vec<CandidateOutcome>, Vec<CandidateOutc
     );
     loop {
         let outcomes = search.propose().run(swarm, sighted());
-        if outcomes[0].candidate.turns.len() == 2 {
+        if outcomes[0].candidate.branch_points.len() == 2 {
             return (outcomes, before);
         }
         outcomes.iter().for_each(|outcome| search.learn(outcome));
@@ -63,7 +63,7 @@ fn a_future_shares_its_parents_past_and_is_the_same_on_a_copy_alone_and_as_a_cap
     assert_ne!(futures[0].sightings, futures[1].sightings);
     for future in futures {
         let mut parent = future.candidate.clone();
-        let at = parent.turns.pop().unwrap().at;
+        let at = parent.branch_points.pop().unwrap().at;
         let parent = before.iter().find(|run| run.candidate == parent).unwrap();
         let past = parent.sightings.partition_point(|sighting| sighting.at <= at);
         assert_eq!(future.sightings[..past], parent.sightings[..past]);
@@ -88,8 +88,10 @@ fn an_early_branch_of_a_fast_cluster_is_a_valid_scenario() {
     let known = raft_kv::known();
     let calm = parse("calm", find("calm").unwrap().text, &fast, &known).unwrap();
     let mut candidate = Candidate::of_seed(0, 0);
-    let (at, seed, ambushes) = (Time(1), 0, Vec::new());
-    candidate.turns.push(candidate::Turn { at, seed, ambushes });
+    let (at, seed, faults) = (Time(1), 0, Vec::new());
+    candidate
+        .branch_points
+        .push(candidate::BranchPoint { at, seed, faults });
     parse("calm", &candidate.resolve(&calm).to_toml(), &[], &known).unwrap();
 }
 
@@ -132,7 +134,7 @@ fn a_written_scenario_gets_no_kind_of_fault_that_it_lacks() {
     for (name, has_faults) in [("calm", false), ("leader-isolation", true)] {
         let scenario = scenario(name);
         for variant in 0..20 {
-            let fault = Ambush { on: None, variant }.fault(&scenario, false, Time(1));
+            let fault = AddedFault { on: None, variant }.fault(&scenario, false, Time(1));
             assert_eq!(fault.is_some(), has_faults);
             assert!(fault.is_none_or(|fault| scenario.faults.iter().any(|own| own.kind.name() == fault.kind.name())));
         }
@@ -145,10 +147,10 @@ fn a_branch_keeps_late_commands_and_an_expected_failure_is_not_branched() {
     let late = written.time.chaos_ns - 5;
     written.operator.as_mut().unwrap().every.min_ns = late;
     let mut candidate = Candidate::of_seed(0, 0);
-    candidate.turns.push(candidate::Turn {
+    candidate.branch_points.push(candidate::BranchPoint {
         at: Time(1),
         seed: 0,
-        ambushes: Vec::new(),
+        faults: Vec::new(),
     });
     assert!(candidate.resolve(&written).time.chaos_ns > late);
 

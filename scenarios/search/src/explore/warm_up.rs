@@ -4,8 +4,8 @@
 
 /// The number of runs over which new states are counted.
 const WINDOW: u64 = 250;
-/// The fewest new states in a window that are worth another one.
-const FRUITFUL: usize = 16;
+/// The fewest new states in a window for which the warm-up goes on.
+const NEW_STATES_MIN: usize = 16;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct WarmUp {
@@ -14,7 +14,8 @@ pub(super) struct WarmUp {
     runs: u64,
     /// The number of states when the current window began.
     states: usize,
-    is_barren: bool,
+    /// Whether some window has had too few new states.
+    has_stalled: bool,
 }
 
 impl WarmUp {
@@ -29,12 +30,13 @@ impl WarmUp {
     pub(crate) fn count(&mut self, states: usize) {
         self.runs += 1;
         if self.runs.is_multiple_of(WINDOW) {
-            self.is_barren |= states - std::mem::replace(&mut self.states, states) < FRUITFUL;
+            self.has_stalled |= states - self.states < NEW_STATES_MIN;
+            self.states = states;
         }
     }
 
     pub(crate) fn is_over(&self) -> bool {
-        self.fixed.map_or(self.is_barren, |runs| self.runs >= runs)
+        self.fixed.map_or(self.has_stalled, |runs| self.runs >= runs)
     }
 }
 

@@ -47,8 +47,8 @@ impl Bisection {
             path: std::env::temp_dir(),
             error,
         })?;
-        let at = folder.path().join("commit").display().to_string();
-        git(Path::new("."), &["worktree", "add", "--detach", &at, good])?;
+        let worktree = folder.path().join("commit").display().to_string();
+        git(Path::new("."), &["worktree", "add", "--detach", &worktree, good])?;
         // A test failure marks the commit bad and a pass marks it good. Skip commits that cannot read the capsule.
         let kinds = [
             FailureKind::Safety,
@@ -70,15 +70,16 @@ impl Bisection {
         })
     }
 
-    fn at(&self) -> PathBuf {
+    fn worktree(&self) -> PathBuf {
         self.folder.path().join("commit")
     }
 
+    /// Runs a script in the worktree and returns its exit code. Death by a signal says nothing, and counts as [`SKIP`].
     fn run_shell(&self, script: &str) -> Result<i32, LoadError> {
         let mut command = Command::new("sh");
         command
             .args(["-c", script])
-            .current_dir(self.at())
+            .current_dir(self.worktree())
             .stdout(Stdio::null());
         let status = command.status().map_err(LoadError::NoProcess)?;
         Ok(status.code().unwrap_or(SKIP.into()))
@@ -86,11 +87,11 @@ impl Bisection {
 
     /// Builds a commit, replays the capsule and describes the outcome.
     fn try_commit(&self, commit: &str) -> Result<&'static str, LoadError> {
-        git(&self.at(), &["checkout", "--quiet", "--detach", commit])?;
+        git(&self.worktree(), &["checkout", "--quiet", "--detach", commit])?;
         if self.run_shell(&self.build)? != 0 {
             return Ok("the build fails there");
         }
-        if !self.at().join(&self.program).is_file() {
+        if !self.worktree().join(&self.program).is_file() {
             return Ok("the build does not produce --program there");
         }
         Ok(match self.run_shell(&self.replay)? {
@@ -102,26 +103,27 @@ impl Bisection {
 
     /// Returns the first bad commit, or several candidates if some commits cannot be tested.
     pub fn first_bad(&self, good: &str, bad: &str, notices: &dyn Notices) -> Result<Vec<Commit>, LoadError> {
+        // Git takes both ends on trust, and would blame an innocent commit if one were wrong.
         for (commit, wanted, what) in [(good, PASSES, "does not have"), (bad, FAILS, "has")] {
             notices.notice(&format_args!("trying {}", short(commit)));
-            let is = self.try_commit(commit)?;
-            if is != wanted {
+            let outcome = self.try_commit(commit)?;
+            if outcome != wanted {
                 return Err(LoadError::Usage(format!(
-                    "{} should be a commit that {what} this failure, but {is}",
+                    "{} should be a commit that {what} this failure, but {outcome}",
                     short(commit)
                 )));
             }
         }
-        let at = self.at();
-        git(&at, &["bisect", "start", bad, good])?;
+        let worktree = self.worktree();
+        git(&worktree, &["bisect", "start", bad, good])?;
         let test = format!("({}) || exit {SKIP}\n{}", self.build, self.replay);
         // If Git cannot narrow the range to one commit, it fails and leaves the remaining range in its refs.
-        let run = git(&at, &["bisect", "run", "sh", "-c", &test]);
+        let run = git(&worktree, &["bisect", "run", "sh", "-c", &test]);
         let left = git(
-            &at,
+            &worktree,
             &["rev-list", "refs/bisect/bad", "--not", "--glob=refs/bisect/good-*"],
         );
-        let _ = git(&at, &["bisect", "reset"]);
+        let _ = git(&worktree, &["bisect", "reset"]);
         let left = left?;
         let commits: Vec<&str> = if run.is_ok() {
             left.lines().take(1).collect()
@@ -131,12 +133,14 @@ impl Bisection {
         if commits.is_empty() {
             run?;
         }
-        let told = |commit: &str| {
-            let about = git(&at, &["log", "-1", "--format=%s (%an, %as)", commit])?;
-            let commit = commit.to_owned();
-            Ok(Commit { commit, about })
-        };
-        commits.into_iter().map(told).collect()
+        commits.into_iter().map(|commit| self.describe(commit)).collect()
+    }
+
+    fn describe(&self, commit: &str) -> Result<Commit, LoadError> {
+        Ok(Commit {
+            commit: commit.to_owned(),
+            about: git(&self.worktree(), &["log", "-1", "--format=%s (%an, %as)", commit])?,
+        })
     }
 }
 
@@ -145,7 +149,7 @@ impl Drop for Bisection {
         // `TempDir` removes the directory anyway, and Git eventually prunes the worktree if this fails.
         let _ = git(
             Path::new("."),
-            &["worktree", "remove", "--force", &self.at().display().to_string()],
+            &["worktree", "remove", "--force", &self.worktree().display().to_string()],
         );
     }
 }

@@ -40,6 +40,27 @@ const EVENTS_MAX: u64 = 1 << 28;
 /// The number of runs in a scenario's first batch, when their length is still unknown.
 const RUNS_FIRST: u64 = 4;
 
+/// The size of a scenario's next batch.
+#[derive(Clone, Copy)]
+struct BatchSize {
+    runs: u64,
+    /// The events that those runs are meant to take.
+    events: u64,
+}
+
+impl BatchSize {
+    const FIRST: Self = Self {
+        runs: RUNS_FIRST,
+        events: EVENTS_FIRST,
+    };
+
+    /// Doubles the budget of events, and fills it with runs of the length that the last batch had.
+    fn grow(&mut self, events_per_run: u64) {
+        self.events = (self.events * 2).min(EVENTS_MAX);
+        self.runs = (self.events / events_per_run.max(1)).max(1);
+    }
+}
+
 /// What a night runs, and for how long. It ends at the first of its limits.
 pub struct NightPlan<'a> {
     /// The campaign's directory.
@@ -107,20 +128,20 @@ pub struct NightRunner<'a> {
     /// Tonight's failures that are already in the corpus, as a map from signature to capsule path.
     pub in_corpus: BTreeMap<String, String>,
     /// The campaign's ledger.
-    pub book: LedgerFile,
+    pub ledger_file: LedgerFile,
     /// The scenario index and report of each batch.
     pub reports: Vec<(usize, SweepReport)>,
 }
 
 impl<'a> NightRunner<'a> {
     /// Starts the night's clock without running anything.
-    pub fn new(plan: NightPlan<'a>, book: LedgerFile, notices: &'a dyn Notices) -> Self {
+    pub fn new(plan: NightPlan<'a>, ledger_file: LedgerFile, notices: &'a dyn Notices) -> Self {
         Self {
             plan,
             notices,
             watch: Stopwatch::start(),
             in_corpus: BTreeMap::new(),
-            book,
+            ledger_file,
             reports: Vec::new(),
         }
     }
@@ -132,14 +153,20 @@ impl<'a> NightRunner<'a> {
 
     /// Returns the remaining time, or `None` if only the number of runs is limited.
     fn left(&self) -> Option<Duration> {
-        let (elapsed, jobs) = (self.watch.elapsed(), self.plan.jobs as u32);
-        let by_cpu = |budget: Duration| budget.saturating_sub(self.watch.cpu().unwrap_or(elapsed * jobs)) / jobs;
+        let elapsed = self.watch.elapsed();
+        let jobs = self.plan.jobs as u32;
         let by_clock = self.plan.time.map(|length| length.saturating_sub(elapsed));
-        self.plan.cpu_time.map(by_cpu).into_iter().chain(by_clock).min()
+        // CPU time is converted to wall time, and back if the OS reports none, as if all threads were always busy.
+        let by_cpu = self.plan.cpu_time.map(|budget| {
+            let used = self.watch.cpu().unwrap_or(elapsed * jobs);
+            budget.saturating_sub(used) / jobs
+        });
+        [by_clock, by_cpu].into_iter().flatten().min()
     }
 
     /// Runs new seeds until the night is over.
     pub fn sweep(&mut self, weights: &[Weight], observer: &mut dyn NightObserver) {
+        // The scenarios that take part, as indices into the plan's subjects. `shares` and `sizes` follow this list.
         let places: Vec<usize> = (0..weights.len()).filter(|place| weights[*place].weight > 0).collect();
         let mut shares: Vec<Share> = places
             .iter()
@@ -149,16 +176,12 @@ impl<'a> NightRunner<'a> {
                 before: self.runs_before(&self.plan.subjects[*place].name),
             })
             .collect();
-        // For each scenario: the events per run, and the event budget of the next batch.
-        let mut lengths = vec![(None, EVENTS_FIRST); places.len()];
+        let mut sizes = vec![BatchSize::FIRST; places.len()];
 
         let mut left = self.plan.runs.unwrap_or(u64::MAX);
         while left > 0 && !self.is_over() {
             let Some(next) = choice::next(&shares) else { break };
-            let (length, events) = lengths[next];
-            let count = length
-                .map_or(RUNS_FIRST, |length: u64| (events / length.max(1)).max(1))
-                .min(left);
+            let count = sizes[next].runs.min(left);
             let Some(report) = self.run_batch(places[next], count, observer) else {
                 break;
             };
@@ -166,7 +189,7 @@ impl<'a> NightRunner<'a> {
             left -= tally.runs.min(left);
             // A scenario with no events would otherwise be chosen forever.
             shares[next].events += tally.events.max(1);
-            lengths[next] = (Some(tally.events / tally.runs.max(1)), (events * 2).min(EVENTS_MAX));
+            sizes[next].grow(tally.events / tally.runs.max(1));
             self.reports.push((places[next], report));
         }
     }
@@ -176,7 +199,7 @@ impl<'a> NightRunner<'a> {
     fn run_batch(&mut self, place: usize, count: u64, observer: &mut dyn NightObserver) -> Option<SweepReport> {
         let subject = &self.plan.subjects[place];
         let first = self
-            .book
+            .ledger_file
             .ledger
             .next_seed(&subject.name)
             .unwrap_or(self.plan.first_seed);
@@ -207,15 +230,15 @@ impl<'a> NightRunner<'a> {
             verify_every: header.verify_every,
             isolation: isolation.as_ref(),
         };
-        let (ledger, writer) = self.book.parts();
-        let tallies = || self.reports.iter().map(|(_, report)| &report.scenarios[0]);
+        let (ledger, writer) = self.ledger_file.parts();
+        let earlier = self.reports.iter().map(|(_, report)| &report.scenarios[0]);
         let mut display = BatchObserver {
             subject,
             ledger,
             writer,
             watch: self.watch,
-            runs_before: tallies().map(|tally| tally.runs).sum(),
-            failed_before: tallies().map(|tally| tally.failed).sum(),
+            runs_before: earlier.clone().map(|tally| tally.runs).sum(),
+            failed_before: earlier.map(|tally| tally.failed).sum(),
             observer: &mut *observer,
             notices: self.notices,
         };
@@ -225,15 +248,12 @@ impl<'a> NightRunner<'a> {
             return None;
         }
 
+        // A finding without a seed, such as an expectation that no run met, is judged over the whole night instead.
         report.groups.retain(|group| group.seed.is_some());
-        let is_new = |group: &&Group| {
-            self.book
-                .ledger
-                .find(&group.failure.signature)
-                .is_none_or(|known| !known.is_open())
-        };
-        let new: Vec<Group> = report.groups.iter().filter(is_new).cloned().collect();
-        self.book.add(
+        // Look for new failures first: once the ledger has the batch, it knows them all.
+        let mut new = report.groups.clone();
+        new.retain(|group| !is_open_failure(&self.ledger_file.ledger, group));
+        self.ledger_file.add(
             Entry::Batch(Box::new(Batch {
                 scenario: subject.name.clone(),
                 set: subject.set.clone(),
@@ -244,24 +264,27 @@ impl<'a> NightRunner<'a> {
             })),
             self.notices,
         );
-        new.iter().for_each(|group| self.keep(subject, group, observer));
+        for group in &new {
+            self.save_failure(subject, group, observer);
+        }
         Some(report)
     }
 
-    /// Writes a failure's artifacts and shrinks it.
-    fn keep(&mut self, subject: &Subject, group: &Group, observer: &mut dyn NightObserver) {
+    /// Writes a failure's artifacts. It is shrunk, unless the corpus already has a capsule of it to copy.
+    fn save_failure(&mut self, subject: &Subject, group: &Group, observer: &mut dyn NightObserver) {
         let shrink = Options {
             jobs: self.plan.jobs,
             time: Some(self.plan.shrink_time),
             attempts: u64::MAX,
         };
-        let (seed, out) = (group.seed.unwrap_or_default(), self.plan.folder);
-        let (bug, signature) = (subject.bug.map(|bug| bug.id), &group.failure.signature);
+        let seed = group.seed.unwrap_or_default();
+        let bug = subject.bug.map(|bug| bug.id);
+        let signature = &group.failure.signature;
         let known = self.plan.corpus.iter().find(|entry| entry.shows(bug, signature));
         observer.save_failure(subject, group, seed, known.is_none().then_some(shrink));
         if let Some(entry) = known {
             // Later nights and `campaign bisect` run this copy.
-            if let Err(error) = failures::write_capsule(out, signature, &entry.capsule) {
+            if let Err(error) = failures::write_capsule(self.plan.folder, signature, &entry.capsule) {
                 self.notices.warn(&error);
             }
             self.in_corpus
@@ -272,15 +295,22 @@ impl<'a> NightRunner<'a> {
     /// Returns the directory that an earlier night filled for a failure, if its files are those of this run.
     pub fn find_earlier_folder(&self, subject: &Subject, group: &Group, seed: u64) -> Option<PathBuf> {
         let signature = &group.failure.signature;
-        let known = self.book.ledger.find(signature)?;
-        let is_its = known.run.seed == seed && known.run.scenario == subject.name;
-        Some(failures::folder_of(self.plan.folder, signature)).filter(|folder| is_its && folder.is_dir())
+        let known = self.ledger_file.ledger.find(signature)?;
+        let is_same_run = known.run.seed == seed && known.run.scenario == subject.name;
+        let folder = failures::folder_of(self.plan.folder, signature);
+        (is_same_run && folder.is_dir()).then_some(folder)
     }
 
+    /// Returns the number of runs that the ledger has of a scenario.
     fn runs_before(&self, scenario: &str) -> u64 {
-        let nights = self.book.ledger.nights.iter();
+        let nights = self.ledger_file.ledger.nights.iter();
         nights.filter_map(|past| Some(past.scenarios.get(scenario)?.runs)).sum()
     }
+}
+
+/// Returns whether the ledger has this failure, and does not count it as fixed.
+fn is_open_failure(ledger: &Ledger, group: &Group) -> bool {
+    ledger.find(&group.failure.signature).is_some_and(KnownFailure::is_open)
 }
 
 /// Passes a batch's progress on, and records each failure in the ledger before it is reported.
@@ -310,11 +340,7 @@ impl SweepObserver for BatchObserver<'_> {
 
     fn found(&mut self, group: &Group) {
         // An open failure has been reported once, and is only counted after that.
-        if self
-            .ledger
-            .find(&group.failure.signature)
-            .is_some_and(KnownFailure::is_open)
-        {
+        if is_open_failure(self.ledger, group) {
             return;
         }
         let run = RunSpec {

@@ -12,30 +12,37 @@ use squall_engine::verdict::FailureKind;
 
 /// Returns the exit code of the most severe failure, whether it came from the sweep or from a retry.
 pub fn decide_exit_code(before: &Ledger, retried: &[RetryResult], report: &SweepReport) -> u8 {
-    let kind = |tried: &RetryResult| match tried.now {
+    let kinds = retried.iter().filter_map(|tried| match tried.now {
         Some(FailureStatus::Passes) => None,
         Some(FailureStatus::Flaky) => Some(FailureKind::NonDeterminism),
         Some(FailureStatus::Fails | FailureStatus::Otherwise) => Some(before.find(&tried.signature)?.failure.kind),
+        // It could not be retried, so nobody knows whether it is fixed.
         None => Some(FailureKind::Inconclusive),
-    };
-    let gravest = retried.iter().filter_map(kind).chain(report.gravest()).max();
+    });
+    let gravest = kinds.chain(report.gravest()).max();
     gravest.map_or(exit::PASSED, FailureKind::exit_code)
 }
 
-/// Returns the subjects that ran and the merged report of their batches.
+/// Returns the subjects that ran and the merged report of their batches. Each batch comes with its subject's index.
 pub fn merge_batches(
     subjects: &[Subject],
     reports: Vec<(usize, SweepReport)>,
     interrupted: bool,
 ) -> (Vec<Subject>, SweepReport) {
-    let has_run = |(_, report): &&(usize, SweepReport)| report.scenarios[0].runs > 0;
-    let mut ran: Vec<usize> = reports.iter().filter(has_run).map(|(place, _)| *place).collect();
+    let with_runs = reports.iter().filter(|(_, report)| report.scenarios[0].runs > 0);
+    let mut ran: Vec<usize> = with_runs.map(|(place, _)| *place).collect();
     sort::ascending(&mut ran);
     ran.dedup();
     let subjects: Vec<Subject> = ran.iter().map(|place| subjects[*place].clone()).collect();
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
-    let placed = |(place, report)| Some((ran.binary_search(&place).ok()?, report));
-    let report = in_turn(&scenarios, reports.into_iter().filter_map(placed).collect());
+    // Leaving out the subjects that did not run has changed the indices of the others.
+    let mut renumbered = Vec::new();
+    for (old_index, report) in reports {
+        if let Ok(new_index) = ran.binary_search(&old_index) {
+            renumbered.push((new_index, report));
+        }
+    }
+    let report = in_turn(&scenarios, renumbered);
     (subjects, SweepReport { interrupted, ..report })
 }
 
@@ -44,10 +51,14 @@ pub fn attribute_to_first_runs(before: &Ledger, ran: &[Subject], report: &mut Sw
     for group in &mut report.groups {
         let known = before.find(&group.failure.signature).filter(|known| known.is_open());
         let Some(known) = known else { continue };
-        let is_its = |subject: &Subject| subject.name == known.run.scenario && subject.set == known.run.set;
-        if let Some(place) = ran.iter().position(is_its) {
+        let run = &known.run;
+        if let Some(index) = ran
+            .iter()
+            .position(|subject| subject.name == run.scenario && subject.set == run.set)
+        {
             group.failure = known.failure.clone();
-            (group.scenario, group.seed) = (place, Some(known.run.seed));
+            group.scenario = index;
+            group.seed = Some(run.seed);
         }
     }
 }

@@ -22,7 +22,8 @@ pub struct Outlook {
 impl Outlook {
     /// Computes the estimates from all nights that ran the latest code.
     pub fn of(ledger: &Ledger) -> Self {
-        let (failures, situations) = (ledger.seen(), ledger.situations_seen());
+        let failures = ledger.seen();
+        let situations = ledger.situations_seen();
         Self {
             unseen: failures.unseen(),
             forecast: failures.forecast(failures.runs),
@@ -47,7 +48,8 @@ impl Outlook {
                 grouped(unseen.at_most_one_in)
             ),
         };
-        let (runs, failures) = (grouped(self.forecast.runs), interval(self.forecast));
+        let runs = grouped(self.forecast.runs);
+        let failures = interval(self.forecast);
         vec![
             chance,
             format!("{runs} more runs would find {failures} new failures if the code does not change"),

@@ -29,7 +29,7 @@ pub struct RetryResult {
 impl NightRunner<'_> {
     /// Retries every failure of the campaign, including fixed ones, which may regress.
     pub fn retry_all(&mut self, observer: &mut dyn NightObserver) -> Vec<RetryResult> {
-        let known = self.book.ledger.known.clone();
+        let known = self.ledger_file.ledger.known.clone();
         let mut tried = Vec::with_capacity(known.len());
         for known in known {
             if self.is_over() {
@@ -37,7 +37,7 @@ impl NightRunner<'_> {
             }
             let one = self.retry(&known, observer);
             if let Some(now) = one.now {
-                self.book.add(
+                self.ledger_file.add(
                     Entry::Retried(Retried {
                         signature: one.signature.clone(),
                         now,
@@ -45,6 +45,7 @@ impl NightRunner<'_> {
                     self.notices,
                 );
             }
+            // A fixed failure that still passes is not worth a line.
             if one.now != Some(FailureStatus::Passes) || known.is_open() {
                 observer.report_retry(&one, !known.is_open());
             }
@@ -56,42 +57,53 @@ impl NightRunner<'_> {
     /// Retries one failure. Also writes the artifacts that are missing because a kill or signal interrupted the night
     /// that found it.
     fn retry(&mut self, known: &KnownFailure, observer: &mut dyn NightObserver) -> RetryResult {
-        let path = failures::folder_of(self.plan.folder, &known.failure.signature).join("capsule.json");
-        let capsule = path.exists().then(|| files::read_capsule(&path));
-        let capsule = capsule.and_then(|capsule| capsule.map_err(|error| self.notices.warn(&error)).ok());
-        let (now, replay, why) = match capsule {
-            Some(capsule) => (
-                Some(retry_capsule(&capsule)),
-                crate::subject::format_command("replay", &path.display().to_string()),
-                None,
-            ),
-            None => match self.load_subject(known) {
-                Ok(subject) => {
-                    let replay = subject.replay_of(known.run.seed, &known.failure);
-                    match retry_seed(&subject, known) {
-                        Ok(now) => {
-                            if now == FailureStatus::Fails {
-                                self.keep(&subject, &to_group(known), observer);
-                            }
-                            (Some(now), replay, None)
-                        }
-                        Err(error) => (None, replay, Some(error.to_string())),
-                    }
-                }
-                Err(error) => (None, String::new(), Some(error.to_string())),
-            },
-        };
-        let nights = &self.book.ledger.nights;
-        let tonight = nights.last().map(|past| &past.night.build);
+        let mut replay = String::new();
+        let mut status = self.run_again(known, &mut replay, observer);
         // The same run on the same build must have the same outcome.
-        let is_flaky =
-            now.is_some_and(|now| now != FailureStatus::Fails) && tonight == Some(&nights[known.shown].night.build);
+        let nights = &self.ledger_file.ledger.nights;
+        let is_same_build = nights
+            .last()
+            .is_some_and(|last| last.night.build == nights[known.shown].night.build);
+        if let Ok(status) = &mut status
+            && *status != FailureStatus::Fails
+            && is_same_build
+        {
+            *status = FailureStatus::Flaky;
+        }
         RetryResult {
             signature: known.failure.signature.clone(),
-            now: if is_flaky { Some(FailureStatus::Flaky) } else { now },
+            why: status.as_ref().err().map(ToString::to_string),
+            now: status.ok(),
             replay,
-            why,
         }
+    }
+
+    /// Runs a failure's capsule, or else its seed. Sets `replay` to the command that does the same, which the user
+    /// gets even if the run cannot be started.
+    fn run_again(
+        &mut self,
+        known: &KnownFailure,
+        replay: &mut String,
+        observer: &mut dyn NightObserver,
+    ) -> Result<FailureStatus, LoadError> {
+        // The capsule comes first, because a seed may draw another run once the code has changed.
+        let path = failures::folder_of(self.plan.folder, &known.failure.signature).join("capsule.json");
+        if path.exists() {
+            match files::read_capsule(&path) {
+                Ok(capsule) => {
+                    *replay = crate::subject::format_command("replay", &path.display().to_string());
+                    return Ok(retry_capsule(&capsule));
+                }
+                Err(error) => self.notices.warn(&error),
+            }
+        }
+        let subject = self.load_subject(known)?;
+        *replay = subject.replay_of(known.run.seed, &known.failure);
+        let status = retry_seed(&subject, known)?;
+        if status == FailureStatus::Fails {
+            self.save_failure(&subject, &to_group(known), observer);
+        }
+        Ok(status)
     }
 
     /// Loads the scenario of the run that hit the failure, with its original settings and planted bug.
@@ -101,9 +113,10 @@ impl NightRunner<'_> {
             set: &known.run.set,
             bug: known.run.bug.as_deref(),
         };
-        let harms = (known.failure.property == PROCESS).then_some(Limits::DEFAULT);
+        // A run that killed or hung its process needs one of its own, even if tonight's runs are not isolated.
+        let needed_limits = (known.failure.property == PROCESS).then_some(Limits::DEFAULT);
         Ok(Subject {
-            isolated: self.plan.isolated.or(harms),
+            isolated: self.plan.isolated.or(needed_limits),
             ..loader.load(&known.run.scenario)?
         })
     }
@@ -127,9 +140,10 @@ fn retry_capsule(capsule: &Capsule) -> FailureStatus {
     }
 }
 
+/// Runs a failure's seed again. An isolated run is first tried in a child process, to see whether it crashes or hangs.
 fn retry_seed(subject: &Subject, known: &KnownFailure) -> Result<FailureStatus, LoadError> {
-    let harm = workers::process_failure(subject, known.run.seed)?;
-    let ended = match harm {
+    let ended = match workers::process_failure(subject, known.run.seed)? {
+        // The run is safe to make here, and the old failure is one that only its report can show.
         None if known.failure.property != PROCESS => {
             let options = RunOptions {
                 bug: subject.bug,
@@ -137,7 +151,7 @@ fn retry_seed(subject: &Subject, known: &KnownFailure) -> Result<FailureStatus, 
             };
             guarded(&subject.scenario, known.run.seed, options).failure
         }
-        harm => harm,
+        process_failure => process_failure,
     };
     Ok(match ended {
         None => FailureStatus::Passes,

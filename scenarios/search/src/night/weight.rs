@@ -18,6 +18,7 @@ pub struct Weight {
 
 /// Computes a scenario's share of the night. `own` holds the user's `--weight` arguments.
 pub fn weigh(ledger: &Ledger, subject: &Subject, own: &[(String, u64)]) -> Weight {
+    // If a scenario is given twice, the last weight counts.
     let own = own
         .iter()
         .rev()

@@ -1,8 +1,10 @@
 //! A corpus: a directory with the smallest known capsule of each failure.
+//!
+//! A *capsule* is a file with all inputs of one run and the outcome to expect. Its size is the run's number of events.
 
 use crate::error::LoadError;
+use crate::input::{Input, Kind};
 use crate::store::draft::Draft;
-use crate::store::input::{Input, Kind};
 use crate::store::{failures, files};
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
@@ -34,6 +36,16 @@ impl CorpusEntry {
             && compare(&self.capsule, RunOptions::default()).0.outcome == Outcome::Reproduced
     }
 
+    fn events(&self) -> u64 {
+        self.capsule.outcome.events
+    }
+
+    /// Runs the capsule, and returns whether it expects a failure that no longer happens.
+    fn is_stale(&self) -> bool {
+        let (comparison, _) = compare(&self.capsule, RunOptions::default());
+        self.capsule.outcome.verdict == Expectation::Fail && comparison.outcome != Outcome::Reproduced
+    }
+
     /// Returns the file's name.
     pub fn name(&self) -> String {
         self.path.file_name().unwrap_or_default().display().to_string()
@@ -54,11 +66,12 @@ pub fn read_entries(dir: &Path) -> Result<Vec<CorpusEntry>, LoadError> {
         }
     }
     sort::ascending(&mut paths);
-    let read = |path: PathBuf| {
+    let mut entries = Vec::new();
+    for path in paths {
         let capsule = files::read_capsule(&path)?;
-        Ok(CorpusEntry { path, capsule })
-    };
-    paths.into_iter().map(read).collect()
+        entries.push(CorpusEntry { path, capsule });
+    }
+    Ok(entries)
 }
 
 /// Returns whether a file in a corpus is one of its capsules.
@@ -83,7 +96,7 @@ fn is_entry(path: &Path) -> bool {
 /// Fails, before anything is added, if a capsule is invalid or does not end as expected.
 pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool) -> Result<String, LoadError> {
     files::create_folder(dir)?;
-    let mut there = read_entries(dir)?;
+    let mut existing = read_entries(dir)?;
     let mut text = String::new();
     // Read and replay all capsules before adding any.
     let mut tried = Vec::new();
@@ -111,13 +124,13 @@ pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool) -> Result<String
         tried.push((path, capsule));
     }
     for (path, capsule) in tried {
-        let entry = CorpusEntry {
+        let mut entry = CorpusEntry {
             path: dir.join(failures::folder_name(&name_of(&capsule)) + ".capsule.json"),
             capsule,
         };
-        let smaller = there.iter().find(|kept| {
-            kept.failure() == entry.failure() && kept.capsule.outcome.events <= entry.capsule.outcome.events
-        });
+        let smaller = existing
+            .iter()
+            .find(|kept| kept.failure() == entry.failure() && kept.events() <= entry.events());
         if let Some(kept) = smaller {
             let _ = writeln!(
                 text,
@@ -127,32 +140,32 @@ pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool) -> Result<String
             );
             continue;
         }
-        let entry = CorpusEntry {
-            path: find_free_path(entry.path.clone(), &entry, &there),
-            capsule: entry.capsule,
-        };
+        entry.path = find_free_path(&entry, &existing);
         Draft::create(&entry.path)?.write_capsule(&entry.capsule)?;
         let _ = writeln!(text, "{}: added as {}", path.display(), entry.path.display());
-        there.retain(|kept| kept.path != entry.path);
-        there.push(entry);
+        existing.retain(|kept| kept.path != entry.path);
+        existing.push(entry);
     }
     Ok(text)
 }
 
-/// Returns `path`, with a numeric suffix if needed to avoid overwriting the capsule of a different failure.
-fn find_free_path(path: PathBuf, entry: &CorpusEntry, there: &[CorpusEntry]) -> PathBuf {
-    let is_free = |path: &Path| {
-        there
-            .iter()
-            .all(|kept| kept.path != path || kept.failure() == entry.failure())
-    };
-    let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let stem = name.strip_suffix(".capsule.json").unwrap_or(&name).to_owned();
-    let others = (2..).map(|number| path.with_file_name(format!("{stem}-{number}.capsule.json")));
-    let mut paths = std::iter::once(path.clone()).chain(others);
-    paths.find(|path| is_free(path)).unwrap_or(path)
+/// Returns the entry's path, with a numeric suffix if needed to avoid overwriting the capsule of a different failure.
+fn find_free_path(entry: &CorpusEntry, existing: &[CorpusEntry]) -> PathBuf {
+    let name = entry.name();
+    let stem = name.strip_suffix(".capsule.json").unwrap_or(&name);
+    let mut path = entry.path.clone();
+    let mut number = 1;
+    while existing
+        .iter()
+        .any(|kept| kept.path == path && kept.failure() != entry.failure())
+    {
+        number += 1;
+        path.set_file_name(format!("{stem}-{number}.capsule.json"));
+    }
+    path
 }
 
+/// Names a capsule after its planted bug and its failure, as in `l2-read-freshness/stale-read`.
 fn name_of(capsule: &Capsule) -> String {
     let bug = capsule
         .bug
@@ -183,18 +196,13 @@ pub struct Removed {
 pub fn remove_needless(entries: &[CorpusEntry]) -> Result<Vec<Removed>, FileError> {
     let mut removed = Vec::new();
     for (number, entry) in entries.iter().enumerate() {
-        let size = |entry: &CorpusEntry| entry.capsule.outcome.events;
-        let smaller = entries
-            .iter()
-            .enumerate()
-            .find(|(other, kept)| kept.failure() == entry.failure() && (size(kept), *other) < (size(entry), number));
-        let ends_otherwise = || {
-            let (comparison, _) = compare(&entry.capsule, RunOptions::default());
-            entry.capsule.outcome.verdict == Expectation::Fail && comparison.outcome != Outcome::Reproduced
-        };
+        // Of two capsules of one size, the earlier counts as smaller, so that exactly one of them stays.
+        let smaller = entries.iter().enumerate().find(|(other, kept)| {
+            kept.failure() == entry.failure() && (kept.events(), *other) < (entry.events(), number)
+        });
         let why = match smaller {
             Some((_, kept)) => format!("{} is smaller", kept.name()),
-            None if ends_otherwise() => "its failure is gone".to_owned(),
+            None if entry.is_stale() => "its failure is gone".to_owned(),
             None => continue,
         };
         atomic_file::remove(&entry.path).map_err(|error| FileError::Unwritable {

@@ -1,6 +1,6 @@
 //! Output files that appear whole or not at all, compressed if their names end in `.zst`.
 
-use crate::store::zstd::Compressor;
+use crate::zstd::Compressor;
 use squall_base::atomic_file::AtomicFile;
 use squall_base::file_error::FileError;
 use squall_base::notices::{Notices, attempt};

@@ -21,7 +21,9 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
     };
     for entry in std::fs::read_dir(from).map_err(unreadable)? {
         let path = entry.map_err(unreadable)?.path();
-        if let (true, Some(name)) = (path.is_file(), path.file_name()) {
+        if path.is_file()
+            && let Some(name) = path.file_name()
+        {
             let mut file = std::fs::File::open(&path).map_err(unreadable)?;
             Draft::create(&to.join(name))?.copy(&mut file)?;
         }
@@ -39,11 +41,16 @@ pub fn write_capsule(out: &Path, signature: &str, capsule: &Capsule) -> Result<P
 /// Converts a signature to a directory name.
 pub fn folder_name(signature: &str) -> String {
     // Some systems forbid colons in file names, and colons separate the entries of path lists.
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     let readable = signature.replace('/', "--").replace(':', "-");
     let mut name: String = readable
         .chars()
-        .map(|c| if is_plain(c) { c } else { '_' })
+        .map(|c| {
+            if c.is_ascii_alphanumeric() || "._-".contains(c) {
+                c
+            } else {
+                '_'
+            }
+        })
         .take(NAME_MAX)
         .collect();
     // Two signatures can sanitize to the same name, so append a hash.
@@ -72,7 +79,8 @@ fn find_best_file(folder: &Path) -> Option<PathBuf> {
     FILES.iter().find_map(|name| files::find(folder, name))
 }
 
-/// Returns the file that `path` stands for.
+/// Returns the capsule or trace that `path` stands for. A user may name the file itself, its directory, or the
+/// directory or `results.json` of a sweep with exactly one failure.
 pub fn file_of(path: PathBuf) -> Result<PathBuf, String> {
     // A sweep's results file is next to its `failures` directory.
     let folder = match path.file_name() {
@@ -85,8 +93,8 @@ pub fn file_of(path: PathBuf) -> Result<PathBuf, String> {
     if let Some(file) = find_best_file(&folder) {
         return Ok(file);
     }
-    let failures = Some(folder.join("failures")).filter(|failures| failures.is_dir());
-    let mut kept = failures_in(&failures.unwrap_or(folder));
+    let failures = folder.join("failures");
+    let mut kept = failures_in(if failures.is_dir() { &failures } else { &folder });
     match kept.len() {
         0 => Err("no failure is saved in this directory: name a trace or a capsule".to_owned()),
         1 => Ok(kept.remove(0)),

@@ -1,13 +1,11 @@
-//! Reads scenarios, capsules, results, lists and logs within their limits, through the one reader in `input`.
+//! Reads capsules, results, lists and logs within their limits, through the one reader in `input`.
 
 use crate::error::LoadError;
-pub use crate::store::input::unpack;
-use crate::store::input::{self, Input, Kind};
+use crate::input::{self, Input, Kind, unpack};
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
 use squall_base::json_log::LogReader;
 use squall_engine::capsule::{BYTES_MAX, Capsule};
-use squall_engine::scenario::MAX_TEXT;
 use squall_engine::system::binding::{self, Origin};
 use std::fs::File;
 use std::io::BufRead;
@@ -49,21 +47,9 @@ fn is_packed(path: &Path) -> Result<bool, FileError> {
     Ok(path.is_file() && input::is_packed(open(path)?))
 }
 
-/// Reads the text of a scenario file.
-pub fn read_scenario(path: &Path) -> Result<String, FileError> {
-    let input = Input::open(path)?.require(&[Kind::Scenario])?;
-    Ok(drop_inner_marks(&input.read_whole("a scenario", MAX_TEXT)?))
-}
-
 /// Reads a text with one item on each line. `noun` says in errors what it should be, as in "a list of bugs".
 pub fn read_list(input: Input, noun: &str) -> Result<String, FileError> {
-    Ok(drop_inner_marks(&input.read_whole(noun, LIST_BYTES_MAX)?))
-}
-
-/// Drops the byte order marks that joining files leaves at the beginnings of lines.
-fn drop_inner_marks(text: &str) -> String {
-    let lines = text.split_inclusive('\n');
-    lines.map(|line| line.trim_start_matches('\u{feff}')).collect()
+    input.read_without_marks(noun, LIST_BYTES_MAX)
 }
 
 /// Reads the JSON text of a sweep's results.
@@ -104,8 +90,8 @@ pub(super) fn parse_capsule_text(path: &Path, name: &str, text: &str) -> Result<
         path: path.to_owned(),
         error: Box::new(error),
     })?;
-    let unbound = |what| LoadError::Unbound(format!("{}: {what}", path.display()));
-    binding::bind(&mut capsule.scenario, Origin::StoredRun).map_err(unbound)?;
+    binding::bind(&mut capsule.scenario, Origin::StoredRun)
+        .map_err(|what| LoadError::Unbound(format!("{}: {what}", path.display())))?;
     Ok(capsule)
 }
 
@@ -124,9 +110,11 @@ pub(super) fn is_named_json(path: &Path) -> bool {
 
 /// Opens a log of the given kind that is only read. Its lines have at most `line_max` bytes.
 pub(super) fn open_log(path: &Path, kind: Kind, line_max: u64) -> Result<LogReader, FileError> {
-    let line_max = match is_packed(path)? {
-        true => line_max.min(PACKED_LINE_BYTES_MAX),
-        false => line_max,
+    // A small packed file can unpack to a line that fills the memory.
+    let line_max = if is_packed(path)? {
+        line_max.min(PACKED_LINE_BYTES_MAX)
+    } else {
+        line_max
     };
     let text = Input::open(path)?.require(&[kind])?.into_text();
     Ok(LogReader::of_text(path, text, line_max))

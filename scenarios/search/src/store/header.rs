@@ -1,9 +1,12 @@
 //! The definition of a sweep: the first line of its journal, and what its workers and its shards are given.
+//!
+//! *Conformance checks* are properties that notice a change of behaviour even if it does no harm. They cost time, so a
+//! long sweep makes them on a sample of its seeds.
 
 use crate::error::LoadError;
 use crate::subject::{self, Subject, format_limits};
 use crate::sweep::isolate::Limits;
-use crate::sweep::rota::look_up_shares;
+use crate::sweep::schedule::look_up_shares;
 use crate::sweep::{Seeds, SweepState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -82,27 +85,41 @@ pub(super) struct JournalScenario {
     set: Vec<(String, String)>,
 }
 
+impl JournalScenario {
+    fn of(subject: &Subject) -> Self {
+        let toml = subject.scenario.to_toml();
+        Self {
+            name: subject.name.clone(),
+            hash: hash(toml.as_bytes()),
+            toml,
+            set: subject.set.clone(),
+        }
+    }
+}
+
 pub(super) fn hash(bytes: &[u8]) -> String {
     format!("{:016x}", xxh3_64(bytes))
 }
 
-/// Returns the hash of this binary, or `unknown` if it cannot be read. The binary may be large, so it is read in
-/// chunks.
+/// Returns the hash of this binary, or `unknown` if it cannot be read.
 pub fn build() -> String {
     static BUILD: OnceLock<String> = OnceLock::new();
-    let hashed = || -> io::Result<String> {
-        let mut binary = File::open(std::env::current_exe()?)?;
-        let (mut hasher, mut piece) = (Xxh3Default::new(), vec![0; 1 << 16]);
-        loop {
-            match binary.read(&mut piece)? {
-                0 => return Ok(format!("{:016x}", hasher.digest())),
-                length => hasher.update(&piece[..length]),
-            }
-        }
-    };
     BUILD
-        .get_or_init(|| hashed().unwrap_or_else(|_| "unknown".to_owned()))
+        .get_or_init(|| hash_this_binary().unwrap_or_else(|_| "unknown".to_owned()))
         .clone()
+}
+
+/// Hashes the running executable in chunks, since it may be large.
+fn hash_this_binary() -> io::Result<String> {
+    let mut binary = File::open(std::env::current_exe()?)?;
+    let mut hasher = Xxh3Default::new();
+    let mut chunk = vec![0; 1 << 16];
+    loop {
+        match binary.read(&mut chunk)? {
+            0 => return Ok(format!("{:016x}", hasher.digest())),
+            length => hasher.update(&chunk[..length]),
+        }
+    }
 }
 
 impl Header {
@@ -122,20 +139,11 @@ impl Header {
             max_fail,
             isolated,
         } = rules;
-        let swept = |subject: &Subject| {
-            let toml = subject.scenario.to_toml();
-            JournalScenario {
-                name: subject.name.clone(),
-                hash: hash(toml.as_bytes()),
-                toml,
-                set: subject.set.clone(),
-            }
-        };
         Self {
             schema: SCHEMA.to_owned(),
             tool: TOOL.to_owned(),
             build: String::new(),
-            scenarios: subjects.iter().map(swept).collect(),
+            scenarios: subjects.iter().map(JournalScenario::of).collect(),
             seeds: seeds.clone(),
             whole: None,
             shares: Vec::new(),
@@ -152,14 +160,15 @@ impl Header {
         }
     }
 
-    /// Shares the time of a sweep without a last seed as the system of its `subjects` has recorded.
+    /// Gives more seeds to the scenarios that find more bugs, by the table that their system has measured. This is for
+    /// a sweep that only time limits.
     pub fn share_by_yield(&mut self, subjects: &[Subject]) {
         let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
         self.shares = look_up_shares(&scenarios);
         self.each_first = true;
     }
 
-    /// Makes the conformance checks of `subjects`, if they have any, on one seed in `every` or in the usual number.
+    /// Sets the sample: one seed in `every` gets the conformance checks. `None` chooses the default.
     ///
     /// # Errors
     /// Fails if that leaves out the only properties that were asked for.
@@ -174,7 +183,8 @@ impl Header {
                     .to_owned(),
             ));
         }
-        self.conformance_every = Some(every).filter(|every| has_any && *every != 1);
+        // An absent value means "all seeds", and is also right if there is nothing to sample.
+        self.conformance_every = (has_any && every != 1).then_some(every);
         Ok(())
     }
 
@@ -185,8 +195,11 @@ impl Header {
         else {
             return Some(every);
         };
+        // The sample counts from the first seed of the whole sweep. With seeds 0, 20, 40, … in it, a shard that starts
+        // at 25 is 5 past the last, and needs more than 15 seeds to include the next.
         let past = first.wrapping_sub(*origin).checked_rem(every).unwrap_or(0);
-        Some(if past == 0 || every - past < *count { every } else { 0 })
+        let has_sampled_seed = past == 0 || every - past < *count;
+        Some(if has_sampled_seed { every } else { 0 })
     }
 
     /// Formats the argument of `--conformance`.
@@ -194,7 +207,8 @@ impl Header {
         format_sample(self.conformance_every.unwrap_or(1))
     }
 
-    /// A short sweep saves little by a sample, and whoever plants a bug asks what all checks make of it.
+    /// Returns the default sample. All seeds are checked in a short sweep, where a sample would save little, and with a
+    /// planted bug, where the user wants to know which checks find it.
     fn choose_conformance(&self) -> u64 {
         let is_short = self.whole.as_ref().unwrap_or(&self.seeds).count() <= CONFORMANCE_SEEDS_MAX;
         if is_short || self.bug.is_some() {
@@ -220,7 +234,8 @@ impl Header {
     /// Fails if a scenario is invalid.
     pub fn subjects(&self, system: &Info) -> Result<Vec<Subject>, LoadError> {
         let known = system.known;
-        let subject = |swept: &JournalScenario| {
+        let mut subjects = Vec::new();
+        for swept in &self.scenarios {
             // A swarm reapplies the overrides to the configuration that each seed draws.
             let scenario = scenario::parse(&swept.name, &swept.toml, &swept.set, &known)?;
             let bug = self
@@ -228,16 +243,16 @@ impl Header {
                 .as_deref()
                 .map(|bug| system::of(&scenario).bug(bug))
                 .transpose()?;
-            Ok(Subject {
+            subjects.push(Subject {
                 name: swept.name.clone(),
                 scenario,
                 set: swept.set.clone(),
                 bug,
                 isolated: self.isolated,
                 warnings: Vec::new(),
-            })
-        };
-        self.scenarios.iter().map(subject).collect()
+            });
+        }
+        Ok(subjects)
     }
 
     /// Like [`subjects`](Self::subjects), for a command that adds runs to the sweep.
@@ -249,49 +264,59 @@ impl Header {
         subjects.map(|subject| subject.bound(Origin::Sweep)).collect()
     }
 
-    /// Describes the first difference between this sweep and `other`.
+    /// Describes the first way in which `other` differs, to follow the words "a sweep": `with --max-fail 0, not 1`.
     pub(super) fn difference(&self, other: &Self) -> Option<String> {
-        let names = |header: &Self| {
-            let names: Vec<&str> = header.scenarios.iter().map(|swept| &*swept.name).collect();
-            names.join(", ")
-        };
-        if names(self) != names(other) {
-            return Some(format!("of the scenarios {}, not {}", names(other), names(self)));
+        if self.format_names() != other.format_names() {
+            return Some(format!(
+                "of the scenarios {}, not {}",
+                other.format_names(),
+                self.format_names()
+            ));
         }
         let mut pairs = self.scenarios.iter().zip(&other.scenarios);
         if let Some((swept, _)) = pairs.find(|(one, other)| one.hash != other.hash || one.set != other.set) {
             return Some(format!("of the scenario `{}` with different settings", swept.name));
         }
-        let bug = |header: &Self| header.bug.clone().unwrap_or_else(|| "none".to_owned());
-        let seeds = |header: &Self| match &header.seeds {
-            Seeds::Range { first, count } => format!("{count} from {first} up"),
-            Seeds::List(seeds) => format!("a list of {}", seeds.len()),
-        };
-        let isolated = |header: &Self| {
-            header
-                .isolated
-                .map_or_else(|| "off".to_owned(), |limits| limits.to_string())
-        };
-        type Said<'a> = &'a dyn Fn(&Header) -> String;
-        let all: [(&str, Said<'_>); 6] = [
-            ("with the planted bug", &bug),
-            ("of the seeds", &seeds),
-            ("with --verify-determinism", &|header| {
-                format!("1/{}", header.verify_every)
-            }),
-            ("with --conformance", &Self::format_conformance),
-            ("with --max-fail", &|header| header.max_fail.to_string()),
-            ("with --isolate", &isolated),
-        ];
-        if self.seeds != other.seeds && seeds(self) == seeds(other) {
+        // Two lists of one length have the same description.
+        if self.seeds != other.seeds && self.format_seeds() == other.format_seeds() {
             return Some("of different seeds".to_owned());
         }
-        let differs = all.into_iter().find(|(_, of)| of(self) != of(other));
-        differs.map(|(what, of)| format!("{what} {}, not {}", of(other), of(self)))
+        for ((what, ours), (_, theirs)) in self.describe_options().into_iter().zip(other.describe_options()) {
+            if ours != theirs {
+                return Some(format!("{what} {theirs}, not {ours}"));
+            }
+        }
+        None
     }
-}
 
-impl Header {
+    fn format_names(&self) -> String {
+        let names: Vec<&str> = self.scenarios.iter().map(|swept| &*swept.name).collect();
+        names.join(", ")
+    }
+
+    fn format_seeds(&self) -> String {
+        match &self.seeds {
+            Seeds::Range { first, count } => format!("{count} from {first} up"),
+            Seeds::List(seeds) => format!("a list of {}", seeds.len()),
+        }
+    }
+
+    /// Returns the options that belong to a sweep's identity: the words that introduce each, and its value.
+    fn describe_options(&self) -> [(&'static str, String); 6] {
+        let bug = self.bug.clone().unwrap_or_else(|| "none".to_owned());
+        let limits = self
+            .isolated
+            .map_or_else(|| "off".to_owned(), |limits| limits.to_string());
+        [
+            ("with the planted bug", bug),
+            ("of the seeds", self.format_seeds()),
+            ("with --verify-determinism", format!("1/{}", self.verify_every)),
+            ("with --conformance", self.format_conformance()),
+            ("with --max-fail", self.max_fail.to_string()),
+            ("with --isolate", limits),
+        ]
+    }
+
     /// Describes the first difference between this sweep and `other`, ignoring seeds, and the sample of the conformance
     /// checks, whose default depends on their number.
     pub fn apart_from_seeds(&self, other: &Self) -> Option<String> {
@@ -301,9 +326,14 @@ impl Header {
             ..other.clone()
         };
         // The build comes first: one with other properties writes the same scenario file out differently.
-        let (ours, theirs) = (self.writer(), other.writer());
-        let build = (ours != theirs).then(|| format!("by {theirs}, not {ours}, and the runs of two builds may differ"));
-        build.or_else(|| self.difference(&same_seeds))
+        let ours = self.writer();
+        let theirs = other.writer();
+        if ours != theirs {
+            return Some(format!(
+                "by {theirs}, not {ours}, and the runs of two builds may differ"
+            ));
+        }
+        self.difference(&same_seeds)
     }
 
     /// Names the binary that ran the sweep.
@@ -330,12 +360,8 @@ impl Header {
                 line = line + " " + &quote(&swept.name);
             }
         }
-        for (key, value) in self
-            .scenarios
-            .iter()
-            .flat_map(|swept| &swept.set)
-            .take(self.scenarios[0].set.len())
-        {
+        // A command line gives all its scenarios the same overrides.
+        for (key, value) in &self.scenarios[0].set {
             line += &subject::format_override(key, value);
         }
         if let Some(bug) = &self.bug {
@@ -358,9 +384,7 @@ impl Header {
         }
         line + &format!(" --max-fail {}", self.max_fail) + &self.isolated.map(format_limits).unwrap_or_default()
     }
-}
 
-impl Header {
     /// Parses the first line and checks that this build wrote it.
     pub fn parse(line: &[u8]) -> Result<Header, String> {
         let header = Self::parse_any_build(line)?;
@@ -382,6 +406,7 @@ impl Header {
             tool: String,
         }
         let no_journal = |error| format!("this is not a sweep journal: {error}");
+        // Read the version alone first, so that a journal of another version is not called damaged.
         let writer: Writer = serde_json::from_slice(line).map_err(no_journal)?;
         if writer.schema != SCHEMA {
             return Err(format!(

@@ -1,9 +1,10 @@
-//! Histories and their witnesses as files.
+//! Histories and their witnesses as files. A *witness* is an order of the operations that proves a history
+//! linearizable.
 
 use crate::error::LoadError;
+use crate::input::{Input, Kind};
 use crate::store::draft::Draft;
-use crate::store::input::{Input, Kind};
-use checker::history::{Format, History, OperationId, ReadOptions, jsonl};
+use checker::history::{Format, History, ReadOptions, jsonl};
 use checker::linearizability::Witness;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
@@ -50,16 +51,19 @@ pub fn read_witness(path: &Path, history: &History) -> Result<Witness, FileError
             file.schema
         )));
     }
-    let id = |index: usize| {
-        let unknown = || {
-            bad(format!(
-                "operation {index} is not in the history; is the witness for a different history?"
-            ))
-        };
-        history.id(index).ok_or_else(unknown)
-    };
-    let order = |order: Vec<usize>| order.into_iter().map(id).collect::<Result<Vec<_>, _>>();
-    let orders = file.orders.into_iter().map(order).collect::<Result<Vec<_>, _>>()?;
+    let mut orders = Vec::new();
+    for indices in file.orders {
+        let mut order = Vec::new();
+        for index in indices {
+            let Some(id) = history.id(index) else {
+                return Err(bad(format!(
+                    "operation {index} is not in the history; is the witness for a different history?"
+                )));
+            };
+            order.push(id);
+        }
+        orders.push(order);
+    }
     Ok(Witness::from_orders(orders))
 }
 
@@ -82,10 +86,12 @@ struct WitnessFile {
 
 /// Writes a witness as JSON.
 pub fn write_witness(draft: Draft, witness: &Witness) -> Result<PathBuf, FileError> {
-    let order = |order: &[OperationId]| order.iter().map(|id| id.index()).collect();
     let file = WitnessFile {
         schema: WITNESS_SCHEMA.to_owned(),
-        orders: witness.orders().map(order).collect(),
+        orders: witness
+            .orders()
+            .map(|order| order.iter().map(|id| id.index()).collect())
+            .collect(),
     };
     draft.write(|mut out| {
         serde_json::to_writer(&mut out, &file)?;

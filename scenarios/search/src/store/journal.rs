@@ -4,9 +4,9 @@
 //! failure is synced to disk before it is printed. A last line torn by a kill or a full disk is dropped. Any build
 //! reads a journal, but only the one that wrote it resumes it, because its counts would be added to unrelated runs.
 
+use crate::input::Kind;
 use crate::store::files;
 use crate::store::header::Header;
-use crate::store::input::Kind;
 use crate::sweep::SweepState;
 use crate::sweep::journal::{Record, Took};
 use squall_base::atomic_file;
@@ -46,6 +46,7 @@ impl Journal {
         attempt(notices, || Self::create(folder, header, notices))
     }
 
+    /// Writes a new journal with its header. Fails if a running sweep holds the lock on the old one.
     fn create(folder: &Path, header: &Header, notices: &dyn Notices) -> Result<Self, FileError> {
         let path = &folder.join(NAME);
         let unwritable = |error| FileError::not_added(path, error);
@@ -90,7 +91,11 @@ impl Journal {
     /// Fails if the directory does not exist, or if the journal is unreadable.
     pub fn contents(folder: &Path) -> Result<Option<JournalContents>, FileError> {
         let Some(path) = files::find(folder, NAME) else {
-            return folder.is_dir().then_some(None).ok_or_else(|| refuse_folder(folder));
+            return if folder.is_dir() {
+                Ok(None)
+            } else {
+                Err(refuse_folder(folder))
+            };
         };
         read(
             &mut files::open_log(&path, Kind::Journal, LINE_MAX)?,
@@ -150,6 +155,7 @@ fn has_ended(file: File) -> bool {
     matches!(serde_json::from_str(&last), Ok(Record::End(_)))
 }
 
+/// Returns the error for a directory without a journal.
 fn refuse_folder(folder: &Path) -> FileError {
     let what = Journal::explain_absence(folder);
     let what = what.unwrap_or_else(|| format!("there is no {NAME} in it: pass the --out directory of a sweep"));
@@ -165,7 +171,8 @@ fn read(
         return Ok(None);
     };
     let header = parse_header(&line).map_err(|what| reader.reject(what))?;
-    let (mut begun, mut took) = (header.begin(), None);
+    let mut begun = header.begin();
+    let mut took = None;
     while let Some(line) = reader.next_line()? {
         let record =
             serde_json::from_slice(&line).map_err(|error| reader.reject(format!("invalid sweep record: {error}")))?;

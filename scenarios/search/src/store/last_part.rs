@@ -28,7 +28,7 @@ const EARLIER_MAX: usize = 20_000;
 const AFTERMATH: u64 = 1_000;
 
 /// The kinds that leave no state behind.
-const FLEETING: [&str; 17] = [
+const STATELESS_KINDS: [&str; 17] = [
     "send",
     "deliver",
     "request",
@@ -49,7 +49,7 @@ const FLEETING: [&str; 17] = [
 ];
 
 /// The kinds of which each event counts, as does each fault. Of any other kind, a node's latest event says all.
-const LASTING: [&str; 11] = [
+const CUMULATIVE_KINDS: [&str; 11] = [
     "boot",
     "restart",
     "exit",
@@ -88,7 +88,8 @@ impl TracePart {
     pub fn read_last(reader: TraceReader, failed_at: Option<u64>) -> Result<Self, LoadError> {
         let mut reader = reader.abbreviating();
         let end = failed_at.map_or(u64::MAX, |event| event.saturating_add(AFTERMATH));
-        let (mut window, mut verdicts) = (Window::new(RECENT_MAX), Vec::new());
+        let mut window = Window::new(RECENT_MAX);
+        let mut verdicts = Vec::new();
         while let Some(event) = reader.next_event()? {
             // A verdict may be larger than the window.
             if VERDICTS.contains(&&*event.kind) && event.client.is_none() && verdicts.len() < 16 {
@@ -111,6 +112,7 @@ impl TracePart {
 
     /// Runs a capsule, and returns the part that leads up to its failure.
     pub fn run_capsule(path: &Path) -> Result<Self, LoadError> {
+        // The first run finds the failing event, and the second records the trace.
         let capsule = files::parse_capsule(open_run(path)?)?;
         let report = capsule.run(RunOptions::default());
         let failed_at = report.failure.and_then(|failure| failure.event);
@@ -127,20 +129,25 @@ type Topic = (String, Option<(u64, u64)>);
 
 /// The latest events, and what is kept of those before them.
 struct Window {
-    most: Length,
+    limit: Length,
     recent: VecDeque<TraceEvent>,
     /// The size of `recent`.
     bytes: usize,
-    /// By their numbers.
+    /// What is kept of the events before `recent`, by sequence number.
     earlier: BTreeMap<u64, TraceEvent>,
     /// The events in `earlier` that the next one of their place and topic replaces.
     replaceable: BTreeMap<Place, BTreeMap<Topic, u64>>,
 }
 
+/// Returns the length of an event's line, in bytes.
+fn size(event: &TraceEvent) -> usize {
+    event.fields.line().map_or(0, str::len)
+}
+
 impl Window {
-    fn new(most: Length) -> Self {
+    fn new(limit: Length) -> Self {
         Self {
-            most,
+            limit,
             recent: VecDeque::new(),
             bytes: 0,
             earlier: BTreeMap::new(),
@@ -148,32 +155,33 @@ impl Window {
         }
     }
 
+    /// Adds the newest event, and retires the oldest until the rest fit. The newest stays, however large it is.
     fn push(&mut self, event: TraceEvent) {
-        let size = |event: &TraceEvent| event.fields.line().map_or(0, str::len);
         self.bytes += size(&event);
         self.recent.push_back(event);
-        while self.recent.len() > self.most.events || self.bytes > self.most.bytes && self.recent.len() > 1 {
+        while self.recent.len() > self.limit.events || self.bytes > self.limit.bytes && self.recent.len() > 1 {
             let oldest = self.recent.pop_front().expect("it is not empty");
             self.bytes -= size(&oldest);
             self.retire(oldest);
         }
     }
 
-    /// Takes an event that is no longer recent.
+    /// Moves an event that is no longer recent to `earlier`, if it says something about the state that follows.
     fn retire(&mut self, mut event: TraceEvent) {
-        if FLEETING.contains(&&*event.kind) {
+        if STATELESS_KINDS.contains(&&*event.kind) {
             return;
         }
-        // The changes that follow are dropped, so the state that it shows would seem to last.
+        // Strip the node's own state from the event. Its later changes are dropped, so it would seem to last.
         if event.state_update().is_some() {
             event.fields = event.fields.to_map().into();
         }
         let replaceable = self.replaceable.entry((event.node, event.client)).or_default();
         let is_fault = event.cause.is_none() && event.client.is_none();
-        if is_fault || LASTING.contains(&&*event.kind) {
+        if is_fault || CUMULATIVE_KINDS.contains(&&*event.kind) {
             // What came before it stays too: a truncation means something only on the log that it cut.
             replaceable.clear();
         } else {
+            // One append stays for each term, so that the terms of the log can still be reconstructed.
             let terms = Append::read(&event).and_then(|append| Some((append.terms.first()?.0, append.terms.last()?.0)));
             if let Some(replaced) = replaceable.insert((event.kind.to_string(), terms), event.seq) {
                 self.earlier.remove(&replaced);
@@ -188,12 +196,13 @@ impl Window {
     /// Drops the older half of the earlier events, but for each place's latest of each kind.
     fn thin_out(&mut self) {
         let mut seen = BTreeSet::new();
-        let newest_first = std::mem::take(&mut self.earlier).into_iter().rev().enumerate();
-        let kept = newest_first.filter(|(age, (_, event))| {
+        let newest_first = std::mem::take(&mut self.earlier).into_values().rev();
+        for (age, event) in newest_first.enumerate() {
             let is_latest = seen.insert((event.node, event.client, event.kind.clone()));
-            is_latest || *age < EARLIER_MAX / 2
-        });
-        self.earlier = kept.map(|(_, entry)| entry).collect();
+            if is_latest || age < EARLIER_MAX / 2 {
+                self.earlier.insert(event.seq, event);
+            }
+        }
     }
 
     fn into_events(self) -> Vec<TraceEvent> {

@@ -1,8 +1,8 @@
 //! The ledger file of a campaign, `campaign.jsonl`. Every night appends to it.
 
 use crate::campaign::{Entry, Ledger};
+use crate::input::Kind;
 use crate::store::files;
-use crate::store::input::Kind;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
 use squall_base::json_log::{Durability, JsonLog, LogReader, line_of};
@@ -54,17 +54,14 @@ impl LedgerFile {
     /// would be lost in each case.
     pub fn open(folder: &Path) -> Result<Self, FileError> {
         let path = files::find(folder, NAME).unwrap_or_else(|| folder.join(NAME));
-        let unwritable = |error| FileError::NotCreatable {
-            path: path.clone(),
-            error,
-        };
         files::create_folder(folder)?;
         if !path.exists() {
             let head = LedgerHeader {
                 schema: SCHEMA.to_owned(),
                 tool: TOOL.to_owned(),
             };
-            atomic_file::write(&path, line_of(&head).as_bytes()).map_err(unwritable)?;
+            atomic_file::write(&path, line_of(&head).as_bytes())
+                .map_err(|error| FileError::not_creatable(&path, error))?;
         }
         let log = JsonLog::open(&path, FileError::not_creatable)?;
         let mut reader = files::open_log_to_continue(&path, Kind::Ledger, LINE_MAX)?;

@@ -53,8 +53,10 @@ impl Recording {
     /// Returns the length recorded so far.
     pub fn length(&self) -> Length {
         let shared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let [events, bytes] = [shared.events, shared.bytes].map(|count| usize::try_from(count).unwrap_or(usize::MAX));
-        Length { events, bytes }
+        Length {
+            events: usize::try_from(shared.events).unwrap_or(usize::MAX),
+            bytes: usize::try_from(shared.bytes).unwrap_or(usize::MAX),
+        }
     }
 
     /// Writes the footer and returns the file's path.
@@ -75,6 +77,7 @@ impl Recording {
 }
 
 impl State {
+    /// Lets `piece` write to the file. The first error abandons the file and is kept, and later calls do nothing.
     fn write(&mut self, piece: impl FnOnce(&mut DraftWriter) -> io::Result<()>) {
         let Self::Writing(writing) = self else { return };
         // This is the run's thread, but a panic in the writer must not be blamed on the run.

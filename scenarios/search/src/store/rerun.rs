@@ -2,13 +2,12 @@
 //! to repeat its run.
 
 use crate::error::LoadError;
+use crate::input::{Input, Kind};
 use crate::store::draft::Draft;
 use crate::store::files;
-use crate::store::input::{Input, Kind};
 use crate::store::recording::Recording;
 use crate::store::trace::{self, Length, TraceBuffer, TraceReader};
 use crate::subject::{self, Subject};
-use crate::sweep::divergence;
 use serde::{Deserialize, Serialize};
 use simulator::trace::format::{Trace, TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceSink};
@@ -17,6 +16,7 @@ use squall_base::notices::Notices;
 use squall_base::program;
 use squall_base::seed::format_seed;
 use squall_engine::capsule::{Capsule, Expectation, is_same_digest};
+use squall_engine::divergence;
 use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::setup::Parameters;
@@ -128,11 +128,7 @@ pub fn reader_of(input: Input, notices: &dyn Notices) -> Result<TraceReader, Loa
 
 /// Runs the capsule from `path`, with its trace written to a temporary file. Returns a reader of that, and its footer.
 pub(super) fn record_capsule(capsule: &Capsule, path: &Path) -> Result<(TraceReader, TraceFooter), LoadError> {
-    let unmade = |error| FileError::NotCreatable {
-        path: std::env::temp_dir(),
-        error,
-    };
-    let folder = tempfile::tempdir().map_err(unmade)?;
+    let folder = tempfile::tempdir().map_err(|error| FileError::not_creatable(&std::env::temp_dir(), error))?;
     let trace = Draft::create(&folder.path().join("trace.jsonl"))?;
     let recording = Recording::begin(trace, &capsule_header(capsule, &path.display().to_string()));
     let report = capsule.run_recorded(RunOptions::default(), Some(recording.sink()));
@@ -141,21 +137,22 @@ pub(super) fn record_capsule(capsule: &Capsule, path: &Path) -> Result<(TraceRea
     Ok((reader, footer))
 }
 
-/// Runs a capsule and returns its trace, unless the trace exceeds `most`.
-pub fn trace_of_capsule(path: &Path, most: Length) -> Result<Trace, LoadError> {
+/// Runs a capsule and returns its trace, unless the trace exceeds `limit`.
+pub fn trace_of_capsule(path: &Path, limit: Length) -> Result<Trace, LoadError> {
     let input = Input::open(path)?;
     let path = input.path().to_owned();
-    run_capsule(&files::parse_capsule(input)?, &path, most)
+    run_capsule(&files::parse_capsule(input)?, &path, limit)
 }
 
-fn run_capsule(capsule: &Capsule, path: &Path, most: Length) -> Result<Trace, LoadError> {
-    let held = Arc::new(Mutex::new(TraceBuffer::new(most)));
-    let report = capsule.run_recorded(RunOptions::default(), Some(Box::new(BufferSink(Arc::clone(&held)))));
-    let held = std::mem::take(&mut *held.lock().unwrap_or_else(PoisonError::into_inner));
+/// Runs the capsule that was read from `path`, and collects its trace in memory. Fails if that exceeds `limit`.
+fn run_capsule(capsule: &Capsule, path: &Path, limit: Length) -> Result<Trace, LoadError> {
+    let buffer = Arc::new(Mutex::new(TraceBuffer::new(limit)));
+    let report = capsule.run_recorded(RunOptions::default(), Some(Box::new(BufferSink(Arc::clone(&buffer)))));
+    let buffer = std::mem::take(&mut *buffer.lock().unwrap_or_else(PoisonError::into_inner));
     Ok(Trace {
         header: capsule_header(capsule, &path.display().to_string()),
         footer: report.trace_footer(),
-        events: held.events(path)?,
+        events: buffer.events(path)?,
     })
 }
 
@@ -164,8 +161,8 @@ struct BufferSink(Arc<Mutex<TraceBuffer>>);
 
 impl TraceSink for BufferSink {
     fn record(&mut self, event: EventLine<'_>) {
-        let mut held = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        held.take(event.abbreviated());
+        let mut buffer = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        buffer.take(event.abbreviated());
     }
 
     fn wants_remarks(&self) -> bool {
@@ -218,6 +215,7 @@ pub fn trace_header(subject: &Subject, seed: u64) -> TraceHeader {
     }
 }
 
+/// Returns a header with the numbers of nodes and clients that `seed` draws, but without the description of the run.
 fn bare_header(scenario: &Scenario, seed: u64) -> TraceHeader {
     let draw = Parameters::new(scenario, seed);
     TraceHeader::new(squall_base::TOOL, &scenario.name, seed, draw.nodes, draw.clients)

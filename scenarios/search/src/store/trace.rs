@@ -1,7 +1,7 @@
 //! Reads traces, whole or event by event.
 
 use crate::error::LoadError;
-use crate::store::input::{Input, Kind};
+use crate::input::{Input, Kind};
 use simulator::TraceEvent;
 use simulator::trace::format::{self, Trace, TraceError, TraceFooter, TraceHeader};
 use squall_base::file_error::FileError;
@@ -23,14 +23,14 @@ pub fn read_trace(path: &Path) -> Result<Trace, LoadError> {
 /// Like [`read_trace`], for a file that is already open.
 pub(super) fn parse_trace(input: Input) -> Result<Trace, LoadError> {
     let mut trace = TraceReader::new(input)?.allow_truncated().abbreviating();
-    let mut held = TraceBuffer::default();
+    let mut buffer = TraceBuffer::default();
     while let Some(event) = trace.next_event()? {
-        held.take(event);
-        if held.is_too_long {
+        buffer.take(event);
+        if buffer.is_too_long {
             break;
         }
     }
-    let events = held.events(&trace.path)?;
+    let events = buffer.events(&trace.path)?;
     let (header, footer) = trace.ends()?;
     Ok(Trace { header, events, footer })
 }
@@ -51,9 +51,9 @@ impl Length {
         bytes: TRACE_BYTES_MAX,
     };
 
-    /// Returns whether neither count exceeds `most`.
-    pub fn is_within(self, most: Self) -> bool {
-        self.events <= most.events && self.bytes <= most.bytes
+    /// Returns whether neither count exceeds `limit`.
+    pub fn is_within(self, limit: Self) -> bool {
+        self.events <= limit.events && self.bytes <= limit.bytes
     }
 }
 
@@ -61,7 +61,7 @@ impl Length {
 pub struct TraceBuffer {
     events: Vec<TraceEvent>,
     bytes: usize,
-    most: Length,
+    limit: Length,
     is_too_long: bool,
 }
 
@@ -73,23 +73,23 @@ impl Default for TraceBuffer {
 
 impl TraceBuffer {
     /// Creates a buffer with the given limit.
-    pub fn new(most: Length) -> Self {
+    pub fn new(limit: Length) -> Self {
         Self {
             events: Vec::new(),
             bytes: 0,
-            most,
+            limit,
             is_too_long: false,
         }
     }
 
-    /// Adds an event unless that would exceed the limit.
+    /// Adds an event unless that would exceed the limit. Once one is refused, all later ones are too.
     pub fn take(&mut self, event: TraceEvent) {
         let bytes = self.bytes + event.fields.line().map_or(0, str::len);
         let length = Length {
             events: self.events.len() + 1,
             bytes,
         };
-        self.is_too_long |= !length.is_within(self.most);
+        self.is_too_long |= !length.is_within(self.limit);
         if !self.is_too_long {
             self.bytes = bytes;
             self.events.push(event);
@@ -104,8 +104,8 @@ impl TraceBuffer {
         let what = format!(
             "the trace exceeds the in-memory limit of {} events and {} bytes; \
              `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl` take any length",
-            self.most.events,
-            self.most.bytes,
+            self.limit.events,
+            self.limit.bytes,
             program = program::name(),
         );
         Err(FileError::BadFile {

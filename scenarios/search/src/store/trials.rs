@@ -7,7 +7,7 @@
 
 use crate::bugs::{FinishedTrial, Plan};
 use crate::explore::Strategy;
-use crate::store::input::Kind;
+use crate::input::Kind;
 use crate::store::{files, header};
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
@@ -45,7 +45,7 @@ struct TrialsHeader {
 }
 
 /// Returns whether `scenario` has this `hash`, or had it in an earlier build. The hash covers the properties that are
-/// checked, and the list of those of a log grows at its end.
+/// checked. New properties of logs are added at the end of their list, so this takes them off from there, one by one.
 fn had_hash(scenario: &squall_engine::scenario::Scenario, hash: &str) -> bool {
     let mut earlier = scenario.clone();
     let mut added = squall_engine::system::of(scenario).log_properties.iter().rev();
@@ -58,16 +58,16 @@ fn had_hash(scenario: &squall_engine::scenario::Scenario, hash: &str) -> bool {
 
 impl TrialsHeader {
     fn new(plan: &Plan<'_>) -> Self {
-        let scenario = |scenario: &squall_engine::scenario::Scenario| {
+        let scenarios = plan.scenarios.iter().map(|scenario| {
             let hash = header::hash(scenario.to_toml().as_bytes());
             (scenario.name.clone(), hash)
-        };
+        });
         Self {
             schema: SCHEMA.to_owned(),
             tool: TOOL.to_owned(),
             build: header::build(),
             bugs: plan.bugs.iter().map(|bug| bug.id.to_owned()).collect(),
-            scenarios: plan.scenarios.iter().map(scenario).collect(),
+            scenarios: scenarios.collect(),
             strategy: plan.strategy,
             budget_us: micros(plan.budget),
             blind_budget_us: plan.blind.then(|| micros(plan.blind_budget)),
@@ -103,14 +103,16 @@ impl TrialsHeader {
 
 /// Returns whether `known` has every trial of the plan.
 fn is_complete(plan: &Plan<'_>, known: &[FinishedTrial]) -> bool {
-    let has = |bug: &str, range: u64, blind: bool| {
-        let is_it = |ended: &FinishedTrial| ended.bug == bug && ended.range == range && ended.blind == blind;
-        known.iter().any(is_it)
-    };
-    (plan.first_range..plan.first_range + plan.ranges).all(|range| {
-        let mut ids = plan.bugs.iter().map(|bug| bug.id);
-        ids.all(|id| has(id, range, false) && (!plan.blind || has(id, range, true)))
-    })
+    for range in plan.first_range..plan.first_range + plan.ranges {
+        for bug in plan.bugs {
+            let has_sighted = known.iter().any(|ended| ended.is_of(bug.id, range, false));
+            let has_blind = known.iter().any(|ended| ended.is_of(bug.id, range, true));
+            if !has_sighted || (plan.blind && !has_blind) {
+                return false;
+            }
+        }
+    }
+    true
 }
 
 /// A file that trials are written to.
@@ -168,6 +170,7 @@ impl Trials {
                  and another file"
             )));
         }
+        // This error is made now, so that it cites the first line.
         let unfinished = reader.reject(format!(
             "it is an unfinished measurement by a different build of {}, whose runs may differ: use that binary, or \
              start over with --out and another file",

@@ -1,14 +1,18 @@
 //! The caller's side of a sweep: watches the threads, and folds their outcomes in job order.
+//!
+//! A *job* is one seed of one scenario. Threads finish their jobs in any order, but an outcome is counted only after
+//! all earlier ones, so the report does not depend on timing. Failures with the same *signature* form one group.
 
 use super::jobs::JobQueue;
-use super::journal::{Early, Record, Stretch};
-use super::rota::{Job, Rota};
-use super::{Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, Tally, UnfinishedRun};
-use super::{concluded, is_enough};
+use super::journal::{Early, Record, UnsavedProgress};
+use super::schedule::{Job, Schedule};
+use super::{Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun};
+use super::{build_report, has_reached_max_fail};
 use crate::stuck::replace_thread;
 use squall_base::clock::Stopwatch;
 use squall_base::deadlines;
 use squall_engine::checker::sort;
+use squall_engine::tally::Tally;
 use squall_engine::verdict::Failure;
 use squall_engine::watchdog::{Crew, News, Orders, Unfinished};
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,16 +23,17 @@ use std::time::Duration;
 /// The interval between looks for long runs.
 const TICK: Duration = Duration::from_millis(200);
 /// How long a run takes before the observer hears of it.
-const LONG: Duration = Duration::from_secs(2);
+const LONG_RUN: Duration = Duration::from_secs(2);
 /// How long a failure waits for earlier runs before it is reported out of order.
-const PATIENCE: Duration = Duration::from_secs(1);
+const REPORT_DELAY_MAX: Duration = Duration::from_secs(1);
 /// The minimum and maximum interval between saves of a sweep's progress.
-const KEPT_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
+const SAVE_INTERVAL_MIN: Duration = Duration::from_millis(200);
+const SAVE_INTERVAL_MAX: Duration = Duration::from_secs(5);
 
 /// Sorts outcomes into job order and accumulates them.
 pub(super) struct Fold<'a> {
     sweep: &'a Sweep<'a>,
-    rota: Rota,
+    schedule: Schedule,
     pub tallies: Vec<Tally>,
     pub groups: Vec<Group>,
     /// The next job to fold.
@@ -36,51 +41,54 @@ pub(super) struct Fold<'a> {
     /// Outcomes that arrived out of order.
     pub early: BTreeMap<u64, JobOutcome>,
     /// The arrival time of each of those outcomes.
-    came: BTreeMap<u64, Duration>,
+    arrived_at: BTreeMap<u64, Duration>,
     /// The signatures already reported to the observer.
-    told: BTreeSet<String>,
+    reported: BTreeSet<String>,
     /// Failures that were reported out of order.
-    told_early: BTreeMap<u64, Group>,
+    reported_early: BTreeMap<u64, Group>,
     /// Progress that has not been saved yet.
-    stretch: Stretch,
-    kept_at: Duration,
+    unsaved: UnsavedProgress,
+    saved_at: Duration,
     pub failed: u64,
+    /// Whether the limit on failures has been reached.
     pub is_over: bool,
     /// Whether so many threads are stuck that the sweep cannot go on.
-    is_crippled: bool,
+    has_too_many_stuck: bool,
 }
 
 impl<'a> Fold<'a> {
-    pub(super) fn new(sweep: &'a Sweep<'a>, begun: SweepState) -> Self {
-        let failed = begun.failed();
+    /// Continues from the state `start`, which is empty for a new sweep.
+    pub(super) fn new(sweep: &'a Sweep<'a>, start: SweepState) -> Self {
+        let failed = start.failed();
         let SweepState {
             tallies,
             groups,
             next,
             early,
-            rota,
+            schedule,
             ..
-        } = begun;
+        } = start;
         let mut fold = Self {
             sweep,
-            rota,
+            schedule,
             tallies,
-            told: groups.iter().map(|group| group.failure.signature.clone()).collect(),
-            is_over: is_enough(groups.len(), sweep.max_fail),
+            reported: groups.iter().map(|group| group.failure.signature.clone()).collect(),
+            is_over: has_reached_max_fail(groups.len(), sweep.max_fail),
             groups,
             next,
-            came: early.keys().map(|index| (*index, Duration::ZERO)).collect(),
-            told_early: BTreeMap::new(),
+            arrived_at: early.keys().map(|index| (*index, Duration::ZERO)).collect(),
+            reported_early: BTreeMap::new(),
             early,
-            stretch: Stretch::from(next),
-            kept_at: Duration::ZERO,
+            unsaved: UnsavedProgress::from(next),
+            saved_at: Duration::ZERO,
             failed,
-            is_crippled: false,
+            has_too_many_stuck: false,
         };
+        // The journal has these failures because they were reported before the sweep was stopped.
         for (index, outcome) in &fold.early {
             if let Some(failure) = &outcome.failure {
-                fold.told.insert(failure.signature.clone());
-                fold.told_early
+                fold.reported.insert(failure.signature.clone());
+                fold.reported_early
                     .insert(*index, fold.start_group(*index, failure.clone()));
             }
         }
@@ -95,17 +103,18 @@ impl<'a> Fold<'a> {
         watch: Stopwatch,
         observer: &mut dyn SweepObserver,
     ) {
+        // A resumed sweep may already know the outcome of its next job.
         self.fold_ready(observer);
-        let unfinished = self.take_all(pool, interrupted, watch, observer);
-        self.keep_progress(observer);
+        let unfinished = self.run_jobs(pool, interrupted, watch, observer);
+        self.save_progress(observer);
         if !self.is_over {
             self.count_stranded_failures(observer);
             observer.leave(&unfinished);
         }
     }
 
-    /// Has the jobs done and folds their outcomes. Returns the runs that were left unfinished.
-    fn take_all(
+    /// Starts the threads, and folds their outcomes until they end. Returns the runs that were left unfinished.
+    fn run_jobs(
         &mut self,
         pool: &Arc<JobQueue>,
         interrupted: &AtomicBool,
@@ -127,12 +136,13 @@ impl<'a> Fold<'a> {
         while let Some(news) = crew.next() {
             let now = watch.elapsed();
             match news {
-                News::Done((index, outcome)) => self.admit(index, outcome, now, observer),
+                News::Done((index, outcome)) => self.receive(index, outcome, now, observer),
                 News::Stuck(Unfinished { job, position, .. }) => {
                     let outcome = pool.jobs.fail(job, position.to_failure(orders.stuck_after));
-                    self.admit(job, outcome, now, observer);
+                    // A thread cannot be killed. Its run fails, and another thread takes its place.
+                    self.receive(job, outcome, now, observer);
                     pool.isolate();
-                    self.is_crippled |= !self.is_over && !replace_thread(&mut crew);
+                    self.has_too_many_stuck |= !self.is_over && !replace_thread(&mut crew);
                 }
                 News::Nothing => {}
             }
@@ -141,13 +151,13 @@ impl<'a> Fold<'a> {
             }
             if now >= next_look {
                 next_look = now + TICK;
-                observer.wait_for(&self.name_runs(crew.under_way(LONG)));
+                observer.wait_for(&self.name_runs(crew.under_way(LONG_RUN)));
             }
             self.report_overdue(now, observer);
             // A kill loses about 2% of the work, and a day-long sweep does not write needless records.
-            if now >= self.kept_at + (now / 50).clamp(KEPT_EVERY.0, KEPT_EVERY.1) {
-                self.kept_at = now;
-                self.keep_progress(observer);
+            if now >= self.saved_at + (now / 50).clamp(SAVE_INTERVAL_MIN, SAVE_INTERVAL_MAX) {
+                self.saved_at = now;
+                self.save_progress(observer);
             }
             observer.progress(&SweepProgress {
                 done: self.next,
@@ -159,8 +169,9 @@ impl<'a> Fold<'a> {
         self.name_runs(crew.into_unfinished())
     }
 
-    fn admit(&mut self, index: u64, outcome: JobOutcome, now: Duration, observer: &mut dyn SweepObserver) {
-        self.came.insert(index, now);
+    /// Queues the outcome of job `index`, and folds all that no longer wait for an earlier one.
+    fn receive(&mut self, index: u64, outcome: JobOutcome, now: Duration, observer: &mut dyn SweepObserver) {
+        self.arrived_at.insert(index, now);
         self.early.insert(index, outcome);
         self.fold_ready(observer);
     }
@@ -172,7 +183,7 @@ impl<'a> Fold<'a> {
             if outcome.failure.is_none() {
                 continue;
             }
-            if self.told_early.remove(&index).is_none() {
+            if self.reported_early.remove(&index).is_none() {
                 observer.keep(&Record::Early(Box::new(Early::new(index, &outcome))));
             }
             if let Some(group) = self.count(index, outcome) {
@@ -186,9 +197,9 @@ impl<'a> Fold<'a> {
         while !self.is_over
             && let Some(outcome) = self.early.remove(&self.next)
         {
-            self.came.remove(&self.next);
-            self.told_early.remove(&self.next);
-            self.take(self.next, outcome, observer);
+            self.arrived_at.remove(&self.next);
+            self.reported_early.remove(&self.next);
+            self.fold_one(self.next, outcome, observer);
         }
     }
 
@@ -197,81 +208,91 @@ impl<'a> Fold<'a> {
         if self.is_over {
             return;
         }
-        let patience = deadlines::after(PATIENCE);
+        let delay_max = deadlines::after(REPORT_DELAY_MAX);
         for (index, outcome) in &self.early {
             let Some(failure) = &outcome.failure else { continue };
-            let waits = self.came.get(index).is_some_and(|came| now >= *came + patience);
-            if waits && self.told.insert(failure.signature.clone()) {
+            let is_overdue = self
+                .arrived_at
+                .get(index)
+                .is_some_and(|arrival| now >= *arrival + delay_max);
+            if is_overdue && self.reported.insert(failure.signature.clone()) {
                 let group = self.start_group(*index, failure.clone());
                 observer.keep(&Record::Early(Box::new(Early::new(*index, outcome))));
                 observer.found(&group);
-                self.told_early.insert(*index, group);
+                self.reported_early.insert(*index, group);
             }
         }
     }
 
     /// Emits a journal record for the jobs counted since the last one.
-    fn keep_progress(&mut self, observer: &mut dyn SweepObserver) {
-        if let Some(record) = self.stretch.take(self.next) {
+    fn save_progress(&mut self, observer: &mut dyn SweepObserver) {
+        if let Some(record) = self.unsaved.take(self.next) {
             observer.keep(&record);
         }
     }
 
-    fn take(&mut self, index: u64, outcome: JobOutcome, observer: &mut dyn SweepObserver) {
-        let scenario = self.rota.look_up(index).scenario;
+    /// Counts the job that is next in order, both in the totals and in the journal's next record.
+    fn fold_one(&mut self, index: u64, outcome: JobOutcome, observer: &mut dyn SweepObserver) {
+        let scenario = self.schedule.look_up(index).scenario;
         self.next = index + 1;
-        self.stretch.count(scenario, &outcome.tally);
+        self.unsaved.count(scenario, &outcome.tally);
         if let Some(failure) = &outcome.failure {
-            self.stretch.failed(&failure.signature);
+            self.unsaved.failed(&failure.signature);
         }
         let Some(group) = self.count(index, outcome) else {
             return;
         };
-        self.stretch.found(&group);
-        self.keep_progress(observer);
+        // A new failure is saved before it is reported, so that a kill cannot lose one that the user has seen.
+        self.unsaved.found(&group);
+        self.save_progress(observer);
         self.add_group(group, observer);
-        self.is_over = is_enough(self.groups.len(), self.sweep.max_fail);
+        self.is_over = has_reached_max_fail(self.groups.len(), self.sweep.max_fail);
     }
 
     /// Adds an outcome to the totals. Returns a new group if its failure has a new signature.
     fn count(&mut self, index: u64, outcome: JobOutcome) -> Option<Group> {
-        let scenario = self.rota.look_up(index).scenario;
+        let scenario = self.schedule.look_up(index).scenario;
         self.tallies[scenario].merge(&outcome.tally);
         let failure = outcome.failure?;
         self.failed += 1;
-        let is_alike = |group: &&mut Group| group.failure.signature == failure.signature;
-        if let Some(group) = self.groups.iter_mut().find(is_alike) {
+        if let Some(group) = self
+            .groups
+            .iter_mut()
+            .find(|group| group.failure.signature == failure.signature)
+        {
             group.count += 1;
             return None;
         }
         Some(self.start_group(index, failure))
     }
 
+    /// Keeps a new group, and reports it unless that has been done out of order.
     fn add_group(&mut self, group: Group, observer: &mut dyn SweepObserver) {
-        if self.told.insert(group.failure.signature.clone()) {
+        if self.reported.insert(group.failure.signature.clone()) {
             observer.found(&group);
         }
         self.groups.push(group);
     }
 
+    /// Builds the sweep's report, and says in it why the sweep has ended.
     pub(super) fn finish(self, watch: Stopwatch, interrupted: bool) -> SweepReport {
-        let mut report = concluded(self.sweep.scenarios, self.tallies, self.groups);
+        let mut report = build_report(self.sweep.scenarios, self.tallies, self.groups);
         // An interrupted sweep is no pass anyway.
         if !interrupted {
             report.demand_runs(self.sweep.scenarios);
         }
         let signatures: BTreeSet<&str> = report.groups.iter().map(|group| &*group.failure.signature).collect();
-        let known = |group: &Group| signatures.contains(&*group.failure.signature);
+        // The user has seen these failures, so they are listed even if the sweep ended before their turn.
+        let mut beyond: Vec<Group> = self.reported_early.into_values().collect();
+        beyond.retain(|group| !signatures.contains(&*group.failure.signature));
         let wanted = self.sweep.seeds.runs(self.sweep.scenarios.len()).unwrap_or(0);
         let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
-        let stopped_early = self.is_over || self.is_crippled;
-        let out_of_time = match self.sweep.time {
-            Some(_) if !stopped_early && !interrupted => wanted.saturating_sub(runs),
-            _ => 0,
-        };
+        let stopped_early = self.is_over || self.has_too_many_stuck;
+        let has_timed_out = self.sweep.time.is_some() && !stopped_early && !interrupted;
+        let out_of_time = if has_timed_out { wanted.saturating_sub(runs) } else { 0 };
         SweepReport {
             out_of_time,
-            beyond: self.told_early.into_values().filter(|group| !known(group)).collect(),
+            beyond,
             stopped_early,
             interrupted,
             wall: watch.elapsed(),
@@ -283,21 +304,21 @@ impl<'a> Fold<'a> {
     /// Names the runs of unfinished jobs, in job order.
     fn name_runs(&self, mut jobs: Vec<Unfinished<u64>>) -> Vec<UnfinishedRun> {
         sort::by_any_key(&mut jobs, |unfinished| unfinished.job);
-        let name = |unfinished: Unfinished<u64>| {
-            let Job { scenario, seed_index } = self.rota.look_up(unfinished.job);
+        let runs = jobs.into_iter().map(|unfinished| {
+            let Job { scenario, seed_index } = self.schedule.look_up(unfinished.job);
             UnfinishedRun {
                 scenario,
                 seed: self.sweep.seeds.at(seed_index),
                 position: unfinished.position,
                 lasted: unfinished.lasted,
             }
-        };
-        jobs.into_iter().map(name).collect()
+        });
+        runs.collect()
     }
 
     /// Starts a group with the failure of job `index`.
     fn start_group(&self, index: u64, failure: Failure) -> Group {
-        let Job { scenario, seed_index } = self.rota.look_up(index);
+        let Job { scenario, seed_index } = self.schedule.look_up(index);
         Group {
             failure,
             count: 1,

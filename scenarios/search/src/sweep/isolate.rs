@@ -35,7 +35,7 @@ pub const NOT_STARTED: &str = "not-started";
 /// The interval between checks of the time limit.
 const TICK: Duration = Duration::from_millis(100);
 /// The time that a run may sleep, as a multiple of the CPU time limit.
-const WAITING: u32 = 10;
+const SLEEP_FACTOR: u32 = 10;
 /// How many of the last lines of a worker's standard error are kept.
 const LINES: usize = 6;
 /// The maximum length of each kept line, in characters.
@@ -112,11 +112,12 @@ pub fn work_from(
     mut answers: impl Write + Send,
 ) -> io::Result<()> {
     let all = Arc::new(Jobs::new(sweep, begun));
-    let is_unheard = AtomicBool::new(false);
+    // Set once the sweep no longer reads the replies, which interrupts the run.
+    let is_pipe_closed = AtomicBool::new(false);
     // The sweep decides when a run is stuck, and kills this process.
     let orders = Orders {
         stuck_after: Duration::MAX,
-        ..Orders::new(&is_unheard)
+        ..Orders::new(&is_pipe_closed)
     };
     for line in jobs.lines() {
         let index = line?.trim().parse().map_err(io::Error::other)?;
@@ -125,17 +126,17 @@ pub fn work_from(
             orders,
             move || all.run(index),
             |run| {
-                let said = say(&mut answers, &WorkerReply::Reached(run.position));
-                is_unheard.fetch_or(said.is_err(), Ordering::Relaxed);
+                let sent = send_reply(&mut answers, &WorkerReply::Reached(run.position));
+                is_pipe_closed.fetch_or(sent.is_err(), Ordering::Relaxed);
             },
         );
         let outcome = outcome.map_err(|_| io::ErrorKind::BrokenPipe)?;
-        say(&mut answers, &WorkerReply::Done(Box::new(Early::new(index, &outcome))))?;
+        send_reply(&mut answers, &WorkerReply::Done(Box::new(Early::new(index, &outcome))))?;
     }
     Ok(())
 }
 
-fn say(answers: &mut impl Write, reply: &WorkerReply) -> io::Result<()> {
+fn send_reply(answers: &mut impl Write, reply: &WorkerReply) -> io::Result<()> {
     let text = serde_json::to_string(reply).map_err(io::Error::other)?;
     // Start a new line, in case the code under test printed a partial one.
     answers.write_all(format!("\n{text}\n").as_bytes())?;
@@ -165,22 +166,16 @@ impl<'a> Isolated<'a> {
         }
     }
 
-    /// Runs a job.
+    /// Runs a job in the worker process. If that dies or must be killed, the job fails, and the next gets a new one.
     pub(crate) fn job(&mut self, index: u64) -> JobOutcome {
         let (scenario, seed) = self.jobs.look_up(index);
         let shift = Shift::begin(&scenario.name, Some(seed));
         shift.mirror(Position::default());
         let times = if self.jobs.runs_twice(index) { 2 } else { 1 };
         let limit = self.isolation.limits.time.saturating_mul(times);
-        // A worker that died while idle is not this run's fault.
-        let was_idle = self.worker.as_mut().is_some_and(|worker| worker.put(index).is_err());
-        let started = match self.worker.take().filter(|_| !was_idle) {
-            Some(worker) => Ok(worker),
-            None => Worker::start(self.isolation).and_then(|mut worker| worker.put(index).map(|()| worker)),
-        };
-        let ended = match started {
+        let ended = match self.assign(index) {
             Err(error) => WorkerExit::NotStarted(error.to_string()),
-            Ok(mut worker) => match worker.answer(index, limit, &shift) {
+            Ok(mut worker) => match worker.wait_for_outcome(index, limit, &shift) {
                 Ok(outcome) => {
                     self.worker = Some(worker);
                     return outcome;
@@ -190,6 +185,19 @@ impl<'a> Isolated<'a> {
         };
         self.jobs.fail(index, ended.failure(self.isolation.limits))
     }
+
+    /// Sends a job to the idle worker, or else to a new one, and returns that worker.
+    fn assign(&mut self, index: u64) -> io::Result<Worker> {
+        // A worker that died while idle is not this run's fault, and is simply replaced.
+        if let Some(mut worker) = self.worker.take()
+            && worker.send_job(index).is_ok()
+        {
+            return Ok(worker);
+        }
+        let mut worker = Worker::start(self.isolation)?;
+        worker.send_job(index)?;
+        Ok(worker)
+    }
 }
 
 /// How a worker ended in the middle of a run.
@@ -198,7 +206,7 @@ enum WorkerExit {
     /// The worker could not be started.
     NotStarted(String),
     /// The worker was killed for exceeding the time limit, or because the sweep has ended.
-    Late(Position),
+    TimedOut(Position),
     /// The worker was killed because its run made no progress.
     Stuck(Position),
     /// The worker exited or was killed externally. Includes the last lines of its standard error.
@@ -206,41 +214,40 @@ enum WorkerExit {
 }
 
 impl WorkerExit {
+    /// Returns the failure of the run that the worker was making.
     fn failure(&self, limits: Limits) -> Failure {
-        let (kind, place, what, lines): (_, _, _, &[String]) = match self {
+        match self {
             Self::NotStarted(error) => {
                 let what = format!("no process could be started for this run: {error}");
-                (FailureKind::Inconclusive, NOT_STARTED, what, &[])
+                Failure::new(FailureKind::Inconclusive, PROCESS, NOT_STARTED, what)
             }
-            Self::Late(position) => {
+            Self::TimedOut(position) => {
                 let what = format!(
                     "the run did not end within {:?} of processor time, and its process was killed: it may never terminate",
                     limits.time
                 );
-                return position.locate(Failure::new(FailureKind::Liveness, PROCESS, TIMEOUT, what));
+                position.locate(Failure::new(FailureKind::Liveness, PROCESS, TIMEOUT, what))
             }
-            Self::Stuck(position) => return position.to_failure(watchdog::limit()),
+            Self::Stuck(position) => position.to_failure(watchdog::limit()),
             Self::Died(status, lines) => {
-                let (place, what) = cause(*status, lines, limits);
-                (FailureKind::Panic, place, what, lines)
+                let (rule, what) = describe_death(*status, lines, limits);
+                Failure {
+                    details: lines.iter().map(|line| format!("{line}\n")).collect(),
+                    ..Failure::new(FailureKind::Panic, PROCESS, rule, what)
+                }
             }
-        };
-        let details = lines.iter().map(|line| format!("{line}\n")).collect();
-        Failure {
-            details,
-            ..Failure::new(kind, PROCESS, place, what)
         }
     }
 }
 
 /// Returns the rule name and message for a worker's death.
-fn cause(status: ExitStatus, lines: &[String], limits: Limits) -> (&'static str, String) {
-    let says = |text: &str| lines.iter().any(|line| line.contains(text));
+fn describe_death(status: ExitStatus, lines: &[String], limits: Limits) -> (&'static str, String) {
     let mebibytes = limits.memory >> 20;
-    if says("has overflowed its stack") {
+    // Rust aborts in both of these cases, so only its last words on standard error tell them apart.
+    if lines.iter().any(|line| line.contains("has overflowed its stack")) {
         return ("stack-overflow", "the code under test overflowed its stack".to_owned());
     }
-    if says("memory allocation of") {
+    if lines.iter().any(|line| line.contains("memory allocation of")) {
         let message = format!("the run asked for more memory than its limit of {mebibytes} MiB");
         return ("memory", message);
     }
@@ -262,18 +269,20 @@ fn cause(status: ExitStatus, lines: &[String], limits: Limits) -> (&'static str,
     )
 }
 
+/// A child process that runs one job at a time. Dropping it kills the process.
 struct Worker {
     child: Child,
     jobs: ChildStdin,
     answers: Receiver<String>,
     last_lines: Arc<Mutex<VecDeque<String>>>,
     /// Signals the end of standard error.
-    read: Receiver<()>,
+    stderr_closed: Receiver<()>,
     /// The worker's CPU time when it was sent its latest job.
-    used: Duration,
+    cpu_before_job: Duration,
 }
 
 impl Worker {
+    /// Starts the process, and a thread for each of its two outputs, so that neither pipe fills up and blocks it.
     fn start(isolation: &Isolation) -> io::Result<Self> {
         let mut command = Command::new(&isolation.program);
         command
@@ -287,12 +296,10 @@ impl Worker {
         #[cfg(unix)]
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
         let mut child = command.spawn()?;
-        let gone = || io::Error::other("a pipe is missing");
-        let mut jobs = child.stdin.take().ok_or_else(gone)?;
-        let (out, err) = (
-            child.stdout.take().ok_or_else(gone)?,
-            child.stderr.take().ok_or_else(gone)?,
-        );
+        let (Some(mut jobs), Some(out), Some(err)) = (child.stdin.take(), child.stdout.take(), child.stderr.take())
+        else {
+            return Err(io::Error::other("a pipe is missing"));
+        };
         let (sender, answers) = sync_channel(1);
         std::thread::Builder::new().name("answers".to_owned()).spawn(move || {
             for line in BufReader::new(out).lines() {
@@ -303,10 +310,10 @@ impl Worker {
         })?;
         let last_lines = Arc::default();
         let kept = Arc::clone(&last_lines);
-        let (through, read) = sync_channel(1);
+        let (closed_sender, stderr_closed) = sync_channel(1);
         std::thread::Builder::new().name("errors".to_owned()).spawn(move || {
             keep_last_lines(BufReader::new(err), &kept);
-            let _ = through.send(());
+            let _ = closed_sender.send(());
         })?;
         // If the worker is already dead, the first job will detect that.
         let _ = writeln!(jobs, "{}", isolation.brief);
@@ -315,21 +322,24 @@ impl Worker {
             jobs,
             answers,
             last_lines,
-            read,
-            used: Duration::ZERO,
+            stderr_closed,
+            cpu_before_job: Duration::ZERO,
         })
     }
 
     /// Sends a job to the worker.
-    fn put(&mut self, index: u64) -> io::Result<()> {
-        self.used = cpu_time_of(self.child.id()).unwrap_or_default();
+    fn send_job(&mut self, index: u64) -> io::Result<()> {
+        self.cpu_before_job = cpu_time_of(self.child.id()).unwrap_or_default();
         writeln!(self.jobs, "{index}")
     }
 
     /// Waits for the outcome of job `index`, subject to the time limits. Shows the run's position in `shift`.
-    fn answer(&mut self, index: u64, limit: Duration, shift: &Shift) -> Result<JobOutcome, WorkerExit> {
-        let (mut position, mut slept) = (Position::default(), Duration::ZERO);
-        let (mut counted, mut looked) = (Duration::ZERO, WallWatch::start());
+    fn wait_for_outcome(&mut self, index: u64, limit: Duration, shift: &Shift) -> Result<JobOutcome, WorkerExit> {
+        let mut position = Position::default();
+        let mut slept = Duration::ZERO;
+        // The wall time stands in for the CPU time where the OS does not report that.
+        let mut wall = Duration::ZERO;
+        let mut since_sample = WallWatch::start();
         loop {
             match self.answers.recv_timeout(TICK).map(|line| serde_json::from_str(&line)) {
                 Ok(Ok(WorkerReply::Done(early))) => {
@@ -341,28 +351,27 @@ impl Worker {
                     position = reached;
                     shift.mirror(position);
                 }
-                Err(RecvTimeoutError::Disconnected) => return Err(self.died()),
+                Err(RecvTimeoutError::Disconnected) => return Err(self.collect_exit()),
                 // Any other line is output from the code under test.
                 Ok(Err(_)) | Err(RecvTimeoutError::Timeout) => {}
             }
             if position.still >= watchdog::limit() {
                 return Err(WorkerExit::Stuck(position));
             }
-            if looked.elapsed() < TICK {
+            if since_sample.elapsed() < TICK {
                 continue;
             }
             // Neither being suspended nor waiting for a processor is the run's fault.
-            let passed = std::mem::replace(&mut looked, WallWatch::start())
-                .elapsed()
-                .min(SAMPLE_MAX);
-            counted += passed;
+            let passed = since_sample.elapsed().min(SAMPLE_MAX);
+            since_sample = WallWatch::start();
+            wall += passed;
             if is_asleep(self.child.id()).unwrap_or(true) {
                 slept += passed;
             }
-            let cpu = cpu_time_of(self.child.id()).map_or(counted, |now| now.saturating_sub(self.used));
-            shift.mirror_cpu(self.used + cpu);
-            if cpu > limit || slept > limit.saturating_mul(WAITING) || watchdog::is_abandoned() {
-                return Err(WorkerExit::Late(position));
+            let cpu = cpu_time_of(self.child.id()).map_or(wall, |now| now.saturating_sub(self.cpu_before_job));
+            shift.mirror_cpu(self.cpu_before_job + cpu);
+            if cpu > limit || slept > limit.saturating_mul(SLEEP_FACTOR) || watchdog::is_abandoned() {
+                return Err(WorkerExit::TimedOut(position));
             }
         }
     }
@@ -373,9 +382,12 @@ impl Worker {
         let _ = self.child.wait();
     }
 
-    fn died(&mut self) -> WorkerExit {
+    /// Collects the exit status and the last error lines of a worker whose standard output has closed.
+    fn collect_exit(&mut self) -> WorkerExit {
         // Standard output may close just before the process exits.
-        let _ = self.read.recv_timeout(deadlines::after(Duration::from_secs(5)));
+        let _ = self
+            .stderr_closed
+            .recv_timeout(deadlines::after(Duration::from_secs(5)));
         let status = match self.child.try_wait() {
             Ok(Some(status)) => Ok(status),
             _ => {
@@ -397,11 +409,12 @@ impl Drop for Worker {
     }
 }
 
+/// Reads a worker's standard error to its end, and keeps the last [`LINES`] lines in a form that is safe to print.
 fn keep_last_lines(mut err: impl BufRead, kept: &Mutex<VecDeque<String>>) {
     let mut bytes = Vec::new();
     while err.read_until(b'\n', &mut bytes).is_ok_and(|count| count > 0) {
         let text = String::from_utf8_lossy(&bytes);
-        let line: String = without_numbers(&plain::line(text.trim_end()))
+        let line: String = strip_thread_ids(&plain::line(text.trim_end()))
             .chars()
             .take(LINE_MAX)
             .collect();
@@ -417,7 +430,7 @@ fn keep_last_lines(mut err: impl BufRead, kept: &Mutex<VecDeque<String>>) {
 }
 
 /// Strips thread IDs such as ` (1234)`, which vary between runs.
-fn without_numbers(text: &str) -> String {
+fn strip_thread_ids(text: &str) -> String {
     let mut out = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once(" (") {
@@ -440,7 +453,7 @@ mod tests {
     #[test]
     fn numbers_of_threads_are_left_out() {
         assert_eq!(
-            without_numbers("thread 'sweep-0' (123) has overflowed its stack (really)"),
+            strip_thread_ids("thread 'sweep-0' (123) has overflowed its stack (really)"),
             "thread 'sweep-0' has overflowed its stack (really)"
         );
     }
@@ -449,7 +462,8 @@ mod tests {
     #[cfg(unix)]
     fn the_end_of_a_process_says_what_its_run_did() {
         use std::os::unix::process::ExitStatusExt;
-        let place = |status, line: &str| cause(ExitStatus::from_raw(status), &[line.to_owned()], Limits::DEFAULT).0;
+        let place =
+            |status, line: &str| describe_death(ExitStatus::from_raw(status), &[line.to_owned()], Limits::DEFAULT).0;
         assert_eq!(place(6, ""), "aborted");
         assert_eq!(place(6, "memory allocation of 8 bytes failed"), "memory");
         assert_eq!(place(6, "thread 'a' has overflowed its stack"), "stack-overflow");

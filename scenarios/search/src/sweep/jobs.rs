@@ -1,15 +1,17 @@
 //! A sweep's jobs, and the threads that do them. They own all that they need, so a sweep can end without them.
 
 use super::isolate::{Isolated, Isolation, Limits};
-use super::rota::{Job, Rota};
-use super::{JobOutcome, Sample, Seeds, Sweep, SweepState, Tally, divergence};
+use super::schedule::{Job, Schedule};
+use super::{JobOutcome, Sample, Seeds, Sweep, SweepState};
 use squall_base::clock::WallWatch;
+use squall_engine::divergence;
 use squall_engine::expectation;
 use squall_engine::pairs::Pairs;
 use squall_engine::run::{Conformance, RunOptions, RunReport, guarded, screen};
 use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::system::PlantedBug;
+use squall_engine::tally::Tally;
 use squall_engine::verdict::Failure;
 use squall_engine::watchdog::{self, Hand};
 use std::collections::BTreeSet;
@@ -20,7 +22,7 @@ use std::time::Duration;
 pub(super) struct Jobs {
     scenarios: Vec<Scenario>,
     seeds: Seeds,
-    rota: Rota,
+    schedule: Schedule,
     bug: Option<&'static PlantedBug>,
     verify_every: u64,
     /// Whether the sweep opens with one run of each scenario.
@@ -29,56 +31,58 @@ pub(super) struct Jobs {
 }
 
 impl Jobs {
-    pub(super) fn new(sweep: &Sweep<'_>, begun: &SweepState) -> Self {
+    pub(super) fn new(sweep: &Sweep<'_>, start: &SweepState) -> Self {
         Self {
-            rota: begun.rota.clone(),
-            conformance: begun.conformance,
+            schedule: start.schedule.clone(),
+            conformance: start.conformance,
             scenarios: sweep.scenarios.to_vec(),
             seeds: sweep.seeds.clone(),
             bug: sweep.bug,
             verify_every: sweep.verify_every,
-            each_first: begun.each_first,
+            each_first: start.each_first,
         }
     }
 
     /// Returns a job's scenario and seed.
     pub(super) fn look_up(&self, index: u64) -> (&Scenario, u64) {
-        let Job { scenario, seed_index } = self.rota.look_up(index);
+        let Job { scenario, seed_index } = self.schedule.look_up(index);
         (&self.scenarios[scenario], self.seeds.at(seed_index))
     }
 
     /// Returns whether a job is run twice, to check determinism.
     pub(super) fn runs_twice(&self, index: u64) -> bool {
-        // If all samples began at one seed, the whole opening would run twice, and a slow system's time would be gone
-        // before its best scenario had a second run.
-        let shift = if self.each_first {
-            self.rota.look_up(index).scenario as u64
+        // Each scenario's sample is offset by its index. Otherwise a sweep that begins with seed 0 of every scenario
+        // would make all those runs twice, and a slow system would have no time left for other seeds.
+        let offset = if self.each_first {
+            self.schedule.look_up(index).scenario as u64
         } else {
             0
         };
         let sample = Sample {
             every: self.verify_every,
-            first: shift.wrapping_neg(),
+            first: offset.wrapping_neg(),
         };
         self.is_sampled(index, sample)
     }
 
     fn is_sampled(&self, index: u64, sample: Sample) -> bool {
-        let seed_index = self.rota.look_up(index).seed_index;
+        let seed_index = self.schedule.look_up(index).seed_index;
         sample.has(self.seeds.number(seed_index))
     }
 
-    /// Runs a job on the calling thread.
+    /// Runs a job on the calling thread, judges it by the scenario's `[expect]`, and checks determinism if it is due.
     pub(super) fn run(&self, index: u64) -> JobOutcome {
         let (scenario, seed) = self.look_up(index);
         let options = RunOptions {
             bug: self.bug,
             ..RunOptions::default()
         };
-        let conformance = match self.is_sampled(index, self.conformance) {
-            true => Conformance::Checked,
-            false => Conformance::Skipped,
+        let conformance = if self.is_sampled(index, self.conformance) {
+            Conformance::Checked
+        } else {
+            Conformance::Skipped
         };
+        // A screened run leaves out costly checks, and is repeated with all of them if it fails.
         let report = screen(scenario, seed, options, conformance);
         let mut tally = Tally::of(&report);
         if report.events > 0 {
@@ -138,8 +142,8 @@ pub(super) struct JobQueue {
 }
 
 impl JobQueue {
-    /// Creates the queue of the jobs that are left after `begun`.
-    pub(super) fn new(sweep: &Sweep<'_>, begun: &SweepState, is_interrupted: bool) -> Self {
+    /// Creates the queue of the jobs that are left after `start`.
+    pub(super) fn new(sweep: &Sweep<'_>, start: &SweepState, is_interrupted: bool) -> Self {
         // On a busy machine a short time can pass before a thread has had its first turn. The sweep would then end
         // with no run at all, so any time above zero is good for one run on each thread.
         let has_time = sweep.time.is_some_and(|time| !time.is_zero());
@@ -147,14 +151,14 @@ impl JobQueue {
             .isolation
             .is_some_and(|isolation| isolation.limits != Limits::NONE);
         Self {
-            jobs: Jobs::new(sweep, begun),
+            jobs: Jobs::new(sweep, start),
             isolation: sweep.isolation.cloned(),
             is_isolating: AtomicBool::new(has_limits || !watchdog::left_behind().is_empty()),
             total: sweep.seeds.count().saturating_mul(sweep.scenarios.len() as u64),
-            next: AtomicU64::new(begun.next),
+            next: AtomicU64::new(start.next),
             owes_first_jobs: AtomicBool::new(has_time && !is_interrupted),
             spent_us: sweep.scenarios.iter().map(|_| AtomicU64::new(0)).collect(),
-            known: begun.early.keys().copied().collect(),
+            known: start.early.keys().copied().collect(),
         }
     }
 
@@ -165,7 +169,8 @@ impl JobQueue {
         self.owes_first_jobs.store(false, Ordering::Relaxed);
     }
 
-    /// Does jobs until there are no more, or none is wanted.
+    /// The loop of one thread: takes the next job number, runs that job and sends its outcome, until no job is left or
+    /// the sweep ends.
     pub(super) fn work(&self, hand: &Hand<u64, (u64, JobOutcome)>) {
         let isolation = self.isolation.as_ref();
         let mut isolated = isolation.map(|isolation| Isolated::new(&self.jobs, isolation));
@@ -185,7 +190,7 @@ impl JobQueue {
                 _ => self.jobs.run(index),
             });
             let Some(outcome) = outcome else { return };
-            let scenario = self.jobs.rota.look_up(index).scenario;
+            let scenario = self.jobs.schedule.look_up(index).scenario;
             self.spent_us[scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);
             hand.send((index, outcome));
         }
@@ -193,7 +198,9 @@ impl JobQueue {
 
     /// Returns the wall time spent on each scenario.
     pub(super) fn spent(&self) -> Vec<Duration> {
-        let spent = |micros: &AtomicU64| Duration::from_micros(micros.load(Ordering::Relaxed));
-        self.spent_us.iter().map(spent).collect()
+        self.spent_us
+            .iter()
+            .map(|micros| Duration::from_micros(micros.load(Ordering::Relaxed)))
+            .collect()
     }
 }

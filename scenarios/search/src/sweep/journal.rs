@@ -4,13 +4,14 @@
 //! holds one out-of-order result. Applying them with [`SweepState::add`] restores the sweep's state. Jobs that were in
 //! progress run again, and since runs are deterministic, the final report matches that of an uninterrupted sweep.
 
-use super::{Group, JobOutcome, SweepReport, SweepState, Tally, is_enough};
+use super::{Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::{Exposure, FaultClass};
 use squall_engine::pairs::Pairs;
 use squall_engine::situations::{Situation, Situations};
 use squall_engine::tally::Recoveries;
+use squall_engine::tally::Tally;
 use squall_engine::verdict::Failure;
 use std::collections::BTreeMap;
 
@@ -30,7 +31,7 @@ impl Record {
     /// Returns whether the record contains a failure that is about to be reported.
     pub fn is_finding(&self) -> bool {
         match self {
-            Self::Progressed(stretch) => !stretch.first.is_empty(),
+            Self::Progressed(range) => !range.first.is_empty(),
             Self::Early(_) => true,
             Self::End(_) => false,
         }
@@ -39,25 +40,24 @@ impl Record {
     /// Summarizes a whole sweep in one record. Sweep-wide findings are omitted because they follow from the counts.
     pub fn of(report: &SweepReport) -> Self {
         let ran = report.scenarios.iter().enumerate().filter(|(_, tally)| tally.runs > 0);
-        let found = || report.groups.iter().filter(|group| group.seed.is_some());
+        let found = report.groups.iter().filter(|group| group.seed.is_some());
         Self::Progressed(Progressed {
             from: 0,
             to: report.scenarios.iter().map(|tally| tally.runs).sum(),
             tallies: ran.map(|(scenario, tally)| (scenario, Counted::of(tally))).collect(),
-            failed: found()
+            failed: found
+                .clone()
                 .map(|group| (group.failure.signature.clone(), group.count))
                 .collect(),
-            first: found().cloned().collect(),
+            first: found.cloned().collect(),
         })
     }
-}
 
-impl Record {
     /// Drops counters that this version does not know, so that a record from a different version remains usable.
     #[must_use]
     pub fn without_unknown_counters(mut self) -> Self {
-        if let Self::Progressed(stretch) = &mut self {
-            for (_, counted) in &mut stretch.tallies {
+        if let Self::Progressed(range) = &mut self {
+            for (_, counted) in &mut range.tallies {
                 for counts in [&mut counted.faults, &mut counted.runs_with_fault] {
                     counts.retain(|name, _| FaultClass::from_name(name).is_some());
                 }
@@ -100,14 +100,14 @@ pub struct Progressed {
 
 /// Accumulates the results of a range of jobs for the next record.
 #[derive(Debug, Default)]
-pub(super) struct Stretch {
+pub(super) struct UnsavedProgress {
     from: u64,
     tallies: BTreeMap<usize, Tally>,
     failed: BTreeMap<String, u64>,
     first: Vec<Group>,
 }
 
-impl Stretch {
+impl UnsavedProgress {
     /// Starts an empty range at `job`.
     pub(crate) fn from(job: u64) -> Self {
         Self {
@@ -133,14 +133,17 @@ impl Stretch {
         if to == self.from {
             return None;
         }
-        let stretch = std::mem::replace(self, Self::from(to));
-        let counted = |(scenario, tally): (usize, Tally)| (scenario, Counted::of(&tally));
+        let range = std::mem::replace(self, Self::from(to));
+        let tallies = range
+            .tallies
+            .iter()
+            .map(|(scenario, tally)| (*scenario, Counted::of(tally)));
         Some(Record::Progressed(Progressed {
-            from: stretch.from,
+            from: range.from,
             to,
-            tallies: stretch.tallies.into_iter().map(counted).collect(),
-            failed: stretch.failed,
-            first: stretch.first,
+            tallies: tallies.collect(),
+            failed: range.failed,
+            first: range.first,
         }))
     }
 }
@@ -205,25 +208,31 @@ struct Counted {
     pairs: Pairs,
 }
 
-fn faults(exposure: &Exposure) -> BTreeMap<String, u64> {
+/// Returns the counts that are not zero, by the name of their class of fault.
+fn encode_faults(exposure: &Exposure) -> BTreeMap<String, u64> {
     let fired = exposure.iter().filter(|(_, count)| *count > 0);
     fired.map(|(class, count)| (class.name().to_owned(), count)).collect()
 }
 
-fn exposure(faults: &BTreeMap<String, u64>, skipped: u64, undetected: u64) -> Option<Exposure> {
-    let class = |(name, count): (&String, &u64)| Some((FaultClass::from_name(name)?, *count));
-    let counts: Option<Vec<_>> = faults.iter().map(class).collect();
-    Some(Exposure::of(counts?, skipped, undetected))
+/// The inverse of [`encode_faults`]. Returns `None` if this version does not know a name.
+fn decode_faults(faults: &BTreeMap<String, u64>, skipped: u64, undetected: u64) -> Option<Exposure> {
+    let mut counts = Vec::new();
+    for (name, count) in faults {
+        counts.push((FaultClass::from_name(name)?, *count));
+    }
+    Some(Exposure::of(counts, skipped, undetected))
 }
 
-fn reached(situations: &Situations) -> BTreeMap<String, u64> {
+/// Returns the counts that are not zero, by the name of their situation.
+fn encode_situations(situations: &Situations) -> BTreeMap<String, u64> {
     let reached = situations.iter().filter(|(_, count)| *count > 0);
     reached
         .map(|(situation, count)| (situation.name().to_owned(), count))
         .collect()
 }
 
-fn situations(reached: &BTreeMap<String, u64>) -> Option<Situations> {
+/// The inverse of [`encode_situations`]. Returns `None` if this version does not know a name.
+fn decode_situations(reached: &BTreeMap<String, u64>) -> Option<Situations> {
     let mut situations = Situations::default();
     for (name, count) in reached {
         situations.reached(Situation::from_name(name)?, *count);
@@ -243,14 +252,14 @@ impl Counted {
             unknown_outcomes: tally.unknown_outcomes,
             committed: tally.committed,
             digests: tally.digests,
-            faults: faults(&tally.exposure),
+            faults: encode_faults(&tally.exposure),
             skipped: [tally.exposure.skipped(), tally.runs_with_fault.skipped()],
             undetected: [tally.exposure.undetected(), tally.runs_with_fault.undetected()],
-            situations: reached(&tally.situations),
+            situations: encode_situations(&tally.situations),
             slowest: tally.slowest,
             recoveries: tally.recoveries,
-            runs_with_fault: faults(&tally.runs_with_fault),
-            runs_with_situation: reached(&tally.runs_with_situation),
+            runs_with_fault: encode_faults(&tally.runs_with_fault),
+            runs_with_situation: encode_situations(&tally.runs_with_situation),
             runs_with_effect: tally.runs_with_effect.clone(),
             activity: tally.exposure.named().iter().cloned().collect(),
             pairs: tally.pairs.clone(),
@@ -259,7 +268,7 @@ impl Counted {
 
     /// `None` if a counter has a name that this version does not know.
     fn tally(&self) -> Option<Tally> {
-        let mut counts = exposure(&self.faults, self.skipped[0], self.undetected[0])?;
+        let mut counts = decode_faults(&self.faults, self.skipped[0], self.undetected[0])?;
         for (name, count) in &self.activity {
             counts.add_named(name, *count);
         }
@@ -274,11 +283,11 @@ impl Counted {
             committed: self.committed,
             digests: self.digests,
             exposure: counts,
-            situations: situations(&self.situations)?,
+            situations: decode_situations(&self.situations)?,
             slowest: self.slowest,
             recoveries: self.recoveries,
-            runs_with_fault: exposure(&self.runs_with_fault, self.skipped[1], self.undetected[1])?,
-            runs_with_situation: situations(&self.runs_with_situation)?,
+            runs_with_fault: decode_faults(&self.runs_with_fault, self.skipped[1], self.undetected[1])?,
+            runs_with_situation: decode_situations(&self.runs_with_situation)?,
             runs_with_effect: self.runs_with_effect.clone(),
             pairs: self.pairs.clone(),
         })
@@ -317,42 +326,44 @@ impl SweepState {
                 }
                 Ok(())
             }
-            Record::Progressed(stretch) => self.progress(stretch),
+            Record::Progressed(range) => self.progress(range),
         }
     }
 
-    fn progress(&mut self, stretch: Progressed) -> Result<(), Gap> {
-        if stretch.from != self.next || stretch.to <= stretch.from {
+    /// Adds the results of a range of jobs, which must begin where the last range ended.
+    fn progress(&mut self, range: Progressed) -> Result<(), Gap> {
+        if range.from != self.next || range.to <= range.from {
             return Err(Gap::Jobs {
-                from: stretch.from,
+                from: range.from,
                 next: self.next,
             });
         }
-        for (scenario, counted) in &stretch.tallies {
+        for (scenario, counted) in &range.tallies {
             let tally = self.tallies.get_mut(*scenario).ok_or(Gap::Unknown)?;
             tally.merge(&counted.tally().ok_or(Gap::Unknown)?);
         }
-        for group in stretch.first {
+        for group in range.first {
             if group.scenario >= self.tallies.len() {
                 return Err(Gap::Unknown);
             }
+            // The next loop counts all failed runs, including this first one.
             self.groups.push(Group { count: 0, ..group });
         }
-        for (signature, count) in stretch.failed {
+        for (signature, count) in range.failed {
             let known = self
                 .groups
                 .iter_mut()
                 .find(|group| group.failure.signature == signature);
             known.ok_or(Gap::Unknown)?.count += count;
         }
-        self.next = stretch.to;
-        self.early.retain(|index, _| *index >= stretch.to);
+        self.next = range.to;
+        self.early.retain(|index, _| *index >= range.to);
         Ok(())
     }
 
     /// Returns whether the failure limit has been reached.
     pub fn is_over(&self, max_fail: usize) -> bool {
-        is_enough(self.groups.len(), max_fail)
+        has_reached_max_fail(self.groups.len(), max_fail)
     }
 }
 

@@ -1,8 +1,8 @@
 //! Merges sweeps of the same scenarios over different seeds, such as the shards of a sweep spread across machines.
 
 use super::journal::Took;
-use super::rota::Job;
-use super::{Group, Seeds, SweepReport, SweepState, concluded};
+use super::schedule::Job;
+use super::{Group, Seeds, SweepReport, SweepState, build_report};
 use squall_engine::scenario::Scenario;
 use std::time::Duration;
 
@@ -46,16 +46,20 @@ impl MergedSweep {
         let took = part.took.unwrap_or_default();
         self.parts += 1;
         self.have_ended &= part.took.is_some();
+        // The parts ran side by side, so their wall times do not add up.
         self.took = Took {
             wall_ms: self.took.wall_ms.max(took.wall_ms),
             cpu_ms: self.took.cpu_ms.zip(took.cpu_ms).map(|(all, more)| all + more),
             is_whole: self.took.is_whole && took.is_whole,
         };
         let early = std::mem::take(&mut part.begun.early);
-        let rota = part.begun.rota.clone();
+        let schedule = part.begun.schedule.clone();
         self.all.join(part.begun);
-        for (index, outcome) in early.into_iter().filter(|_| part.took.is_none()) {
-            let Job { scenario, seed_index } = rota.look_up(index);
+        if part.took.is_some() {
+            return;
+        }
+        for (index, outcome) in early {
+            let Job { scenario, seed_index } = schedule.look_up(index);
             self.all.tallies[scenario].merge(&outcome.tally);
             if let Some(failure) = outcome.failure {
                 self.all.count(Group {
@@ -76,7 +80,10 @@ impl MergedSweep {
             .groups
             .iter()
             .any(|known| known.failure.signature == group.failure.signature);
-        let Some(tally) = self.all.tallies.get_mut(group.scenario).filter(|_| !is_known) else {
+        if is_known {
+            return false;
+        }
+        let Some(tally) = self.all.tallies.get_mut(group.scenario) else {
             return false;
         };
         tally.runs += 1;
@@ -95,8 +102,8 @@ impl MergedSweep {
 
     /// Returns the merged report. Apart from timings, it equals the report of one sweep over all the seeds.
     pub fn report(self, scenarios: &[Scenario]) -> SweepReport {
-        let mut report = concluded(scenarios, self.all.tallies, self.all.groups);
-        // Otherwise the parts that have not ended are named as missing.
+        let mut report = build_report(scenarios, self.all.tallies, self.all.groups);
+        // A scenario without runs is a finding only if all parts have ended. Otherwise the missing parts explain it.
         if self.have_ended && self.parts > 0 {
             report.demand_runs(scenarios);
         }
@@ -112,7 +119,9 @@ impl MergedSweep {
 /// Merges the reports of single-scenario sweeps that ran in sequence. Each is paired with its index in `scenarios`.
 pub fn in_turn(scenarios: &[Scenario], reports: Vec<(usize, SweepReport)>) -> SweepReport {
     let mut all = SweepState::new(scenarios.len());
-    let (mut wall, mut cpu, mut interrupted) = (Duration::ZERO, Some(Duration::ZERO), false);
+    let mut wall = Duration::ZERO;
+    let mut cpu = Some(Duration::ZERO);
+    let mut interrupted = false;
     for (scenario, report) in reports {
         wall += report.wall;
         cpu = cpu.zip(report.cpu).map(|(all, more)| all + more);
@@ -128,7 +137,7 @@ pub fn in_turn(scenarios: &[Scenario], reports: Vec<(usize, SweepReport)>) -> Sw
         interrupted,
         wall,
         cpu,
-        ..concluded(scenarios, all.tallies, all.groups)
+        ..build_report(scenarios, all.tallies, all.groups)
     }
 }
 
@@ -138,9 +147,12 @@ impl SweepState {
         for (tally, more) in self.tallies.iter_mut().zip(&later.tallies) {
             tally.merge(more);
         }
-        later.groups.into_iter().for_each(|group| self.count(group));
+        for group in later.groups {
+            self.count(group);
+        }
     }
 
+    /// Adds a group's runs to the group with its signature, which keeps its own first failure, or else adds the group.
     fn count(&mut self, group: Group) {
         let mut known = self.groups.iter_mut();
         match known.find(|known| known.failure.signature == group.failure.signature) {

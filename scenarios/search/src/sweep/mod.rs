@@ -1,6 +1,6 @@
 //! Runs many seeds of several scenarios in parallel and folds the results into one report.
 //!
-//! Jobs are numbered as the `rota` says. Workers take the next number from a counter, and the caller's thread
+//! Jobs are numbered as the `schedule` says. Workers take the next number from a counter, and the caller's thread
 //! folds the outcomes *in job order*. The failure limit also ends a sweep at a definite job. The report therefore does
 //! not depend on the thread count or scheduling, unless a time limit or an interrupt ends the sweep.
 //!
@@ -14,7 +14,7 @@ use fold::Fold;
 use isolate::Isolation;
 use jobs::JobQueue;
 use journal::{Record, Took};
-use rota::Rota;
+use schedule::Schedule;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
@@ -37,7 +37,7 @@ pub mod isolate;
 mod jobs;
 pub mod journal;
 pub mod merge;
-pub(crate) mod rota;
+pub(crate) mod schedule;
 #[cfg(test)]
 mod tests;
 
@@ -67,8 +67,9 @@ impl Seeds {
 
     /// Returns the total number of runs over `scenarios` scenarios, or `None` if only time limits the sweep.
     pub fn runs(&self, scenarios: usize) -> Option<u64> {
-        let count = Some(self.count()).filter(|count| *count < u64::MAX)?;
-        Some(count.saturating_mul(scenarios as u64))
+        // A sweep without a last seed has the largest count.
+        let count = self.count();
+        (count < u64::MAX).then(|| count.saturating_mul(scenarios as u64))
     }
 
     /// The seed at `index`, which must be below the count.
@@ -166,6 +167,7 @@ pub struct Group {
 }
 
 impl Group {
+    /// Wraps something that no run has exercised as a finding about the whole sweep.
     fn of_omission(omission: Omission) -> Self {
         Self {
             failure: omission.failure,
@@ -214,8 +216,8 @@ pub struct SweepState {
     next: u64,
     /// The known outcomes of later jobs.
     early: BTreeMap<u64, JobOutcome>,
-    rota: Rota,
-    /// Whether the rota opens with one run of each scenario.
+    schedule: Schedule,
+    /// Whether the schedule opens with one run of each scenario.
     each_first: bool,
     /// The seeds that get the conformance checks.
     conformance: Sample,
@@ -229,7 +231,7 @@ impl SweepState {
             groups: Vec::new(),
             next: 0,
             early: BTreeMap::new(),
-            rota: Rota::new(scenarios, &[]),
+            schedule: Schedule::new(scenarios, &[]),
             each_first: false,
             conformance: Sample { every: 1, first: 0 },
         }
@@ -238,9 +240,13 @@ impl SweepState {
     /// Gives the scenarios of a sweep without a last seed these [shares](system::System::shares).
     #[cfg(any(test, feature = "cli"))]
     pub(crate) fn with_shares(self, shares: &[u32], each_first: bool) -> Self {
-        let rota = Rota::new(self.tallies.len(), shares);
+        let schedule = Schedule::new(self.tallies.len(), shares);
         Self {
-            rota: if each_first { rota.with_each_first() } else { rota },
+            schedule: if each_first {
+                schedule.with_each_first()
+            } else {
+                schedule
+            },
             each_first,
             ..self
         }
@@ -297,7 +303,8 @@ impl SweepReport {
         self.groups.iter().map(|group| group.failure.kind).max()
     }
 
-    /// Withholds the pass if one of the `scenarios` has had no run.
+    /// Adds a finding if one of the `scenarios` has had no run, so that the sweep does not pass without it. That is
+    /// needless if a run has failed.
     fn demand_runs(&mut self, scenarios: &[Scenario]) {
         if self.groups.iter().all(|group| group.seed.is_none()) {
             let unrun = account::find_unrun_scenarios(scenarios, &self.scenarios);
@@ -307,14 +314,17 @@ impl SweepReport {
 
     /// Returns the sweep's timings in journal form.
     pub fn took(&self) -> Took {
-        // Rounded up, so that the shortest sweep has a rate too.
-        let millis = |time: Duration| u64::try_from(time.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX);
         Took {
             wall_ms: millis(self.wall),
             cpu_ms: self.cpu.map(millis),
             is_whole: self.is_time_whole,
         }
     }
+}
+
+/// Converts to milliseconds, rounding up so that even the shortest sweep has a rate of runs.
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX)
 }
 
 /// The part of a run's result that a sweep keeps.
@@ -355,13 +365,13 @@ pub fn resume(
 }
 
 /// Returns whether the failure limit has been reached.
-fn is_enough(signatures: usize, max_fail: usize) -> bool {
+fn has_reached_max_fail(signatures: usize, max_fail: usize) -> bool {
     max_fail > 0 && signatures >= max_fail
 }
 
 /// Builds the final report from the failures found, the expectations that no run met, and what no run exercised.
-fn concluded(scenarios: &[Scenario], mut tallies: Vec<Tally>, mut groups: Vec<Group>) -> SweepReport {
-    // A run that fails ends early, and there is no pass to withhold.
+fn build_report(scenarios: &[Scenario], mut tallies: Vec<Tally>, mut groups: Vec<Group>) -> SweepReport {
+    // Only a sweep without failures is asked what it left out: a failing run ends early, and so exercises less.
     if groups.is_empty() {
         groups.extend(
             account::find_omissions(scenarios, &tallies)
@@ -370,18 +380,18 @@ fn concluded(scenarios: &[Scenario], mut tallies: Vec<Tally>, mut groups: Vec<Gr
         );
     }
     let mut thin = Vec::with_capacity(tallies.len());
-    for (scenario, tally) in tallies.iter_mut().enumerate() {
-        let of = &scenarios[scenario];
+    for (index, tally) in tallies.iter_mut().enumerate() {
+        let scenario = &scenarios[index];
         // Tallies from a journal or another process list only the situations that were reached.
         for situations in [&mut tally.situations, &mut tally.runs_with_situation] {
-            situations.admit(&system::of(of).situations);
+            situations.admit(&system::of(scenario).situations);
         }
-        let found = expectation::coverage(of, tally);
+        let found = expectation::coverage(scenario, tally);
         thin.push(found.thin);
         groups.extend(found.findings.into_iter().map(|failure| Group {
             failure,
             count: 0,
-            scenario,
+            scenario: index,
             seed: None,
         }));
     }

@@ -6,8 +6,8 @@
 use crate::error::{CliError, Done};
 use crate::fleet::queue::database::{Database, DatabaseArgs};
 use crate::fleet::queue::stored;
+use crate::parse;
 use crate::shared::args::processors;
-use crate::shared::parse;
 use crate::terminal::options::{Global, ProgressMode};
 use crate::terminal::output;
 use crate::terminal::progress::SweepDisplay;

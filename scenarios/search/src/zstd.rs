@@ -120,7 +120,7 @@ impl<R: BufRead> Decompressor<R> {
             }
             Err(_) if self.source.fill_buf()?.is_empty() => {
                 self.is_truncated = true;
-                // The decoder holds back a window of output until its frame ends.
+                // The decoder holds back a window of output until its frame ends, so feed it an end.
                 if !self.frame.is_finished() {
                     let ended = self.frame.decode_blocks(&END_OF_FRAME[..], ONE_BLOCK);
                     ended.map_err(io::Error::other)?;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 /// The jobs of one round. It is cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Rota(Arc<[Turn]>);
+pub(crate) struct Schedule(Arc<[Turn]>);
 
 #[derive(Clone, Copy, Debug)]
 struct Turn {
@@ -30,12 +30,14 @@ pub(crate) struct Job {
 
 /// Returns the share of each scenario, as its system has recorded it.
 pub(crate) fn look_up_shares(scenarios: &[Scenario]) -> Vec<u32> {
-    let look_up = |scenario: &Scenario| system::of(scenario).share_of(&scenario.name);
-    scenarios.iter().map(look_up).collect()
+    scenarios
+        .iter()
+        .map(|scenario| system::of(scenario).share_of(&scenario.name))
+        .collect()
 }
 
-impl Rota {
-    /// Creates the rota of this many scenarios. Those beyond the end of `shares` have a share of 1.
+impl Schedule {
+    /// Creates the schedule of this many scenarios. Those beyond the end of `shares` have a share of 1.
     pub(crate) fn new(scenarios: usize, shares: &[u32]) -> Self {
         let mut turns = Vec::new();
         for scenario in 0..scenarios {
@@ -47,9 +49,12 @@ impl Rota {
                 before,
             }));
         }
-        // Each scenario is late by another fraction of its interval, or those with one turn would all come together.
-        let place = |turn: &Turn| (turn.before * scenarios as u64 + turn.scenario as u64) * (1 << 20) / turn.share;
-        sort::by_any_key(&mut turns, place);
+        // A scenario's k-th turn lies k / share of the way through the round. Each scenario is offset a little more
+        // than the one before, or those with one turn would all come first. Shares of 1, 4 and 1 give A B B B C B.
+        sort::by_any_key(&mut turns, |turn| {
+            const FIXED_POINT: u64 = 1 << 20;
+            (turn.before * scenarios as u64 + turn.scenario as u64) * FIXED_POINT / turn.share
+        });
         Self(turns.into())
     }
 
@@ -65,10 +70,11 @@ impl Rota {
     /// Returns what the job with this number runs.
     pub(crate) fn look_up(&self, index: u64) -> Job {
         let length = self.0.len() as u64;
+        let round = index / length;
         let turn = self.0[(index % length) as usize];
         Job {
             scenario: turn.scenario,
-            seed_index: index / length * turn.share + turn.before,
+            seed_index: round * turn.share + turn.before,
         }
     }
 }
@@ -77,25 +83,28 @@ impl Rota {
 mod tests {
     use super::*;
 
-    fn list(rota: &Rota, jobs: u64) -> Vec<(usize, u64)> {
-        let jobs = (0..jobs).map(|index| rota.look_up(index));
+    fn list(schedule: &Schedule, jobs: u64) -> Vec<(usize, u64)> {
+        let jobs = (0..jobs).map(|index| schedule.look_up(index));
         jobs.map(|job| (job.scenario, job.seed_index)).collect()
     }
 
     #[test]
     fn without_shares_jobs_go_seed_by_seed_through_all_scenarios() {
-        assert_eq!(list(&Rota::new(2, &[]), 5), [(0, 0), (1, 0), (0, 1), (1, 1), (0, 2)]);
+        assert_eq!(
+            list(&Schedule::new(2, &[]), 5),
+            [(0, 0), (1, 0), (0, 1), (1, 1), (0, 2)]
+        );
     }
 
     #[test]
     fn each_scenario_can_run_once_before_any_runs_twice() {
-        let jobs = list(&Rota::new(3, &[1, 4, 1]).with_each_first(), 8);
+        let jobs = list(&Schedule::new(3, &[1, 4, 1]).with_each_first(), 8);
         assert_eq!(jobs, [(0, 0), (1, 0), (2, 0), (1, 1), (1, 2), (1, 3), (0, 1), (1, 4)]);
     }
 
     #[test]
     fn each_scenario_gets_its_share_of_consecutive_seeds_spread_over_the_round() {
-        let jobs = list(&Rota::new(3, &[0, 4, 1]), 12);
+        let jobs = list(&Schedule::new(3, &[0, 4, 1]), 12);
         let round = [(0, 0), (1, 0), (1, 1), (1, 2), (2, 0), (1, 3)];
         assert_eq!(jobs[..6], round);
         assert_eq!(jobs[6..], [(0, 1), (1, 4), (1, 5), (1, 6), (2, 1), (1, 7)]);

@@ -2,7 +2,7 @@
 
 use super::foreign;
 use super::utf16::{ByteOrder, Utf16Reader};
-use crate::store::zstd;
+use crate::zstd;
 use flate2::bufread::MultiGzDecoder;
 use squall_base::file_error::FileError;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
@@ -56,13 +56,13 @@ pub fn unpack(mut source: Source, path: &Path) -> Result<Box<dyn BufRead + Send>
 }
 
 /// Returns whether a file is compressed or in UTF-16, so that plain text cannot be appended to it.
-pub(in crate::store) fn is_packed(source: impl Read + Send + 'static) -> bool {
+pub(crate) fn is_packed(source: impl Read + Send + 'static) -> bool {
     let (head, _) = peek(source, MAGIC_BYTES);
     Compression::detect(&head).is_some() || ByteOrder::detect(&head).is_some()
 }
 
-/// Returns the first `length` bytes of `source`, or all if it has fewer, and a reader that starts over. An error comes
-/// from that reader, in its place: a trace that is cut short is of use up to there.
+/// Returns the first `length` bytes of `source`, or all if it has fewer, and a reader that starts over. A read error is
+/// put off until that reader comes to it, because a trace that is cut short is of use up to there.
 pub(super) fn peek(mut source: impl Read + Send + 'static, length: usize) -> (Vec<u8>, Source) {
     let mut head = Vec::new();
     let whole = match source.by_ref().take(length as u64).read_to_end(&mut head) {
@@ -72,7 +72,7 @@ pub(super) fn peek(mut source: impl Read + Send + 'static, length: usize) -> (Ve
     (head, whole)
 }
 
-/// Returns a reader of `head` and then `rest`, from which `asked` bytes were asked for.
+/// Returns a reader of `head` and then `rest`. If `head` is shorter than the `asked` length, `rest` has already ended.
 fn put_back(head: &[u8], rest: Source, asked: usize) -> Source {
     let start = Cursor::new(head.to_vec());
     // A terminal that has reported its end would wait for more if it were asked again.

@@ -53,12 +53,15 @@ const MAGIC: [(&[u8], &str, &str); 15] = [
 
 /// Says what a file that begins with `head` is and what to do with it, if it is of such a format.
 pub(super) fn describe(head: &[u8]) -> Option<String> {
-    let by_magic = || {
-        let found = MAGIC.iter().find(|(magic, ..)| head.starts_with(magic));
-        found.map(|(_, name, remedy)| (*name, *remedy))
-    };
-    let (name, remedy) = match_pattern(head).or_else(by_magic)?;
+    // Patterns come first: a workbook also has the magic number of a zip archive.
+    let (name, remedy) = match_pattern(head).or_else(|| match_magic(head))?;
     Some(format!("this is {name}; {remedy}"))
+}
+
+/// Returns the name and the remedy of the format whose fixed prefix `head` has.
+fn match_magic(head: &[u8]) -> Option<(&'static str, &'static str)> {
+    let (_, name, remedy) = MAGIC.iter().find(|(magic, ..)| head.starts_with(magic))?;
+    Some((name, remedy))
 }
 
 /// Recognizes the formats that no fixed prefix tells.

@@ -9,7 +9,7 @@ mod unpack;
 mod utf16;
 
 pub use kind::Kind;
-pub(super) use unpack::is_packed;
+pub(crate) use unpack::is_packed;
 pub use unpack::unpack;
 
 use squall_base::file_error::FileError;
@@ -113,6 +113,14 @@ impl Input {
                 "line {line} (byte {at}): this is not UTF-8 text; if the file is {noun}, save it as UTF-8"
             ))
         })
+    }
+
+    /// Like [`read_whole`](Self::read_whole), but drops the byte order marks that joining files leaves at the
+    /// beginnings of lines.
+    pub(crate) fn read_without_marks(self, noun: &str, bytes_max: usize) -> Result<String, FileError> {
+        let text = self.read_whole(noun, bytes_max)?;
+        let lines = text.split_inclusive('\n');
+        Ok(lines.map(|line| line.trim_start_matches('\u{feff}')).collect())
     }
 
     fn reject(&self, what: String) -> FileError {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::store::zstd::compress;
+use crate::zstd::compress;
 use flate2::write::GzEncoder;
 use std::io::{self, Cursor, Write};
 

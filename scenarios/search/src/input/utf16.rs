@@ -23,8 +23,11 @@ impl ByteOrder {
             [0, 1..0x80, ..] => Self::Big,
             _ => return None,
         };
-        let is_binary = |unit: u16| unit < 0x20 && !b"\t\n\r".contains(&(unit as u8));
-        (!order.units(head).any(is_binary)).then_some(order)
+        // Without a mark this is a guess, and a control character shows that the file is binary instead.
+        let is_binary = order
+            .units(head)
+            .any(|unit| unit < 0x20 && !b"\t\n\r".contains(&(unit as u8)));
+        (!is_binary).then_some(order)
     }
 
     fn units(self, bytes: &[u8]) -> impl Iterator<Item = u16> {

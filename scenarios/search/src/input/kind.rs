@@ -79,21 +79,23 @@ impl Kind {
 /// Returns the kind of a text that begins with `head`.
 pub(super) fn recognize(head: &[u8]) -> Option<Kind> {
     let text = skip_filler(head);
-    let begins = |start: &[u8]| {
-        text.get(..start.len())
-            .is_some_and(|own| own.eq_ignore_ascii_case(start))
-    };
     match (text.first()?, text[1..].trim_ascii_start().first()) {
         (b'{', Some(b'"')) => recognize_object(text),
         // `jq -s` makes an array of any file of lines.
         (b'[', Some(b'{')) if recognize_object(&text[1..]).is_some_and(|kind| kind != Kind::History) => None,
+        // A map in EDN, or a list of maps in EDN or JSON.
         (b'{', Some(b':')) | (b'[' | b'(', Some(b'{')) => Some(Kind::History),
-        _ if begins(b"<!doctype html") || begins(b"<html") => Some(Kind::Page),
+        _ if starts_in_any_case(text, b"<!doctype html") || starts_in_any_case(text, b"<html") => Some(Kind::Page),
         _ => text
             .split(|byte| *byte == b'\n')
             .any(is_scenario_schema)
             .then_some(Kind::Scenario),
     }
+}
+
+fn starts_in_any_case(text: &[u8], prefix: &[u8]) -> bool {
+    text.get(..prefix.len())
+        .is_some_and(|start| start.eq_ignore_ascii_case(prefix))
 }
 
 /// Returns what follows the leading white space, byte order marks and `#` comments.
@@ -110,12 +112,14 @@ pub(super) fn skip_filler(mut text: &[u8]) -> &[u8] {
     }
 }
 
+/// Returns whether a line is `schema = "squall-scenario/…"`, with any spacing and quotes.
 fn is_scenario_schema(line: &[u8]) -> bool {
     let bare = line.iter().filter(|byte| !b" \t\"'".contains(byte));
     let wanted = b"schema=squall-scenario/";
     bare.take(wanted.len()).eq(wanted)
 }
 
+/// Returns the kind of a text that begins with a JSON object, by its `schema` or else by its keys.
 fn recognize_object(text: &[u8]) -> Option<Kind> {
     let mut object = FirstObject::default();
     // The text may end anywhere, so an error only ends the list of keys.

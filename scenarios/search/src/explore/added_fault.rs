@@ -1,0 +1,198 @@
+//! The faults that a search adds to a branch, and what it has learned about them.
+//!
+//! A *branch* repeats an earlier run up to some moment, and goes on from there with other random choices. A *situation*
+//! is a named event that a run can reach, such as the start of an election.
+
+use super::candidate::{BranchPoint, CandidateOutcome};
+use simulator::{Stream, Time};
+use squall_engine::scenario::{
+    Direction, DurationRange, Fault, FaultKind, Fires, Scenario, Side, Split, Target, Trigger, When,
+};
+use squall_engine::situations::{SITUATIONS_MAX, Situation};
+use squall_engine::swarm::scales::{Scales, around, within};
+use std::collections::{BTreeMap, VecDeque};
+
+/// How often an added fault may fire in one run.
+const FIRINGS_MAX: u32 = 4;
+
+/// A fault that waits for a situation. It names no nodes or durations, so it can be tried in any run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct AddedFault {
+    /// The situation, or `None` to fire right after the branch point.
+    pub on: Option<Situation>,
+    /// The seed of the fault's kind, target, delay and duration.
+    pub variant: u64,
+}
+
+impl AddedFault {
+    /// Returns the fault for a branch at `at`. Unless `allows_any_fault`, it is one that `scenario` already injects at
+    /// random times, and `None` if there is no such fault.
+    pub(crate) fn fault(self, scenario: &Scenario, allows_any_fault: bool, at: Time) -> Option<Fault> {
+        let scales = Scales::of(scenario);
+        let stream = &mut Stream::new(self.variant, "ambush", 0);
+        // Two in three fire at once, and the others within a round trip.
+        let after = within(*stream.pick(&[0, 0, scales.round_trip])?);
+        let any = draw_each_kind(scenario, scales, stream);
+        let kind = if allows_any_fault {
+            *stream.pick(&any)?
+        } else {
+            *stream.pick(&list_own_kinds(scenario, &any))?
+        };
+        let when = match self.on {
+            None => When::At {
+                ns: at.0 + 1 + stream.range(0, after.max_ns),
+            },
+            Some(situation) => When::Reached(Trigger {
+                situation: situation.name(),
+                probability_ppm: 750_000,
+                after,
+                limit: FIRINGS_MAX,
+            }),
+        };
+        Some(Fault {
+            when,
+            kind,
+            fires: Fires::Off,
+            until: None,
+        })
+    }
+}
+
+/// Returns the scenario's repeating faults that are of one of the `allowed` kinds. Those that would hit any node are
+/// aimed at the node that reached the situation.
+fn list_own_kinds(scenario: &Scenario, allowed: &[FaultKind]) -> Vec<FaultKind> {
+    // What a scenario rules out may depend on the pauses between its faults.
+    if !scenario.expect.never.is_empty() {
+        return Vec::new();
+    }
+    scenario
+        .faults
+        .iter()
+        .filter(|fault| matches!(fault.when, When::Every(_)) && fault.until.is_none())
+        .filter(|fault| allowed.iter().any(|kind| kind.name() == fault.kind.name()))
+        .map(|fault| match fault.kind.target() {
+            Some(Target::Any) => fault.kind.aimed(Target::Observed),
+            _ => fault.kind,
+        })
+        .collect()
+}
+
+/// Draws one of `values`. A value that is listed twice is twice as likely.
+fn one_of<T: Copy, const N: usize>(stream: &mut Stream, values: [T; N]) -> T {
+    values[stream.below(N as u64) as usize]
+}
+
+/// Draws one fault of each kind that destroys no data and changes no clock.
+fn draw_each_kind(scenario: &Scenario, scales: Scales, stream: &mut Stream) -> [FaultKind; 8] {
+    let target = one_of(stream, [Target::Observed, Target::Observed, Target::Leader]);
+    let spans = [
+        scales.round_trip,
+        scales.heartbeat,
+        scales.election,
+        scales.election,
+        2 * scales.election,
+    ];
+    let lasts: DurationRange = around(one_of(stream, spans));
+    let clients = false;
+    let side = one_of(stream, [Side::In, Side::Out]);
+    [
+        FaultKind::Crash {
+            target,
+            lasts,
+            max_down: None,
+        },
+        FaultKind::CrashAtDisk {
+            target,
+            lasts,
+            within: 3,
+            middle_ppm: 500_000,
+        },
+        FaultKind::Pause { target, lasts },
+        FaultKind::Isolate {
+            target,
+            lasts,
+            clients,
+            keeps: one_of(stream, [0, 1]),
+        },
+        FaultKind::Partition {
+            lasts,
+            split: Split::Random,
+            clients,
+        },
+        FaultKind::OneWay {
+            target,
+            direction: one_of(stream, [Direction::In, Direction::Out]),
+            lasts,
+            clients,
+        },
+        FaultKind::Clog {
+            target,
+            side,
+            lasts,
+            clients,
+        },
+        FaultKind::Hold {
+            target,
+            side,
+            message: stream.pick(scenario.known.message_kinds).copied(),
+            skip: 0,
+            count: 100,
+            lasts,
+            reversed: false,
+        },
+    ]
+}
+
+/// For each situation, the latest added faults that came shortly before it.
+///
+/// A fault that causes a situation is remembered more often than one that was there by chance. It is then drawn more
+/// often, and so displaces the others. This learns which faults help without estimating any probability.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LearnedFaults(BTreeMap<Situation, Causes>);
+
+#[derive(Clone, Debug, Default)]
+struct Causes {
+    /// The number of branches that reached the situation.
+    reached: u64,
+    faults: VecDeque<AddedFault>,
+}
+
+impl LearnedFaults {
+    const REMEMBERED: usize = 24;
+
+    /// Remembers, for each situation that a run reached after `point`, the added faults that may have caused it: those
+    /// that were first triggered at most two elections earlier.
+    pub(crate) fn credit(&mut self, point: &BranchPoint, outcome: &CandidateOutcome) {
+        let mut first_reached = [None; SITUATIONS_MAX];
+        for (situation, at) in outcome.situations().skip_while(|(_, at)| *at <= point.at) {
+            if first_reached[situation.index()].is_some() {
+                continue;
+            }
+            let causes = self.0.entry(situation).or_default();
+            causes.reached += 1;
+            for fault in &point.faults {
+                let triggered_at = match fault.on {
+                    Some(trigger) => first_reached[trigger.index()],
+                    None => Some(point.at),
+                };
+                if triggered_at.is_some_and(|triggered| at.0 - triggered.0 <= 2 * outcome.election.0) {
+                    causes.faults.push_back(*fault);
+                }
+            }
+            while causes.faults.len() > Self::REMEMBERED {
+                causes.faults.pop_front();
+            }
+            // This comes last, so that no fault is credited with the situation that triggers it.
+            first_reached[situation.index()] = Some(at);
+        }
+    }
+
+    /// Draws a fault that led to a situation, preferring rare situations.
+    pub(crate) fn draw(&self, stream: &mut Stream) -> Option<AddedFault> {
+        let known = self.0.values().filter(|causes| !causes.faults.is_empty());
+        // The weight is 1 / (reached + 8) in fixed point. The 8 keeps a situation seen once from getting most draws.
+        let weights = known.map(|causes| (causes, (1 << 32) / (causes.reached + 8)));
+        let causes = super::draw_weighted(weights, stream)?;
+        Some(causes.faults[stream.below(causes.faults.len() as u64) as usize])
+    }
+}
