@@ -1,6 +1,6 @@
-# `make` lists the targets; each is one line that you can also type yourself.
+# `make` lists the targets of daily use, and `make help-more` the others.
 .DEFAULT_GOAL := help
-.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shapes shares bugs-table mutants mutants-slice ci
+.PHONY: help help-more demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shapes shares bugs-table mutants mutants-slice ci
 .PHONY: lint-format test-tokio test-patch cluster drill-server bench-tokio bench-programs programs test-programs lint-programs lint-wrappers test-queue test-public test-guide released lint-more lint-tools lint-scripts package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
 
 # With huge pages, the compiler takes up to a tenth less time. Many Linux systems give them only on request.
@@ -8,8 +8,16 @@ ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
 export MALLOC_CONF ?= thp:always,metadata_thp:always
 endif
 
-help: ## list the targets
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-16s %s\n", $$1, $$2}'
+DAILY = demo|test|test-programs|test-tokio|lint|sweep|cluster|bench|package|ci
+DESCRIBED = grep -E '^[a-z-]+:.*\#\# ' $(MAKEFILE_LIST)
+AS_TABLE = awk -F ':.*\#\# ' '{printf "  make %-16s %s\n", $$1, $$2}'
+
+help:
+	@$(DESCRIBED) | grep -E '^($(DAILY)):' | $(AS_TABLE)
+	@printf '\n`make help-more` lists the other targets.\n'
+
+help-more:
+	@$(DESCRIBED) | grep -Ev '^($(DAILY)):' | $(AS_TABLE)
 
 demo: ## from a fresh clone: check two seeds of every built-in scenario, then find, shrink and explain a planted bug
 	cargo run --profile demo -- sweep --seeds 0..2 --verify-determinism off
@@ -252,5 +260,5 @@ package: ## write the .crate files and an archive of the fastest binary to targe
 test-install: ## install from those packages and from git, outside the checkout, and try both; LIGHT=1 tries only the packages' binary (needs jq)
 	tools/package/test-install $(if $(LIGHT),--light)
 
-ci: ## what CI runs; ARGS=--all adds the slow tests, the queue's drills, programs, lint, lint-more, lint-tools, two sweeps, outside, test-install, mutants-slice, foreign and a campaign over commits
+ci: ## what CI runs; ARGS=--all adds the slow tests, drills and lints that it leaves out
 	bash .ci/run $(ARGS)

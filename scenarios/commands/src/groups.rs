@@ -28,38 +28,60 @@ const ADDED: &str = "Added by this program";
 const HELP: &str = "help";
 const HELP_ABOUT: &str = "Print this message or the help of a command";
 
+/// The commands of daily use, which are all that `-h` shows.
+const DAILY: [&str; 9] = [
+    "run", "sweep", "replay", "explain", "view", "shrink", "check", "new", "list",
+];
+
 /// Returns the command line with a help that groups its commands, in `width` columns.
 pub(crate) fn group_commands(command: Command, width: usize) -> Command {
     let visible = command.get_subcommands().filter(|below| !below.is_hide_set());
-    let about = |below: &Command| below.get_about().or(below.get_long_about()).map(ToString::to_string);
-    let mut all: Vec<(&str, String)> = visible
-        .map(|below| (below.get_name(), about(below).unwrap_or_default()))
+    let added: Vec<&str> = visible
+        .map(Command::get_name)
+        .filter(|name| GROUPS.iter().all(|(_, names)| !names.contains(name)))
         .collect();
-    all.push((HELP, HELP_ABOUT.to_owned()));
-    let is_added = |name: &&str| GROUPS.iter().all(|(_, names)| !names.contains(name));
-    let added: Vec<&str> = all.iter().map(|(name, _)| *name).filter(is_added).collect();
+    let mut groups = GROUPS.to_vec();
+    if !added.is_empty() {
+        groups.push((ADDED, &added));
+    }
+    let all = render_groups(&command, &groups, width);
+    let daily = render_groups(&command, &[("Commands", &DAILY)], width);
 
-    let (header, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
-    let column = all.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
+    // The list goes in as `before-help`, since braces in a description would be tags in the template itself.
+    let header = command.get_styles().get_header();
+    let template = format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{{before-help}}{header}Options:{header:#}\n\
+         {{options}}{{after-help}}"
+    );
+    command.before_help(daily).before_long_help(all).help_template(template)
+}
+
+/// Renders each heading with its commands, whose descriptions all start in one column.
+fn render_groups(command: &Command, groups: &[(&str, &[&str])], width: usize) -> String {
+    let header = command.get_styles().get_header();
+    let literal = command.get_styles().get_literal();
+    let names = groups.iter().flat_map(|(_, names)| *names);
+    let column = names.map(|name| name.chars().count()).max().unwrap_or(0);
     let next_line = format!("\n{:1$}", "", column + 4);
-    let groups = GROUPS.into_iter().chain([(ADDED, &added[..])]);
     let mut text = String::new();
-    for (heading, names) in groups.filter(|(_, names)| !names.is_empty()) {
+    for (heading, names) in groups {
         let _ = writeln!(text, "{header}{heading}:{header:#}");
-        for (name, about) in names
-            .iter()
-            .filter_map(|name| all.iter().find(|(other, _)| other == name))
-        {
-            let about = wrapped(about, width.saturating_sub(column + 4)).join(&next_line);
+        for name in *names {
+            let about = wrapped(&describe(command, name), width.saturating_sub(column + 4)).join(&next_line);
             let gap = column - name.chars().count();
             let _ = writeln!(text, "  {literal}{name}{literal:#}{:gap$}  {about}", "");
         }
         text.push('\n');
     }
-    // The list goes in as `before-help`, since braces in a description would be tags in the template itself.
-    let template = format!(
-        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{{before-help}}{header}Options:{header:#}\n\
-         {{options}}{{after-help}}"
-    );
-    command.before_help(text.trim_end().to_owned()).help_template(template)
+    text.trim_end().to_owned()
+}
+
+/// Returns the description of the subcommand `name`.
+fn describe(command: &Command, name: &str) -> String {
+    if name == HELP {
+        return HELP_ABOUT.to_owned();
+    }
+    let below = command.find_subcommand(name);
+    let about = below.and_then(|below| below.get_about().or(below.get_long_about()));
+    about.map(ToString::to_string).unwrap_or_default()
 }

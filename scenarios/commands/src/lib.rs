@@ -1,8 +1,8 @@
 //! The command line: argument parsing, dispatch and exit codes.
 //!
 //! Each command has its own module, and none imports another. They share `terminal` (global options, output, progress
-//! and signals), `shared` (arguments, publishing and child processes) and `error`. The work is done by the crates below
-//! this one. Standard output carries results and nothing else.
+//! and signals), `shared` (arguments, publishing and child processes), `parse` (the values of options) and `error`. The
+//! work is done by the crates below this one. Standard output carries results and nothing else.
 
 #![warn(unreachable_pub)]
 
@@ -29,6 +29,7 @@ mod replay;
 mod run;
 mod schema;
 mod shared;
+mod short_help;
 mod shrink;
 mod sweep;
 mod system_options;
@@ -172,7 +173,8 @@ fn command_of_width(system: &Info, width: usize) -> clap::Command {
         Some(_) => command::add_custom(help::adapt(Cli::command(), system), help::adapt_custom),
     };
     let command = default_limits::apply(system_options::add(command));
-    groups::group_commands(help::fit_examples(command, program::name(), width), width)
+    let command = help::fit_examples(command, program::name(), width);
+    short_help::shorten(groups::group_commands(command, width))
 }
 
 /// Rejects `--resume` together with `--out`, since a sweep resumes in its own directory. An output directory from the

@@ -8,6 +8,9 @@ use squall_engine::scenario::Setting;
 use squall_engine::system::shorthands::{self, Shorthands};
 use squall_engine::system::{self, binding};
 
+/// The heading in the help under which the options stand that say what to test.
+pub(crate) const HEADING: &str = "System under test";
+
 /// The commands that never make a run.
 const WITHOUT_RUNS: [&str; 7] = ["check", "list", "new", "schema", "completions", "man", "diff"];
 
@@ -43,7 +46,7 @@ fn add_to_leaves(command: Command) -> Command {
             .value_name(setting.option())
             .value_parser(NonEmptyStringValueParser::new())
             .help(capitalize(setting.about))
-            .help_heading("System under test");
+            .help_heading(HEADING);
         command.arg(arg)
     });
     let Some(declared) = shorthands::find_declared() else {
@@ -73,7 +76,7 @@ fn add_aliases(mut command: Command, declared: &Shorthands) -> Command {
                     "Like --{name}, but the default scenario is `{}`",
                     declared.scenario
                 ))
-                .help_heading("System under test");
+                .help_heading(HEADING);
             command = command.arg(arg);
         }
     }

@@ -61,6 +61,17 @@ fn build(system: &Info) -> clap::Command {
 }
 
 #[test]
+fn a_man_page_describes_the_options_that_the_short_help_leaves_out() {
+    let all = pages(&build(become_another_program()), "abd");
+    let (_, page) = all.iter().find(|(name, _)| name == "abd-sweep").unwrap();
+    let page = String::from_utf8_lossy(page);
+    assert!(
+        page.contains("Write a summary in Markdown") && page.contains("When to use colours"),
+        "{page}"
+    );
+}
+
+#[test]
 fn no_help_or_page_or_completion_of_another_program_calls_it_squall() {
     /// The output directory, the names of Kubernetes Jobs, and a database.
     const OTHER_THINGS: [&str; 5] = [

@@ -62,7 +62,7 @@ fn help_groups_the_commands_as_the_reference_does() {
     }
     // The reference may give each subcommand a row.
     expected.dedup();
-    let help = squall(&["-h"]).out;
+    let help = squall(&["--help"]).out;
     let mut shown = Vec::new();
     for group in help
         .split("\n\n")
@@ -91,4 +91,65 @@ fn the_ladder_is_listed_apart_from_the_planted_bugs() {
     let is_on_ladder =
         |name| json.as_array().unwrap().iter().find(|bug| bug["name"] == name).unwrap()["ladder"] == true;
     assert!(is_on_ladder("G2") && !is_on_ladder("E7"));
+}
+
+/// Returns the lines below a heading of a help.
+fn lines_under<'a>(help: &'a str, heading: &str) -> impl Iterator<Item = &'a str> {
+    let (_, below) = help.split_once(&format!("\n{heading}:\n")).expect(help);
+    below.lines().take_while(|line| !line.is_empty())
+}
+
+fn first_word(line: &str) -> &str {
+    line.split_whitespace().next().unwrap()
+}
+
+#[test]
+fn the_short_help_has_the_commands_of_daily_use_and_points_to_the_rest() {
+    let help = squall(&["-h"]).out;
+    let commands: Vec<&str> = lines_under(&help, "Commands").map(first_word).collect();
+    assert_eq!(
+        commands.join(" "),
+        "run sweep replay explain view shrink check new list"
+    );
+    assert!(
+        help.contains("--help lists all commands") && !help.contains("Exit codes:"),
+        "{help}"
+    );
+}
+
+#[test]
+fn the_short_help_of_a_sweep_has_ten_options_and_the_long_help_has_the_rest() {
+    let short = squall(&["sweep", "-h"]).out;
+    // The long name follows the room for a short one, as in "  -j, --jobs".
+    let options = lines_under(&short, "Options").filter_map(|line| line.get(6..)?.strip_prefix("--"));
+    let options: Vec<&str> = options.map(first_word).collect();
+    assert_eq!(
+        options.join(" "),
+        "tag seeds time jobs out resume failed max-fail set bug help"
+    );
+    let long = squall(&["sweep", "--help"]).out;
+    for rare in ["--shard <K/N>", "--junit <FILE>", "squall sweep --resume found"] {
+        assert!(long.contains(rare) && !short.contains(rare), "{rare}");
+    }
+}
+
+#[test]
+fn each_scenario_has_one_line_unless_more_is_asked_for() {
+    let json = squall(&["list", "scenarios", "--format", "json"]).json();
+    let short = squall(&["list", "scenarios"]).out;
+    assert_eq!(short.lines().skip(1).count(), json.as_array().unwrap().len(), "{short}");
+    let second_sentence = "This is the baseline";
+    assert!(!short.contains(second_sentence));
+    assert!(json[0]["about"].as_str().unwrap().contains(second_sentence));
+    assert!(squall(&["list", "scenarios", "-v"]).out.contains(second_sentence));
+}
+
+#[test]
+fn the_settings_of_the_system_come_before_those_that_every_system_has() {
+    let text = squall(&["list", "settings"]).out;
+    let (own, common) = text.split_once("\nschema ").unwrap();
+    assert!(
+        own.contains("\ncluster.pre_vote ") && common.contains("\ncluster.nodes "),
+        "{text}"
+    );
 }

@@ -21,7 +21,7 @@ use squall_engine::expectation::tags;
 use squall_engine::knobs::knobs;
 use squall_engine::recovery::RECOVERS;
 use squall_engine::run::LINEARIZABLE;
-use squall_engine::scenario::{self, SchemaKey};
+use squall_engine::scenario::{self, SchemaKey, Setting};
 use squall_engine::system;
 use squall_report::operations;
 use squall_search::subject::Loader;
@@ -39,7 +39,7 @@ pub(crate) struct ListArgs {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum ListTopic {
-    /// The built-in scenarios
+    /// The built-in scenarios, a line each; -v describes them in full
     Scenarios,
     // clap cannot change the help of a value once it is built, so the name is put in here.
     #[value(help = program::named("The tags for `squall sweep --tag`, and the scenarios that have each").into_owned())]
@@ -50,7 +50,7 @@ enum ListTopic {
     Properties,
     /// The fault classes, and what is counted for each
     Faults,
-    /// Every key of a scenario file, with its meaning, bounds and default
+    /// Every key of a scenario file, with its meaning, bounds and default; the system's own come first
     Settings,
     /// The situations that a run may reach, for `[expect] reach` and for a fault's `when` trigger
     Situations,
@@ -111,12 +111,7 @@ pub(crate) fn list(args: &ListArgs, global: &Global) -> Done {
     }
     let items = match args.what {
         ListTopic::Pairs => return pairs::list(&args.pairs, global),
-        ListTopic::Scenarios => global
-            .system()
-            .scenarios
-            .iter()
-            .map(|of| Item::new(of.name, of.about.clone()))
-            .collect(),
+        ListTopic::Scenarios => list_scenarios(global),
         ListTopic::Tags => list_tags(global)?,
         ListTopic::Models => MODELS.iter().map(|model| Item::new(model.name, model.about)).collect(),
         ListTopic::Properties => list_properties(global),
@@ -127,7 +122,10 @@ pub(crate) fn list(args: &ListArgs, global: &Global) -> Done {
                 ..Item::new(class.name(), class.about())
             })
             .collect(),
-        ListTopic::Settings => list_settings(global, global.format == OutputFormat::Human),
+        ListTopic::Settings if global.format == OutputFormat::Human => {
+            put_own_settings_first(list_settings(global, true), global.system().known.settings)
+        }
+        ListTopic::Settings => list_settings(global, false),
         ListTopic::Situations => global
             .system()
             .known
@@ -151,6 +149,37 @@ pub(crate) fn list(args: &ListArgs, global: &Global) -> Done {
     };
     output::result(global, &items, || text(&items))?;
     Ok(exit::PASSED)
+}
+
+/// Lists the built-in scenarios. Text gives each one line, unless `--verbose` asks for more.
+fn list_scenarios(global: &Global) -> Vec<Item> {
+    let scenarios = global.system().scenarios.iter();
+    let mut items: Vec<Item> = scenarios.map(|it| Item::new(it.name, it.about.clone())).collect();
+    if global.format == OutputFormat::Human && !global.verbose {
+        let width = width_of_descriptions(&items);
+        for item in &mut items {
+            item.about = summarize(&item.about, width);
+        }
+    }
+    items
+}
+
+/// Returns the first sentence of `about`, or as many of its words as fit into `width` columns.
+fn summarize(about: &str, width: usize) -> String {
+    let sentence = about.split_inclusive(". ").next().unwrap_or_default().trim_end();
+    if sentence.chars().count() <= width {
+        return sentence.to_owned();
+    }
+    let lines = wrapped(sentence, width.saturating_sub(1));
+    format!("{}…", lines[0].trim_end_matches([',', ':', ';']))
+}
+
+/// Moves the settings that the system declares ahead of the many that every system has.
+fn put_own_settings_first(items: Vec<Item>, declared: &[Setting]) -> Vec<Item> {
+    let paths: Vec<String> = declared.iter().map(Setting::path).collect();
+    let (mut own, common): (Vec<Item>, Vec<Item>) = items.into_iter().partition(|item| paths.contains(&item.name));
+    own.extend(common);
+    own
 }
 
 /// Each tag with the built-in scenarios that have it.
@@ -234,8 +263,14 @@ fn list_properties(global: &Global) -> Vec<Item> {
     online.chain(own).chain([of_clients, recovers]).collect()
 }
 
-fn text(items: &[Item]) -> String {
+/// Returns the columns that the longest name leaves for the descriptions.
+fn width_of_descriptions(items: &[Item]) -> usize {
     let names = items.iter().map(|item| item.name.chars().count()).max().unwrap_or(0);
+    layout().width.saturating_sub(names + 2)
+}
+
+fn text(items: &[Item]) -> String {
+    let width = width_of_descriptions(items);
     let mut table = Table::new(2, ["name", "about"]);
     for item in items {
         let mark = item
@@ -245,12 +280,10 @@ fn text(items: &[Item]) -> String {
             .source
             .or(mark)
             .map_or_else(String::new, |source| format!(" ({source})"));
-        let mut lines = wrapped(&format!("{}{source}", item.about), layout().width - names - 2);
-        lines.extend(
-            item.knobs
-                .iter()
-                .flat_map(|knobs| wrapped(&format!("set by {knobs}"), layout().width - names - 2)),
-        );
+        let mut lines = wrapped(&format!("{}{source}", item.about), width);
+        if let Some(knobs) = item.knobs {
+            lines.extend(wrapped(&format!("set by {knobs}"), width));
+        }
         // Examples are not wrapped, so that they can be copied.
         lines.extend(item.example.clone());
         for (line, part) in lines.into_iter().enumerate() {

@@ -1,0 +1,61 @@
+//! Keeps `-h` to what a newcomer needs: the common options of `sweep`, and a few examples. `--help`, the man pages and
+//! the completions have everything. `groups` chooses the commands that `-h` shows.
+
+use crate::system_options;
+use clap::{Arg, Command};
+use squall_base::program;
+
+/// The options of its own that `sweep -h` shows.
+const COMMON_SWEEP_OPTIONS: [&str; 10] = [
+    "tag", "seeds", "time", "jobs", "out", "resume", "failed", "max-fail", "set", "bug",
+];
+
+/// The number of examples in a shortened help.
+const EXAMPLES_SHOWN: usize = 4;
+
+/// Shortens `-h` of the program and of its `sweep`.
+pub(crate) fn shorten(command: Command) -> Command {
+    // Unlike `mut_subcommand`, this keeps the order of the commands.
+    let command = command.mut_subcommands(|below| {
+        if below.get_name() != "sweep" {
+            return below;
+        }
+        shorten_examples(
+            below.mut_args(hide_if_rare),
+            "--help lists all options, and more examples.",
+        )
+    });
+    shorten_examples(command, "--help lists all commands, and the exit codes.").mut_args(keep_in_man_page)
+}
+
+fn hide_if_rare(option: Arg) -> Arg {
+    let is_common = option
+        .get_long()
+        .is_none_or(|name| COMMON_SWEEP_OPTIONS.contains(&name));
+    // Without an option such as `--program`, its system cannot be swept at all.
+    if is_common || option.get_help_heading() == Some(system_options::HEADING) {
+        return option;
+    }
+    keep_in_man_page(option.hide_short_help(true))
+}
+
+/// Gives an option that is hidden from `-h` a long help. Without one, `clap_mangen` would leave its description out.
+fn keep_in_man_page(option: Arg) -> Arg {
+    match option.get_help().cloned() {
+        Some(help) if option.is_hide_short_help_set() && option.get_long_help().is_none() => option.long_help(help),
+        _ => option,
+    }
+}
+
+/// Leaves the text below the options to `--help`. `-h` gets its first examples, and then `pointer`.
+fn shorten_examples(command: Command, pointer: &str) -> Command {
+    let whole = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let mut examples = whole.split("\n\n").next().unwrap_or_default();
+    let start_of_example = format!("\n  {} ", program::name());
+    if let Some((end, _)) = examples.match_indices(&start_of_example).nth(EXAMPLES_SHOWN) {
+        examples = &examples[..end];
+    }
+    command
+        .after_help(format!("{examples}\n\n{pointer}"))
+        .after_long_help(whole)
+}
