@@ -1,28 +1,40 @@
 //! What a scenario says, and what a seed draws from it.
 //!
-//! `format` reads, validates and writes scenario files; `draw` turns a scenario and a seed into the values of one run.
-//! This crate runs nothing and knows no system. Programs use it through the package `squall`.
+//! This crate runs nothing and knows no system. Programs use it through the package `squall`. Each module imports only
+//! those above it in this table.
 //!
 //! | module | owns |
 //! |---|---|
-//! | `format`, `catalog/*.toml` | the strict file format, which is `squall::scenario`; the generic scenarios |
-//! | `format/setting`, `format/log`, `format/node_overrides` | a system's own settings, those common to replicated logs, and values for single nodes |
-//! | `format/assumptions` | what a system needs of its world |
-//! | `format/disk_model`, `format/cue`, `format/strictness` | the page cache; the moments that a fault can wait for in any system; final refusals and bounded growth |
-//! | `format/fault_extras` | newer keys of a fault, kept apart because users can write the format's structs as literals |
-//! | `format/pace`, `format/feasible` | how long elections and operations may take; the bounds that are therefore impossible |
-//! | `format/rerated` | the rates of coverage goals for a swarm with a different share |
-//! | `draw/parameters`, `draw/features` | the values that a seed draws from a scenario's choices; how a run differs from the plainest one |
-//! | `draw/budget` | the nodes whose data faults may destroy |
-//! | `draw/swarm` | what a seed draws from a scenario with `[swarm]`; new classes come in editions, so that old seeds keep their runs |
+//! | `syntax` | TOML with source locations, numbers with units, and errors |
+//! | `spec` | a scenario as plain data, and the settings that systems declare |
+//! | `keys` | the one declaration of each key; its header says how to add one |
+//! | `text` | reading and writing whole files, the schema, and the generic scenarios in `catalog/*.toml` |
+//! | `budget` | the nodes whose data faults may destroy |
+//! | `parameters` | the values that a seed draws from a scenario's choices |
+//! | `features` | how a run differs from the plainest one |
+//! | `ineffective` | faults and expectations that can have no effect |
+//! | `assumptions` | what a system needs of its world |
+//! | `warnings` | what a user must know before the first run of a valid scenario |
+//! | `swarm` | what a seed draws from a scenario with `[swarm]` |
+//! | `knobs` | which keys enable which class of faults, for `squall list faults` |
+//! | `format` | the public names, which are `squall::scenario` |
 
 #![warn(unreachable_pub)]
 
-mod draw;
+mod assumptions;
+pub mod budget;
+pub mod features;
 #[doc(hidden)]
 pub mod format;
+mod ineffective;
+mod keys;
 pub mod knobs;
+pub mod parameters;
+mod spec;
+pub mod swarm;
+mod syntax;
+mod text;
+mod warnings;
 
-pub use draw::{budget, features, parameters, swarm};
 #[doc(inline)]
 pub use format as scenario;

@@ -1,26 +1,34 @@
 //! Every key is described.
 
 use raft_kv::known;
-use squall_engine::scenario::{keys, parse};
+use squall_engine::scenario::{CLUSTER_KEYS, Model, keys, parse};
 
-const TABLE: &str = include_str!("../../src/format/descriptions.txt");
-
-/// Returns whether the table's `path`, in which `fault.*` stands for every kind of fault, names `key`.
-fn names(path: &str, key: &str) -> bool {
-    let of_any_kind = key.strip_prefix("fault.").and_then(|rest| rest.split_once('.'));
-    key == path || of_any_kind.is_some_and(|(_, name)| path.strip_prefix("fault.*.") == Some(name))
+#[test]
+fn every_key_has_a_sentence() {
+    for key in keys(&known()) {
+        assert!(!key.about.is_empty(), "{}", key.path);
+    }
 }
 
 #[test]
-fn every_key_has_a_sentence_and_every_sentence_a_key() {
-    let keys = keys(&known());
-    for key in &keys {
-        assert!(!key.about.is_empty(), "describe {} in descriptions.txt", key.path);
-    }
-    for line in TABLE.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let path = line.split([':', ' ']).next().unwrap();
-        assert!(keys.iter().any(|key| names(path, &key.path)), "there is no key {path}");
-    }
+fn the_released_list_of_cluster_keys_has_those_that_are_declared() {
+    let mut known = known();
+    known.settings = &[];
+    let keys = keys(&known);
+    let declared: Vec<&str> = keys
+        .iter()
+        .filter_map(|key| key.path.strip_prefix("cluster."))
+        .collect();
+    assert_eq!(declared, CLUSTER_KEYS);
+}
+
+#[test]
+fn a_system_without_a_mix_or_a_leader_has_every_key_described() {
+    let mut counter = known();
+    counter.models = &[Model::Counter];
+    counter.situations = &[];
+    let paths = |known| keys(&known).into_iter().map(|key| key.path).collect::<Vec<_>>();
+    assert_eq!(paths(counter), paths(known()));
 }
 
 #[test]
@@ -39,8 +47,8 @@ fn writing_out_a_default_changes_nothing() {
         "disk.sync",
     ];
     for key in keys(&known()) {
-        let mut in_words = TABLE.lines().filter_map(|line| line.split_once(" = "));
-        let is_literal = !key.default.is_empty() && !in_words.any(|(path, _)| names(path, &key.path));
+        let is_in_words = key.default.contains(' ') || key.default == "all";
+        let is_literal = !key.default.is_empty() && !is_in_words;
         if is_literal && !skipped.iter().any(|prefix| key.path.starts_with(prefix)) {
             assert_eq!(read(&[(key.path.clone(), key.default)]), read(&[]), "{}", key.path);
         }

@@ -1,0 +1,373 @@
+//! Compares a system's assumptions with the faults of a scenario, or with the actions of a run that has no scenario
+//! faults because it follows a plan.
+
+use super::ClockBound;
+use crate::assumptions::{Assumptions, DataLoss};
+use crate::parameters::Parameters;
+use crate::spec::disk_fault::DiskKind;
+use crate::spec::fault::{Fault, FaultKind, When};
+use crate::spec::pace::{CHANCE_MIN, Pace};
+use crate::spec::scenario::Scenario;
+use crate::spec::sections::Damage;
+use crate::spec::target::Target;
+use crate::syntax::quantity::{duration, ratio};
+use crate::syntax::units::WHOLE;
+use crate::syntax::warning::Warning;
+use simulator::{DiskFault, Exposure, FaultAction, FaultClass};
+use std::collections::BTreeMap;
+
+/// Something in a scenario that goes beyond an assumption.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Breach {
+    warning: Warning,
+    /// The index of the `[[fault]]` at fault, if it is one.
+    pub(crate) fault: Option<usize>,
+    /// The fault classes of which one fires if a run really breaks the assumption. Empty if there is no such evidence.
+    evidence: &'static [FaultClass],
+}
+
+impl Breach {
+    /// Returns the assumption, the key that breaks it and the remedy.
+    pub fn warning(&self) -> &Warning {
+        &self.warning
+    }
+
+    /// Returns whether a run with these faults may have broken the assumption.
+    pub fn shows_in(&self, exposure: &Exposure) -> bool {
+        self.evidence.is_empty() || self.evidence.iter().any(|class| exposure.count(*class) > 0)
+    }
+}
+
+/// What a fault asks of a system, as far as assumptions are about it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Hazard {
+    Loss(DataLoss),
+    Step,
+    Freeze,
+    Restart,
+}
+
+impl Hazard {
+    fn of_fault(kind: &FaultKind) -> Option<Self> {
+        Some(match kind {
+            FaultKind::Disk(DiskKind::Lie { .. }) => Self::Loss(DataLoss::Lie),
+            FaultKind::Disk(DiskKind::Rot { .. }) => Self::Loss(DataLoss::Rot),
+            FaultKind::Disk(DiskKind::Misdirect) => Self::Loss(DataLoss::Misdirect),
+            FaultKind::Wipe { .. } => Self::Loss(DataLoss::Wipe),
+            FaultKind::ClockStep { .. } => Self::Step,
+            FaultKind::ClockFreeze { .. } => Self::Freeze,
+            _ if kind.restarts_nodes() => Self::Restart,
+            _ => return None,
+        })
+    }
+
+    fn of_action(action: &FaultAction) -> Option<Self> {
+        Some(match action {
+            FaultAction::Disk { fault, .. } => Self::Loss(match fault {
+                DiskFault::Lie { .. } => DataLoss::Lie,
+                DiskFault::Rot | DiskFault::RotTail | DiskFault::Unreadable => DataLoss::Rot,
+                DiskFault::Misdirect => DataLoss::Misdirect,
+                DiskFault::Error { .. } | DiskFault::Full { .. } | DiskFault::Stall { .. } => return None,
+            }),
+            FaultAction::Wipe { .. } => Self::Loss(DataLoss::Wipe),
+            FaultAction::ClockStep { .. } => Self::Step,
+            FaultAction::ClockFreeze { .. } => Self::Freeze,
+            FaultAction::Crash { .. }
+            | FaultAction::CrashAtDisk { .. }
+            | FaultAction::CrashLoop { .. }
+            | FaultAction::Upgrade { .. } => Self::Restart,
+            _ => return None,
+        })
+    }
+
+    /// Returns the fault's kind, what it does, and the classes that count its effects.
+    fn describe(self) -> (&'static str, &'static str, &'static [FaultClass]) {
+        match self {
+            Self::Loss(DataLoss::Lie) => ("disk-lie", "no disk lies about a sync", &[FaultClass::LyingSync]),
+            Self::Loss(DataLoss::Rot) => (
+                "disk-rot",
+                "no durable data rots",
+                &[FaultClass::BitRot, FaultClass::UnreadableSector],
+            ),
+            Self::Loss(DataLoss::Misdirect) => (
+                "disk-misdirect",
+                "no write is misdirected",
+                &[FaultClass::MisdirectedWrite],
+            ),
+            // A node may be gone for good although its disk was still empty.
+            Self::Loss(DataLoss::Wipe) => ("wipe", "no node loses its disk", &[]),
+            Self::Step => ("clock-step", "no clock jumps", &[FaultClass::ClockStep]),
+            Self::Freeze => ("clock-freeze", "no clock stops", &[]),
+            Self::Restart => (
+                "crash",
+                "no node restarts, since it is volatile",
+                &[FaultClass::Restart],
+            ),
+        }
+    }
+}
+
+/// The largest errors of two different clocks, one fast and one slow, in parts per million.
+#[derive(Clone, Copy)]
+struct Drift {
+    fast: u64,
+    slow: u64,
+}
+
+impl Drift {
+    /// Returns by how much the fast clock outruns the slow one, in parts per million, rounded up.
+    fn spread(self) -> u64 {
+        let whole = u64::from(WHOLE);
+        ((whole + self.fast) * whole).div_ceil(whole.saturating_sub(self.slow).max(1)) - whole
+    }
+}
+
+impl Assumptions {
+    /// Returns what in a scenario without lists or a swarm goes beyond these assumptions.
+    #[doc(hidden)]
+    pub fn find_breaches(&self, scenario: &Scenario, parameters: &Parameters) -> Vec<Breach> {
+        let check = Check::new(self, scenario, parameters);
+        let mut breaches = Vec::new();
+        let on_time = |(_, fault): &(usize, &Fault)| !fault.when.is_late(scenario.time.chaos_ns);
+        let baseline = u64::from(scenario.clock.drift_max_ppm);
+        // The largest drift so far, which another clock may have while this fault acts.
+        let mut other = baseline;
+        breaches.extend(check.drift(
+            Drift {
+                fast: other,
+                slow: other,
+            },
+            None,
+        ));
+        for (index, fault) in scenario.faults.iter().enumerate().filter(on_time) {
+            breaches.extend(Hazard::of_fault(&fault.kind).and_then(|hazard| check.hazard(hazard, Some(index))));
+            if let FaultKind::ClockDrift {
+                target, drift_max_ppm, ..
+            } = fault.kind
+            {
+                let own = u64::from(drift_max_ppm);
+                let hits_one = matches!(fault.when, When::At { .. }) || matches!(target, Target::Node(_));
+                let second = if hits_one { other } else { other.max(own) };
+                let fast = own.min(second);
+                let slow = own.max(second);
+                breaches.extend(
+                    check
+                        .drift(Drift { fast, slow }, Some(index))
+                        .filter(|_| own > baseline),
+                );
+                other = slow;
+            }
+        }
+        breaches.extend(check.settings());
+        breaches
+    }
+
+    /// Like [`find_breaches`](Self::find_breaches), for a run with these actions in place of the scenario's faults.
+    #[doc(hidden)]
+    pub fn find_breaches_by<'a>(
+        &self,
+        actions: impl Iterator<Item = &'a FaultAction>,
+        scenario: &Scenario,
+        parameters: &Parameters,
+    ) -> Vec<Breach> {
+        let check = Check::new(self, scenario, parameters);
+        let mut breaches = BTreeMap::new();
+        let mut drift = Drift { fast: 0, slow: 0 };
+        for action in actions {
+            if let Some(hazard) = Hazard::of_action(action) {
+                breaches.entry(hazard).or_insert_with(|| check.hazard(hazard, None));
+            }
+            if let FaultAction::ClockDrift { ppm, .. } = action {
+                let side = if *ppm > 0 { &mut drift.fast } else { &mut drift.slow };
+                *side = u64::from(ppm.unsigned_abs()).max(*side);
+            }
+        }
+        let of_faults = breaches.into_values().flatten().chain(check.drift(drift, None));
+        of_faults.chain(check.settings()).collect()
+    }
+}
+
+/// The rules, for one scenario and its parameters.
+struct Check<'a> {
+    assumptions: &'a Assumptions,
+    scenario: &'a Scenario,
+    parameters: &'a Parameters,
+}
+
+impl<'a> Check<'a> {
+    fn new(assumptions: &'a Assumptions, scenario: &'a Scenario, parameters: &'a Parameters) -> Self {
+        Self {
+            assumptions,
+            scenario,
+            parameters,
+        }
+    }
+
+    fn breach(&self, path: &str, assumption: &str, remedy: &str) -> Breach {
+        let what = format!("{} assumes that {assumption}", self.scenario.known.system);
+        Breach {
+            warning: Warning::new(path, &what, remedy),
+            fault: None,
+            evidence: &[],
+        }
+    }
+
+    fn hazard(&self, hazard: Hazard, fault: Option<usize>) -> Option<Breach> {
+        let (kind, assumption, evidence) = hazard.describe();
+        let path = fault.map_or_else(|| "fault".to_owned(), |index| format!("fault.{index}.kind"));
+        let breach = match hazard {
+            Hazard::Loss(loss) => self.loss(loss, &path)?,
+            Hazard::Restart if self.assumptions.shape.is_volatile() => self.breach(
+                &path,
+                assumption,
+                "remove the fault, or take `volatile` out of the system's `shape`",
+            ),
+            Hazard::Restart => return None,
+            Hazard::Step | Hazard::Freeze => {
+                let ClockBound { key, .. } = self.assumptions.clocks.as_ref()?;
+                let assumption = format!("{assumption} while `{key}` is on, and `{kind}` breaks that");
+                self.breach(
+                    &path,
+                    &assumption,
+                    &format!("turn `{key}` off, or remove the `{kind}` fault"),
+                )
+            }
+        };
+        // Too many nodes that distrust their disks stop a cluster at their next restart, with no damage done.
+        let is_survived = matches!(hazard, Hazard::Loss(loss) if self.assumptions.survives(loss));
+        let needs_no_damage = is_survived && self.scenario.disk.distrust;
+        Some(Breach {
+            fault,
+            evidence: if needs_no_damage { &[] } else { evidence },
+            ..breach
+        })
+    }
+
+    fn loss(&self, loss: DataLoss, path: &str) -> Option<Breach> {
+        let (kind, assumption, _) = Hazard::Loss(loss).describe();
+        let damaged = self.parameters.damageable.iter().count();
+        if damaged == 0 {
+            return None;
+        }
+        if !self.assumptions.survives(loss) {
+            let assumption = format!("{assumption}, and `{kind}` breaks that");
+            let remedy = match self.assumptions.remedies.get(&loss) {
+                Some(remedy) => format!("{remedy}, or remove the `{kind}` fault"),
+                None => format!("remove the `{kind}` fault, or declare in `System::assumptions` that it is survived"),
+            };
+            return Some(self.breach(path, &assumption, &remedy));
+        }
+        if self.scenario.budget.damage == Damage::Unlimited {
+            let assumption = format!("only a minority loses data, and `budget.damage` lets `{kind}` hit every node");
+            let remedy = "set `budget.damage` to \"minority\", or say in `expect.verdict` how the runs should end";
+            return Some(self.breach("budget.damage", &assumption, remedy));
+        }
+        let voters = self.scenario.fewest_voters(self.parameters.nodes.into());
+        // Only named targets can exceed the budget. A capsule no longer has their names.
+        if 2 * damaged >= voters as usize {
+            let assumption = format!(
+                "only a minority loses data, and the faults may destroy that of {damaged} of as few as {voters} voters"
+            );
+            let remedy = format!(
+                "name fewer nodes in `target`, or {}",
+                self.scenario.advise_more_voters()
+            );
+            return Some(self.breach(path, &assumption, &remedy));
+        }
+        // Any nodes may be drawn for the damage, so they may all be of one group.
+        let groups = self.assumptions.groups.iter();
+        let most = groups
+            .filter(|(nodes, most)| damaged.min(nodes.len()) > *most)
+            .map(|(_, most)| *most)
+            .min()?;
+        let assumption =
+            format!("at most {most} of its nodes are lost, and `{kind}` may destroy the data of {damaged}");
+        Some(self.breach(
+            path,
+            &assumption,
+            &format!("remove the `{kind}` fault, or lower `cluster.nodes`"),
+        ))
+    }
+
+    fn drift(&self, drift: Drift, fault: Option<usize>) -> Option<Breach> {
+        let ClockBound { ppm, key } = self.assumptions.clocks.as_ref()?;
+        let spread = drift.spread();
+        if spread <= *ppm {
+            return None;
+        }
+        let shown = |ppm: u64| ratio(u32::try_from(ppm).unwrap_or(u32::MAX));
+        let path = fault.map_or_else(|| "clock.drift".to_owned(), |index| format!("fault.{index}.drift"));
+        let assumption = format!(
+            "no two clocks differ in rate by more than {} (`{key}`), and with this drift they may differ by {}",
+            shown(*ppm),
+            shown(spread)
+        );
+        let remedy = format!("lower `{path}`, or change `{key}` to allow {}", shown(spread));
+        Some(Breach {
+            fault,
+            ..self.breach(&path, &assumption, &remedy)
+        })
+    }
+
+    /// Returns the breaches that need no fault.
+    fn settings(&self) -> impl Iterator<Item = Breach> {
+        let unmet = self.assumptions.unmet.iter();
+        let unmet = unmet.map(|unmet| self.breach(&unmet.path, &unmet.what, &unmet.remedy));
+        unmet
+            .chain(self.elections())
+            .chain(self.disk_model())
+            .chain(self.shape())
+    }
+
+    fn shape(&self) -> Vec<Breach> {
+        let shape = &self.assumptions.shape;
+        let mut breaches = Vec::new();
+        if !shape.supports(self.parameters.nodes.into()) {
+            let assumption = format!("the number of nodes is {}", shape.describe_sizes());
+            let remedy = "change `cluster.nodes`, or the sizes in the system's `shape`";
+            breaches.push(self.breach("cluster.nodes", &assumption, remedy));
+        }
+        if shape.needs_unique_values() && self.scenario.strictness().edge_values_ppm > 0 {
+            let assumption = "no value is zero, empty or repeated";
+            breaches.push(self.breach("workload.edge_values", assumption, "remove `workload.edge_values`"));
+        }
+        breaches
+    }
+
+    fn disk_model(&self) -> Vec<Breach> {
+        let model = self.scenario.disk_model();
+        let mut breaches = Vec::new();
+        for (path, ratio) in [("disk.kill", model.kill), ("disk.phantom", model.phantom)] {
+            if !ratio.is_zero() && !self.assumptions.survives_cache() {
+                let assumption = format!("whatever it reads at boot is durable, and `{path}` breaks that");
+                let remedy = format!("remove `{path}`, or let the system recover from `DiskImage::synced`");
+                breaches.push(self.breach(path, &assumption, &remedy));
+            }
+        }
+        if model.directory_sync && !self.assumptions.survives_directory_sync() {
+            breaches.push(self.breach(
+                "disk.directory_sync",
+                "any sync makes the names of files durable, and `disk.directory_sync` breaks that",
+                "remove `disk.directory_sync`, or call `Context::sync_directory` and declare `survive_directory_sync`",
+            ));
+        }
+        breaches
+    }
+
+    /// Checks that an election can end within the system's own timeout. The reader does so for `cluster.election`.
+    fn elections(&self) -> Option<Breach> {
+        let timeout = self.assumptions.election?;
+        let pace = Pace::with_election(self.scenario, timeout);
+        if pace.votes_ns < timeout.max_ns && pace.chance_ppm >= CHANCE_MIN {
+            return None;
+        }
+        let assumption = format!(
+            "an election takes well under its own timeout of {}..{}, and here it takes about {}",
+            duration(timeout.min_ns),
+            duration(timeout.max_ns),
+            duration(pace.votes_ns)
+        );
+        let remedy = "lower `network.latency` or `disk.sync`; `cluster.election` does not change this system's timeout";
+        Some(self.breach("network.latency", &assumption, remedy))
+    }
+}

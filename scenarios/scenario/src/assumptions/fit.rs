@@ -1,0 +1,91 @@
+//! Fits a generic scenario to the shape of one system, by taking out what the system does not have or claim.
+
+use crate::assumptions::shape::SystemShape;
+use crate::ineffective::idle;
+use crate::spec::fault::FaultKind;
+use crate::spec::known::KnownNames;
+use crate::spec::range::Choice;
+use crate::spec::scenario::Scenario;
+use crate::text::derived::reread;
+use crate::text::parse::parse;
+use simulator::DiskModel;
+
+impl SystemShape {
+    /// Returns the text of a built-in scenario for a system of this shape, or `None` if none of its faults is left.
+    /// A scenario that is not generic, or that fits already, keeps its text, and so its seeds keep their runs.
+    #[doc(hidden)]
+    pub fn fit(&self, name: &str, text: &'static str, known: &KnownNames) -> Option<&'static str> {
+        // Reading every scenario takes a noticeable time in an unoptimised build, and most need no change.
+        if *self == Self::default() || !text.contains("generic") {
+            return Some(text);
+        }
+        // An invalid scenario is reported with its place when it is loaded.
+        let Some(given) = parse(name, text, &[], known).ok().filter(Scenario::is_generic) else {
+            return Some(text);
+        };
+        let mut fitted = given.clone();
+        self.fit_sizes(&mut fitted);
+        if self.is_volatile() {
+            remove_restarts(&mut fitted);
+        }
+        if !self.has_clients() {
+            fitted.retain_faults(|_, fault| !matches!(fault.kind, FaultKind::CutClients { .. }));
+        }
+        if fitted == given {
+            return Some(text);
+        }
+        // They may name what has just been taken out.
+        fitted.expect.fired = None;
+        fitted.expect.reach.clear();
+        remove_unfit_faults(&mut fitted);
+        if fitted.faults.is_empty() && !given.faults.is_empty() {
+            return None;
+        }
+        Some(fitted.to_toml().leak())
+    }
+
+    fn fit_sizes(&self, scenario: &mut Scenario) {
+        let cluster = &mut scenario.cluster;
+        let mut sizes = cluster.nodes.options().to_vec();
+        sizes.retain(|size| self.supports(*size));
+        let nearest = self.nearest_size(cluster.nodes.largest());
+        cluster.nodes = Choice::among(sizes).unwrap_or(Choice::one(nearest));
+
+        // A spare is a node too, and a system that cannot change its members takes it for one of them.
+        let spares = cluster.spares.largest();
+        if !cluster
+            .nodes
+            .options()
+            .iter()
+            .all(|nodes| self.supports(nodes + spares))
+        {
+            cluster.spares = Choice::one(0);
+        }
+        if let Some(operator) = &mut scenario.operator {
+            operator.min_voters = operator.min_voters.min(cluster.nodes.smallest());
+        }
+    }
+}
+
+/// Removes all that ends a process, and the settings that matter only then.
+fn remove_restarts(scenario: &mut Scenario) {
+    scenario.retain_faults(|_, fault| !fault.kind.restarts_nodes() && !matches!(fault.kind, FaultKind::Disk(_)));
+    scenario.disk.error_ppm = 0;
+    scenario.disk.torn_ppm = 0;
+    scenario.disk.reorder_ppm = 0;
+    scenario.set_disk_model(DiskModel::default());
+}
+
+/// Removes the faults that name a node which the cluster no longer has, or that can have no effect at its size.
+fn remove_unfit_faults(scenario: &mut Scenario) {
+    let whole = scenario.clone();
+    if reread(&whole.name, &whole, &[]).is_err() {
+        scenario.retain_faults(|index, _| {
+            let mut alone = whole.clone();
+            alone.retain_faults(|other, _| other == index);
+            reread(&alone.name, &alone, &[]).is_ok()
+        });
+    }
+    let ineffective = idle(scenario);
+    scenario.retain_faults(|index, _| ineffective.iter().all(|one| one.subject != format!("fault.{index}")));
+}

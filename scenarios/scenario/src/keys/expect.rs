@@ -1,0 +1,112 @@
+//! The keys of `[expect]`.
+
+use crate::keys::pass::{Keys, Pass};
+use crate::spec::fault::{Fault, When};
+use crate::spec::scenario::Scenario;
+use crate::spec::sections::Verdict;
+use crate::syntax::error::{ReadError, Result};
+use crate::syntax::units::HOUR;
+
+const VERDICTS: [(&str, Verdict); 4] = [
+    ("pass", Verdict::Pass),
+    ("safety-violation", Verdict::SafetyViolation),
+    ("liveness-violation", Verdict::LivenessViolation),
+    ("inconclusive", Verdict::Inconclusive),
+];
+
+pub(super) fn declare_expect(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
+    declare_never(keys, scenario)?;
+    let known = &scenario.known;
+    let expect = &mut scenario.expect;
+    let listed = keys
+        .key("properties", "the properties to check")
+        .default_in_words("all")
+        .names(Some(&expect.properties), known.properties, "[\"election-safety\"]")?;
+    // This key is never written, because `properties` holds only what is left.
+    let skipped = keys
+        .key("skip", "the properties to leave out, even if `properties` lists them")
+        .names(None, known.properties, "[\"recovers\"]")?
+        .unwrap_or_default();
+    let fired = keys
+        .key("fired", "the fault classes that must fire during a sweep")
+        .names_with_rates(expect.fired.as_deref(), known.fault_classes, "[\"crash\"]")?;
+    let reach = keys
+        .key("reach", "the situations that a sweep must reach")
+        .names_with_rates(Some(&expect.reach), known.situations, "[\"two-leaders\"]")?;
+    if keys.pass == Pass::Read {
+        expect.properties = listed.unwrap_or_else(|| known.properties.iter().map(|&name| name.to_owned()).collect());
+        expect.properties.retain(|name| !skipped.contains(name));
+        expect.fired = fired;
+        expect.reach = reach.unwrap_or_default();
+    }
+    keys.key("verdict", "how runs are expected to end")
+        .word(&mut expect.verdict, Verdict::Pass, &VERDICTS)?;
+    keys.key(
+        "online",
+        "whether responses are checked during the run rather than only at its end",
+    )
+    .flag(&mut expect.online, true)
+}
+
+fn declare_never(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
+    let expect = &mut scenario.expect;
+    let given = keys
+        .key("never", "the situations that fail a run if it reaches them")
+        .written_if(!expect.never.is_empty())
+        .names(Some(&expect.never), scenario.known.situations, "[\"two-leaders\"]")?;
+    if let Some(never) = given {
+        expect.never = never;
+    }
+    let is_used = !expect.never.is_empty();
+    let default = if is_used { first_fault_ns(&scenario.faults) } else { 0 };
+    keys.key("never_from", "the time from which `never` applies")
+        .default_in_words("the earliest time that a fault with `at` or `every` can fire, or else 0ms")
+        .written_if(is_used)
+        .duration(&mut expect.never_from_ns, default, 0..=HOUR)?;
+    if !is_used && keys.is_given("never_from") {
+        return Err(ReadError::unfit(
+            keys.section.mark_of(&["never_from"]),
+            "`expect.never_from` is set, but `expect.never` names nothing",
+            "name situations in `never`, or remove `never_from`",
+        ));
+    }
+    Ok(())
+}
+
+/// Returns the earliest time at which a fault with `at` or `every` can fire, or 0 if there is none.
+fn first_fault_ns(faults: &[Fault]) -> u64 {
+    let starts = faults.iter().filter_map(|fault| match fault.when {
+        When::At { ns } => Some(ns),
+        When::Every(pause) => Some(pause.min_ns),
+        When::Reached(_) => None,
+    });
+    starts.min().unwrap_or(0)
+}
+
+pub(super) fn declare_generic(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
+    keys.key(
+        "generic",
+        "whether the scenario is for any system, so that a sweep names faults that hit nothing, and does \
+         not demand them",
+    )
+    .added_later()
+    .flag(&mut scenario.settings.extensions.is_generic, false)
+}
+
+/// Declares the keys that hold a system to its own promises.
+pub(super) fn declare_promises(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
+    let strictness = &mut scenario.settings.extensions.strictness;
+    keys.key(
+        "bounded",
+        "whether logs and disks must shrink, after recovery, to what the system says that its settings \
+         promise",
+    )
+    .added_later()
+    .flag(&mut strictness.is_growth_bounded, false)?;
+    keys.key(
+        "steady",
+        "whether the system must be as steady as it promises, until the first fault",
+    )
+    .added_later()
+    .flag(&mut strictness.is_steady, false)
+}

@@ -1,0 +1,174 @@
+//! The keys whose values are kept in [`FaultExtras`]. A new key of a fault is declared here.
+
+use crate::keys::fault::shared::{HALF_OF_THE_NODES, declare_max_down};
+use crate::keys::form::Form;
+use crate::keys::key::Key;
+use crate::keys::pass::{Keys, Pass};
+use crate::spec::disk_fault::DiskKind;
+use crate::spec::extensions::FaultExtras;
+use crate::spec::fault::FaultKind;
+use crate::spec::sections::Cluster;
+use crate::spec::target::Target;
+use crate::syntax::error::{Problem, ReadError, Result, SourceMark, shown};
+use crate::syntax::quantity::{self, RATIO, SIZE};
+use crate::syntax::units::{HOUR, WHOLE};
+use crate::syntax::value::{self, quoted};
+use simulator::{FileId, FileRegion, Ratio};
+
+/// The largest offset in a region.
+const OFFSET_MAX: u64 = 1 << 40;
+
+const REGION_EXAMPLE: &str = "0B..4KiB";
+
+/// Declares the extra keys that a fault of this `kind` has.
+pub(super) fn declare_extras(
+    keys: &mut Keys<'_>,
+    kind: &FaultKind,
+    extras: &mut FaultExtras,
+    cluster: &Cluster,
+) -> Result<()> {
+    if kind.destroys_data() {
+        declare_victim(keys, &mut extras.victim, cluster)?;
+    }
+    if kind.has_extra_max_down() {
+        let default = match kind {
+            FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. } => "1",
+            _ => HALF_OF_THE_NODES,
+        };
+        declare_max_down(keys, &mut extras.max_down, default)?;
+    }
+    if kind.may_end_early() {
+        keys.key(
+            "linger",
+            "with `until`, how much longer the fault goes on, unless `for` ends it first",
+        )
+        .optional_durations(&mut extras.linger, 0..=HOUR)?;
+    }
+    if keys.is_given("linger") && !keys.is_given("until") {
+        let path = keys.section.path("linger");
+        return Err(ReadError::unfit(
+            keys.section.mark_of(&["linger"]),
+            format!("`{path}` belongs to `until`, which is not given"),
+            "write `until` with a situation, or leave `linger` out",
+        ));
+    }
+    if matches!(kind, FaultKind::Disk(DiskKind::Lie { .. })) {
+        keys.key("file", "the only file whose syncs lie; 0 is the main file")
+            .default_in_words("all files")
+            .file(&mut extras.file)?;
+        keys.key(
+            "region",
+            "only syncs of a write into these bytes lie, such as \"0B..4KiB\" or \"90%..100%\" of the file",
+        )
+        .added_later()
+        .region(&mut extras.region)?;
+    }
+    if matches!(kind, FaultKind::Disk(DiskKind::Rot { .. })) {
+        keys.key("file", "the file to hit; 0 is the main file")
+            .default_in_words("any one")
+            .file(&mut extras.file)?;
+        keys.key(
+            "region",
+            "the bytes to hit, such as \"0B..4KiB\" or \"90%..100%\" of the file",
+        )
+        .added_later()
+        .region(&mut extras.region)?;
+    }
+    keys.key(
+        "stream",
+        "the number of the fault's random stream; set it to keep a seed's draws when other faults come or go",
+    )
+    .default_in_words("the fault's position, from 0")
+    .optional_count(&mut extras.stream, 1, 0..=9_999)?;
+    Ok(())
+}
+
+/// Declares the `target` of a fault that destroys data.
+fn declare_victim(keys: &mut Keys<'_>, victim: &mut Option<u32>, cluster: &Cluster) -> Result<()> {
+    let mut target = victim.map_or(Target::Any, Target::Node);
+    keys.key(
+        "target",
+        "the node to hit, such as n2, which then counts towards `budget.damage`; or any within it",
+    )
+    .written_if(victim.is_some())
+    .target(&mut target, cluster)?;
+    *victim = match target {
+        Target::Any => None,
+        Target::Node(node) => Some(node),
+        Target::Leader | Target::Backup | Target::Observed => {
+            let path = keys.section.path("target");
+            return Err(ReadError::unfit(
+                keys.section.mark_of(&["target"]),
+                format!("`{path}` is \"{target}\", but the nodes that may lose data are fixed before the run"),
+                "write \"any\" or a name such as \"n0\"; an [[operator]] with `transfer` can make that node the leader",
+            ));
+        }
+    };
+    Ok(())
+}
+
+impl Key<'_, '_> {
+    /// The number of a file, or `None` if the key is not given.
+    fn file(self, field: &mut Option<FileId>) -> Result<()> {
+        let mut number = field.map(|file| file.0.into());
+        self.optional_count(&mut number, 0, 0..=u16::MAX.into())?;
+        *field = number.map(|number| FileId(number as u16));
+        Ok(())
+    }
+
+    /// A part of a file, or `None` for "any".
+    fn region(self, field: &mut Option<FileRegion>) -> Result<()> {
+        match self.pass() {
+            Pass::Read => {
+                *field = self.read(None, &|node, path| match value::text(node, path, "\"any\"")? {
+                    "any" => Ok(None),
+                    text => parse_region(text, path, node.mark).map(Some),
+                })?;
+            }
+            Pass::Write => match field {
+                Some(region) => self.write(quoted(&region.to_string())),
+                None => self.write_unless_implied(quoted("any"), true),
+            },
+            Pass::Describe => self.describe(Form::WordOr(vec!["any"], REGION_EXAMPLE), "any"),
+        }
+        Ok(())
+    }
+}
+
+fn parse_region(text: &str, path: &str, mark: SourceMark) -> Result<FileRegion> {
+    let instead = format!("write a range of bytes such as \"{REGION_EXAMPLE}\", or of shares such as \"90%..100%\"");
+    let is_share = text.ends_with('%') || text.ends_with("ppm");
+    let (family, max) = if is_share {
+        (&RATIO, WHOLE.into())
+    } else {
+        (&SIZE, OFFSET_MAX)
+    };
+    let (start, end) = quantity::parse_range(family, text).map_err(|error| {
+        let path = path.to_owned();
+        let instead = instead.clone();
+        ReadError::new(mark, Problem::Quantity { path, error, instead })
+    })?;
+    let refuse = |why: &str| ReadError::unfit(mark, format!("`{path}` is \"{}\", {why}", shown(text)), &instead);
+    if start >= end {
+        return Err(refuse("which is empty, since a region ends before its second value"));
+    }
+    let bound = |value: i128| {
+        let within = u64::try_from(value).ok().filter(|value| *value <= max);
+        within.ok_or_else(|| {
+            refuse(&format!(
+                "and must lie between 0 and {}",
+                quantity::format(family, max.into())
+            ))
+        })
+    };
+    let start = bound(start)?;
+    let end = bound(end)?;
+    let share = |ppm: u64| Ratio::from_ppm(ppm as u32);
+    Ok(match is_share {
+        true => FileRegion::Share {
+            start: share(start),
+            end: share(end),
+        },
+        false => FileRegion::Bytes { start, end },
+    })
+}

@@ -1,0 +1,80 @@
+//! The keys of `[swarm]`.
+
+use crate::keys::blank::BLANK_SWARM;
+use crate::keys::pass::Keys;
+use crate::spec::scenario::Scenario;
+use crate::syntax::error::{ReadError, Result};
+use crate::syntax::units::WHOLE;
+
+/// Declares the keys that [`Swarm`](crate::format::Swarm) holds. Reading them makes the scenario a swarm.
+pub(super) fn declare_swarm(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
+    let known = &scenario.known;
+    let swarm = scenario.swarm.get_or_insert(BLANK_SWARM);
+    keys.key(
+        "share",
+        "with a [swarm] section, the probability that a seed enables each class",
+    )
+    .ratio(&mut swarm.share_ppm, 400_000, 1..=WHOLE)?;
+    let classes = keys
+        .key("classes", "the classes that a seed may enable")
+        .default_in_words("all of its edition, except the opt-in ones in a swarm of edition 1 that is not pairwise")
+        .names(swarm.classes.as_deref(), known.swarm_classes, "[\"crash\", \"loss\"]")?;
+    keys.key(
+        "pairwise",
+        "seeds follow a covering design: each enables a few features and classes, and every two of them meet",
+    )
+    .added_later()
+    .flag(&mut swarm.pairwise, false)?;
+
+    let mut drawn = known.swarm_classes.to_vec();
+    for setting in known.settings {
+        if !setting.drawn_values().is_empty() {
+            drawn.push(setting.name);
+        }
+    }
+    let favour = keys
+        .key(
+            "favour",
+            "classes and settings that a pairwise swarm also enables at random; `share` then applies only to \
+             these",
+        )
+        .default_in_words("none")
+        .written_if(swarm.pairwise)
+        .names(Some(&swarm.favour), &drawn, "[\"crash\"]")?;
+
+    let Some(section) = keys.reading() else { return Ok(()) };
+    swarm.classes = classes;
+    swarm.favour = favour.unwrap_or_default();
+    if !swarm.pairwise && !swarm.favour.is_empty() {
+        return Err(ReadError::unfit(
+            section.mark_of(&["favour"]),
+            "`swarm.favour` applies only to a pairwise swarm",
+            "write pairwise = true, or remove `favour`",
+        ));
+    }
+    Ok(())
+}
+
+pub(super) fn declare_swarm_extensions(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
+    let extensions = &mut scenario.settings.extensions;
+    keys.key(
+        "beyond_assumptions",
+        "whether seeds may draw what the system does not claim to survive, such as lost data",
+    )
+    .added_later()
+    .flag(&mut extensions.is_swarm_unbounded, false)?;
+    keys.key(
+        "edition",
+        "2 draws the newer classes too, and only those that the system has a use for; 1 keeps the runs of \
+         old seeds",
+    )
+    .added_later()
+    .count(&mut extensions.swarm_edition, 1, 1..=2)?;
+    keys.key(
+        "turnover",
+        "the share of seeds in which leaders change all the time, at the pace that the system is seen to \
+         have",
+    )
+    .added_later()
+    .ratio(&mut extensions.turnover_ppm, 0, 0..=WHOLE)
+}

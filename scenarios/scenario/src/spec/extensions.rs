@@ -1,0 +1,67 @@
+//! The values of the keys that are newer than the released structs.
+//!
+//! Users can write `Scenario`, `Fault` and the sections as literals, so none of them can get another field. The value
+//! of a new key goes here instead: in [`FaultExtras`] for a key of `[[fault]]`, and otherwise in [`Extensions`].
+
+use crate::spec::range::DurationRange;
+use simulator::{DiskModel, FileId, FileRegion};
+use std::collections::BTreeMap;
+
+/// What the released structs have no field for. It is kept in the scenario's `Settings`, whose fields are private.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Extensions {
+    /// The extras by the position of their fault, each with the name of the fault's kind. The name guards against a
+    /// program that has edited the list of faults.
+    pub faults: BTreeMap<usize, (&'static str, FaultExtras)>,
+    /// `disk.kill`, `disk.phantom` and `disk.directory_sync`.
+    pub disk_model: DiskModel,
+    pub strictness: Strictness,
+    /// `swarm.beyond_assumptions`.
+    pub is_swarm_unbounded: bool,
+    /// `swarm.edition`.
+    pub swarm_edition: u32,
+    /// `swarm.turnover`, in parts per million.
+    pub turnover_ppm: u32,
+    /// While a swarm draws a seed: the time that the system was seen to need for a new leader, in nanoseconds.
+    pub failover_ns: Option<u64>,
+    /// `expect.generic`.
+    pub is_generic: bool,
+}
+
+/// More keys of one `[[fault]]`. A field's `Default` must mean that its key is not given.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FaultExtras {
+    /// `target` of a fault that destroys data: the node. By default the seed draws one within the budget.
+    pub victim: Option<u32>,
+    /// `stream`: the number of the fault's random stream. By default it is the fault's position.
+    pub stream: Option<u32>,
+    /// `max_down` of a kind other than `crash`, which has a field for it.
+    pub max_down: Option<u32>,
+    /// `linger`: how long the fault goes on after its `until`. By default it ends at once.
+    pub linger: Option<DurationRange>,
+    /// `file` of `disk-lie` and `disk-rot`. By default a lie hits all files, and rot any one.
+    pub file: Option<FileId>,
+    /// `region` of `disk-lie` and `disk-rot`.
+    pub region: Option<FileRegion>,
+}
+
+/// What a scenario asks beyond the default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Strictness {
+    /// `workload.refusals`: a client gives up an operation whose only attempt is refused, and it must have no effect.
+    pub is_refusal_final: bool,
+    /// `disk.wipe_notice`: a node is told of a wipe only until its first successful sync.
+    pub is_wipe_said_once: bool,
+    /// `expect.bounded`: after recovery, logs and disks must shrink to what the system's settings promise.
+    pub is_growth_bounded: bool,
+    /// `expect.steady`: until the first fault, the system must be as steady as it promises.
+    pub is_steady: bool,
+    /// `workload.late_requests`: the share of requests that stall, in parts per million.
+    pub late_requests_ppm: u32,
+    /// `workload.edge_values`: the share of values that are zero, empty or repeated, in parts per million.
+    pub edge_values_ppm: u32,
+    /// `network.infer_leader`: while no node has reported that it leads, faults find the leader by its messages.
+    pub infers_leader: bool,
+}

@@ -1,0 +1,137 @@
+//! Finds the [`FaultExtras`] of a fault. They are kept by position, so faults must be removed through this module.
+
+use crate::spec::disk_fault::DiskKind;
+use crate::spec::extensions::FaultExtras;
+use crate::spec::fault::{Fault, FaultKind};
+use crate::spec::scenario::Scenario;
+use crate::spec::sections::PermanentLoss;
+use simulator::FaultAim;
+
+impl FaultKind {
+    /// Returns whether the fault destroys durable data, and so may hit only the nodes that `[budget]` allows.
+    pub(crate) fn destroys_data(&self) -> bool {
+        matches!(
+            self,
+            Self::Wipe { .. } | Self::Disk(DiskKind::Lie { .. } | DiskKind::Rot { .. } | DiskKind::Misdirect)
+        )
+    }
+
+    /// Returns whether the fault ends processes and starts them again.
+    pub(crate) fn restarts_nodes(&self) -> bool {
+        matches!(self, Self::Crash { .. } | Self::PowerLoss { .. }) || self.has_extra_max_down()
+    }
+
+    /// Returns whether the fault takes nodes down within a limit that [`FaultExtras::max_down`] may set.
+    pub(crate) fn has_extra_max_down(&self) -> bool {
+        matches!(
+            self,
+            Self::RollingRestart { .. }
+                | Self::Upgrade { .. }
+                | Self::CrashAtDisk { .. }
+                | Self::CrashLoop { .. }
+                | Self::Wipe { .. }
+        )
+    }
+}
+
+impl Scenario {
+    /// Returns the extras of the fault at `index`.
+    #[doc(hidden)]
+    pub fn extras(&self, index: usize) -> FaultExtras {
+        match (self.settings.extensions.faults.get(&index), self.faults.get(index)) {
+            (Some((kind, extras)), Some(fault)) if *kind == fault.kind.name() => *extras,
+            _ => FaultExtras::default(),
+        }
+    }
+
+    /// Returns the aim of the fault at `index`, which may be past the last one.
+    #[doc(hidden)]
+    pub fn find_aim(&self, index: usize) -> FaultAim {
+        let extras = self.extras(index);
+        let kind = self.faults.get(index).map(|fault| fault.kind);
+        let mut aim = FaultAim::default();
+        aim.file = extras.file;
+        aim.region = extras.region;
+        aim.cuts_power = matches!(kind, Some(FaultKind::PowerLoss { .. }));
+        aim
+    }
+
+    /// Returns how many of `nodes` nodes may be down at once. A crash beyond that is skipped.
+    #[doc(hidden)]
+    pub fn max_down(&self, nodes: u32) -> u32 {
+        if self.recovery.lasting != PermanentLoss::None {
+            // Permanently lost nodes are already chosen to leave a quorum.
+            return nodes;
+        }
+        let limit = |(index, fault): (usize, &Fault)| match fault.kind {
+            FaultKind::Crash { max_down, .. } => FaultKind::max_down_of(max_down, nodes),
+            FaultKind::CrashAtDisk { .. } | FaultKind::CrashLoop { .. } | FaultKind::Wipe { .. } => {
+                FaultKind::max_down_of(self.extras(index).max_down, nodes)
+            }
+            FaultKind::PowerLoss { .. } => nodes,
+            _ => self.extras(index).max_down.unwrap_or(1),
+        };
+        self.faults.iter().enumerate().map(limit).max().unwrap_or(nodes)
+    }
+
+    /// Iterates over the nodes that faults name for the loss of data.
+    pub(crate) fn list_victims(&self) -> impl Iterator<Item = u32> {
+        let fires = |index: &&usize| {
+            self.faults
+                .get(**index)
+                .is_some_and(|fault| !fault.when.is_late(self.time.chaos_ns))
+        };
+        let indexes = self.settings.extensions.faults.keys().filter(fires);
+        indexes.filter_map(|index| self.extras(*index).victim)
+    }
+
+    pub(crate) fn set_extras(&mut self, index: usize, extras: FaultExtras) {
+        if extras == FaultExtras::default() {
+            self.settings.extensions.faults.remove(&index);
+        } else {
+            let kind = self.faults[index].kind.name();
+            self.settings.extensions.faults.insert(index, (kind, extras));
+        }
+    }
+
+    /// Keeps the faults for which `keep` holds, as if the others had been deleted from the file.
+    #[doc(hidden)]
+    pub fn retain_faults(&mut self, mut keep: impl FnMut(usize, &Fault) -> bool) {
+        let all = self.faults.iter().enumerate();
+        let kept: Vec<(Fault, FaultExtras)> = all
+            .filter(|(index, fault)| keep(*index, fault))
+            .map(|(index, fault)| (*fault, self.extras(index)))
+            .collect();
+        self.settings.extensions.faults.clear();
+        self.faults = kept.iter().map(|(fault, _)| *fault).collect();
+        for (index, (_, extras)) in kept.into_iter().enumerate() {
+            self.set_extras(index, extras);
+        }
+    }
+
+    /// Removes the fault at `index` from a cluster of one size, and leaves the others doing what they did: they keep
+    /// their streams, and as many nodes may be down.
+    pub(crate) fn withdraw_fault(&mut self, index: usize) {
+        let nodes = self.cluster.nodes.largest() + self.cluster.spares.largest();
+        let max_down = self.max_down(nodes);
+        for later in index + 1..self.faults.len() {
+            let extras = self.extras(later);
+            let stream = extras.stream.or(Some(later as u32));
+            self.set_extras(later, FaultExtras { stream, ..extras });
+        }
+        self.retain_faults(|other, _| other != index);
+        if self.max_down(nodes) >= max_down {
+            return;
+        }
+        // The withdrawn fault had the largest limit, which applies to all. Any fault that is limited can carry it.
+        let max_down = Some(max_down);
+        for index in 0..self.faults.len() {
+            let extras = self.extras(index);
+            match &mut self.faults[index].kind {
+                FaultKind::Crash { max_down: own, .. } => return *own = max_down,
+                kind if kind.has_extra_max_down() => return self.set_extras(index, FaultExtras { max_down, ..extras }),
+                _ => {}
+            }
+        }
+    }
+}

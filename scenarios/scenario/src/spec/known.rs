@@ -1,0 +1,43 @@
+//! The names that a system brings to a scenario.
+
+use crate::spec::sections::Model;
+use crate::spec::setting::Setting;
+
+/// The names and keys that a scenario may use with a given system.
+#[derive(Debug, Clone, Copy)]
+pub struct KnownNames {
+    /// The system's name: the value of `system`.
+    pub system: &'static str,
+    /// Looks up another of this program's systems by name.
+    pub systems: fn(&str) -> Option<KnownNames>,
+    /// The workloads that the system supports: the values of `workload.model`. The first is the default.
+    pub models: &'static [Model],
+    /// Properties that can be checked: the values of `expect.properties`, and its default.
+    pub properties: &'static [&'static str],
+    /// Classes of faults whose firing is counted: the values of `expect.fired`.
+    pub fault_classes: &'static [&'static str],
+    /// Situations that are counted: the values of `expect.reach`, and of a fault's `when`.
+    pub situations: &'static [&'static str],
+    /// Classes of faults that a swarm draws from: the values of `swarm.classes`.
+    pub swarm_classes: &'static [&'static str],
+    /// The kinds of messages between nodes: the values of a hold's `message`.
+    pub message_kinds: &'static [&'static str],
+    /// The settings of the system.
+    pub settings: &'static [Setting],
+    /// The keys of `[system]`: `name` and the settings declared for that section.
+    pub system_keys: &'static [&'static str],
+    /// The keys of `[cluster]`: the keys common to all systems and the settings declared for that section.
+    pub cluster_keys: &'static [&'static str],
+    /// The keys of `[[node]]`: `nodes`, and all settings of the system.
+    pub node_keys: &'static [&'static str],
+    /// Whether clients talk to nodes over connections when `network.clients` is not set.
+    pub client_connections: bool,
+}
+
+impl PartialEq for KnownNames {
+    fn eq(&self, other: &Self) -> bool {
+        self.system == other.system
+    }
+}
+
+impl Eq for KnownNames {}

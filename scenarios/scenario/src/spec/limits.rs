@@ -1,0 +1,22 @@
+//! The version of the format, and the limits on the size of a scenario.
+
+/// The format that this version reads and writes.
+pub const SCHEMA: &str = "squall-scenario/1";
+
+/// The maximum size of a scenario file, in bytes.
+pub const MAX_TEXT: usize = 256 * 1024;
+
+/// The maximum number of `[[fault]]` sections in a scenario.
+pub const MAX_FAULTS: usize = 64;
+
+/// The maximum number of scripted operator commands.
+pub const MAX_ORDERS: usize = 64;
+
+/// The maximum number of nodes in a cluster, including spares.
+pub const MAX_NODES: u32 = 64;
+
+/// The largest `cluster.nodes` that a swarm or a built-in scenario chooses on its own. The runs of seeds depend on it.
+pub(crate) const SMALL_FOUNDERS_MAX: u32 = 7;
+
+/// Like [`SMALL_FOUNDERS_MAX`], including spares.
+pub(crate) const SMALL_NODES_MAX: u32 = 10;

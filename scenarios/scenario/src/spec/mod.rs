@@ -1,0 +1,24 @@
+//! A scenario as plain data. `scenario` has the whole, `sections` and `fault` its parts, and `extensions` the values of
+//! newer keys. `setting` and `log` are for the keys that systems bring.
+
+pub(crate) mod cue;
+pub(crate) mod disk_fault;
+pub(crate) mod extensions;
+pub(crate) mod fault;
+pub(crate) mod fault_extras;
+pub(crate) mod flips;
+pub(crate) mod impair;
+pub(crate) mod known;
+pub(crate) mod late;
+pub(crate) mod limits;
+pub(crate) mod links;
+pub mod log;
+pub(crate) mod named;
+pub(crate) mod pace;
+pub(crate) mod range;
+pub(crate) mod rate;
+pub(crate) mod scenario;
+pub(crate) mod sections;
+pub(crate) mod setting;
+pub(crate) mod settings;
+pub(crate) mod target;

@@ -1,0 +1,80 @@
+//! Scenarios that ship with a system, embedded in the binary. They use the same format and parser as user scenarios,
+//! but can be referred to by name instead of by path.
+
+use crate::keys::pass::Keys;
+use crate::keys::top::declare_about;
+use crate::syntax::document;
+use crate::syntax::section::Section;
+
+/// A scenario that comes with the binary.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Builtin {
+    /// The scenario's name, which matches both the file name and the `name` key.
+    pub name: &'static str,
+    /// A one-paragraph description, from the `about` key.
+    pub about: String,
+    /// The contents of the file.
+    pub text: &'static str,
+}
+
+/// The error returned when no built-in scenario has the requested name.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "no built-in scenario is called \"{name}\"{}; `{program} list scenarios` shows them all, and a path that ends in .toml \
+     names a file",
+    nearest.map_or_else(String::new, |nearest| format!(" (did you mean \"{nearest}\"?)")),
+    program = squall_base::program::name()
+)]
+pub struct UnknownScenario {
+    /// The name that was asked for, shortened to fit a line.
+    pub name: String,
+    /// The name that was probably meant.
+    pub nearest: Option<&'static str>,
+}
+
+macro_rules! files {
+    ($($name:literal),+ $(,)?) => { &[$(($name, include_str!(concat!("../../catalog/", $name, ".toml")))),+] };
+}
+
+/// The name and text of each scenario in `catalog/`, from gentlest to harshest. These work with any system: they need
+/// no optional capability, and only the two swarms destroy synced data, of a system that claims to survive that.
+pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
+    "calm",
+    "steady",
+    "steady-operator",
+    "bad-network",
+    "unlike-links",
+    "impaired-links",
+    "partitions",
+    "halves",
+    "one-way",
+    "flapping-nodes",
+    "clients-apart",
+    "old-messages",
+    "rivals",
+    "crashes",
+    "power-loss",
+    "crash-in-a-write",
+    "failing-disks",
+    "kills-and-power-cuts",
+    "rolling-restart",
+    "pauses",
+    "clocks",
+    "storm",
+    "pairwise",
+    "swarm",
+];
+
+impl Builtin {
+    /// Creates a built-in scenario from its name and text.
+    ///
+    /// # Panics
+    /// Panics if `text` is not a valid document. A program's tests are expected to parse its built-in scenarios.
+    pub fn new(name: &'static str, text: &'static str) -> Self {
+        let mut about = String::new();
+        let read = document::read(text)
+            .and_then(|document| declare_about(&mut Keys::reader(Section::top(&document)), &mut about));
+        assert!(read.is_ok(), "the built-in scenario `{name}` is not a valid document");
+        Self { name, about, text }
+    }
+}

@@ -1,0 +1,83 @@
+//! Chooses one value from each list of a scenario, by writing the scenario and reading it with those values.
+
+use crate::spec::scenario::{Alternatives, Scenario};
+use crate::syntax::error::ScenarioError;
+use crate::text::derived::reread;
+use simulator::Stream;
+use std::borrow::Cow;
+
+/// The most combinations that are searched for warnings.
+const LISTED_MAX: usize = 256;
+
+impl Scenario {
+    /// Returns the scenario for `seed`, with one value drawn from each list. Does not expand a swarm.
+    ///
+    /// # Errors
+    /// Never fails for a parsed scenario, because every combination was validated. A hand-built one may be rejected.
+    pub fn of_seed(&self, seed: u64) -> Result<Cow<'_, Self>, ScenarioError> {
+        let draw = |list: &Alternatives| {
+            let setting = self.known.settings.iter().find(|setting| setting.path() == list.path);
+            let mut stream = match setting.filter(|_| list.is_system_setting()) {
+                Some(setting) => setting.list_stream(seed),
+                None => Stream::new(seed, &list.path, 0),
+            };
+            stream.below(list.options.len() as u64) as usize
+        };
+        if self.alternatives.is_empty() {
+            return Ok(Cow::Borrowed(self));
+        }
+        self.choose(&format!("{} as drawn by seed {seed:#018x}", self.name), draw)
+            .map(Cow::Owned)
+    }
+
+    /// Returns the scenario with each combination of its lists. If there are more than [`LISTED_MAX`], it returns those
+    /// of that many seeds, in which any three values of short lists are all but certain to meet.
+    pub(crate) fn list_combinations(&self) -> impl Iterator<Item = Self> {
+        let sizes = || self.alternatives.iter().map(|list| list.options.len());
+        let count = sizes().fold(1, usize::saturating_mul);
+        (0..count.min(LISTED_MAX)).filter_map(move |number| {
+            if count > LISTED_MAX {
+                return self.of_seed(number as u64).ok().map(Cow::into_owned);
+            }
+            let digit = |list: &Alternatives| {
+                let place = self
+                    .alternatives
+                    .iter()
+                    .position(|other| other.path == list.path)
+                    .unwrap_or(0);
+                number / sizes().take(place).product::<usize>() % list.options.len()
+            };
+            self.choose(&self.name, digit).ok()
+        })
+    }
+
+    /// Returns the scenario with the value of each list at the index that `pick` gives.
+    fn choose(&self, name: &str, pick: impl Fn(&Alternatives) -> usize) -> Result<Self, ScenarioError> {
+        let (of_system, others): (Vec<&Alternatives>, Vec<&Alternatives>) =
+            self.alternatives.iter().partition(|list| list.is_system_setting());
+        let mut chosen = Self {
+            alternatives: Vec::new(),
+            ..self.clone()
+        };
+        if !others.is_empty() {
+            let draw = |list: &&Alternatives| (list.path.clone(), list.options[pick(list)].clone());
+            let mut drawn: Vec<_> = others.iter().map(draw).collect();
+            // Every combination has been read, so one that comes late was allowed to.
+            drawn.push(("time.allow_late".to_owned(), "true".to_owned()));
+            // A swarm stores overrides to apply to the scenarios it draws, and must not pick up these ones.
+            let swarm = chosen.swarm.take();
+            chosen = reread(name, &chosen, &drawn)?;
+            chosen.swarm = swarm;
+            chosen.settings.extensions.is_swarm_unbounded = self.settings.extensions.is_swarm_unbounded;
+            chosen.settings.extensions.swarm_edition = self.settings.extensions.swarm_edition;
+            chosen.settings.extensions.turnover_ppm = self.settings.extensions.turnover_ppm;
+        }
+        for list in of_system {
+            let settings = self.known.settings;
+            let at = settings.iter().position(|setting| setting.path() == list.path);
+            let at = at.expect("its values were read by the setting");
+            chosen.settings.set(at, list.values[pick(list)]);
+        }
+        Ok(chosen)
+    }
+}

@@ -1,0 +1,124 @@
+//! Writes a [`Scenario`] as TOML with explicit values, so that the text does not depend on defaults.
+//!
+//! This module owns the order of the sections. `keys` declares what each has.
+
+use crate::keys::fault::declare_fault;
+use crate::keys::operator::{declare_command, declare_operator};
+use crate::keys::order::{AS_DECLARED, fault_in_files, put_first};
+use crate::keys::pass::{Declarations, Keys};
+use crate::keys::sections::{
+    BUDGET, CLOCK, CLUSTER, DISK, EXPECT, NETWORK, RECOVERY, SWARM, SectionKeys, TIME, WORKLOAD,
+};
+use crate::keys::system::{declare_nodes, declare_setting, declare_system_name};
+use crate::keys::top::declare_top;
+use crate::spec::scenario::{Alternatives, Scenario};
+use crate::syntax::error::Result;
+
+/// Returns the text of a scenario, including the keys whose defaults derive from others.
+pub(super) fn write_every_key(scenario: &Scenario) -> String {
+    let mut out = Writer {
+        text: String::new(),
+        lists: &scenario.alternatives,
+    };
+    // A declaration borrows its field mutably, since the reader uses it too. So the writer gives it a copy.
+    let copy = &mut scenario.clone();
+    out.lines("", AS_DECLARED, &mut |keys| declare_top(keys, copy));
+    out.heading("[system]");
+    out.lines("system.", AS_DECLARED, &mut |keys| {
+        declare_system_name(keys, &mut copy.known)?;
+        declare_settings(keys, scenario, false)
+    });
+    out.section(&CLUSTER, copy);
+    out.lines("cluster.", AS_DECLARED, &mut |keys| {
+        declare_settings(keys, scenario, true)
+    });
+    out.nodes(scenario);
+    for section in &[&TIME, &NETWORK, &DISK, &BUDGET, &CLOCK, &WORKLOAD] {
+        out.section(section, copy);
+    }
+    out.operators(scenario);
+    for (index, fault) in copy.faults.iter_mut().enumerate() {
+        out.heading("[[fault]]");
+        out.lines(&format!("fault.{index}."), &fault_in_files(&fault.kind), &mut |keys| {
+            declare_fault(keys, fault, &mut scenario.extras(index), scenario, u64::MAX)
+        });
+    }
+    out.section(&RECOVERY, copy);
+    if scenario.swarm.is_some() {
+        out.section(&SWARM, copy);
+    }
+    out.section(&EXPECT, copy);
+    out.text
+}
+
+/// Declares the system's settings that are written in `[cluster]`, or those in `[system]`.
+fn declare_settings(keys: &mut Keys<'_>, scenario: &Scenario, in_cluster: bool) -> Result<()> {
+    for (_, setting, value) in scenario.settings.each(&scenario.known) {
+        let has_list = scenario
+            .alternatives
+            .iter()
+            .any(|list| list.path.ends_with(setting.name));
+        if setting.is_in_cluster() == in_cluster && (has_list || !setting.is_implied(value)) {
+            declare_setting(keys, setting, value)?;
+        }
+    }
+    Ok(())
+}
+
+struct Writer<'a> {
+    text: String,
+    lists: &'a [Alternatives],
+}
+
+impl Writer<'_> {
+    fn heading(&mut self, title: &str) {
+        self.text.extend(["\n", title, "\n"]);
+    }
+
+    /// Writes the keys that `declare` declares, beginning with those in `first`. Their paths start with `prefix`.
+    fn lines(&mut self, prefix: &str, first: &[&str], declare: &mut Declarations<'_>) {
+        let mut lines = Keys::write(prefix, self.lists, declare);
+        put_first(&mut lines, first);
+        for (name, value) in &lines {
+            self.text.extend([name, " = ", value]);
+            self.text.push('\n');
+        }
+    }
+
+    fn section(&mut self, section: &SectionKeys, scenario: &mut Scenario) {
+        self.heading(&section.title());
+        self.lines(&section.prefix(), section.order_in_files, &mut |keys| {
+            section.declare_all(keys, scenario)
+        });
+    }
+
+    fn nodes(&mut self, scenario: &Scenario) {
+        for (index, overrides) in scenario.apart.iter().enumerate() {
+            self.heading("[[node]]");
+            self.lines(&format!("node.{index}."), AS_DECLARED, &mut |keys| {
+                declare_nodes(keys, &mut overrides.nodes.clone(), scenario)?;
+                for (at, value) in &overrides.values {
+                    declare_setting(keys, &scenario.known.settings[*at], *value)?;
+                }
+                Ok(())
+            });
+        }
+    }
+
+    fn operators(&mut self, scenario: &Scenario) {
+        if let Some(mut operator) = scenario.operator {
+            // A list draws from a stream that is named after its path, so the path must keep its number.
+            let has_numbered_lists = self.lists.iter().any(|list| list.path.starts_with("operator.0."));
+            let is_numbered = has_numbered_lists || !scenario.orders.is_empty();
+            self.heading(if is_numbered { "[[operator]]" } else { "[operator]" });
+            let prefix = if is_numbered { "operator.0." } else { "operator." };
+            self.lines(prefix, AS_DECLARED, &mut |keys| declare_operator(keys, &mut operator));
+        }
+        for (index, command) in scenario.orders.iter().enumerate() {
+            self.heading("[[operator]]");
+            self.lines(&format!("{}.", scenario.order_path(index)), AS_DECLARED, &mut |keys| {
+                declare_command(keys, &mut command.clone(), &scenario.cluster, u64::MAX)
+            });
+        }
+    }
+}

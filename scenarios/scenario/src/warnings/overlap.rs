@@ -1,0 +1,127 @@
+//! Finds the scripted faults (those with `at`) that other scripted faults may keep from happening as written.
+//!
+//! This is a forecast from the file alone. Faults that repeat or wait for a situation can be in the way too, which only
+//! a run shows: see `squall::run::Deviation`.
+
+use crate::spec::disk_fault::DiskKind;
+use crate::spec::fault::{FaultKind, When};
+use crate::spec::scenario::Scenario;
+use crate::spec::target::Target;
+use crate::syntax::quantity::duration;
+use crate::syntax::warning::Warning;
+
+/// The state in which a fault keeps its node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Down,
+    Paused,
+    Frozen,
+    Stalled,
+}
+
+/// The longest time for which one scripted fault keeps one node in a state.
+#[derive(Clone, Copy)]
+struct Span {
+    fault: usize,
+    state: State,
+    /// The node, if the file names it.
+    node: Option<u32>,
+    from_ns: u64,
+    until_ns: u64,
+}
+
+fn list_spans(scenario: &Scenario, index: usize, nodes: u32) -> Vec<Span> {
+    let fault = &scenario.faults[index];
+    let (When::At { ns }, Some(lasts)) = (fault.when, fault.kind.lasts()) else {
+        return Vec::new();
+    };
+    let node = match fault.kind.target() {
+        Some(Target::Node(node)) => Some(node),
+        _ => scenario.extras(index).victim,
+    };
+    let span = |state| Span {
+        fault: index,
+        state,
+        node,
+        from_ns: ns,
+        until_ns: ns + lasts.max_ns,
+    };
+    let down = span(State::Down);
+    match fault.kind {
+        FaultKind::Crash { .. } | FaultKind::CrashAtDisk { .. } | FaultKind::Wipe { .. } => vec![down],
+        FaultKind::CrashLoop { up, times, .. } => {
+            let until_ns = ns + u64::from(times) * (lasts.max_ns + up.max_ns);
+            vec![Span { until_ns, ..down }]
+        }
+        // One node is down at a time.
+        FaultKind::RollingRestart { gap, .. } | FaultKind::Upgrade { gap, .. } => {
+            let until_ns = ns + u64::from(nodes) * (lasts.max_ns + gap.max_ns) - gap.max_ns;
+            vec![Span { until_ns, ..down }]
+        }
+        FaultKind::PowerLoss { .. } => (0..nodes)
+            .map(|node| Span {
+                node: Some(node),
+                ..down
+            })
+            .collect(),
+        FaultKind::Pause { .. } => vec![span(State::Paused)],
+        FaultKind::ClockFreeze { .. } => vec![span(State::Frozen)],
+        FaultKind::Disk(DiskKind::Stall { .. }) => vec![span(State::Stalled)],
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the warnings for a scenario with one size of the cluster.
+pub(crate) fn find_overlaps(scenario: &Scenario) -> Vec<Warning> {
+    let nodes = scenario.cluster.nodes.largest() + scenario.cluster.spares.largest();
+    let mut spans: Vec<Span> = (0..scenario.faults.len())
+        .flat_map(|index| list_spans(scenario, index, nodes))
+        .collect();
+    spans.retain(|span| span.from_ns < scenario.time.chaos_ns);
+    spans.sort_by_key(|span| span.from_ns);
+    let max_down = scenario.max_down(nodes);
+    let check = |(place, span): (usize, &Span)| {
+        // A fault fires before the end of another one that is due at the same instant.
+        let is_active = |other: &&Span| other.fault != span.fault && other.until_ns >= span.from_ns;
+        let active: Vec<&Span> = spans[..place].iter().filter(is_active).collect();
+        let (why, remedy) = find_same_node(span, &active).or_else(|| find_too_many(span, &active, max_down))?;
+        let index = span.fault;
+        let at = duration(span.from_ns);
+        let what = format!("`fault.{index}` ({} at {at}) {why}", scenario.faults[index].kind.name());
+        Some(Warning::new(&format!("fault.{index}.at"), &what, &remedy))
+    };
+    spans.iter().enumerate().filter_map(check).collect()
+}
+
+/// Returns the problem and its remedy if one of the `active` faults holds the node of `span`.
+fn find_same_node(span: &Span, active: &[&Span]) -> Option<(String, String)> {
+    let node = span.node?;
+    let is_in_the_way =
+        |other: &&&Span| other.state == span.state || (other.state, span.state) == (State::Down, State::Paused);
+    let other = active
+        .iter()
+        .filter(is_in_the_way)
+        .find(|other| other.node == span.node)?;
+    let fault = other.fault;
+    let until = duration(other.until_ns);
+    let skipped = |state| format!("is skipped if `fault.{fault}` still keeps n{node} {state}, as it may until {until}");
+    let why = match other.state {
+        State::Down => skipped("down"),
+        State::Paused => skipped("paused"),
+        State::Frozen => skipped("with a frozen clock"),
+        State::Stalled if span.until_ns >= other.until_ns => return None,
+        State::Stalled => format!("replaces the stall of `fault.{fault}` on n{node}, which then ends before {until}"),
+    };
+    Some((
+        why,
+        format!("start it after {until}, or write one fault for the whole time"),
+    ))
+}
+
+/// Returns the problem and its remedy if the `active` faults keep as many nodes down as may be.
+fn find_too_many(span: &Span, active: &[&Span], max_down: u32) -> Option<(String, String)> {
+    let down = active.iter().filter(|other| other.state == State::Down).count();
+    let why = format!("is skipped if earlier faults still keep {max_down} of the nodes down, the limit of `max_down`");
+    let remedy = format!("write max_down = {} in a `crash` fault, or start it later", down + 1);
+    (span.state == State::Down && down >= max_down as usize).then_some((why, remedy))
+}
