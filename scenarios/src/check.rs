@@ -17,7 +17,7 @@
 
 pub use squall_engine::check::Check;
 #[doc(hidden)]
-pub use squall_engine::check_seeds as check_seeds_plainly;
+pub use squall_engine::{__define_check as define_check, check_seeds as check_seeds_plainly};
 
 /// Returns a copy of `check` that tells the story of each failure. The engine alone cannot, so the macros differ from
 /// its own in this call.
@@ -35,18 +35,8 @@ pub fn add_stories(check: &Check) -> Check {
 /// name, `check!(System, "path.toml", cases = 32);` defines a test called `squall_check`.
 #[macro_export]
 macro_rules! check {
-    ($(#[$attribute:meta])* $name:ident($system:expr, $file:expr, cases = $cases:expr)) => {
-        $(#[$attribute])*
-        #[test]
-        fn $name() {
-            let check = $crate::check::Check::new($system, env!("CARGO_MANIFEST_DIR"), $file);
-            if let Err(failure) = check.run_test(&|| $crate::check_seeds!(check, $cases)) {
-                panic!("{failure}");
-            }
-        }
-    };
-    ($system:expr, $file:expr, cases = $cases:expr) => {
-        $crate::check! { squall_check($system, $file, cases = $cases) }
+    ($($test:tt)*) => {
+        $crate::check::define_check! { $crate; $($test)* }
     };
 }
 

@@ -151,8 +151,9 @@ pub fn main_with(
     systems: impl IntoIterator<Item = Registered>,
     commands: impl IntoIterator<Item = command::CustomCommand>,
 ) -> std::process::ExitCode {
-    let first = systems.into_iter().fold(None, |first, system| first.or(Some(system)));
-    assert!(first.is_some(), "a program has at least one system");
+    // The iterator may register each system only as it yields it, so it must run to its end.
+    let systems: Vec<Registered> = systems.into_iter().collect();
+    assert!(!systems.is_empty(), "a program has at least one system");
     for sandbox in run::list_sandboxes() {
         sandbox.take_process();
     }

@@ -2,7 +2,7 @@
 //!
 //! Those tools cannot see the engine, so both sides take the names from here.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{OnceLock, PoisonError, RwLock};
 
 /// The property that a client's view of the store is linearizable.
@@ -31,36 +31,31 @@ pub const DISTURBANCE: &str = "disturbance";
 /// What the breach of a conformance check is called.
 pub const BEHAVIOUR_CHANGED: &str = "behaviour changed";
 
-/// The own properties of this program's systems, each with whether it is a conformance check.
-static OWN_PROPERTIES: RwLock<BTreeMap<&'static str, bool>> = RwLock::new(BTreeMap::new());
+/// What the engine's registry of systems answers for those who cannot depend on it.
+#[derive(Clone, Copy, Debug)]
+pub struct SystemLookup {
+    /// Answers [`is_conformance`].
+    pub is_conformance: fn(&str) -> bool,
+    /// Answers [`describe_bug`].
+    pub describe_bug: fn(&str) -> Option<&'static str>,
+}
 
-/// Records a system's own property. The engine calls this when the system is registered.
-pub fn declare_property(name: &'static str, is_conformance: bool) {
-    let mut declared = OWN_PROPERTIES.write().unwrap_or_else(PoisonError::into_inner);
-    // If two systems disagree about a name, a violation must not be played down.
-    *declared.entry(name).or_insert(true) &= is_conformance;
+static LOOKUP: OnceLock<SystemLookup> = OnceLock::new();
+
+/// Connects this module to the registry. The engine calls this when a system is registered; the first call wins.
+pub fn set_lookup(lookup: SystemLookup) {
+    LOOKUP.get_or_init(|| lookup);
 }
 
 /// Returns whether this program knows the property as a conformance check. Failures and traces record only its name,
 /// so those that were stored before it was marked are told apart too.
 pub fn is_conformance(property: &str) -> bool {
-    let declared = OWN_PROPERTIES.read().unwrap_or_else(PoisonError::into_inner);
-    declared.get(property) == Some(&true)
-}
-
-/// Looks up the description of a planted bug by its id.
-pub type BugLookup = fn(&str) -> Option<&'static str>;
-
-static BUG_LOOKUP: OnceLock<BugLookup> = OnceLock::new();
-
-/// Sets where [`describe_bug`] looks. The engine calls this when a system is registered; the first call wins.
-pub fn set_bug_lookup(lookup: BugLookup) {
-    BUG_LOOKUP.get_or_init(|| lookup);
+    LOOKUP.get().is_some_and(|lookup| (lookup.is_conformance)(property))
 }
 
 /// Returns the description of a planted bug, if a system of this program has it. A trace records only the id.
 pub fn describe_bug(id: &str) -> Option<&'static str> {
-    BUG_LOOKUP.get().and_then(|lookup| lookup(id))
+    (LOOKUP.get()?.describe_bug)(id)
 }
 
 /// Returns a copy of `name` that lives as long as the process. Each distinct name is stored once, and never freed.

@@ -17,7 +17,7 @@ use squall_base::text::grouped;
 use squall_engine::capsule::{Capsule, CaptureError};
 use squall_engine::run::RunOptions;
 use squall_engine::scenario::Scenario;
-use squall_engine::watchdog::{self, Orders, PROCESS, Unfinished};
+use squall_engine::watchdog::{self, PROCESS, PoolOptions, Unfinished};
 use squall_report::cut::UnfinishedRow;
 use squall_report::explore::{ExploreFailure, ExploreResult, format_command};
 use squall_search::error::LoadError;
@@ -207,7 +207,7 @@ fn save_failure(found: &ExplorationFailure, subjects: &[Subject], out: &Path, gl
         Ok::<_, CaptureError>((capsule, replayed.flatten()))
     };
     let write = || -> Result<PathBuf, Box<dyn std::error::Error>> {
-        let captured = watchdog::watch(Orders::new(&interruption()), capture, |_| {});
+        let captured = watchdog::watch(PoolOptions::new(&interruption()), capture, |_| {});
         let captured = captured.map_err(|cut| format!("no capsule was made: {}", to_failure(&cut).message))?;
         let (capsule, replayed) = captured.map_err(|error| LoadError::NoCapsule {
             seed: format_seed(seed),

@@ -1,12 +1,12 @@
 //! Finds where a run diverges from another run or a recorded trace. Both sides are streamed, and neither is stored.
 
-use crate::run::{RunOptions, RunReport, guarded_with_sink};
-use crate::scenario::Scenario;
 use crate::system::PlantedBug;
-use crate::verdict::{Failure, FailureKind};
 use checker::sort;
 use serde_json::Value;
 use simulator::{EventLine, TraceEvent, TraceSink};
+use squall_run::run::{RunOptions, RunReport, guarded_with_sink};
+use squall_run::verdict::{Failure, FailureKind};
+use squall_scenario::scenario::Scenario;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -58,7 +58,7 @@ pub fn compare_reports(
         Some(place) => format!("{place}{}", suggest_cause(&place).unwrap_or_default()),
         None => "more runs with tracing were identical, so the first difference is not known".to_owned(),
     };
-    let causes = crate::run::list_leaks(scenario).unwrap_or(CAUSES);
+    let causes = squall_run::run::find_nondeterminism_causes(scenario).unwrap_or(CAUSES);
     Some(Failure {
         details: format!("{place}\n{causes}"),
         ..Failure::new(FailureKind::NonDeterminism, "non-determinism", "digest", message)

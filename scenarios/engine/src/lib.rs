@@ -23,6 +23,7 @@
 // - `check` is a scenario as a property test of another crate. The facade adds the story to it.
 
 pub mod check;
+pub mod system;
 
 pub use checker;
 pub use simulator;
@@ -33,9 +34,7 @@ pub use squall_base::TOOL;
 #[doc(inline)]
 pub use squall_run::run::register;
 #[doc(inline)]
-pub use squall_run::{
-    decided, kit, logbook, operation, planted_bugs, prelude, records, run, situations, system, timers,
-};
+pub use squall_run::{decided, kit, logbook, operation, planted_bugs, prelude, records, run, situations, timers};
 #[doc(inline)]
 pub use squall_scenario::scenario;
 
@@ -74,6 +73,12 @@ impl<S: system::System> From<S> for Registered {
 }
 
 impl Registered {
+    /// Registers a system whose runs are all made in `sandbox`.
+    #[doc(hidden)]
+    pub fn in_sandbox(system: impl system::System, sandbox: &'static dyn run::sandbox::Sandbox) -> Self {
+        Self(run::registry::register_with(system, Some(sandbox)))
+    }
+
     /// Returns the system's metadata.
     pub fn info(self) -> &'static system::Info {
         self.0

@@ -1,10 +1,10 @@
 //! Totals over many runs of one scenario.
 
 use crate::pairs::Pairs;
-use crate::run::RunReport;
-use crate::run::activity::Counter;
-use crate::situations::Situations;
 use simulator::Exposure;
+use squall_run::run::RunReport;
+use squall_run::run::activity::Counter;
+use squall_run::situations::Situations;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The upper bounds, in election timeouts, of the recovery time histogram that a [`Tally`] keeps for each milestone. A

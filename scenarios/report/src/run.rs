@@ -167,7 +167,7 @@ impl RunResult {
             committed: report.committed,
             has_own_workload: own.is_some(),
             check_options: own.as_ref().and_then(|own| own.check_options()),
-            figures: own.and_then(|own| own.measure(report)),
+            figures: own.and_then(|own| report.measure(&*own)),
             recovery: Recovered::of(report.recovered.map(Option::unwrap_or_default)),
             faults: Counts::of_faults(&report.exposure),
             faults_skipped: report.exposure.skipped(),

@@ -9,7 +9,7 @@
 
 // What a system implements or calls:
 //
-// - `system` is the trait, its planted bugs and the registry of systems. `verdict` is how a run ends.
+// - `system` is the trait, with its planted bugs and the hooks of hosts. `verdict` is how a run ends.
 // - `operation` has the requests and replies of all workloads. `operation/objects` has the data types other than
 //   strings, and `operation/store` a state machine for all of them, with sessions.
 // - `records` is a file of checksummed records, and `timers` multiplexes a node's single timer. `logbook` reports log
@@ -17,6 +17,7 @@
 // - `situations` is coverage beyond faults, with the landmarks that a search sees.
 // - `kit` has the parts of a driver for a consensus library, and its usual mistakes as planted bugs.
 pub mod decided;
+mod encoding;
 pub mod kit;
 pub mod logbook;
 pub mod operation;
@@ -31,9 +32,11 @@ pub mod verdict;
 //
 // - `setup` builds the world, `nemesis` plans the faults, and `run_plan` holds faults and operations as data.
 // - `workloads` has the clients and operators, `run` drives them, and `recovery` judges the second phase.
-// - `panics` and `backtraces` catch a panic, and `watchdog` a run that stays in one event for too long.
+// - `panics` catches a panic, and `watchdog` a run that stays in one event for too long.
 // - `optimisation` is the note about an unoptimised build.
-mod backtraces;
+// - `binding` and `shorthands` bring the command line's options for a system into its scenarios.
+#[doc(hidden)]
+pub mod binding;
 pub mod nemesis;
 pub mod optimisation;
 pub mod panics;
@@ -41,11 +44,11 @@ pub mod recovery;
 pub mod run;
 pub mod run_plan;
 pub mod setup;
+#[doc(hidden)]
+pub mod shorthands;
 pub mod watchdog;
 pub mod workloads;
 
 // The macros reach these two through `$crate`.
 #[doc(hidden)]
 pub use {simulator, squall_scenario::scenario};
-
-use squall_scenario::{budget, parameters, swarm};

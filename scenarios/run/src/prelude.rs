@@ -3,7 +3,6 @@
 pub use crate::operation::objects;
 pub use crate::operation::{Command, Key, Operation, Reply, Store, Value};
 pub use crate::records::Records;
-pub use crate::scenario::{Model, Setting, SettingValue};
 pub use crate::situations::{ServiceSignal, Situation, Sometimes};
 pub use crate::system::{
     Answer, Assumptions, Attempt, Broken, Cluster, DataLoss, Footprint, Moment, NodeProgress, NodeStatus, Obstacle,
@@ -15,3 +14,4 @@ pub use simulator::{
     ClientId, Context, DiskError, DiskImage, Duration, File, FileId, LocalTime, Never, NodeId, Payload, Process, Stamp,
     Stream, SyncToken, Time,
 };
+pub use squall_scenario::scenario::{Model, Setting, SettingValue};

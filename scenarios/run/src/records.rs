@@ -98,7 +98,7 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
         let bytes = &mut self.buffer;
         bytes.clear();
         bytes.resize(HEAD, 0);
-        crate::kit::encode_into(record, bytes);
+        crate::encoding::encode_into(record, bytes);
         let (head, body) = bytes.split_at_mut(HEAD);
         self.chain = xxh3_64_with_seed(body, self.chain);
         let len = u32::try_from(body.len()).expect("a record takes less than 4 GiB");

@@ -1,14 +1,14 @@
 //! A run as data: the fault schedule, each client's requests and the random decisions. A run plan spells out everything
 //! a seed determines, so it can be saved, edited in one place and run without the seed.
 
-use crate::budget::Damageable;
-use crate::scenario::Flips;
 use crate::system::System;
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use crate::workloads::tasks::Tasks;
 use serde::{Deserialize, Serialize};
 use simulator::{Decisions, FaultAction, PlannedFault, Target, Time};
+use squall_scenario::budget::Damageable;
+use squall_scenario::scenario::Flips;
 use std::sync::Arc;
 
 /// The maximum number of faults in a run plan.

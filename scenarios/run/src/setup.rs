@@ -1,8 +1,7 @@
 //! Builds a simulated world from a scenario and a seed, configuring each component with the drawn parameters.
 
-use crate::parameters::small;
 use crate::run_plan::RunPlan;
-use crate::scenario::{self, DurationRange, Fault, FaultKind, Flips, Pace, Scenario};
+use crate::system::hooks::HostHooks;
 use crate::system::{Cluster, PlantedBug, System};
 use crate::workloads::client::{Client, ClientConfig};
 use crate::workloads::operator::OperatorConfig;
@@ -13,8 +12,10 @@ use simulator::{
     ClientId, ClockConfig, ConfigError, DecisionSource, DigestAlgorithm, DiskConfig, Duration, FaultAction, Latency,
     LinkConfig, NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
 };
+use squall_scenario::parameters::small;
+use squall_scenario::scenario::{self, DurationRange, Fault, FaultKind, Flips, Pace, Scenario};
 
-pub use crate::parameters::Parameters;
+pub use squall_scenario::parameters::Parameters;
 
 /// The inputs to a world other than the scenario, its drawn parameters and the fault plan.
 #[derive(Clone, Copy, Debug)]
@@ -62,6 +63,7 @@ pub fn world<S: System>(
     config.work = latency(scenario.cluster.apply);
     config.max_down = match run_plan {
         None => small(scenario.max_down(draw.all_nodes().into())),
+        // A plan lists only the faults that were applied, so none of them may be skipped.
         Some(_) => draw.all_nodes(),
     };
     if run_plan.is_some_and(RunPlan::replays_old) {
@@ -74,40 +76,49 @@ pub fn world<S: System>(
         bug,
         ..Cluster::new(scenario, draw)
     };
-    let (nodes, own_workload) = (system.boot_all(&cluster), system.own_workload(scenario));
+    let hooks = system.host_hooks();
+    let nodes = hooks.boot_all(&cluster).unwrap_or_else(|| {
+        (0..cluster.nodes())
+            .map(NodeId)
+            .map(|node| system.boot(&cluster.at(node), node))
+            .collect()
+    });
+
+    // To the simulator all actors are clients. Their IDs follow this order: clients, the operator, scripted commands.
+    let mut actors = Vec::with_capacity(usize::from(draw.clients) + 1 + scenario.orders.len());
+    let own_workload = hooks.own_workload(scenario);
     let has_clients = system.shape().has_clients();
-    let client = |id: u16| {
-        let given = run_plan.map(|run_plan| run_plan.tasks_of(id));
-        let work = ClientConfig {
-            given,
-            ..work(scenario, draw)
-        };
-        let mut client = Client::new(work);
+    for id in 0..draw.clients {
+        let mut client = Client::new(ClientConfig {
+            given: run_plan.map(|run_plan| run_plan.tasks_of(id)),
+            ..client_config(scenario, draw)
+        });
         client.configure(scenario);
         if !has_clients {
             client.make_idle();
         } else if let Some(own) = &own_workload {
             client.follow(own.script(ClientId(id), draw));
         }
-        Actor::from_client(system, client)
-    };
-    let clients = (0..draw.clients).map(client);
-    let operator = scenario.operator.as_ref().map(|operator| {
-        let given = run_plan.map(|run_plan| run_plan.orders.clone().unwrap_or_default());
-        let orders = OperatorConfig {
-            given,
-            replaced: replaced.clone(),
-            ..orders(scenario, operator)
+        actors.push(Actor::from_client(system, client));
+    }
+    if let Some(operator) = &scenario.operator {
+        let config = OperatorConfig {
+            given: run_plan.map(|run_plan| run_plan.orders.clone().unwrap_or_default()),
+            replaced,
+            ..operator_config(scenario, operator)
         };
-        Actor::operator_of(system, orders, draw.nodes)
-    });
+        actors.push(Actor::operator_of(system, config, draw.nodes));
+    }
     let faults_end = Time(scenario.time.chaos_ns);
-    let scripted = scenario.orders.iter();
-    let scripted = scripted.map(|order| Actor::scripted_among(system, order, &scenario.orders, faults_end));
-    let clients = clients.chain(operator).chain(scripted).zip(0..);
-    let clients = clients.map(|(actor, id)| actor.with_own_client(system.own_client(&nodes, ClientId(id))));
-    let clients = clients.collect();
-    World::with_disk_model(config, scenario.disk_model(), nodes, clients, sink)
+    for order in &scenario.orders {
+        actors.push(Actor::scripted_among(system, order, &scenario.orders, faults_end));
+    }
+    for (actor, id) in actors.iter_mut().zip(0..) {
+        if let Some(client) = hooks.own_client(&nodes, ClientId(id)) {
+            actor.set_own_client(client);
+        }
+    }
+    World::with_disk_model(config, scenario.disk_model(), nodes, actors, sink)
 }
 
 /// Returns the network configuration for the fault phase.
@@ -198,7 +209,7 @@ fn replaced(plan: &[PlannedFault]) -> Vec<(Time, NodeId)> {
     replaced
 }
 
-fn orders(scenario: &Scenario, from: &scenario::Operator) -> OperatorConfig {
+fn operator_config(scenario: &Scenario, from: &scenario::Operator) -> OperatorConfig {
     OperatorConfig {
         every: (Duration(from.every.min_ns), Duration(from.every.max_ns)),
         mix: from.mix,
@@ -210,7 +221,7 @@ fn orders(scenario: &Scenario, from: &scenario::Operator) -> OperatorConfig {
     }
 }
 
-fn work(scenario: &Scenario, draw: &Parameters) -> ClientConfig {
+fn client_config(scenario: &Scenario, draw: &Parameters) -> ClientConfig {
     let (from, mix) = (&scenario.workload, &scenario.workload.mix);
     let timeout = Duration(from.timeout_ns);
     let settings = ScriptConfig {

@@ -13,7 +13,7 @@ use squall_engine::run::{Fork, LINEARIZABLE, RunOptions, RunReport, guarded};
 use squall_engine::scenario::ScenarioError;
 use squall_engine::setup::Parameters;
 use squall_engine::swarm;
-use squall_engine::watchdog::Shift;
+use squall_engine::watchdog::WatchedRun;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -190,18 +190,18 @@ impl ForkSource {
 
     /// Registers the calling thread with the watchdog until the result is dropped. It names no seed, because no seed
     /// reproduces a future.
-    fn begin_shift(&self) -> Shift {
+    fn show_to_watchdog(&self) -> WatchedRun {
         let scenario = match self {
             Self::Seed(subject, _) => &subject.scenario,
             Self::Capsule(capsule) => &capsule.scenario,
         };
-        Shift::begin(&scenario.name, None)
+        WatchedRun::begin(&scenario.name, None)
     }
 
     /// Returns whether the nodes of the run's system can be copied, as every fork needs.
     pub fn can_fork(&self) -> bool {
         let parameters = self.draw();
-        let _shift = self.begin_shift();
+        let _watched = self.show_to_watchdog();
         !self
             .try_start(&parameters)
             .is_err_and(|failure| failure.signature == "fork/not-copied")
@@ -265,7 +265,7 @@ impl ForkSearch<'_> {
         let Some(mut run) = self.fork_source.start(&self.parameters) else {
             return Vec::new();
         };
-        let _shift = self.fork_source.begin_shift();
+        let _watched = self.fork_source.show_to_watchdog();
         let mut forks = Vec::new();
         for &t in times {
             if run.advance(Time(t)).is_err() {

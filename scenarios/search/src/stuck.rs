@@ -1,10 +1,10 @@
 //! Goes on after a run that is stuck in this process.
 
-use squall_engine::watchdog::Crew;
+use squall_engine::watchdog::WorkerPool;
 
-/// Makes the threads that were left behind give way to all others, and starts a new one for the crew. Returns `false`
-/// if too many are stuck for the crew to go on.
-pub(crate) fn replace_thread<J: Clone + Send + 'static, T: Send + 'static>(crew: &mut Crew<'_, J, T>) -> bool {
+/// Makes the threads that were left behind give way to all others, and starts a new one for the pool. Returns `false`
+/// if too many are stuck for the pool to go on.
+pub(crate) fn replace_thread<J: Clone + Send + 'static, T: Send + 'static>(pool: &mut WorkerPool<'_, J, T>) -> bool {
     // Only on Linux does each thread have a priority of its own.
     #[cfg(target_os = "linux")]
     for thread in squall_engine::watchdog::left_behind() {
@@ -15,5 +15,5 @@ pub(crate) fn replace_thread<J: Clone + Send + 'static, T: Send + 'static>(crew:
             let _ = setpriority_process(Some(thread), LOWEST);
         }
     }
-    crew.replace()
+    pool.replace()
 }

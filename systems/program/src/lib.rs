@@ -8,6 +8,7 @@
 //! | `node` | the simulator's process around a guest: its messages, services, files and reports |
 //! | `workload` | what clients ask, and how their history is judged and measured |
 //! | `maelstrom` | that tool's options, levels and schemas, and the exercises of Gossip Glomers |
+//! | `text` | the phrases that error messages share |
 
 #![warn(unreachable_pub)]
 
@@ -16,24 +17,23 @@ mod maelstrom;
 mod node;
 mod settings;
 mod source;
+mod text;
 mod workload;
 
-use node::{Node, NodeConfig};
+use node::{Node, NodeConfig, PROGRAM};
 use settings::Settings;
 use squall_engine::logbook;
 use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
-use squall_engine::system::binding::Origin;
+use squall_engine::system::hooks::{HostHooks, Origin};
 use squall_engine::system::own_workload::{FinishedRun, OwnWorkload};
-use squall_engine::system::shorthands;
+use squall_engine::system::shorthands::Shorthands;
 use squall_engine::verdict::{Failure, LINE_PROTOCOL};
 use std::sync::Arc;
 use workload::Workload;
+use workload::figures::{CLIENT_REQUEST, PEER_MESSAGE, SERVICE_REQUEST};
 
-/// The property that a program keeps running, and reports no failure of its own.
-const PROGRAM: &str = "program";
-
-const LEAKS: &str = "\
+const NONDETERMINISM_CAUSES: &str = "\
 the usual causes:
   in Python, an address: `id()`, a default `repr`, or the order of a set of objects
   a native library with a clock or randomness of its own
@@ -59,7 +59,6 @@ const SCENARIOS: [(&str, &str); 10] = scenarios![
 
 /// Registers the system, for `squall::main`.
 pub fn register() -> squall_engine::Registered {
-    shorthands::declare(&maelstrom::options::SHORTHANDS);
     Program.into()
 }
 
@@ -95,29 +94,8 @@ impl System for Program {
         &settings::ALL
     }
 
-    fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
-        settings::bind(scenario, origin)
-    }
-
-    fn runs_by_default(&self, scenario: &Scenario) -> bool {
-        Settings::read(scenario).is_ok_and(|settings| settings.must_survive(&scenario.name))
-    }
-
-    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        let settings = Settings::read(scenario).ok()?;
-        Some(Arc::new(Workload::new(settings, scenario)))
-    }
-
-    fn grade(&self, node: &Node, run: &FinishedRun<'_>) -> Option<Failure> {
-        node.grade(run)
-    }
-
     fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> NodeConfig {
         NodeConfig::new(cluster)
-    }
-
-    fn boot_all(&self, cluster: &Cluster<'_>) -> Vec<NodeConfig> {
-        vec![NodeConfig::new(cluster); cluster.nodes().into()]
     }
 
     fn request(&self, operation: Operation, attempt: Attempt) -> Option<node::Line> {
@@ -164,7 +142,7 @@ impl System for Program {
     }
 
     fn sometimes(&self) -> &'static [Sometimes] {
-        &[node::PEER_MESSAGE, node::SERVICE_REQUEST, node::CLIENT_REQUEST]
+        &[PEER_MESSAGE, SERVICE_REQUEST, CLIENT_REQUEST]
     }
 
     fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
@@ -192,16 +170,47 @@ impl System for Program {
         node::find_obstacle(survivors)
     }
 
+    fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
+        Settings::read(cluster.scenario).map_or(Duration::ZERO, |settings| settings.wait())
+    }
+
+    fn host_hooks(&self) -> &impl HostHooks<Node> {
+        self
+    }
+}
+
+impl HostHooks<Node> for Program {
+    fn shorthands(&self) -> Option<&'static Shorthands> {
+        Some(&maelstrom::options::SHORTHANDS)
+    }
+
+    fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+        settings::bind(scenario, origin)
+    }
+
+    fn runs_by_default(&self, scenario: &Scenario) -> bool {
+        Settings::read(scenario).is_ok_and(|settings| settings.must_survive(&scenario.name))
+    }
+
+    fn boot_all(&self, cluster: &Cluster<'_>) -> Option<Vec<NodeConfig>> {
+        Some(vec![NodeConfig::new(cluster); cluster.nodes().into()])
+    }
+
+    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        let settings = Settings::read(scenario).ok()?;
+        Some(Arc::new(Workload::new(settings, scenario)))
+    }
+
+    fn grade(&self, node: &Node, run: &FinishedRun<'_>) -> Option<Failure> {
+        node.grade(run)
+    }
+
     fn explain_failure(&self, id: NodeId, node: &Node, failure: &mut Failure) -> bool {
         node.explain_errors(failure);
         node.explain_sockets(id, failure)
     }
 
-    fn list_leaks(&self) -> Option<&'static str> {
-        Some(LEAKS)
-    }
-
-    fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
-        Settings::read(cluster.scenario).map_or(Duration::ZERO, |settings| settings.wait())
+    fn nondeterminism_causes(&self) -> Option<&'static str> {
+        Some(NONDETERMINISM_CAUSES)
     }
 }

@@ -1,20 +1,18 @@
 //! The keys of `[system]`, and how `--program` and `--workload` get into a scenario.
 
 use crate::guest::Limits;
-use crate::maelstrom::{exercises, levels};
+use crate::maelstrom::service::Service;
+use crate::maelstrom::{RATE_MAX, TOPOLOGIES, exercises, levels};
 use crate::source::{self, Source};
-use crate::workload::Service;
+use crate::text::describe_unknown;
 use squall_base::{names, plain};
 use squall_engine::prelude::*;
-use squall_engine::scenario::{Scenario, nearest};
+use squall_engine::scenario::Scenario;
 use squall_engine::system::binding::{self, Origin};
 
 const SECOND: u64 = 1_000_000_000;
 const MIB: u64 = 1 << 20;
 const HOUR: u64 = 3600 * SECOND;
-
-pub(crate) const RATE_MAX: u32 = 100_000;
-pub(crate) const TOPOLOGIES: &[&str] = &["grid", "line", "total", "tree", "tree2", "tree3", "tree4"];
 
 const PROGRAM: Setting = Setting::text(
     "program",
@@ -195,19 +193,6 @@ fn read_number(scenario: &Scenario, setting: &Setting) -> u64 {
 /// Reads a number that is off at 0.
 fn read_optional(scenario: &Scenario, setting: &Setting) -> Option<u64> {
     Some(read_number(scenario, setting)).filter(|number| *number > 0)
-}
-
-/// Writes parts per million as a percentage.
-pub(crate) fn format_share(ppm: u64) -> String {
-    let percent = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
-    format!("{}%", percent.trim_end_matches('0').trim_end_matches('.'))
-}
-
-/// Says that `name` is none of the `known` names of `what`.
-pub(crate) fn describe_unknown(what: &str, name: &str, known: &[&'static str]) -> String {
-    let meant = nearest(name, known).map_or_else(String::new, |near| format!(" (did you mean {near}?)"));
-    let name: String = plain::line(name).chars().take(64).collect();
-    format!("there is no {what} \"{name}\"{meant}: choose from {}", known.join(", "))
 }
 
 impl Settings {

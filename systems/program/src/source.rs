@@ -4,7 +4,7 @@
 //! the user has named it on the command line.
 
 use crate::guest::wrapped::{self, Finding, Invocation};
-use crate::guest::{Boot, Guest, lockstep, wasm};
+use crate::guest::{BUILD, Boot, Guest, lockstep, wasm};
 use sha2::{Digest as _, Sha256};
 use squall_base::plain;
 use squall_base::shell::quote;
@@ -13,9 +13,6 @@ use std::collections::BTreeMap;
 use std::io::Read as _;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
-
-/// The command that makes a module of a Go program.
-pub(crate) const BUILD: &str = "GOOS=wasip1 GOARCH=wasm go build -o node.wasm .";
 
 const MODULE_BYTES_MAX: u64 = 256 << 20;
 

@@ -8,7 +8,7 @@ use crate::terminal::progress;
 use crate::terminal::signals::{self, interruption};
 use squall_base::program;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog::{self, Cut, Orders};
+use squall_engine::watchdog::{self, Cut, PoolOptions};
 use squall_report::cut::CutRunResult;
 use std::time::Duration;
 
@@ -36,12 +36,12 @@ impl WatchedRun<'_> {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Cut> {
         let interrupted = interruption();
-        let orders = Orders {
+        let pool_options = PoolOptions {
             time: self.time,
-            ..Orders::new(&interrupted)
+            ..PoolOptions::new(&interrupted)
         };
         let mut next_line = progress::HEARTBEAT;
-        watchdog::watch(orders, work, |run| {
+        watchdog::watch(pool_options, work, |run| {
             if run.lasted >= next_line && progress::is_shown(global) {
                 next_line = run.lasted + progress::HEARTBEAT;
                 output::notice(global, &format_args!("{} s: {}", run.lasted.as_secs(), run.position));

@@ -1,6 +1,5 @@
 //! Names the kinds of fault that had no effect in any run. A pass says nothing about them.
 
-use crate::run::activity::Counter;
 use crate::tally::Tally;
 use simulator::FaultClass::{
     self, BitRot, ClockDrift, ClockFreeze, ClockOffset, ClockStep, DiskFull, Duplicate, Loss, LostWrite, LyingSync,
@@ -8,6 +7,7 @@ use simulator::FaultClass::{
     UnreadableSector, Wipe,
 };
 use simulator::exposure::{DUPLICATED_REQUESTS, LATE_REQUESTS};
+use squall_run::run::activity::Counter;
 
 /// The kinds, each with the classes that count as it. They are coarse, so that the list stays short.
 const KINDS: [(&str, &[FaultClass]); 10] = [

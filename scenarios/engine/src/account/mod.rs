@@ -11,12 +11,12 @@ mod sizes;
 pub use faults::list_unapplied_faults;
 pub use sizes::describe_size;
 
-use crate::run::activity::Counter;
-use crate::scenario::{Scenario, Verdict};
 use crate::tally::Tally;
-use crate::verdict::{Failure, FailureKind};
 use serde::Serialize;
 use squall_base::counts::{counted, grouped};
+use squall_run::run::activity::Counter;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_scenario::scenario::{Scenario, Verdict};
 
 /// The property of a failure that says what was never exercised.
 pub const NOT_EXERCISED: &str = "not-exercised";
@@ -172,7 +172,7 @@ fn describe_operation(operation: &OperationCount, mismatches: u64, runs: u64, sc
          `run --trace FILE` records the answers. If the system is slow, raise `workload.timeout` or `time.chaos`",
         grouped(*tried)
     );
-    if let Some(workload) = crate::run::find_own_workload(scenario) {
+    if let Some(workload) = squall_run::run::find_own_workload(scenario) {
         if let Some(setting) = workload.find_setting_without(kind) {
             message += &format!(". If it has no such operation, add `--set {setting}`");
         }

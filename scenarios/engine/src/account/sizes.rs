@@ -1,10 +1,10 @@
 //! Tells whether a failure belongs to one size of cluster.
 
-use crate::run::activity::Counter;
-use crate::scenario::Scenario;
 use crate::tally::Tally;
 use simulator::Exposure;
 use squall_base::counts::{counted, grouped};
+use squall_run::run::activity::Counter;
+use squall_scenario::scenario::Scenario;
 
 /// The failures that other sizes would have had at the same rate, from which on their absence means something.
 const FAILURES_EXPECTED: u128 = 5;

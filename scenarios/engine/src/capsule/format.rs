@@ -1,17 +1,17 @@
 //! The capsule file format: strictly parsed JSON with a schema. Errors give the location and a remedy.
 
 use super::{Capsule, FAULTS_MAX, Origin, Recorded, RunPlan};
-use crate::operation::Operation;
-use crate::operation::objects::Call;
-use crate::scenario::{self, Flip, Flips, Model, Scenario, ScenarioError};
-use crate::setup::Parameters;
 use crate::system::{self, UnknownBug};
-use crate::workloads::script::Script;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use simulator::decision::DECISIONS_MAX;
 use simulator::{FaultAction, FaultError, Topic};
 use squall_base::program;
+use squall_run::operation::Operation;
+use squall_run::operation::objects::Call;
+use squall_run::setup::Parameters;
+use squall_run::workloads::script::Script;
+use squall_scenario::scenario::{self, Flip, Flips, Model, Scenario, ScenarioError};
 
 /// The format that this version reads and writes.
 pub const SCHEMA: &str = "squall-capsule/1";

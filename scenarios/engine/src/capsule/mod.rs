@@ -15,20 +15,21 @@ mod proposed;
 mod render;
 mod replay;
 
-pub use crate::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault};
 pub use format::{BYTES_MAX, CapsuleError, SCHEMA, json_schema};
 pub use proposed::ProposedRun;
 pub use render::{to_rust_test, to_scenario};
 pub use replay::{Comparison, Expectation, Marks, Outcome, compare, compare_recorded};
+pub use squall_run::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault};
 
-use crate::run::{RunOptions, RunReport, guarded, run_with_plan};
-use crate::scenario::{self, Scenario};
-use crate::setup::Parameters;
 use crate::system::PlantedBug;
-use crate::verdict::Failure;
-use crate::{panics, swarm};
 use serde::{Deserialize, Serialize};
 use simulator::{DecisionSource, DigestAlgorithm, TraceSink};
+use squall_run::panics;
+use squall_run::run::{RunOptions, RunReport, guarded, run_with_plan};
+use squall_run::setup::Parameters;
+use squall_run::verdict::Failure;
+use squall_scenario::scenario::{self, Scenario};
+use squall_scenario::swarm;
 use std::sync::Arc;
 
 /// One run as data.
@@ -274,7 +275,7 @@ impl Capsule {
         let run = || run_with_plan(&self.scenario, seed, &self.run_plan, chance, (options, sink));
         panics::caught(|| {
             run().map_err(|error| {
-                let kind = crate::verdict::FailureKind::Inconclusive;
+                let kind = squall_run::verdict::FailureKind::Inconclusive;
                 Box::new(Failure::new(kind, "capsule", "misfit", error.to_string()))
             })
         })

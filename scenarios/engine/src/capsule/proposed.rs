@@ -1,7 +1,7 @@
 //! What a capsule needs to know of a run that a search proposed. The search itself is in another crate.
 
-use crate::run::{RunOptions, RunReport};
-use crate::scenario::Scenario;
+use squall_run::run::{RunOptions, RunReport};
+use squall_scenario::scenario::Scenario;
 use std::ops::Deref;
 
 /// A run that starts from a seed and may leave it later, such as `squall::explore::Candidate`.

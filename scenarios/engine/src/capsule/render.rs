@@ -2,10 +2,10 @@
 //! control character would end or make invalid.
 
 use super::{Capsule, ends_a_fault};
-use crate::run::{RunOptions, guarded};
-use crate::scenario;
 use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Target, Time};
 use squall_base::{plain, program};
+use squall_run::run::{RunOptions, guarded};
+use squall_scenario::scenario;
 use std::fmt::Write;
 use std::path::Path;
 

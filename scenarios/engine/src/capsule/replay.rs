@@ -4,9 +4,9 @@
 //! identical up to their last common mark.
 
 use super::{Capsule, Recorded, is_same_digest};
-use crate::run::{RunOptions, RunReport};
 use serde::{Deserialize, Serialize};
 use simulator::{EventLine, TraceSink};
+use squall_run::run::{RunOptions, RunReport};
 use std::fmt;
 use std::num::NonZeroU64;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -6,18 +6,27 @@
 /// needs `proptest` as a dev-dependency.
 #[macro_export]
 macro_rules! check {
-    ($(#[$attribute:meta])* $name:ident($system:expr, $file:expr, cases = $cases:expr)) => {
+    ($($test:tt)*) => {
+        $crate::__define_check! { $crate; $($test)* }
+    };
+}
+
+/// The body of `check!`, here and in the facade. Each names itself: only the facade's `check_seeds!` tells stories.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __define_check {
+    ($package:ident; $(#[$attribute:meta])* $name:ident($system:expr, $file:expr, cases = $cases:expr)) => {
         $(#[$attribute])*
         #[test]
         fn $name() {
             let check = $crate::check::Check::new($system, env!("CARGO_MANIFEST_DIR"), $file);
-            if let Err(failure) = check.run_test(&|| $crate::check_seeds!(check, $cases)) {
+            if let Err(failure) = check.run_test(&|| $package::check_seeds!(check, $cases)) {
                 panic!("{failure}");
             }
         }
     };
-    ($system:expr, $file:expr, cases = $cases:expr) => {
-        $crate::check! { squall_check($system, $file, cases = $cases) }
+    ($package:ident; $system:expr, $file:expr, cases = $cases:expr) => {
+        $crate::__define_check! { $package; squall_check($system, $file, cases = $cases) }
     };
 }
 

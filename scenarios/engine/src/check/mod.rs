@@ -31,18 +31,19 @@ mod macros;
 
 use crate::Registered;
 use crate::capsule::Capsule;
-use crate::run::{Conformance, RunOptions, RunReport, screen};
-use crate::scenario::{self, Scenario};
 use crate::shrink::{Options, ShrinkError, Shrunk, shrink};
 use crate::system::{self, PlantedBug};
 use crate::tally::Tally;
-use crate::verdict::Failure;
-use crate::watchdog::{self, Cut, Orders};
-use crate::{account, divergence, expectation, optimisation};
+use crate::{account, divergence, expectation};
 use checker::sort;
 use squall_base::atomic_file;
 use squall_base::counts::{counted, grouped};
 use squall_base::{program, quantity};
+use squall_run::optimisation;
+use squall_run::run::{Conformance, RunOptions, RunReport, screen};
+use squall_run::verdict::Failure;
+use squall_run::watchdog::{self, Cut, PoolOptions};
+use squall_scenario::scenario::{self, Scenario};
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write as _;
@@ -118,7 +119,7 @@ impl Check {
             )
         });
         let scenario = scenario::parse(file, &text, &[], &system.known).unwrap_or_else(|error| panic!("{error}"));
-        let of_steadiness = crate::run::find_steady_warnings(&scenario, true);
+        let of_steadiness = squall_run::run::find_steady_warnings(&scenario, true);
         for warning in scenario::find_warnings(&scenario).into_iter().chain(of_steadiness) {
             // The test harness would hide what `eprintln!` prints in a test that passes.
             let _ = writeln!(std::io::stderr(), "warning: {}", warning.locate(file, &text, &[]));
@@ -212,7 +213,7 @@ impl Check {
     /// Calls `test`, which is all that a `#[test]` does, in the system's sandbox if it has one.
     #[doc(hidden)]
     pub fn run_test(&self, test: &dyn Fn() -> Result<(), String>) -> Result<(), String> {
-        match crate::run::find_sandbox(&self.scenario) {
+        match squall_run::run::find_sandbox(&self.scenario) {
             Some(sandbox) => sandbox.run_test(test),
             None => test(),
         }
@@ -437,11 +438,11 @@ impl Check {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Box<Failure>> {
         let never = AtomicBool::new(false);
-        let orders = Orders {
+        let options = PoolOptions {
             stuck_after: self.stuck_after,
-            ..Orders::new(&never)
+            ..PoolOptions::new(&never)
         };
-        let done = watchdog::watch(orders, work, |run| {
+        let done = watchdog::watch(options, work, |run| {
             let mut memory = self.memory();
             if run.lasted >= memory.notice_after {
                 memory.notice_after = run.lasted * 2;
@@ -507,7 +508,7 @@ fn read_limit() -> Duration {
 /// Returns all that a failure says of itself: a crate that has only tests has no other way to see it.
 fn describe(failure: &Failure) -> String {
     let text = format!("{failure}\n{}\n{}", failure.message, failure.details);
-    match crate::panics::find_backtrace(failure) {
+    match squall_run::panics::find_backtrace(failure) {
         Some(backtrace) => format!("{}\n{backtrace}", text.trim_end()),
         None => text.trim_end().to_owned(),
     }

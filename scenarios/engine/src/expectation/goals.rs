@@ -1,9 +1,9 @@
 //! The coverage goals of a sweep and their rates: everything that `[expect]` lists or that the scenario enables.
 
 use super::Rate;
-use crate::scenario::{Fault, FaultKind, Fires, Scenario, When};
-use crate::situations::Situation;
 use simulator::FaultClass;
+use squall_run::situations::Situation;
+use squall_scenario::scenario::{Fault, FaultKind, Fires, Scenario, When};
 
 /// A coverage goal with its expected rate.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,7 +50,7 @@ const BETWEEN_SYNCS_NS: u64 = 500_000_000;
 /// in `[expect]` apply.
 pub fn due(scenario: &Scenario) -> Vec<RatedGoal> {
     // The rates of those that are merely switched on count on messages and syncs for each operation of a model.
-    list_goals(scenario, crate::run::find_own_workload(scenario).is_none())
+    list_goals(scenario, squall_run::run::find_own_workload(scenario).is_none())
 }
 
 /// Like [`due`], with or without the classes that sections other than `[[fault]]` switch on.
@@ -214,7 +214,10 @@ fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
         .map(|(class, _, rate)| (class, rate))
         .collect();
     let others = [
-        (FaultClass::FarLatency, links.shape != crate::scenario::Shape::Uniform),
+        (
+            FaultClass::FarLatency,
+            links.shape != squall_scenario::scenario::Shape::Uniform,
+        ),
         (FaultClass::Bandwidth, links.bandwidth.is_some()),
         (FaultClass::ClockOffset, clock.offset_max_ns > 0),
         (FaultClass::SlowApply, cluster.apply.max_ns > 0),

@@ -16,10 +16,10 @@ pub use goals::{Goal, RatedGoal, due};
 pub use probability::{ACCIDENT, runs_needed};
 pub use tags::tags;
 
-use crate::scenario::{self, Ineffective, Rate, Scenario, Verdict};
-use crate::situations::Situation;
 use crate::tally::Tally;
-use crate::verdict::{Failure, FailureKind};
+use squall_run::situations::Situation;
+use squall_run::verdict::{Failure, FailureKind};
+use squall_scenario::scenario::{self, Ineffective, Rate, Scenario, Verdict};
 
 /// Returns the failure to report if the run did not end as `[expect] verdict` specifies.
 ///

@@ -1,6 +1,6 @@
 //! Integer bounds on the probability that an event with a known rate never occurs.
 
-use crate::scenario::Rate;
+use squall_scenario::scenario::Rate;
 
 /// A missed coverage goal is a finding if the odds of missing it are below one in this number.
 pub const ACCIDENT: u64 = 1_000_000;

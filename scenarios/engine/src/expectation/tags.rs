@@ -1,7 +1,7 @@
 //! Tags for selecting scenarios by topic.
 
 use super::goals::{Goal, list_goals};
-use crate::scenario::{Order, Scenario};
+use squall_scenario::scenario::{Order, Scenario};
 use std::collections::BTreeSet;
 
 /// The broad tags, each with the fault kinds and classes that imply it.

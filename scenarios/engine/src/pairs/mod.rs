@@ -7,11 +7,11 @@
 #[cfg(test)]
 mod tests;
 
-use crate::features::Feature;
-use crate::run::RunReport;
-use crate::scenario::Scenario;
 use checker::sort;
 use serde::{Deserialize, Serialize};
+use squall_run::run::RunReport;
+use squall_scenario::features::Feature;
+use squall_scenario::scenario::Scenario;
 use std::borrow::Cow;
 
 type Name = Cow<'static, str>;

@@ -1,12 +1,12 @@
 //! Edits that remove something from a capsule and keep the rest consistent.
 
 use crate::capsule::{Capsule, ends_a_fault};
-use crate::operation::Operation;
-use crate::scenario::{Choice, Damage};
-use crate::setup::Parameters;
-use crate::workloads::tasks::{Task, Tasks};
 use checker::sort;
 use simulator::{ClientId, CutId, DecisionScope, DiskFault, Duration, Endpoint, FaultAction, NodeId, Subject, Target};
+use squall_run::operation::Operation;
+use squall_run::setup::Parameters;
+use squall_run::workloads::tasks::{Task, Tasks};
+use squall_scenario::scenario::{Choice, Damage};
 use std::sync::Arc;
 
 /// The most pairs of clients that are merged in one pass. Each candidate is a copy of the capsule.

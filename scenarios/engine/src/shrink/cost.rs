@@ -1,7 +1,7 @@
 //! The effort of understanding a capsule, in tenths of an event. A reader has to keep track of faults and operations.
 
 use crate::capsule::{Capsule, Size};
-use crate::run::SizeLimit;
+use squall_run::run::SizeLimit;
 
 const NODE: u64 = 200;
 const CLIENT: u64 = 100;

@@ -8,10 +8,10 @@ use super::effort::Effort::{self, Coarse, Fine, Medium};
 use super::large::{far_fewer_clients, far_fewer_nodes};
 use super::settings::{plainer, quieter, sooner_snapshots};
 use crate::capsule::{Capsule, ScheduledFault};
-use crate::setup::Parameters;
-use crate::verdict::RECOVERS;
 use checker::sort;
 use simulator::{Duration, FaultAction, Subject, Time};
+use squall_run::setup::Parameters;
+use squall_run::verdict::RECOVERS;
 
 /// How a pass generates candidates.
 #[derive(Clone, Copy)]
@@ -156,7 +156,7 @@ pub(super) fn changed(capsule: &Capsule, change: impl FnOnce(&mut Capsule)) -> C
 }
 
 /// The shortest fault phase that a scenario may have, in nanoseconds.
-pub(super) const CHAOS_MIN: u64 = crate::scenario::Timing::CHAOS_MIN_NS;
+pub(super) const CHAOS_MIN: u64 = squall_scenario::scenario::Timing::CHAOS_MIN_NS;
 
 /// Returns a time shortly after the end of the run.
 pub(super) fn end_of(capsule: &Capsule) -> u64 {

@@ -4,9 +4,9 @@
 use super::change::{without_clients, without_nodes};
 use super::remix::destroys;
 use crate::capsule::Capsule;
-use crate::scenario::Damage;
-use crate::setup::Parameters;
 use simulator::{NodeId, Target};
+use squall_run::setup::Parameters;
+use squall_scenario::scenario::Damage;
 
 /// Up to these numbers, founders and clients are only removed one by one.
 const FEW_NODES: u16 = 7;

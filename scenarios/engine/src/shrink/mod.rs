@@ -37,10 +37,10 @@ mod settings;
 
 use crate::capsule::{Capsule, Size};
 use crate::divergence::CAUSES;
-use crate::run::RunOptions;
-use crate::verdict::Failure;
-use crate::watchdog::{self, Cut, Orders};
 pub(crate) use cost::cost;
+use squall_run::run::RunOptions;
+use squall_run::verdict::Failure;
+use squall_run::watchdog::{self, Cut, PoolOptions};
 
 /// Single edits of a capsule, for this crate's tests, which need a system and therefore stand outside it.
 #[doc(hidden)]
@@ -160,9 +160,9 @@ pub fn shrink(
     };
     let watch = Stopwatch::start();
     let own = Variant::unchanged(&Arc::new(capsule.clone()));
-    let orders = Orders {
+    let orders = PoolOptions {
         time: options.time,
-        ..Orders::new(interrupted)
+        ..PoolOptions::new(interrupted)
     };
     let conclude = |smallest: Capsule, attempts, finished| Shrunk {
         before: capsule.size(),
@@ -189,7 +189,7 @@ pub fn shrink(
     if !now.outcome.ends_like(&capsule.outcome) {
         return Err(stale(signature));
     }
-    let has_own_workload = crate::run::find_own_workload(&capsule.scenario).is_some();
+    let has_own_workload = squall_run::run::find_own_workload(&capsule.scenario).is_some();
     // A smaller run would have other figures, and could miss a threshold that the real test meets.
     if has_own_workload && signature.split('/').next() == Some(squall_base::names::THRESHOLD) {
         return Ok(conclude(capsule.clone(), 0, true));
@@ -244,9 +244,9 @@ fn verify(
     interrupted: &AtomicBool,
     observer: &mut dyn ShrinkObserver,
 ) -> Result<Capsule, ShrinkError> {
-    let orders = Orders {
+    let orders = PoolOptions {
         grace: deadlines::after(Duration::from_secs(1)),
-        ..Orders::new(interrupted)
+        ..PoolOptions::new(interrupted)
     };
     let mut sealed = capsule.clone();
     let confirm = move || {

@@ -3,14 +3,14 @@
 use super::Options;
 use super::cost::{self, cost};
 use crate::capsule::{Capsule, Recorded};
-use crate::run::{RunOptions, SizeLimit};
-use crate::run_plan::RunPlan;
-use crate::scenario;
-use crate::verdict::Failure;
-use crate::watchdog::{Crew, Hand, News, Orders};
 use checker::sort;
 use simulator::{DecisionSource, Decisions};
 use squall_base::clock::Stopwatch;
+use squall_run::run::{RunOptions, SizeLimit};
+use squall_run::run_plan::RunPlan;
+use squall_run::verdict::Failure;
+use squall_run::watchdog::{PoolEvent, PoolOptions, Worker, WorkerPool};
+use squall_scenario::scenario;
 use std::collections::BTreeMap;
 use std::hash::Hash as _;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -179,30 +179,30 @@ impl Pool<'_> {
         let variants = &variants[..variants.len().min(usize::try_from(most).unwrap_or(usize::MAX))];
         let (jury, theirs) = (Arc::clone(&self.jury), variants.to_vec());
         let (next, first) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
-        let work = move |hand: &Hand<usize, (usize, Capsule)>| {
+        let work = move |hand: &Worker<usize, (usize, Capsule)>| {
             while hand.is_wanted() {
                 let index = next.fetch_add(1, Ordering::Relaxed);
                 if index >= theirs.len() || until_first && index > first.load(Ordering::Relaxed) {
                     return;
                 }
-                if let Some(Some(capsule)) = hand.attend(index, || jury.counts(&theirs[index], than)) {
+                if let Some(Some(capsule)) = hand.run_job(index, || jury.counts(&theirs[index], than)) {
                     first.fetch_min(index, Ordering::Relaxed);
                     hand.send((index, capsule));
                 }
             }
         };
-        let orders = Orders {
+        let orders = PoolOptions {
             jobs: self.options.jobs.min(variants.len()).max(1),
             // What little time there is after a signal goes to confirming the best capsule.
             grace: Duration::ZERO,
             time: self.time_left(),
-            ..Orders::new(self.interrupted)
+            ..PoolOptions::new(self.interrupted)
         };
-        let (mut crew, mut counting) = (Crew::start(orders, work), Vec::new());
+        let (mut crew, mut counting) = (WorkerPool::start(orders, work), Vec::new());
         while let Some(news) = crew.next() {
             match news {
-                News::Done(accepted) => counting.push(accepted),
-                News::Stuck(stuck) => {
+                PoolEvent::Done(accepted) => counting.push(accepted),
+                PoolEvent::Stuck(stuck) => {
                     // It does not fail in the right way, whatever a later round asks it to beat.
                     self.jury.rejected().insert(variants[stuck.job].fingerprint(), u64::MAX);
                     self.stuck.push(stuck.position.to_failure(orders.stuck_after));
@@ -210,7 +210,7 @@ impl Pool<'_> {
                         crew.stop();
                     }
                 }
-                News::Nothing => {}
+                PoolEvent::Nothing => {}
             }
         }
         counting

@@ -3,9 +3,9 @@
 
 use super::cuts::{CHAOS_MIN, changed, end_of};
 use crate::capsule::Capsule;
-use crate::scenario::{Choice, DurationRange, Scenario, SettingValue, Shape, log};
 use crate::shrink::change::with_decisions;
 use simulator::{DecisionScope, Endpoint, Topic};
+use squall_scenario::scenario::{Choice, DurationRange, Scenario, SettingValue, Shape, log};
 
 /// Lowers the snapshot threshold and the retained tail, so that the run reaches a snapshot sooner.
 pub fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {

@@ -30,7 +30,7 @@ impl RunFigures {
         Some(Self {
             scenario: subject.scenario.name.clone(),
             seed: format_seed(seed),
-            figures: own.measure(&guarded(&subject.scenario, seed, RunOptions::default()))?,
+            figures: guarded(&subject.scenario, seed, RunOptions::default()).measure(&*own)?,
         })
     }
 

@@ -145,7 +145,7 @@ pub fn assume_peers(cluster: &Cluster<'_>) -> Assumptions {
 /// Returns the [generic scenarios](crate::scenario::FOR_ANY_SYSTEM) without their clusters of one node.
 pub fn scenarios_with_peers() -> Vec<(&'static str, &'static str)> {
     let with_peers = |text: &str| &*text.replace("nodes = [1, ", "nodes = [").leak();
-    let generic = crate::scenario::FOR_ANY_SYSTEM.iter();
+    let generic = squall_scenario::scenario::FOR_ANY_SYSTEM.iter();
     generic.map(|(name, text)| (*name, with_peers(text))).collect()
 }
 

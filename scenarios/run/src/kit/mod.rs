@@ -43,6 +43,9 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use crate::encoding::encode_into;
+pub use crate::encoding::{decode, encode, require};
 #[doc(inline)]
 pub use crate::{__kit_defaults as defaults, __kit_settings as settings};
 pub use defaults::{assume_peers, can_lose, scenarios_with_peers};
@@ -53,11 +56,9 @@ pub use service::{Request, Response, Service, State};
 pub use settings::SNAPSHOT_EVERY;
 pub use simulator::trace::events::LogMark;
 
-use crate::scenario::SettingValue;
 use crate::system::Cluster;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 use simulator::{Context, Duration, Process};
+use squall_scenario::scenario::SettingValue;
 
 crate::planted_bugs! {
     /// A usual mistake of a driver, which the kit's parts make when `--bug` names it. A system lists those of the parts
@@ -117,73 +118,5 @@ impl Options {
     /// Draws an election timeout from the node's random stream.
     pub fn draw_election_timeout<P: Process>(&self, ctx: &mut Context<'_, P>) -> Duration {
         Duration(self.election_min.0 + ctx.random() % (self.election_max.0 - self.election_min.0 + 1))
-    }
-}
-
-/// Encodes a value, such as a command or a [`State`], for a library that replicates bytes.
-///
-/// # Panics
-/// Panics if `postcard` cannot serialize the value.
-#[track_caller]
-pub fn encode(value: &impl Serialize) -> Vec<u8> {
-    // Most values fit, and would otherwise be moved three times as the list grows.
-    let mut bytes = Vec::with_capacity(64);
-    encode_into(value, &mut bytes);
-    bytes
-}
-
-/// Like [`encode`], but appends to `bytes`.
-#[doc(hidden)]
-#[track_caller]
-pub fn encode_into(value: &impl Serialize, bytes: &mut Vec<u8>) {
-    let encoded = postcard::serialize_with_flavor(value, Appender(bytes));
-    require(encoded, "a value cannot be encoded");
-}
-
-/// Where `postcard` writes. Its own lists call `memcpy` for each number, although most take a byte or two.
-struct Appender<'a>(&'a mut Vec<u8>);
-
-impl postcard::ser_flavors::Flavor for Appender<'_> {
-    type Output = ();
-
-    #[inline(always)]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        self.0.push(byte);
-        Ok(())
-    }
-
-    #[inline(always)]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        match *bytes {
-            [byte] => self.0.push(byte),
-            [first, second] => self.0.extend_from_slice(&[first, second]),
-            _ => self.0.extend_from_slice(bytes),
-        }
-        Ok(())
-    }
-
-    fn finalize(self) -> postcard::Result<()> {
-        Ok(())
-    }
-}
-
-/// Decodes what [`encode`] returned.
-///
-/// # Panics
-/// Panics if the bytes are not those of a `T`.
-#[track_caller]
-pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> T {
-    require(postcard::from_bytes(bytes), "bytes cannot be decoded")
-}
-
-/// Like `Result::expect`, but the failure shows the error in its own words, not in Rust's syntax.
-///
-/// # Panics
-/// Panics with `failure` and the error, if there is one.
-#[track_caller]
-pub fn require<T>(result: Result<T, impl std::fmt::Display>, failure: &str) -> T {
-    match result {
-        Ok(value) => value,
-        Err(error) => panic!("{failure}: {error}"),
     }
 }

@@ -3,10 +3,10 @@
 use super::Mistake;
 use crate::logbook::{self, Logbook, Role};
 use crate::operation::Operation;
-use crate::scenario::SettingValue;
 use crate::system::{Assumptions, Cluster, NodeStatus, Obstacle, PlantedBug, Survivors};
 use crate::verdict::LINEARIZABLE;
 use simulator::{NodeId, Process};
+use squall_scenario::scenario::SettingValue;
 
 pub use serde::Serialize;
 

@@ -1,6 +1,6 @@
 //! Declares a system's settings together with the struct that holds their values.
 
-use crate::scenario::{Setting, SettingValue::Number};
+use squall_scenario::scenario::{Setting, SettingValue::Number};
 
 /// The setting that [`Service::is_snapshot_due`](super::Service::is_snapshot_due) follows, if the system declares it.
 pub const SNAPSHOT_EVERY: Setting = Setting::count(

@@ -4,9 +4,9 @@ mod orders;
 
 use super::*;
 use crate::logbook::{Members, Role};
-use crate::parameters::Parameters;
 use crate::prelude::*;
 use simulator::{Client, ClientContext, World, WorldConfig};
+use squall_scenario::parameters::Parameters;
 use std::collections::BTreeSet;
 
 type Script = fn(&mut Node, &mut Context<'_, Node>);
@@ -319,7 +319,7 @@ fn recovery_follows_the_configurations_in_a_mirrored_log() {
 #[test]
 fn the_defaults_describe_the_system() {
     let (info, attempt) = (
-        crate::system::register(&Scripted),
+        crate::run::compat::register_metadata(&Scripted),
         Attempt {
             session: 0,
             sequence: 1,
@@ -335,7 +335,7 @@ fn the_defaults_describe_the_system() {
     assert_eq!(breaks, ["linearizable", "one-durable-vote"]);
     let count_breaches = |key: &str, value: &str| {
         let (text, set) = (info.scenario("clocks").unwrap().text, [(key.into(), value.into())]);
-        let scenario = crate::scenario::parse("clocks", text, &set, &info.known).unwrap();
+        let scenario = squall_scenario::scenario::parse("clocks", text, &set, &info.known).unwrap();
         let parameters = Parameters::new(&scenario, 0);
         let mut cluster = Cluster::new(&scenario, &parameters);
         cluster.bug = info.bug("no-vote").ok();

@@ -1,8 +1,8 @@
 //! Clock faults and baseline clock drift.
 
 use super::{Planner, aim};
-use crate::scenario::{FaultKind, OffsetRange, Thaw};
 use simulator::{FaultAction, NodeId, Target, Time};
+use squall_scenario::scenario::{FaultKind, OffsetRange, Thaw};
 
 impl Planner<'_> {
     /// Draws a baseline drift for every clock.

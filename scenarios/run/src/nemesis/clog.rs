@@ -1,8 +1,8 @@
 //! Faults that hold messages back: clogged nodes, clogged links and holds on selected messages.
 
 use super::{Planner, aim};
-use crate::scenario::{DurationRange, Side, Target};
 use simulator::{Endpoint, FaultAction, HoldFilter, NodeId, OneWay, Time};
+use squall_scenario::scenario::{DurationRange, Side, Target};
 
 impl Planner<'_> {
     /// Holds the selected messages of one node. Selecting all messages clogs the node.

@@ -1,7 +1,7 @@
 //! Detects the [`Cue`]s of a run, from what the engine sees of any system. `trigger` decides what follows from them.
 
-use crate::scenario::{Cue, Kinds};
 use simulator::{CutId, Departure, NodeId};
+use squall_scenario::scenario::{Cue, Kinds};
 
 /// A kind is rare while at most one message in this many has been of it.
 const RARE: u64 = 16;

@@ -1,9 +1,9 @@
 //! Disk faults. Faults that destroy durable data only hit nodes within the damage budget.
 
 use super::{FaultOrigin, Planner, aim};
-use crate::parameters::small;
-use crate::scenario::{DiskKind, RotForm, Scenario};
 use simulator::{DiskFault, FaultAction, FaultAim, NodeId, PlannedFault, Target, Time};
+use squall_scenario::parameters::small;
+use squall_scenario::scenario::{DiskKind, RotForm, Scenario};
 
 /// Returns the aims of the actions in `plan` that have one, each with its index. `origins` is empty for a given plan.
 pub(crate) fn find_aims(

@@ -3,8 +3,8 @@
 use super::clog::one_way;
 use super::network::endpoints;
 use super::{Planner, aim};
-use crate::scenario::{DurationRange, Impaired, Impairment};
 use simulator::{Duration, FaultAction, Latency, Ratio, Time};
+use squall_scenario::scenario::{DurationRange, Impaired, Impairment};
 
 impl Planner<'_> {
     /// Plans one injection. Each named link gets its own impairment, so that shrinking can drop some. They all end

@@ -23,10 +23,10 @@ pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
 pub(crate) use leader::LeaderGuess;
 pub use trigger::{PendingAction, Triggers};
 
-use crate::scenario::{DurationRange, Fault, FaultExtras, FaultKind, Scenario, Target, When};
-use crate::setup::Parameters;
 use checker::sort;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::{DurationRange, Fault, FaultExtras, FaultKind, Scenario, Target, When};
 
 /// Draws the fault plan of one run, sorted by time. Only actions that end a fault can fall after the fault phase.
 pub fn plan(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<PlannedFault> {

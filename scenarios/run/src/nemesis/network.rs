@@ -2,8 +2,8 @@
 
 use super::shape::Topology;
 use super::{Planner, aim};
-use crate::scenario::{Direction, DurationRange, FaultKind, NamedLinks, Split, Target};
 use simulator::{ClientId, CutId, Endpoint, FaultAction, HoldFilter, NodeId, OneWay, Time};
+use squall_scenario::scenario::{Direction, DurationRange, FaultKind, NamedLinks, Split, Target};
 
 impl Planner<'_> {
     /// Plans one injection of a network fault.

@@ -1,8 +1,8 @@
 //! Process faults: crashes of all kinds, pauses, rolling restarts, power loss, disk wipes and upgrades.
 
 use super::{Planner, aim};
-use crate::scenario::{DurationRange, FaultKind, Identity};
 use simulator::{FaultAction, NodeId, Ratio, Target, Time};
+use squall_scenario::scenario::{DurationRange, FaultKind, Identity};
 
 impl Planner<'_> {
     /// Plans one injection of a process fault.

@@ -2,7 +2,7 @@
 //!
 //! This module uses no randomness: the caller passes in the nodes already shuffled.
 
-use crate::scenario::Split;
+use squall_scenario::scenario::Split;
 
 /// The connectivity of the nodes during a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -5,12 +5,12 @@
 
 use super::until::{ActiveFault, Awaited, end_of};
 use super::{FaultOrigin, Planner, Sign};
-use crate::parameters::Parameters;
 use crate::run_plan;
-use crate::scenario::{Cue, Fault, FaultKind, Scenario, Target, Trigger, When};
 use crate::situations::{Situation, Watcher};
 use litemap::LiteMap;
 use simulator::{FaultAction, NodeId, Ratio, Stream, Time};
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::{Cue, Fault, FaultKind, Scenario, Target, Trigger, When};
 use std::collections::BTreeMap;
 
 /// The first cut ID for triggered faults, well clear of the IDs of planned faults.

@@ -2,9 +2,9 @@
 //!
 //! This module describes active faults and the actions that end them. `trigger` decides when to end them.
 
-use crate::scenario::Cue;
 use crate::situations::Situation;
 use simulator::{Duration, FaultAction, NodeId, Target, Time};
+use squall_scenario::scenario::Cue;
 
 /// What starts or ends a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

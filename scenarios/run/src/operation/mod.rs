@@ -2,6 +2,7 @@
 //! its own response type into a reply.
 
 pub mod objects;
+pub(crate) mod record;
 mod store;
 mod words;
 

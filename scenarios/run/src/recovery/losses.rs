@@ -1,13 +1,13 @@
 //! Chooses the nodes that stay unavailable during recovery. The system decides which losses it can tolerate.
 
-use super::Quorums;
 use crate::operation::Operation;
-use crate::scenario::{Assumptions, PermanentLoss};
+use crate::system::quorums::Quorums;
 use crate::system::{Survivors, System};
 use crate::workloads::WorldOf;
 use crate::workloads::operator::RandomOperator;
 use checker::sort;
 use simulator::{CutId, FaultAction, NodeId, OneWay, Stream, Target};
+use squall_scenario::scenario::{Assumptions, PermanentLoss};
 use std::collections::BTreeSet;
 
 /// The first ID for permanent cuts, high enough not to collide with other cuts.

@@ -2,11 +2,11 @@
 
 use super::remaining::RemainingWork;
 use super::{BACK_WITHIN, clients_are_served};
-use crate::scenario::{Pace, Scenario};
 use crate::system::{Survivors, System};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use simulator::{Duration, NodeId, Time};
+use squall_scenario::scenario::{Pace, Scenario};
 use std::collections::BTreeSet;
 
 /// A step of recovery. The variants are in report order.

@@ -13,24 +13,22 @@
 
 mod losses;
 mod milestones;
-mod quorums;
 mod remaining;
 
+#[doc(hidden)]
+pub use crate::system::quorums::keeps_majority;
 pub(crate) use losses::LossChooser;
 pub use losses::{affordable, losses};
 pub use milestones::{Milestone, Reached, RecoveryProgress};
-pub(crate) use quorums::Quorums;
-#[doc(hidden)]
-pub use quorums::keeps_majority;
 
-use crate::parameters::Parameters;
-use crate::scenario::{DurationRange, Scenario};
 use crate::system::{Cluster, Obstacle, Survivors, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use simulator::{ClientId, Duration, NodeId, Time};
 use squall_base::counts::counted;
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::{DurationRange, Scenario};
 use std::collections::BTreeSet;
 
 pub use crate::verdict::RECOVERS;

@@ -5,10 +5,11 @@
 
 use super::Run;
 use crate::operation::{Operation, Reply};
-use crate::scenario::Scenario;
 use crate::system::System;
+use crate::system::hooks::HostHooks;
 use crate::workloads::client::Client;
 use simulator::Exposure;
+use squall_scenario::scenario::Scenario;
 use std::borrow::Cow;
 
 /// A family of counts, with one for each subject.
@@ -77,7 +78,7 @@ impl<S: System> Run<'_, S> {
             if self
                 .world
                 .process(node)
-                .is_some_and(|process| self.system.is_mid_script(process))
+                .is_some_and(|process| self.system.host_hooks().is_mid_script(process))
             {
                 Counter::MidScript.add(&mut counts, &node.to_string(), 1);
             }
@@ -127,13 +128,14 @@ impl Operations {
         }
     }
 
+    /// Counts a client's operations by kind and result. One that is still in flight counts as tried.
     fn count(&mut self, client: &Client) {
         for record in client.recorded() {
             let kind = self.find_or_add(client.name_kind(&record.operation));
             kind.tried += 1;
-            let is_idle = matches!(&record.operation, Operation::Cas { from, to, .. } if from == to);
+            let changes_nothing = matches!(&record.operation, Operation::Cas { from, to, .. } if from == to);
             match record.returned {
-                Some((_, Reply::Swapped { swapped })) if !swapped || is_idle => kind.mismatched += 1,
+                Some((_, Reply::Swapped { swapped })) if !swapped || changes_nothing => kind.mismatched += 1,
                 Some(_) if !record.is_refused() => kind.succeeded += 1,
                 _ => {}
             }

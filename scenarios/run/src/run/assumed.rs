@@ -1,11 +1,11 @@
 //! Connects a system's assumptions to its scenarios, and says in a failure which of them the run broke.
 
 use super::Run;
-use crate::parameters::Parameters;
-use crate::scenario::{Assumptions, Scenario};
 use crate::system::{Cluster, System};
 use crate::verdict::{Failure, FailureKind};
 use simulator::FaultClass;
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::{Assumptions, Scenario};
 
 const VOLATILE: &str = "A node has restarted, and no node has anything on its disk. If the system is not meant to \
                         survive that, return `SystemShape::default().volatile()` from its `shape`.";

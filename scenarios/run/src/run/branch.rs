@@ -3,13 +3,11 @@
 //! A run is fully described by its seed and its branches, so any system can be branched by running it again. Runs that
 //! differ only in their last branch share the work up to it if the system's nodes can be copied.
 
-use super::runner::runner;
-use super::{Checked, Phase, Run, RunInputs, RunOptions, RunReport, Steering, prepared, run_steered};
-use crate::panics;
-use crate::parameters::Parameters;
-use crate::scenario::{Fault, Scenario};
+use super::prepare::prepare;
+use super::{Checked, Phase, Run, RunInputs, RunReport};
 use crate::system::System;
-use simulator::{DecisionSource, Time};
+use simulator::Time;
+use squall_scenario::scenario::Fault;
 
 /// A moment of the fault phase at which a run takes another way.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -22,74 +20,43 @@ pub struct Branch {
     pub faults: Vec<Fault>,
 }
 
-/// Runs `seed` of a resolved scenario along `trunk` and then along each of `futures`, which all begin at one moment.
-/// Each report is that of [`run_steered`] with the same branches.
-pub fn run_futures(
-    scenario: &Scenario,
-    seed: u64,
-    options: RunOptions,
-    (trunk, futures): (&[Branch], &[Branch]),
-) -> Vec<RunReport> {
-    let given = RunInputs {
-        scenario,
-        draw: &Parameters::new(scenario, seed),
-        seed,
-        run_plan: None,
-        chance: DecisionSource::Drawn,
-        deviations: None,
-    };
-    let shared = panics::caught(|| runner(scenario).futures(given, options, (trunk, futures)));
-    let mut shared = shared.ok().flatten().unwrap_or_default().into_iter();
-    // A copy checks the history only at its end, so it may fail later or otherwise than the whole run.
-    let report = |future: &Branch| match shared.next() {
-        Some(report) if report.failure.is_none() => report,
-        _ => run_branched(scenario, seed, options, &[trunk, std::slice::from_ref(future)].concat()),
-    };
-    futures.iter().map(report).collect()
-}
-
-/// Runs `seed` along `branches`, and reports a panic anywhere as the failure.
-pub fn run_branched(scenario: &Scenario, seed: u64, options: RunOptions, branches: &[Branch]) -> RunReport {
-    let steering = Steering {
-        branches,
-        ..Steering::default()
-    };
-    panics::caught(|| run_steered(scenario, seed, options, steering))
-        .unwrap_or_else(|failure| RunReport::without_events(seed, Parameters::new(scenario, seed), *failure))
-}
-
 /// Runs the trunk once and each future on a copy. Returns `None` if the trunk fails or the nodes cannot be copied.
-pub(super) fn on_copies<S: System>(
+pub(super) fn run_on_copies<S: System>(
     system: &'static S,
-    given: &RunInputs<'_>,
-    options: RunOptions,
-    (trunk, futures): (&[Branch], &[Branch]),
+    inputs: &RunInputs<'_>,
+    trunk: &[Branch],
+    futures: &[Branch],
 ) -> Option<Vec<RunReport>> {
-    let mut run = prepared(system, given, options, &mut Steering::default())
-        .ok()?
-        .copied()?;
+    // Copying at once finds out whether that is possible before any time is spent on the trunk.
+    let mut run = prepare(system, inputs, None).ok()?.copied()?;
     run.observe_all().ok()?;
-    trunk.iter().try_for_each(|branch| run.take(branch)).ok()?;
+    for branch in trunk {
+        run.take_branch(branch).ok()?;
+    }
     run.advance_to(futures.first()?.at).ok()?;
-    let report = |future: &Branch| {
-        let mut run = run.copied()?;
-        let ended = run.take(future).and_then(|()| run.resume());
-        Some(run.conclude(given, options, ended))
-    };
-    futures.iter().map(report).collect()
+
+    let mut reports = Vec::new();
+    for future in futures {
+        let mut copy = run.copied()?;
+        let ended = copy.take_branch(future).and_then(|()| copy.resume());
+        reports.push(copy.conclude(inputs, ended));
+    }
+    Some(reports)
 }
 
 impl<S: System> Run<'_, S> {
     /// Continues to `branch` and takes it.
-    pub(super) fn take(&mut self, branch: &Branch) -> Checked {
+    pub(super) fn take_branch(&mut self, branch: &Branch) -> Checked {
         self.advance_to(branch.at)?;
         self.world.redraw(branch.seed);
         self.triggers
             .branch(self.scenario, branch.seed, &branch.faults, &mut self.watcher);
+        // The faults are no longer just the scenario's, so the report cannot say which of those had an effect.
         self.struck = None;
         Ok(())
     }
 
+    /// Runs all events up to the time `at` of the fault phase.
     fn advance_to(&mut self, at: Time) -> Checked {
         assert!(
             at < self.faults_end && matches!(self.phase, Phase::Faults),

@@ -2,10 +2,10 @@
 
 use super::Run;
 use crate::nemesis::{EffectEvidence, FaultOrigin};
-use crate::scenario::{DiskKind, FaultKind, Order, When};
 use crate::system::System;
 use serde::Serialize;
 use simulator::{Duration, SkipReason};
+use squall_scenario::scenario::{DiskKind, FaultKind, Order, When};
 use std::fmt;
 
 /// A fault or a command that did not happen as the scenario has it.

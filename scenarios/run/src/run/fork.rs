@@ -4,15 +4,15 @@
 //! The fraction of futures that fail shows how far the failure was already determined at that point.
 
 use super::judgement::Judgement;
-use super::runner::runner;
+use super::registry::runner;
 use super::{Checked, LINEARIZABLE, Run, RunInputs, RunOptions, is_listed};
 use crate::panics;
-use crate::parameters::Parameters;
 use crate::run_plan::RunPlan;
-use crate::scenario::Scenario;
 use crate::system::{PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
-use simulator::{ConfigError, DecisionSource, Time};
+use simulator::{DecisionSource, Time};
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
 
 /// A paused run that can be continued in different ways.
@@ -39,7 +39,7 @@ pub(super) struct PausedRun<'a, S: System> {
 
 impl<'a> Fork<'a> {
     /// Creates a run paused before its first event. `scenario` must already be resolved for `seed` by
-    /// [`swarm::resolve`](crate::swarm::resolve), and `draw` must be the parameters that the seed draws from it.
+    /// [`swarm::resolve`](squall_scenario::swarm::resolve), and `draw` must be the parameters that the seed draws from it.
     ///
     /// # Errors
     /// Returns the failure if the run fails before its first event, or an inconclusive failure if the system's nodes
@@ -54,16 +54,9 @@ impl<'a> Fork<'a> {
             bug,
             ..RunOptions::default()
         };
-        let given = RunInputs {
-            scenario,
-            draw,
-            seed,
-            run_plan: None,
-            chance: DecisionSource::Drawn,
-            deviations: None,
-        };
-        let run = runner(scenario).begin(given, options);
-        Self::begun(
+        let inputs = RunInputs::new(scenario, draw, seed, options);
+        let run = runner(scenario).begin(&inputs);
+        Self::start(
             run.expect("the scenario format admits only settings that make a world"),
             scenario,
         )
@@ -83,23 +76,19 @@ impl<'a> Fork<'a> {
             bug,
             ..RunOptions::default()
         };
-        let given = RunInputs {
-            scenario,
-            draw,
-            seed: 0,
+        let inputs = RunInputs {
             run_plan: Some(run_plan),
             chance: DecisionSource::Given(Arc::clone(&run_plan.decisions)),
-            deviations: None,
+            ..RunInputs::new(scenario, draw, 0, options)
         };
-        let run = runner(scenario).begin(given, options);
-        let misfit = |error: ConfigError| {
-            let kind = FailureKind::Inconclusive;
-            Box::new(Failure::new(kind, "capsule", "misfit", error.to_string()))
-        };
-        Self::begun(run.map_err(misfit)?, scenario)
+        let run = runner(scenario)
+            .begin(&inputs)
+            .map_err(|error| Failure::new(FailureKind::Inconclusive, "capsule", "misfit", error.to_string()))?;
+        Self::start(run, scenario)
     }
 
-    fn begun(mut run: Box<dyn Forked<'a> + 'a>, scenario: &Scenario) -> Result<Self, Box<Failure>> {
+    /// Checks the first boots of `run`, and that it can be copied at all.
+    fn start(mut run: Box<dyn Forked<'a> + 'a>, scenario: &Scenario) -> Result<Self, Box<Failure>> {
         if !run.begin()? {
             let message = format!(
                 "the nodes of the system `{}` cannot be copied, so its runs cannot be forked: implement `System::copy`",
@@ -144,16 +133,16 @@ impl<'a, S: System> Forked<'a> for PausedRun<'a, S> {
 
     fn advance(&mut self, to: Time) -> Checked {
         self.run.stop = Some(to);
-        panics::caught(|| self.run.resume()).unwrap_or_else(Err)
+        panics::caught(|| self.run.resume()).flatten()
     }
 
     fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>> {
         let mut run = self.run.copied().expect("it could be copied when it began");
         run.world.reseed(number);
         run.stop = Some(until);
-        let went: Checked = panics::caught(|| run.resume()).unwrap_or_else(Err);
+        let ended: Checked = panics::caught(|| run.resume()).flatten();
         let scenario = run.scenario;
-        let failure = went.err().filter(|failure| is_listed(scenario, &failure.property));
+        let failure = ended.err().filter(|failure| is_listed(scenario, &failure.property));
         if failure.is_some() || !judge || !is_listed(scenario, LINEARIZABLE) {
             return failure;
         }

@@ -2,9 +2,9 @@
 //!
 //! It needs addresses, because gdb finds a method of a trait neither by its name nor by a pattern.
 
-use super::runner::runner;
-use crate::scenario::Scenario;
+use super::registry::runner;
 use simulator::Process;
+use squall_scenario::scenario::Scenario;
 
 /// A method of a system's [`Process`].
 #[derive(Clone, Copy, Debug)]
@@ -23,6 +23,7 @@ pub fn list_handlers(scenario: &Scenario) -> Vec<Handler> {
     runner(scenario).list_handlers()
 }
 
+/// Returns the address of each event handler of `P`.
 pub(super) fn locate<P: Process>() -> Vec<Handler> {
     let handler = |kinds, name, code: *const ()| Handler {
         kinds,

@@ -4,7 +4,6 @@
 //! read it from the trace and do not check again.
 
 use super::LINEARIZABLE;
-use crate::scenario::Model;
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::history::{self, ClientHistory};
 use checker::history::OperationId;
@@ -12,6 +11,7 @@ use checker::linearizability::{OperationLine, Options, Refusal, Report, Verdict}
 use checker::models::ModelMismatch;
 use simulator::trace::events::{HistoryChecked, HistoryVerdict};
 use simulator::{ClientOf, Process, World};
+use squall_scenario::scenario::Model;
 
 /// The width at which a refusal is recorded. Whoever shows it wraps it, for a width that is not known here.
 const UNWRAPPED: usize = usize::MAX;

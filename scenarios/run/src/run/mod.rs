@@ -4,12 +4,13 @@
 //! safety properties. Then the faults end, and within `time.settle` the cluster must elect a leader, serve every key
 //! and converge. Finally, the client history is checked against the model.
 
-// - `runner` looks up a system's runner, `prepare` builds the run, and `phases` drives it.
+// - Every run begins as a `request`; `compat` has the public functions that make one. The `registry` has each system's
+//   `info`, its `runner` and perhaps its `sandbox`. `prepare` builds the run, and `phases` drives it.
 // - `watch` feeds each step to the checkers, `node_report` receives the nodes' reports, and `judgement` checks the
 //   history.
 // - `fork` is a paused run that can continue in many ways, and `branch` makes a run leave its seed at given moments.
 // - `cues` times faults by any system's messages and roles, and `pace` measures a system for a swarm.
-// - `activity` counts what a run has exercised, and `hosted` serves the hooks of `system::hosting`.
+// - `activity` counts what a run has exercised, and `deviation` lists the scripted events that did not happen.
 // - `growth`, `refusals`, `steady` and `spinning` check bounded logs, final refusals, service and commands without
 //   faults, and runaway timers.
 // - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
@@ -19,6 +20,8 @@ pub mod activity;
 mod allowance;
 mod assumed;
 mod branch;
+#[doc(hidden)]
+pub mod compat;
 mod cues;
 mod deviation;
 mod disk_effects;
@@ -26,7 +29,7 @@ mod fork;
 mod growth;
 mod handlers;
 mod heap;
-mod hosted;
+mod info;
 mod judgement;
 mod node_report;
 mod own_history;
@@ -34,50 +37,58 @@ mod pace;
 mod phases;
 mod prepare;
 mod refusals;
+#[doc(hidden)]
+pub mod registry;
 mod report;
-pub(crate) mod runner;
+mod request;
+mod runner;
+#[doc(hidden)]
+pub mod sandbox;
 mod screening;
 mod spinning;
 mod steady;
 mod watch;
 
 pub use allowance::SizeLimit;
-pub use branch::{Branch, run_branched, run_futures};
+pub use branch::Branch;
+#[doc(inline)]
+pub use compat::{
+    guarded, guarded_with_deviations, guarded_with_sink, run, run_branched, run_futures, run_steered, run_with_plan,
+};
 pub use deviation::Deviation;
 pub use fork::Fork;
 #[doc(hidden)]
 pub use handlers::{Handler, list_handlers};
-pub use report::RunReport;
-pub use runner::{find_own_workload, register, runs_by_default};
+#[doc(inline)]
+pub use registry::register;
 #[doc(hidden)]
-pub use runner::{find_sandbox, list_leaks, list_sandboxes};
+pub use registry::{find_nondeterminism_causes, find_own_workload, find_sandbox, list_sandboxes, runs_by_default};
+pub use report::RunReport;
 #[doc(hidden)]
 pub use screening::{Conformance, screen};
 pub use steady::gaps::find_steady_warnings;
 
 use crate::nemesis::{self, CueWatcher, LeaderGuess, Triggers};
-use crate::panics;
-use crate::parameters::Parameters;
 use crate::recovery::RecoveryProgress;
 use crate::run_plan::RunPlan;
-use crate::scenario::Scenario;
 use crate::setup;
 use crate::situations::Watcher;
-use crate::swarm;
+use crate::system::hooks::HostHooks;
 use crate::system::own_workload::OwnWorkload;
 use crate::system::{Judge, NodeStatus, PlantedBug, System};
-use crate::verdict::{Failure, FailureKind};
+use crate::verdict::Failure;
+use crate::watchdog::WatchedRun;
 use crate::workloads::WorldOf;
 use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use allowance::Allowance;
 use checker::history::History;
 use checker::properties::Properties;
-use prepare::{is_listed, prepared};
-use runner::runner;
-use simulator::{ConfigError, DecisionSource, DigestAlgorithm, NodeId, Step, Time, TraceSink};
+use prepare::is_listed;
+use simulator::{DecisionSource, DigestAlgorithm, NodeId, Step, Time, TraceSink};
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::Scenario;
 use std::any::Any;
-use std::borrow::Cow;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt;
@@ -128,18 +139,18 @@ pub struct Steering<'a> {
 }
 
 /// A read-only callback that inspects the world after each step, before any checks run.
-pub struct Probe<'a>(Box<dyn Look + 'a>);
+pub struct Probe<'a>(Box<dyn Inspect + 'a>);
 
-trait Look: FnMut(&dyn Any, &Step) + Send {}
+trait Inspect: FnMut(&dyn Any, &Step) + Send {}
 
-impl<F: FnMut(&dyn Any, &Step) + Send> Look for F {}
+impl<F: FnMut(&dyn Any, &Step) + Send> Inspect for F {}
 
 impl<'a> Probe<'a> {
-    /// Creates a probe that calls `look` after each step. It ignores runs of systems other than `S`.
-    pub fn new<S: System>(mut look: impl FnMut(&WorldOf<S>, &Step) + Send + 'a) -> Self {
+    /// Creates a probe that calls `inspect` after each step. It ignores runs of systems other than `S`.
+    pub fn new<S: System>(mut inspect: impl FnMut(&WorldOf<S>, &Step) + Send + 'a) -> Self {
         Self(Box::new(move |world: &dyn Any, step: &Step| {
             if let Some(world) = world.downcast_ref::<WorldOf<S>>() {
-                look(world, step);
+                inspect(world, step);
             }
         }))
     }
@@ -151,144 +162,13 @@ impl fmt::Debug for Probe<'_> {
     }
 }
 
-/// Runs one seed of a scenario. The same scenario, seed and options produce the same report on any machine.
-///
-/// A panic in the code under test becomes the run's failure, and everything recorded before it is kept. Properties
-/// omitted from `[expect] properties` are not checked.
-pub fn run(scenario: &Scenario, seed: u64, options: RunOptions) -> RunReport {
-    run_steered(scenario, seed, options, Steering::default())
-}
-
-/// Like [`run`], but the result also depends on `steering`.
-pub fn run_steered(scenario: &Scenario, seed: u64, options: RunOptions, steering: Steering<'_>) -> RunReport {
-    resolve_and_run(scenario, seed, options, steering, None)
-}
-
-fn resolve_and_run(
-    scenario: &Scenario,
-    seed: u64,
-    options: RunOptions,
-    steering: Steering<'_>,
-    deviations: Option<&Cell<Vec<Deviation>>>,
-) -> RunReport {
-    match swarm::resolve(scenario, seed) {
-        Ok(Cow::Borrowed(scenario)) => run_resolved(scenario, seed, options, steering, deviations),
-        Ok(Cow::Owned(drawn)) => RunReport {
-            resolved: Some(Box::new(drawn.clone())),
-            ..run_resolved(&drawn, seed, options, steering, deviations)
-        },
-        Err(error) => {
-            let failure = Failure::new(FailureKind::Inconclusive, "swarm", "override", error.to_string());
-            RunReport::without_events(seed, Parameters::new(scenario, seed), failure)
-        }
-    }
-}
-
-/// Like [`run()`], but catches a panic anywhere in the run, including setup, and reports it as the failure.
-pub fn guarded(scenario: &Scenario, seed: u64, options: RunOptions) -> RunReport {
-    guarded_with_sink(scenario, seed, options, None)
-}
-
-/// Like [`guarded`], but streams the trace to `sink`.
-pub fn guarded_with_sink(
-    scenario: &Scenario,
-    seed: u64,
-    options: RunOptions,
-    sink: Option<Box<dyn TraceSink>>,
-) -> RunReport {
-    guard(scenario, seed, options, sink, None)
-}
-
-/// Like [`guarded_with_sink`], and also returns the scripted events that did not happen once and at their time.
-pub fn guarded_with_deviations(
-    scenario: &Scenario,
-    seed: u64,
-    options: RunOptions,
-    sink: Option<Box<dyn TraceSink>>,
-) -> (RunReport, Vec<Deviation>) {
-    let deviations = Cell::default();
-    let report = guard(scenario, seed, options, sink, Some(&deviations));
-    (report, deviations.take())
-}
-
-fn guard(
-    scenario: &Scenario,
-    seed: u64,
-    options: RunOptions,
-    sink: Option<Box<dyn TraceSink>>,
-    deviations: Option<&Cell<Vec<Deviation>>>,
-) -> RunReport {
-    let steering = Steering {
-        sink,
-        ..Steering::default()
-    };
-    panics::caught(|| resolve_and_run(scenario, seed, options, steering, deviations))
-        .unwrap_or_else(|failure| RunReport::without_events(seed, Parameters::new(scenario, seed), *failure))
-}
-
-fn run_resolved(
-    scenario: &Scenario,
-    seed: u64,
-    options: RunOptions,
-    steering: Steering<'_>,
-    deviations: Option<&Cell<Vec<Deviation>>>,
-) -> RunReport {
-    let chance = if options.run_plan {
-        DecisionSource::Recorded
-    } else {
-        DecisionSource::Drawn
-    };
-    let given = RunInputs {
-        scenario,
-        draw: &Parameters::new(scenario, seed),
-        seed,
-        run_plan: None,
-        chance,
-        deviations,
-    };
-    runner(scenario)
-        .execute(given, options, steering)
-        .expect("the scenario format admits only settings that make a world")
-}
-
-/// Runs a scenario with an explicit run plan instead of one drawn from the seed. Every choice in the scenario must
-/// already be fixed, as by [`Parameters::fix`]. The seed is used only for the random decisions, and only if `chance`
-/// does not supply them.
-///
-/// # Errors
-/// Returns an error if the plan names nodes or clients that the scenario does not have.
-pub fn run_with_plan(
-    scenario: &Scenario,
-    seed: u64,
-    run_plan: &RunPlan,
-    chance: &DecisionSource,
-    (options, sink): (RunOptions, Option<Box<dyn TraceSink>>),
-) -> Result<RunReport, ConfigError> {
-    let steering = Steering {
-        sink,
-        ..Steering::default()
-    };
-    let draw = Parameters {
-        damageable: run_plan.damageable,
-        ..Parameters::new(scenario, seed)
-    };
-    let given = RunInputs {
-        scenario,
-        draw: &draw,
-        seed,
-        run_plan: Some(run_plan),
-        chance: chance.clone(),
-        deviations: None,
-    };
-    runner(scenario).execute(given, options, steering)
-}
-
-/// The inputs that determine a run.
+/// The inputs that determine a run, once the seed has resolved the scenario.
 struct RunInputs<'a> {
     scenario: &'a Scenario,
     /// The scenario parameters drawn from the seed.
     draw: &'a Parameters,
     seed: u64,
+    options: RunOptions,
     /// An explicit run plan that overrides the seed.
     run_plan: Option<&'a RunPlan>,
     /// The source of low-level random decisions.
@@ -297,16 +177,24 @@ struct RunInputs<'a> {
     deviations: Option<&'a Cell<Vec<Deviation>>>,
 }
 
-fn execute<S: System>(
-    system: &'static S,
-    given: &RunInputs<'_>,
-    options: RunOptions,
-    mut steering: Steering<'_>,
-) -> Result<RunReport, ConfigError> {
-    let mut run = prepared(system, given, options, &mut steering)?;
-    run.probe = steering.probe.take();
-    let ended = panics::caught(|| run.drive(steering.branches)).unwrap_or_else(Err);
-    Ok(run.conclude(given, options, ended))
+impl<'a> RunInputs<'a> {
+    /// Returns the inputs of a run in which the seed draws everything, and no decision is recorded.
+    fn new(scenario: &'a Scenario, draw: &'a Parameters, seed: u64, options: RunOptions) -> Self {
+        Self {
+            scenario,
+            draw,
+            seed,
+            options,
+            run_plan: None,
+            chance: DecisionSource::Drawn,
+            deviations: None,
+        }
+    }
+
+    /// Shows the run to the watchdog until the result is dropped. One that follows a plan has no seed to be named by.
+    fn show_to_watchdog(&self) -> WatchedRun {
+        WatchedRun::begin(&self.scenario.name, self.run_plan.is_none().then_some(self.seed))
+    }
 }
 
 /// The current phase of a run.
@@ -337,6 +225,7 @@ impl Phase {
     }
 }
 
+/// A run under way: the world, and everything that watches or disturbs it.
 struct Run<'a, S: System> {
     system: &'static S,
     world: WorldOf<S>,
@@ -386,17 +275,18 @@ struct Run<'a, S: System> {
 
 impl<S: System> Run<'_, S> {
     /// Checks the history of a run that has `ended`, and reports on it.
-    fn conclude(mut self, given: &RunInputs<'_>, options: RunOptions, ended: Checked) -> RunReport {
-        let scenario = given.scenario;
-        if let Some(deviations) = given.deviations {
+    fn conclude(mut self, inputs: &RunInputs<'_>, ended: Checked) -> RunReport {
+        let scenario = inputs.scenario;
+        if let Some(deviations) = inputs.deviations {
             deviations.set(self.list_deviations());
         }
         let mut failure = ended.err().filter(|failure| is_listed(scenario, &failure.property));
         // An undetected corrupt frame takes precedence, since any other failure follows from it.
         failure = self.undetected_damage().or(failure);
+        // Nobody wants the history of a run that has outgrown its limit, so it is not checked.
         let is_abandoned = self.allowance.is_some_and(|left| left.is_spent(self.world.steps()));
         if let Some(failure) = failure.take_if(|_| is_abandoned) {
-            return self.report(given.seed, *given.draw, Some(*failure), History::new());
+            return self.into_report(Some(*failure), History::new());
         }
         let seen = self.seen();
         failure = self.find_gravest(failure, &seen);
@@ -407,20 +297,20 @@ impl<S: System> Run<'_, S> {
             self.add_breaches(failure);
             for node in self.world.nodes() {
                 if let Some(process) = self.world.process(node)
-                    && self.system.explain_failure(node, process, failure)
+                    && self.system.host_hooks().explain_failure(node, process, failure)
                 {
                     break;
                 }
             }
             self.tell(failure);
         }
-        let is_recorded = options.run_plan && given.chance != DecisionSource::Drawn;
+        let is_recorded = inputs.options.run_plan && inputs.chance != DecisionSource::Drawn;
         let recorded = is_recorded.then(|| RunPlan {
-            damageable: given.draw.damageable,
-            flips: setup::flips(scenario, given.run_plan),
+            damageable: inputs.draw.damageable,
+            flips: setup::flips(scenario, inputs.run_plan),
             ..RunPlan::of::<S>(&self.world, self.phase.recovery().map(|recovery| recovery.struck))
         });
-        let report = self.report(given.seed, *given.draw, failure.map(|failure| *failure), seen.history);
+        let report = self.into_report(failure.map(|failure| *failure), seen.history);
         RunReport {
             run_plan: recorded.map(Box::new),
             ..report
@@ -472,4 +362,5 @@ impl<S: System> Run<'_, S> {
 /// A custom property and its name.
 type NamedProperty<P> = (&'static str, Box<dyn Judge<P>>);
 
+/// The result of a stretch of a run. The first failure ends the run.
 type Checked = Result<(), Box<Failure>>;

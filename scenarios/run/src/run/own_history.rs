@@ -2,6 +2,7 @@
 
 use super::{Checked, Run};
 use crate::system::System;
+use crate::system::hooks::HostHooks;
 use crate::system::own_workload::{FinishedRun, OperationRecord, OwnWorkload};
 use crate::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use crate::workloads::client::Client;
@@ -45,6 +46,7 @@ impl<S: System> Run<'_, S> {
         records
     }
 
+    /// Asks the host whether a run with a correct history has missed another target, such as availability.
     pub(super) fn grade_own(&self, seen: &ClientHistory) -> Option<Box<Failure>> {
         let node = self.world.nodes().find_map(|id| self.world.process(id))?;
         let run = FinishedRun {
@@ -53,9 +55,10 @@ impl<S: System> Run<'_, S> {
             situations: self.watcher.situations(),
             activity: &self.count_activity(),
         };
-        self.system.grade(node, &run).map(Box::new)
+        self.system.host_hooks().grade(node, &run).map(Box::new)
     }
 
+    /// Has the workload turn the clients' records into a history.
     pub(super) fn record_own(&self, own: &dyn OwnWorkload) -> ClientHistory {
         let records = self.list_operations(own);
         ClientHistory {
@@ -65,6 +68,7 @@ impl<S: System> Run<'_, S> {
         }
     }
 
+    /// Has the workload judge the history that [`record_own`](Self::record_own) returned.
     pub(super) fn judge_own(&self, own: &dyn OwnWorkload, seen: &ClientHistory) -> Option<Box<Failure>> {
         let records = self.list_operations(own);
         own.judge(&records.iter().collect::<Vec<_>>(), &seen.history)

@@ -1,9 +1,10 @@
 //! Makes the runs by which a swarm measures a system's pace: see [`probe`].
 
-use super::{RunOptions, find_own_workload, guarded};
-use crate::scenario::Scenario;
-use crate::swarm::probe::{self, Prober};
+use super::request::RunRequest;
+use super::{RunOptions, find_own_workload};
 use simulator::FaultAction;
+use squall_scenario::scenario::Scenario;
+use squall_scenario::swarm::probe::{self, Prober};
 
 pub(super) fn install() {
     probe::install(Prober {
@@ -12,13 +13,17 @@ pub(super) fn install() {
     });
 }
 
+/// Runs the scenario `probe`, and returns the times at which it isolated a node, in nanoseconds.
 fn list_isolations(probe: &Scenario) -> Vec<u64> {
     let options = RunOptions {
         run_plan: true,
         ..RunOptions::default()
     };
     // A system that panics at boot leaves no plan. The run that the probe is for will report that.
-    let plan = guarded(probe, 0, options).run_plan.unwrap_or_default();
+    let plan = RunRequest::new(probe, 0, options)
+        .execute_guarded()
+        .run_plan
+        .unwrap_or_default();
     let isolations = plan
         .faults
         .iter()

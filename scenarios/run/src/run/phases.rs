@@ -3,24 +3,29 @@
 use super::watch::links;
 use super::{Branch, Checked, Phase, Recovering, Run};
 use crate::recovery::{self, BACK_WITHIN, LossChooser, Milestone, RecoveryProgress};
-use crate::scenario::PermanentLoss;
 use crate::setup;
+use crate::system::hooks::{HostHooks, TestScript};
 use crate::system::{Cluster, Survivors, System};
-use crate::verdict::Failure;
+use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
+use simulator::pulse::Stage;
 use simulator::{NodeId, Process, Step, StepKind, Target, Time};
+use squall_scenario::scenario::PermanentLoss;
 use std::collections::BTreeSet;
 
 impl<S: System> Run<'_, S> {
+    /// Runs from the first boot until the cluster has recovered or a check has failed, and takes `branches` on the way.
     pub(super) fn drive(&mut self, branches: &[Branch]) -> Checked {
         self.observe_all()?;
         // The constant spares other systems the compilation of this branch.
         if S::Process::POLLS_TIMER
-            && let Some(script) = self.system.test_script(self.world.node_config(NodeId(0)))
+            && let Some(script) = self.system.host_hooks().test_script(self.world.node_config(NodeId(0)))
         {
             return self.follow_script(&*script);
         }
-        branches.iter().try_for_each(|branch| self.take(branch))?;
+        for branch in branches {
+            self.take_branch(branch)?;
+        }
         self.resume()
     }
 
@@ -45,11 +50,12 @@ impl<S: System> Run<'_, S> {
             let until = self.stop.map_or(until, |stop| stop.min(until));
             if let Some(step) = &self.world.step_until(until) {
                 self.stepped(step)?;
-                if may_recover(step) && self.look() {
+                if may_recover(step) && self.has_recovered() {
                     return self.finish();
                 }
                 continue;
             }
+            // No event is left before `until`, so it is time to pause, to sample the progress, or to meet a deadline.
             if self.is_paused() {
                 return Ok(());
             }
@@ -58,9 +64,10 @@ impl<S: System> Run<'_, S> {
                     continue;
                 }
                 // The last obstacle may have cleared in a step after which nobody looks, such as a node's timer.
-                if self.look() {
+                if self.has_recovered() {
                     return self.finish();
                 }
+                // That look may have found this milestone reached, and then the next has a deadline of its own.
                 if self.recovering().0.progress.next_deadline() != (milestone, deadline) {
                     continue;
                 }
@@ -102,7 +109,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Returns whether the cluster has reached all milestones.
-    fn look(&mut self) -> bool {
+    fn has_recovered(&mut self) -> bool {
         let system = self.system;
         let (Recovering { progress, lost, .. }, world) = self.recovering();
         progress.look(system, world, lost)
@@ -112,15 +119,17 @@ impl<S: System> Run<'_, S> {
         self.stop.is_some_and(|stop| self.world.now() >= stop)
     }
 
+    /// Heals the world and begins the recovery phase.
     fn end_faults(&mut self) -> Checked {
         let cluster = Cluster {
             flips: setup::flips(self.scenario, self.run_plan),
             ..Cluster::new(self.scenario, &self.draw)
         };
         let nobody = BTreeSet::new();
-        let allowance = self.system.catch_up(&Survivors::of(&self.world, &nobody), &cluster);
+        let extra_time = self.system.catch_up(&Survivors::of(&self.world, &nobody), &cluster);
         let struck = self.world.applied().len();
-        let fallen: Vec<NodeId> = self.world.nodes().filter(|node| !self.world.is_up(*node)).collect();
+        let down_before_healing: Vec<NodeId> = self.world.nodes().filter(|node| !self.world.is_up(*node)).collect();
+        // Only triggered faults need to see who sends to whom.
         self.world.watch_departures(false);
         self.world.watch_recipients(false);
         self.world.heal();
@@ -130,16 +139,16 @@ impl<S: System> Run<'_, S> {
         self.draw.fix(&mut sized);
         self.phase = Phase::Recovery(Box::new(Recovering {
             struck,
-            progress: RecoveryProgress::new(self.system, &sized, self.faults_end, allowance, &self.world),
+            progress: RecoveryProgress::new(self.system, &sized, self.faults_end, extra_time, &self.world),
             lost: retired.collect(),
         }));
         self.watcher.links(links::<S>(&self.world));
         self.observe_all()?;
-        self.apply_permanent_losses(&fallen)
+        self.apply_permanent_losses(&down_before_healing)
     }
 
     /// Keeps some nodes unavailable after the faults end, if the scenario asks for it.
-    fn apply_permanent_losses(&mut self, fallen: &[NodeId]) -> Checked {
+    fn apply_permanent_losses(&mut self, down_before_healing: &[NodeId]) -> Checked {
         let lasting = self.scenario.recovery.lasting;
         if lasting == PermanentLoss::None && self.run_plan.is_none_or(|run_plan| run_plan.losses.is_empty()) {
             return Ok(());
@@ -150,8 +159,11 @@ impl<S: System> Run<'_, S> {
         }
         // Also wait for nodes that stopped themselves: a node that is already down cannot be crashed permanently, and
         // its log affects the choice.
-        let is_away = |world: &WorldOf<S>, node| !world.is_up(node) && !world.is_retired(node);
-        while self.world.nodes().any(|node| is_away(&self.world, node))
+
+        while self
+            .world
+            .nodes()
+            .any(|node| !self.world.is_up(node) && !self.world.is_retired(node))
             && let Some(step) = self.world.step_until(self.faults_end + BACK_WITHIN)
         {
             self.stepped(&step)?;
@@ -159,7 +171,8 @@ impl<S: System> Run<'_, S> {
         let assumptions = self.system.assumptions(&Cluster::new(self.scenario, &self.draw));
         let chooser = LossChooser::new(self.system, &self.world, assumptions, self.draw.nodes);
         let losses = match self.run_plan {
-            None => chooser.draw(fallen, lasting, self.seed),
+            None => chooser.draw(down_before_healing, lasting, self.seed),
+            // Shrinking may have changed the run so that the plan's losses would leave no quorum.
             Some(run_plan) => chooser.keep_affordable(&run_plan.losses),
         };
         for action in losses {
@@ -174,7 +187,10 @@ impl<S: System> Run<'_, S> {
         Ok(())
     }
 
-    /// Runs the fault phase.
+    /// Runs the fault phase, until it ends or the run is paused.
+    ///
+    /// The world fires the planned faults by itself. Those that depend on what happens in the run are `triggers`, so
+    /// the world is never stepped beyond the next of them.
     pub(super) fn run_fault_phase(&mut self) -> Checked {
         loop {
             let until = self
@@ -188,12 +204,13 @@ impl<S: System> Run<'_, S> {
                 self.check_steadiness(step)?;
                 self.look_for_cues(step);
                 if self.watcher.has_news() || self.triggers.next().is_some_and(|at| at <= step.time) {
-                    self.strike(self.world.events_of_instant())?;
+                    self.fire_due_faults(self.world.events_of_instant())?;
                 }
             } else if self.world.halted().is_some() || (next < until && self.is_paused()) {
                 return Ok(());
             } else {
-                self.strike(u64::MAX)?;
+                // No event is left at this instant, so a fault is due however many events it has waited for.
+                self.fire_due_faults(u64::MAX)?;
                 if self.world.now() >= self.faults_end {
                     return Ok(());
                 }
@@ -203,7 +220,7 @@ impl<S: System> Run<'_, S> {
 
     /// Applies the faults that are due after `events` events at this instant, and any faults that they trigger.
     #[inline(never)]
-    fn strike(&mut self, events: u64) -> Checked {
+    fn fire_due_faults(&mut self, events: u64) -> Checked {
         loop {
             let now = self.world.now();
             while let Some((situation, node)) = self.watcher.take() {
@@ -220,8 +237,8 @@ impl<S: System> Run<'_, S> {
                 .resolve(&strike.action, |node| self.world.count_drifts(node));
             let aim = strike.origin.map(|origin| self.scenario.find_aim(origin.fault));
             let step = self.world.apply_aimed(action, aim.unwrap_or_default());
-            let could = !matches!(step.kind, StepKind::Skipped { .. });
-            if could {
+            let was_applied = !matches!(step.kind, StepKind::Skipped { .. });
+            if was_applied {
                 self.triggers.applied(now, fault, &strike.action, step.node);
             }
             if let (Some(struck), Some(origin)) = (&mut self.struck, strike.origin) {
@@ -234,6 +251,45 @@ impl<S: System> Run<'_, S> {
             self.look_for_cues(&step);
         }
     }
+
+    /// Runs a host's test until it has its verdict, in place of the two phases.
+    fn follow_script(&mut self, script: &dyn TestScript) -> Checked {
+        let mut until = self.faults_end.min(script.deadline());
+        loop {
+            if let Some(verdict) = script.find_verdict() {
+                return verdict;
+            }
+            let step = match script.take_fault() {
+                // A replay runs the test again, which asks for the fault again. So the run plan must not have it.
+                Some(fault) => Some(self.world.apply_unrecorded(fault)),
+                None => self.world.step_until(until),
+            };
+            if let Some(step) = step {
+                self.stepped(&step)?;
+            } else if let Some(halt) = self.world.halted() {
+                return Err(Box::new(Failure::halted(&halt)));
+            } else if until < script.deadline() {
+                // The scenario's own faults end as in any other run, and the test goes on.
+                self.world.heal();
+                until = script.deadline();
+            } else {
+                return Err(Box::new(script.time_out()));
+            }
+        }
+    }
+
+    /// Tells the watchdog that an event is over. Ends the run if nobody waits for its result any longer.
+    #[inline(always)]
+    pub(super) fn begin_checks(&self) -> Checked {
+        let pulse = self.world.pulse();
+        pulse.enter(Stage::Checking);
+        if pulse.is_abandoned() { Err(abandon()) } else { Ok(()) }
+    }
+
+    /// Tells the watchdog that the time until the next event is the harness's own, and may be long.
+    pub(super) fn begin_long_work(&self) {
+        self.world.pulse().enter(Stage::Concluding);
+    }
 }
 
 /// Returns whether a step could advance recovery. Nodes converge through messages, syncs and applied entries; clients
@@ -243,4 +299,10 @@ fn may_recover(step: &Step) -> bool {
         step.kind,
         StepKind::Delivered { .. } | StepKind::Synced { .. } | StepKind::Worked | StepKind::ClientTimer { .. }
     )
+}
+
+#[cold]
+fn abandon() -> Box<Failure> {
+    let message = "nobody waits for this run any longer".to_owned();
+    Box::new(Failure::new(FailureKind::Inconclusive, "run", "abandoned", message))
 }

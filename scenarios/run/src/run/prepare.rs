@@ -3,40 +3,41 @@
 use super::allowance::Allowance;
 use super::spinning::Spin;
 use super::steady::SteadyWatch;
-use super::{LINEARIZABLE, Phase, Run, RunInputs, RunOptions, Steering};
+use super::{LINEARIZABLE, Phase, Run, RunInputs, registry};
 use crate::nemesis::{self, CueWatcher, LeaderGuess, Triggers};
-use crate::parameters::Parameters;
-use crate::scenario::{Cue, Flip, Flips, Scenario};
 use crate::setup::{self, WorldInputs};
 use crate::situations::{Situation, Watcher};
-use crate::system::{self, Cluster, PlantedBug, System};
+use crate::system::hooks::HostHooks;
+use crate::system::{Cluster, PlantedBug, System};
 use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use checker::properties::{PROPERTIES, Properties, Timing};
-use simulator::{ConfigError, Time};
+use simulator::{ConfigError, Time, TraceSink};
+use squall_scenario::scenario::{Cue, Flip, Scenario};
 
 /// Builds a run that is ready for its first event.
-pub(super) fn prepared<'a, S: System>(
+pub(super) fn prepare<'a, S: System>(
     system: &'static S,
-    given: &RunInputs<'a>,
-    options: RunOptions,
-    steering: &mut Steering<'_>,
+    inputs: &RunInputs<'a>,
+    sink: Option<Box<dyn TraceSink>>,
 ) -> Result<Run<'a, S>, ConfigError> {
     let RunInputs {
         scenario,
         draw,
         seed,
+        options,
         run_plan,
         ref chance,
         ..
-    } = *given;
+    } = *inputs;
     let (plan, origins): (Vec<_>, Vec<_>) = match run_plan {
         Some(run_plan) => (run_plan.planned().collect(), Vec::new()),
         None => nemesis::attributed(scenario, draw, seed).into_iter().unzip(),
     };
+    // A gated bug waits for its situations, so the nodes boot without it.
     let gated = options.bug.filter(|bug| bug.is_gated());
     let bug = options.bug.filter(|_| gated.is_none());
-    let inputs = WorldInputs {
+    let world_inputs = WorldInputs {
         seed,
         chance,
         run_plan,
@@ -45,9 +46,11 @@ pub(super) fn prepared<'a, S: System>(
         digest: options.digest,
     };
     let aims = nemesis::find_aims(scenario, &plan, &origins);
-    let mut world = setup::world(system, (scenario, draw), plan, inputs, steering.sink.take())?;
+    let mut world = setup::world(system, (scenario, draw), plan, world_inputs, sink)?;
     aims.into_iter().for_each(|(index, aim)| world.aim_planned(index, aim));
-    let info = system::of(scenario);
+
+    // What watches the run, and the faults that wait for what it sees.
+    let info = registry::of(scenario);
     let mut watcher = Watcher::new(draw.all_nodes(), draw.nodes).admitting(&info.situations);
     watcher.wait_for(gated.into_iter().flat_map(PlantedBug::gate));
     if options.sightings {
@@ -69,7 +72,9 @@ pub(super) fn prepared<'a, S: System>(
     let never = scenario.expect.never.iter();
     let never = never.filter_map(|name| Situation::from_name(name));
     watcher.forbid(never, scenario.expect.never_from_ns);
-    let own_workload = system.own_workload(scenario);
+
+    // What judges the run.
+    let own_workload = system.host_hooks().own_workload(scenario);
     let cluster = Cluster {
         flips: setup::flips(scenario, run_plan),
         bug,
@@ -83,7 +88,7 @@ pub(super) fn prepared<'a, S: System>(
         world,
         scenario,
         draw: *draw,
-        properties: properties(system, (scenario, draw), setup::flips(scenario, run_plan)),
+        properties: build_log_properties(system, &cluster),
         watcher,
         triggers,
         cues,
@@ -113,9 +118,12 @@ pub(super) fn prepared<'a, S: System>(
 
 /// Returns whether the history is checked while it grows.
 pub(super) fn checks_online(scenario: &Scenario) -> bool {
+    if !scenario.expect.online || !is_listed(scenario, LINEARIZABLE) {
+        return false;
+    }
     // The online check cannot take back an operation that turns out to be refused.
-    let is_refusal_final = || scenario.strictness().is_refusal_final || super::find_own_workload(scenario).is_some();
-    scenario.expect.online && is_listed(scenario, LINEARIZABLE) && !is_refusal_final()
+    let is_refusal_final = scenario.strictness().is_refusal_final || registry::find_own_workload(scenario).is_some();
+    !is_refusal_final
 }
 
 /// Returns whether a property is checked. Properties that `[expect] properties` cannot name are always checked.
@@ -124,15 +132,17 @@ pub(super) fn is_listed(scenario: &Scenario, property: &str) -> bool {
     listed || !scenario.known.properties.contains(&property)
 }
 
-/// Builds the online checks that the scenario asks for.
-fn properties<S: System>(system: &S, (scenario, draw): (&Scenario, &Parameters), flips: Option<Flips>) -> Properties {
-    let online = |name: &&str| PROPERTIES.iter().any(|property| property.name == *name);
+/// Builds those properties of replicated logs that the scenario asks for.
+fn build_log_properties<S: System>(system: &S, cluster: &Cluster<'_>) -> Properties {
+    let Cluster {
+        scenario, draw, flips, ..
+    } = *cluster;
     let listed: Vec<&str> = scenario
         .expect
         .properties
         .iter()
         .map(String::as_str)
-        .filter(online)
+        .filter(|name| PROPERTIES.iter().any(|property| property.name == *name))
         .collect();
     // A setting that an upgrade flips does not hold on all nodes at all times.
     let is_sure = |flip| !flips.is_some_and(|flips| flips.has(flip));

@@ -1,16 +1,17 @@
 //! The result of a run, and the header and footer of its trace.
 
 use super::{DigestMark, Run};
-use crate::parameters::Parameters;
 use crate::recovery::Reached;
 use crate::run_plan::RunPlan;
-use crate::scenario::Scenario;
 use crate::situations::{Sighting, Situation, Situations};
 use crate::system::System;
+use crate::system::own_workload::{Figures, MeasuredRun, OwnWorkload};
 use crate::verdict::Failure;
 use checker::history::History;
 use simulator::trace::format::{TraceFooter, TraceHeader};
 use simulator::{Digest, Exposure, Time, TraceEvent};
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::Scenario;
 use std::collections::BTreeMap;
 
 /// The result of a run.
@@ -63,10 +64,11 @@ pub struct RunReport {
 
 impl<S: System> Run<'_, S> {
     /// Returns whether each of the scenario's faults had an effect.
-    fn effective(&mut self) -> Vec<bool> {
+    fn take_effective_faults(&mut self) -> Vec<bool> {
         let Some(mut struck) = self.struck.take() else {
             return Vec::new();
         };
+        // Triggered faults were recorded as they fired. The planned ones were fired by the world, so ask it.
         for (index, origin) in self.origins.iter().enumerate() {
             if let Some(origin) = origin.filter(|_| self.world.has_fired(index)) {
                 struck.struck(origin);
@@ -75,20 +77,15 @@ impl<S: System> Run<'_, S> {
         struck.of_faults(self.scenario.faults.len(), &self.world)
     }
 
-    pub(super) fn report(
-        mut self,
-        seed: u64,
-        draw: Parameters,
-        failure: Option<Failure>,
-        history: History,
-    ) -> RunReport {
-        let effective = self.effective();
+    /// Turns a run that has its verdict into its report.
+    pub(super) fn into_report(mut self, failure: Option<Failure>, history: History) -> RunReport {
+        let effective = self.take_effective_faults();
         let exposure = self.count_activity();
         let mut situations = *self.watcher.situations();
         situations.reached(Situation::OutcomeUnknown, history.unknown_outcomes() as u64);
         RunReport {
-            seed,
-            draw,
+            seed: self.seed,
+            draw: self.draw,
             resolved: None,
             failure,
             run_plan: None,
@@ -142,6 +139,17 @@ impl RunReport {
             trace_events: 0,
             trace_left_out: 0,
         }
+    }
+
+    /// Returns what the run has cost by the measures of its `workload`, or `None` if no operation has completed.
+    #[doc(hidden)]
+    pub fn measure(&self, workload: &dyn OwnWorkload) -> Option<Figures> {
+        workload.measure(&MeasuredRun {
+            nodes: self.draw.all_nodes(),
+            history: &self.history,
+            situations: &self.situations,
+            activity: &self.exposure,
+        })
     }
 
     /// The header of the run's trace.

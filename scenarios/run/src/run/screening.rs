@@ -4,37 +4,39 @@
 //! Conformance checks decide something of their own, so the caller chooses the runs that make them. Neither changes an
 //! event, and so a screened run has the digest of a full one.
 
-use super::{RunOptions, RunReport, Steering, guarded, run_resolved};
-use crate::scenario::{Scenario, Verdict};
+use super::request::{RunRequest, Source};
+use super::{RunOptions, RunReport};
 use crate::verdict::Failure;
-use crate::{panics, swarm, watchdog};
+use crate::{panics, watchdog};
 use squall_base::names::is_conformance;
+use squall_scenario::scenario::{Scenario, Verdict};
+use squall_scenario::swarm;
 use std::borrow::Cow;
 
 /// Whether a screened run makes the system's [conformance](crate::system::OwnProperty::conformance) checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Conformance {
-    /// The report is that of [`guarded`].
+    /// The report is that of [`guarded`](super::guarded).
     Checked,
     /// The run passes if only they would fail, and the situations that they detect are not counted.
     Skipped,
 }
 
-/// Like [`guarded`], but faster if the run passes and slower if it fails.
+/// Like [`guarded`](super::guarded), but faster if the run passes and slower if it fails.
 pub fn screen(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Conformance) -> RunReport {
     super::heap::keep_freed_memory();
-    let first = panics::caught(|| run_lean(scenario, seed, options, conformance));
-    match first.ok().flatten() {
-        None => guarded(scenario, seed, options),
-        Some(first) if first.failure.is_none() || watchdog::is_abandoned() => first,
-        Some(first) if first.failure.as_ref().is_some_and(Failure::is_endless) => first,
-        Some(first) => {
-            let full = guarded(scenario, seed, options);
-            // A system that is not deterministic may pass this time. What it did before is still a finding.
-            if full.failure.is_some() { full } else { first }
-        }
+    let in_full = RunRequest::new(scenario, seed, options);
+    let Ok(Some(lean)) = panics::caught(|| run_lean(scenario, seed, options, conformance)) else {
+        return in_full.execute_guarded();
+    };
+    // A pass stands. A failure is not repeated if the run would never end, or if nobody waits for it any longer.
+    if lean.failure.as_ref().is_none_or(Failure::is_endless) || watchdog::is_abandoned() {
+        return lean;
     }
+    let full = in_full.execute_guarded();
+    // A system that is not deterministic may pass this time. What it did before is still a finding.
+    if full.failure.is_some() { full } else { lean }
 }
 
 /// Runs a seed with fewer checks. Returns `None` without a run if that is unlikely to save anything.
@@ -45,6 +47,7 @@ fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Co
     let is_skipped = |property: &String| may_skip && is_conformance(property);
     let expect = &resolved.expect;
     let saves = super::prepare::checks_online(&resolved) || expect.properties.iter().any(is_skipped);
+    // A run that fails is made twice, so screening would only slow down those that are likely to.
     let is_meant_to_fail = expect.verdict != Verdict::Pass || options.bug.is_some() && !may_skip;
     if !saves || is_meant_to_fail {
         return None;
@@ -52,11 +55,12 @@ fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Co
     let mut lean = Scenario::clone(&resolved);
     lean.expect.online = false;
     lean.expect.properties.retain(|property| !is_skipped(property));
-    Some(RunReport {
-        resolved: match resolved {
-            Cow::Borrowed(_) => None,
-            Cow::Owned(drawn) => Some(Box::new(drawn)),
-        },
-        ..run_resolved(&lean, seed, options, Steering::default(), None)
-    })
+    let mut request = RunRequest::new(&lean, seed, options);
+    request.source = Source::ResolvedSeed;
+    let mut report = request.execute();
+    // The report names the scenario with all its checks.
+    if let Cow::Owned(drawn_by_swarm) = resolved {
+        report.resolved = Some(Box::new(drawn_by_swarm));
+    }
+    Some(report)
 }

@@ -8,7 +8,7 @@ use super::view::{MemberMasks, NodeView};
 /// A set of nodes, one bit each.
 pub(crate) type NodeMask = u64;
 
-const _: () = assert!(crate::scenario::MAX_NODES <= NodeMask::BITS);
+const _: () = assert!(squall_scenario::scenario::MAX_NODES <= NodeMask::BITS);
 
 /// Converts a list of nodes to a mask.
 pub(super) fn mask(nodes: &[u32]) -> NodeMask {

@@ -129,11 +129,11 @@ pub struct NotPlanted {
 /// The error returned when no planted bug has the requested name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UnknownBug {
-    pub(super) name: String,
-    pub(super) system: &'static str,
-    pub(super) planted: usize,
-    pub(super) nearest: Option<&'static str>,
-    pub(super) not_planted: Option<NotPlanted>,
+    pub(crate) name: String,
+    pub(crate) system: &'static str,
+    pub(crate) planted: usize,
+    pub(crate) nearest: Option<&'static str>,
+    pub(crate) not_planted: Option<NotPlanted>,
 }
 
 impl fmt::Display for UnknownBug {

@@ -1,9 +1,9 @@
 //! The cluster that a run is about to boot, and the look-up of its settings.
 
 use super::PlantedBug;
-use crate::parameters::Parameters;
-use crate::scenario::{Flips, Scenario, SettingValue};
 use simulator::NodeId;
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::{Flips, Scenario, SettingValue};
 
 /// The cluster that a run is about to boot.
 ///

@@ -1,55 +1,41 @@
-//! The interface between the engine and the system under test.
+//! The trait that a system under test implements, and the types in its methods.
 //!
-//! Implement [`System`] to test your own code. Only tier 0 is required. Everything else has a default, and each tier
-//! enables more of the tool:
-//!
-//! | tier | you provide | you get |
-//! |---|---|---|
-//! | 0 | a [`Process`], a mapping from [`Operation`] to requests, and one from responses to replies | scenarios, faults, sweeps, capsules, shrinking, linearizability checking; stories and a viewer that show messages, disks and faults, but no roles or terms |
-//! | 1 | each node's [`NodeStatus`]; `Process::is_primary`; its [state](System::inspect) | a check for a leader during recovery; faults that target the primary; node roles and changes of state in stories and the viewer |
-//! | 2 | [observations](System::observe) of a replicated log | the properties in [`checker::properties`], situation counts, triggers, logs in the viewer |
-//! | 3 | custom properties and settings | your own names in `[expect]` and `[system]` |
-//! | 4 | [planted bugs](System::bugs) | `squall bugs` for your system |
-//!
-//! This module defines the trait and the registry of systems ([`Info`]). See [`mod@crate::run`] to run one.
+//! Nothing here knows how a run is made. `squall-engine` offers this module together with the registry of systems.
 
-#[doc(hidden)]
-pub mod binding;
 mod bug;
 mod cluster;
 mod footprint;
 #[doc(hidden)]
-pub mod hosting;
-mod info;
+pub mod hooks;
 #[doc(hidden)]
 pub mod own_client;
 #[doc(hidden)]
 pub mod own_workload;
 mod property;
-#[doc(hidden)]
-pub mod shorthands;
+pub(crate) mod quorums;
+pub(crate) mod shorthands;
 mod steadiness;
+mod survivors;
 mod watched;
 
-pub use crate::scenario::{Assumptions, DataLoss, SystemShape};
 pub use bug::{NotPlanted, PlantedBug, UnknownBug};
 pub use cluster::Cluster;
 pub use footprint::Footprint;
-pub use info::{Info, SHARE_MAX, UnknownSystem, all, default, find, of, register};
 pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
+pub use squall_scenario::scenario::{Assumptions, DataLoss, SystemShape};
 pub use steadiness::Steadiness;
+pub use survivors::{NodeProgress, Obstacle, Survivors};
 pub use watched::Watched;
 
 use crate::operation::{Operation, Reply, Value};
-use crate::recovery::Quorums;
-use crate::scenario::{FaultKind, Model, Scenario, Setting};
 use crate::situations::{ServiceSignal, Situation, Sometimes};
 use checker::properties::{Fact, Observation};
+use hooks::{HostHooks, NoHooks};
 use serde::Serialize;
-use simulator::{ClientId, ClientOf, Duration, LocalTime, NodeId, Process, World};
+use simulator::{Duration, LocalTime, NodeId, Process};
+use squall_scenario::scenario::{FaultKind, Model, Scenario, Setting};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// The request type that clients send to a system's nodes.
 pub type RequestOf<S> = <<S as System>::Process as Process>::Request;
@@ -62,115 +48,48 @@ pub type ConfigOf<S> = <<S as System>::Process as Process>::Config;
 #[doc(hidden)]
 pub const GENERIC_SHARES: &[(&str, u32)] = include!("shares.in");
 
+/// The largest of a system's [shares](System::shares). A larger one counts as this.
+pub const SHARE_MAX: u32 = 1_000;
+
 /// A system under test: connects a protocol that runs on the simulator's nodes to the engine.
 ///
-/// See the [crate documentation](crate) for a complete example.
+/// You need a [`Process`] and five methods. The front page of `squall` has a complete example.
+///
+/// | method | returns |
+/// |---|---|
+/// | [`name`](Self::name) | what scenarios and the command line call the system |
+/// | [`models`](Self::models) | what its clients do, and what their history is checked against |
+/// | [`boot`](Self::boot) | a node's configuration |
+/// | [`request`](Self::request) | your request for a client's operation |
+/// | [`answer`](Self::answer) | what your response means to the client |
+///
+/// All other methods have defaults.
+///
+/// | to get | implement |
+/// |---|---|
+/// | scenarios and settings that suit the system | [`about`](Self::about), [`shape`](Self::shape), [`assumptions`](Self::assumptions), [`settings`](Self::settings), [`scenarios`](Self::scenarios), [`shares`](Self::shares), [`message_kinds`](Self::message_kinds) |
+/// | clients that retry only where it is safe | [`is_idempotent`](Self::is_idempotent), [`has_client_connections`](Self::has_client_connections) |
+/// | roles and state in stories, and forks of a run | [`status`](Self::status), [`state`](Self::state), [`inspect`](Self::inspect), [`copy`](Self::copy) |
+/// | checks after every event | [`properties`](Self::properties), [`observe`](Self::observe), [`log_properties`](Self::log_properties), [`defers_facts`](Self::defers_facts), [`founded_at`](Self::founded_at) |
+/// | coverage, and faults that wait for a situation | [`situations`](Self::situations), [`sometimes`](Self::sometimes) |
+/// | a stricter or more patient check of recovery | [`is_led`](Self::is_led), [`obstacle`](Self::obstacle), [`progress`](Self::progress), [`catch_up`](Self::catch_up), [`waits_until`](Self::waits_until), [`can_do_without`](Self::can_do_without) |
+/// | checks of size, and of service without faults | [`footprint`](Self::footprint), [`steadiness`](Self::steadiness) |
+/// | planted bugs, which test the tests | [`bugs`](Self::bugs), [`ladder`](Self::ladder), [`plant`](Self::plant), [`drills`](Self::drills), [`not_planted`](Self::not_planted) |
 pub trait System: Sized + Send + Sync + 'static {
     /// The process that runs on each node.
     type Process: Process<Config: Send, Message: 'static, Request: 'static, Response: 'static> + 'static;
 
+    // Required.
+
     /// Returns the system's kebab-case name, used by `--system` and the `system` key in scenario files.
     fn name(&self) -> &'static str;
-
-    /// Returns a one-line description.
-    fn about(&self) -> &'static str {
-        ""
-    }
 
     /// Returns the supported workload models, default first. There must be at least one, unless the system is
     /// [without clients](SystemShape::without_clients).
     fn models(&self) -> &'static [Model];
 
-    /// Returns what the system is: its sizes, whether it survives a restart, and whether it has clients. The built-in
-    /// scenarios are fitted to that, and a scenario of your own that goes beyond it gets a warning.
-    fn shape(&self) -> SystemShape {
-        SystemShape::default()
-    }
-
     /// Returns the configuration that `node` receives each time it boots.
     fn boot(&self, cluster: &Cluster<'_>, node: NodeId) -> ConfigOf<Self>;
-
-    /// Returns the configurations of all nodes of one run, so that they can share something that the run owns.
-    #[doc(hidden)]
-    fn boot_all(&self, cluster: &Cluster<'_>) -> Vec<ConfigOf<Self>> {
-        let nodes = (0..cluster.nodes()).map(NodeId);
-        nodes.map(|node| self.boot(&cluster.at(node), node)).collect()
-    }
-
-    /// Returns a client of the system's own, given the configurations of the run's nodes. [`request`](Self::request)
-    /// then only tells which operations there are. Such a system must [poll](Process::POLLS_TIMER) its timers.
-    #[doc(hidden)]
-    fn own_client(&self, nodes: &[ConfigOf<Self>], id: ClientId) -> Option<Box<dyn own_client::OwnClient<Self>>> {
-        let _ = (nodes, id);
-        None
-    }
-
-    /// Returns where the system's runs are made, if not on the caller's thread.
-    #[doc(hidden)]
-    fn sandbox(&self) -> Option<&'static dyn hosting::Sandbox> {
-        None
-    }
-
-    /// Returns the test that directs the run in which a node boots with `config`, if one does.
-    #[doc(hidden)]
-    fn test_script(&self, config: &<Self::Process as Process>::Config) -> Option<Arc<dyn hosting::TestScript>> {
-        let _ = config;
-        None
-    }
-
-    /// Lets a node that is up add what only its host knows to the run's failure. Returns whether it has, in which case
-    /// no further node is asked.
-    #[doc(hidden)]
-    fn explain_failure(&self, id: NodeId, process: &Self::Process, failure: &mut crate::verdict::Failure) -> bool {
-        let _ = (id, process, failure);
-        false
-    }
-
-    /// Returns what usually makes two runs of this system differ, if that is not what it is for a state machine.
-    #[doc(hidden)]
-    fn list_leaks(&self) -> Option<&'static str> {
-        None
-    }
-
-    /// Finds what the runs of a scenario need from outside, and records it in the scenario: see [`binding`]. Returns
-    /// a warning, if there is one.
-    ///
-    /// # Errors
-    /// Returns what is wrong, with a remedy.
-    #[doc(hidden)]
-    fn bind(&self, scenario: &mut Scenario, origin: binding::Origin) -> Result<Option<String>, String> {
-        let _ = (scenario, origin);
-        Ok(None)
-    }
-
-    /// Returns whether a node, at the end of a run, is still in the middle of a script that holds the only checks.
-    #[doc(hidden)]
-    fn is_mid_script(&self, process: &Self::Process) -> bool {
-        let _ = process;
-        false
-    }
-
-    /// Returns whether a built-in scenario is among those that run when the user names none.
-    #[doc(hidden)]
-    fn runs_by_default(&self, scenario: &Scenario) -> bool {
-        let _ = scenario;
-        true
-    }
-
-    /// Returns the workload that takes the place of `workload.model`, if the system brings its own.
-    #[doc(hidden)]
-    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn own_workload::OwnWorkload>> {
-        let _ = scenario;
-        None
-    }
-
-    /// Holds a run of an [own workload](Self::own_workload) to what is demanded beside a correct history, such as
-    /// availability. `node` is any node that is up.
-    #[doc(hidden)]
-    fn grade(&self, node: &Self::Process, run: &own_workload::FinishedRun<'_>) -> Option<crate::verdict::Failure> {
-        let _ = (node, run);
-        None
-    }
 
     /// Translates an operation into a request. All attempts at one operation have the same session and sequence number,
     /// whichever node they go to.
@@ -179,44 +98,20 @@ pub trait System: Sized + Send + Sync + 'static {
     /// [`models`](Self::models) must be supported.
     fn request(&self, operation: Operation, attempt: Attempt) -> Option<RequestOf<Self>>;
 
-    /// Returns whether a retried operation takes effect only once, because the system deduplicates it by session and
-    /// sequence number. Defaults to `true`.
-    ///
-    /// If this returns `false`, a client that gets no response does not retry, and records the outcome as unknown.
-    fn is_idempotent(&self, operation: &Operation) -> bool {
-        let _ = operation;
-        true
-    }
-
     /// Translates a response into a reply, with the sequence number of the operation that it answers.
     fn answer(&self, response: ResponseOf<Self>) -> Answer;
 
-    /// Returns the name and source text of each built-in scenario. These run when the user names none. Defaults to the
-    /// [generic scenarios](crate::scenario::FOR_ANY_SYSTEM). If you add to them, yours replace those of the same name.
-    fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
-        crate::scenario::FOR_ANY_SYSTEM.to_vec()
+    // Scenarios and settings.
+
+    /// Returns a one-line description.
+    fn about(&self) -> &'static str {
+        ""
     }
 
-    /// Returns how many seeds the named [scenarios](Self::scenarios) get, from 1 to [`SHARE_MAX`], for each seed of the
-    /// others. That holds in a sweep that is given only a time, and for the plain seeds of a search. The default was
-    /// measured for the generic scenarios, by the rare bugs that each finds in other systems.
-    ///
-    /// A share outside that range counts as its nearer end, and of a repeated name the first. Other names are ignored,
-    /// so that one table can serve systems with different scenarios.
-    fn shares(&self) -> &'static [(&'static str, u32)] {
-        GENERIC_SHARES
-    }
-
-    /// Returns the system's message kinds, as named by [`simulator::Payload::kind`]. These are the valid values for
-    /// `message` in a `hold` fault.
-    fn message_kinds(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns the settings that a scenario file may set. Custom settings go in `[system]`, and those taken from
-    /// [`scenario::log`](crate::scenario::log) go in `[cluster]`.
-    fn settings(&self) -> &'static [Setting] {
-        &[]
+    /// Returns what the system is: its sizes, whether it survives a restart, and whether it has clients. The built-in
+    /// scenarios are fitted to that, and a scenario of your own that goes beyond it gets a warning.
+    fn shape(&self) -> SystemShape {
+        SystemShape::default()
     }
 
     /// Returns the conditions under which the system promises to be safe and to recover, given its settings. A swarm
@@ -245,6 +140,45 @@ pub trait System: Sized + Send + Sync + 'static {
             .require(is_safe || !replays, "network.clients", assumption, remedy)
     }
 
+    /// Returns the settings that a scenario file may set. Custom settings go in `[system]`, and those taken from
+    /// [`scenario::log`](crate::scenario::log) go in `[cluster]`.
+    fn settings(&self) -> &'static [Setting] {
+        &[]
+    }
+
+    /// Returns the name and source text of each built-in scenario. These run when the user names none. Defaults to the
+    /// [generic scenarios](crate::scenario::FOR_ANY_SYSTEM). If you add to them, yours replace those of the same name.
+    fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
+        squall_scenario::scenario::FOR_ANY_SYSTEM.to_vec()
+    }
+
+    /// Returns how many seeds the named [scenarios](Self::scenarios) get, from 1 to [`SHARE_MAX`], for each seed of the
+    /// others. That holds in a sweep that is given only a time, and for the plain seeds of a search. The default was
+    /// measured for the generic scenarios, by the rare bugs that each finds in other systems.
+    ///
+    /// A share outside that range counts as its nearer end, and of a repeated name the first. Other names are ignored,
+    /// so that one table can serve systems with different scenarios.
+    fn shares(&self) -> &'static [(&'static str, u32)] {
+        GENERIC_SHARES
+    }
+
+    /// Returns the system's message kinds, as named by [`simulator::Payload::kind`]. These are the valid values for
+    /// `message` in a `hold` fault.
+    fn message_kinds(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    // Clients.
+
+    /// Returns whether a retried operation takes effect only once, because the system deduplicates it by session and
+    /// sequence number. Defaults to `true`.
+    ///
+    /// If this returns `false`, a client that gets no response does not retry, and records the outcome as unknown.
+    fn is_idempotent(&self, operation: &Operation) -> bool {
+        let _ = operation;
+        true
+    }
+
     /// Returns whether clients use TCP-like connections, unless a scenario overrides it. Defaults to `true`. With
     /// datagrams, the network may also lose a request or deliver it twice. Either way, a request that a client has
     /// given up on may arrive after its retry and after later requests (`workload.late_requests`).
@@ -252,53 +186,13 @@ pub trait System: Sized + Send + Sync + 'static {
         true
     }
 
-    /// Returns a copy of a process that behaves exactly like the original. `explain --when` needs this to fork runs.
-    /// The default, `None`, means that the process cannot be copied.
-    fn copy(&self, process: &Self::Process) -> Option<Self::Process> {
-        let _ = process;
-        None
-    }
+    // Stories.
 
     /// Returns a node's own view of its role, in the protocol's terms. Defaults to `None`, which suits a system with a
     /// [`Logbook`](crate::logbook::Logbook): that reports roles already.
     fn status(&self, process: &Self::Process) -> Option<NodeStatus> {
         let _ = process;
         None
-    }
-
-    /// Returns the names of the [`checker::properties`] to check the system's observations against. Defaults to none.
-    /// With a logbook, start from [`logbook::PROPERTIES`](crate::logbook::PROPERTIES).
-    fn log_properties(&self) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    /// Returns whether a violation of a property over [`Fact`]s waits for the end of the run, so that the run reports
-    /// the harm instead if any comes of it. By default it ends the run at once, which gives the shorter story.
-    fn defers_facts(&self) -> bool {
-        false
-    }
-
-    /// Returns the last index and term of the snapshot that the founding members start with. The default, `(0, 0)`,
-    /// means an empty log. Some libraries start after index 0 so that nodes joining later must first receive a
-    /// snapshot.
-    fn founded_at(&self) -> (u64, u64) {
-        (0, 0)
-    }
-
-    /// Returns the built-in situations that the system can reach. Defaults to the ones that need no observations.
-    fn situations(&self) -> Vec<Situation> {
-        Situation::of_the_world().collect()
-    }
-
-    /// Returns the system's custom situations, which it reports through [`Reporter::sometimes`]. Reports count them,
-    /// `[expect] reach` can require them, and a fault's `when` can wait for them.
-    fn sometimes(&self) -> &'static [Sometimes] {
-        &[]
-    }
-
-    /// Returns the system's custom properties, in the order in which they are checked.
-    fn properties(&self) -> Vec<OwnProperty<Self::Process>> {
-        Vec::new()
     }
 
     /// Returns a node's replicated state as named values, used to show the difference when two nodes diverge. Empty by
@@ -323,6 +217,20 @@ pub trait System: Sized + Send + Sync + 'static {
         self.state(process)
     }
 
+    /// Returns a copy of a process that behaves exactly like the original. `explain --when` needs this to fork runs.
+    /// The default, `None`, means that the process cannot be copied.
+    fn copy(&self, process: &Self::Process) -> Option<Self::Process> {
+        let _ = process;
+        None
+    }
+
+    // Properties.
+
+    /// Returns the system's custom properties, in the order in which they are checked.
+    fn properties(&self) -> Vec<OwnProperty<Self::Process>> {
+        Vec::new()
+    }
+
     /// Reports what a node has done since the previous call, as observations of a replicated log.
     ///
     /// # Errors
@@ -332,34 +240,39 @@ pub trait System: Sized + Send + Sync + 'static {
         Ok(())
     }
 
-    /// Returns the planted bugs available in this build.
-    fn bugs(&self) -> &'static [PlantedBug] {
+    /// Returns the names of the [`checker::properties`] to check the system's observations against. Defaults to none.
+    /// With a logbook, start from [`logbook::PROPERTIES`](crate::logbook::PROPERTIES).
+    fn log_properties(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
+    /// Returns whether a violation of a property over [`Fact`]s waits for the end of the run, so that the run reports
+    /// the harm instead if any comes of it. By default it ends the run at once, which gives the shorter story.
+    fn defers_facts(&self) -> bool {
+        false
+    }
+
+    /// Returns the last index and term of the snapshot that the founding members start with. The default, `(0, 0)`,
+    /// means an empty log. Some libraries start after index 0 so that nodes joining later must first receive a
+    /// snapshot.
+    fn founded_at(&self) -> (u64, u64) {
+        (0, 0)
+    }
+
+    // Coverage.
+
+    /// Returns the built-in situations that the system can reach. Defaults to the ones that need no observations.
+    fn situations(&self) -> Vec<Situation> {
+        Situation::of_the_world().collect()
+    }
+
+    /// Returns the system's custom situations, which it reports through [`Reporter::sometimes`]. Reports count them,
+    /// `[expect] reach` can require them, and a fault's `when` can wait for them.
+    fn sometimes(&self) -> &'static [Sometimes] {
         &[]
     }
 
-    /// Returns the *ladder*: gated bugs that plain seeds seldom find, for measuring a search.
-    fn ladder(&self) -> &'static [PlantedBug] {
-        &[]
-    }
-
-    /// Enables a [gated](PlantedBug::after) bug in a running node. Nodes boot without such a bug, and this is called
-    /// after every event once its situations have been reached.
-    ///
-    /// # Panics
-    /// The default panics, so a system with gated bugs must implement this.
-    fn plant(&self, _process: &mut Self::Process, bug: &PlantedBug) {
-        panic!("the bug {} is gated: implement `System::plant`", bug.id);
-    }
-
-    /// Returns unlisted switches that are enabled like planted bugs. They exist to test Squall itself.
-    fn drills(&self) -> &'static [PlantedBug] {
-        &[]
-    }
-
-    /// Returns the documented bugs that are not planted, each with a reason.
-    fn not_planted(&self) -> &'static [NotPlanted] {
-        &[]
-    }
+    // Recovery.
 
     /// Returns whether the cluster has a leader during recovery. By default, this is true if a running node's
     /// [`NodeStatus`] says that it is primary, or if no node reports either way.
@@ -381,20 +294,6 @@ pub trait System: Sized + Send + Sync + 'static {
     fn progress(&self, process: &Self::Process) -> NodeProgress {
         let _ = process;
         NodeProgress::default()
-    }
-
-    /// Returns how large a node's settings allow its log and its disk to be. With `expect.bounded`, which the generic
-    /// swarms set, every node must shrink to that after recovery. By default nothing is promised.
-    fn footprint(&self, process: &Self::Process, cluster: &Cluster<'_>) -> Footprint {
-        let _ = (process, cluster);
-        Footprint::default()
-    }
-
-    /// Returns what the system promises for as long as nothing goes wrong. `expect.steady`, which the generic scenario
-    /// `steady` sets, holds it to that. By default nothing is promised.
-    fn steadiness(&self, cluster: &Cluster<'_>) -> Steadiness {
-        let _ = cluster;
-        Steadiness::default()
     }
 
     /// Returns the extra time that the most lagging nodes need to catch up when the faults end. It is added to the
@@ -427,17 +326,72 @@ pub trait System: Sized + Send + Sync + 'static {
             session: 0,
             sequence: 1,
         };
-        let is_supported = |operation: Operation| self.request(operation, attempt).is_some();
-        let as_change = |voters: &Vec<u16>| Operation::Change {
+        let changes = asked.iter().map(|voters| Operation::Change {
             voters: voters.clone(),
             learners: Vec::new(),
-        };
-        let commands = asked.iter().map(as_change).chain(scripted.iter().cloned());
-        let commands: Vec<Operation> = commands.filter(|command| is_supported(command.clone())).collect();
+        });
+        // A command that the system does not support has never been sent.
+        let commands: Vec<Operation> = changes
+            .chain(scripted.iter().cloned())
+            .filter(|command| self.request(command.clone(), attempt).is_some())
+            .collect();
         match all.quorums {
             Some(quorums) => quorums.can_lose(lost, &commands),
             None => 2 * lost.len() < all.count(),
         }
+    }
+
+    // Promises beyond safety and recovery.
+
+    /// Returns how large a node's settings allow its log and its disk to be. With `expect.bounded`, which the generic
+    /// swarms set, every node must shrink to that after recovery. By default nothing is promised.
+    fn footprint(&self, process: &Self::Process, cluster: &Cluster<'_>) -> Footprint {
+        let _ = (process, cluster);
+        Footprint::default()
+    }
+
+    /// Returns what the system promises for as long as nothing goes wrong. `expect.steady`, which the generic scenario
+    /// `steady` sets, holds it to that. By default nothing is promised.
+    fn steadiness(&self, cluster: &Cluster<'_>) -> Steadiness {
+        let _ = cluster;
+        Steadiness::default()
+    }
+
+    // Planted bugs.
+
+    /// Returns the planted bugs available in this build.
+    fn bugs(&self) -> &'static [PlantedBug] {
+        &[]
+    }
+
+    /// Returns the *ladder*: gated bugs that plain seeds seldom find, for measuring a search.
+    fn ladder(&self) -> &'static [PlantedBug] {
+        &[]
+    }
+
+    /// Enables a [gated](PlantedBug::after) bug in a running node. Nodes boot without such a bug, and this is called
+    /// after every event once its situations have been reached.
+    ///
+    /// # Panics
+    /// The default panics, so a system with gated bugs must implement this.
+    fn plant(&self, _process: &mut Self::Process, bug: &PlantedBug) {
+        panic!("the bug {} is gated: implement `System::plant`", bug.id);
+    }
+
+    /// Returns unlisted switches that are enabled like planted bugs. They exist to test Squall itself.
+    fn drills(&self) -> &'static [PlantedBug] {
+        &[]
+    }
+
+    /// Returns the documented bugs that are not planted, each with a reason.
+    fn not_planted(&self) -> &'static [NotPlanted] {
+        &[]
+    }
+
+    /// Returns the hooks of a system that hosts other people's programs. This is no stable interface.
+    #[doc(hidden)]
+    fn host_hooks(&self) -> &impl HostHooks<Self::Process> {
+        &NoHooks
     }
 }
 
@@ -516,114 +470,4 @@ pub trait Reporter {
 
     /// Reports a replicated-log event that is used only to count situations.
     fn signal(&mut self, signal: ServiceSignal);
-}
-
-/// A view of a world's nodes that excludes the permanently lost ones.
-pub struct Survivors<'a, P: Process> {
-    nodes: &'a dyn Nodes<P>,
-    lost: &'a BTreeSet<NodeId>,
-    /// Set while the engine chooses the nodes to lose.
-    quorums: Option<&'a Quorums>,
-}
-
-/// Access to a world's nodes, with the client type erased.
-trait Nodes<P> {
-    fn count(&self) -> u16;
-    fn process(&self, node: NodeId) -> Option<&P>;
-}
-
-impl<P: Process, C: ClientOf<P>> Nodes<P> for World<P, C> {
-    fn count(&self) -> u16 {
-        self.nodes().count() as u16
-    }
-
-    fn process(&self, node: NodeId) -> Option<&P> {
-        Self::process(self, node)
-    }
-}
-
-impl<'a, P: Process> Survivors<'a, P> {
-    /// Creates a view of `world` without the `lost` nodes.
-    pub fn of<C: ClientOf<P>>(world: &'a World<P, C>, lost: &'a BTreeSet<NodeId>) -> Self {
-        Self {
-            nodes: world,
-            lost,
-            quorums: None,
-        }
-    }
-
-    /// Adds what the default of [`System::can_do_without`] needs to know.
-    pub(crate) fn with_quorums(self, quorums: &'a Quorums) -> Self {
-        Self {
-            quorums: Some(quorums),
-            ..self
-        }
-    }
-
-    /// Returns the total number of nodes, including lost ones.
-    pub fn count(&self) -> usize {
-        self.nodes.count().into()
-    }
-
-    /// Iterates over the survivors and their processes. The process is `None` while a node is down.
-    pub fn each(&self) -> impl Iterator<Item = (NodeId, Option<&'a P>)> + '_ {
-        let nodes = (0..self.nodes.count()).map(NodeId);
-        nodes
-            .filter(|node| !self.lost.contains(node))
-            .map(|node| (node, self.nodes.process(node)))
-    }
-
-    /// Iterates over the survivors that are up.
-    pub fn up(&self) -> impl Iterator<Item = (NodeId, &'a P)> + '_ {
-        self.each().filter_map(|(node, process)| Some((node, process?)))
-    }
-
-    /// Returns the process of `node`, if it is up.
-    pub fn process(&self, node: NodeId) -> Option<&'a P> {
-        self.nodes.process(node)
-    }
-
-    /// Returns an obstacle for the first surviving, running member that has not applied everything the leader has
-    /// committed. Use it to implement [`System::obstacle`] for a replicated log.
-    pub fn member_behind(
-        &self,
-        (leader, committed): (NodeId, u64),
-        mut members: impl Iterator<Item = NodeId>,
-        applied: impl Fn(&P) -> u64,
-    ) -> Option<Obstacle> {
-        let is_behind = |node: &NodeId| {
-            let is_left = !self.lost.contains(node);
-            is_left && self.process(*node).is_some_and(|process| applied(process) < committed)
-        };
-        let behind = members.find(is_behind)?;
-        Some(Obstacle {
-            place: "behind",
-            sentence: format!("{behind} has not applied all that {leader} has committed"),
-            is_late: true,
-        })
-    }
-}
-
-/// A reason that a cluster has not recovered.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Obstacle {
-    /// A short kebab-case name, used in the failure's signature.
-    pub place: &'static str,
-    /// A human-readable explanation.
-    pub sentence: String,
-    /// Whether clients can be served despite the obstacle.
-    pub is_late: bool,
-}
-
-/// A node's replication progress. Each value only increases as the node catches up.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
-pub struct NodeProgress {
-    /// The number of operations that the node has received, such as its last log index.
-    pub has: u64,
-    /// The number of operations that the node has applied.
-    pub applied: u64,
-    /// The number of operations that the node knows to be decided.
-    pub decided: u64,
-    /// The bulk transfer in progress: the snapshot's index and the bytes received so far.
-    pub receiving: (u64, u64),
 }

@@ -3,18 +3,17 @@
 //! The engine still draws the operations, paces and retries them, and records the history. But in place of one request
 //! and one response, the system's client exchanges whatever it likes with the nodes, until it has an [`Outcome`].
 
-use super::{Answer, Attempt, ResponseOf, System};
+use super::{Answer, Attempt};
 use crate::operation::Operation;
-use crate::workloads::Actor;
-use simulator::{ClientContext, Duration, NodeId, Time};
+use simulator::{Client, ClientContext, Duration, NodeId, Time};
 use std::fmt::Debug;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
-/// The context of a client of `S`. Its timer belongs to the engine.
-pub type OwnContext<'a, S> = ClientContext<'a, Actor<S>>;
-
-/// Carries out the operations of one client or operator. An `Actor` holds it, and so has only these auto traits.
-pub trait OwnClient<S: System>: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
+/// Carries out the operations of one client or operator.
+///
+/// `C` is the engine's `Actor`, which holds this client and so has only these auto traits. The timer of its context
+/// belongs to the engine.
+pub trait OwnClient<C: Client>: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
     /// Begins an attempt at an operation. An earlier attempt that has no outcome yet must never get one. What
     /// the attempt sends first is to arrive `stall` late.
     fn call(
@@ -23,11 +22,11 @@ pub trait OwnClient<S: System>: Debug + Send + Sync + UnwindSafe + RefUnwindSafe
         operation: Operation,
         attempt: Attempt,
         stall: Duration,
-        ctx: &mut OwnContext<'_, S>,
+        ctx: &mut ClientContext<'_, C>,
     );
 
     /// Handles what a node has sent.
-    fn receive(&mut self, from: NodeId, response: ResponseOf<S>, ctx: &mut OwnContext<'_, S>);
+    fn receive(&mut self, from: NodeId, response: C::Response, ctx: &mut ClientContext<'_, C>);
 
     /// Returns when the client wants to be [polled](Self::poll).
     fn deadline(&self) -> Option<Time>;
@@ -36,7 +35,7 @@ pub trait OwnClient<S: System>: Debug + Send + Sync + UnwindSafe + RefUnwindSafe
     fn poll(&mut self, now: Time) -> bool;
 
     /// Does what is due.
-    fn wake(&mut self, ctx: &mut OwnContext<'_, S>);
+    fn wake(&mut self, ctx: &mut ClientContext<'_, C>);
 
     /// Returns how the attempt has ended, once. It must not end at the instant at which it began.
     fn take_outcome(&mut self, now: Time) -> Option<Outcome>;

@@ -4,16 +4,15 @@
 //! traces and capsules, and shrinks it. Such a client sends each operation once: a refusal is final, and
 //! [`Reply::Unknown`] or a timeout leaves the outcome unknown.
 
+pub use crate::operation::record::OperationRecord;
 use crate::operation::{Operation, Reply};
-use crate::parameters::Parameters;
-use crate::run::RunReport;
 use crate::situations::Situations;
 use crate::verdict::Failure;
-pub use crate::workloads::client::OperationRecord;
 use checker::history::History;
 use serde::Serialize;
 use serde_json::Value;
 use simulator::{ClientId, Duration, Exposure, NodeId, Stream, Time};
+use squall_scenario::parameters::Parameters;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::panic::{RefUnwindSafe, UnwindSafe};
@@ -54,7 +53,7 @@ pub trait OwnWorkload: Send + Sync {
     fn judge(&self, records: &[&OperationRecord], history: &History) -> Option<Failure>;
 
     /// Returns what a run has cost, or `None` if no operation has completed.
-    fn measure(&self, report: &RunReport) -> Option<Figures>;
+    fn measure(&self, run: &MeasuredRun<'_>) -> Option<Figures>;
 }
 
 /// Generates the operations of one client. A `Client` holds it, and so has only the auto traits that are named here.
@@ -104,6 +103,20 @@ pub trait OwnScript: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
 pub struct FinishedRun<'a> {
     /// All operations in the order of their calls, including those that were refused.
     pub records: &'a [OperationRecord],
+    /// The history that was checked.
+    pub history: &'a History,
+    /// How often each situation was reached.
+    pub situations: &'a Situations,
+    /// The counts of [`activity`](crate::run::activity).
+    pub activity: &'a Exposure,
+}
+
+/// The parts of a run's report from which its [`Figures`] are computed.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct MeasuredRun<'a> {
+    /// The number of nodes, including spares.
+    pub nodes: u16,
     /// The history that was checked.
     pub history: &'a History,
     /// How often each situation was reached.

@@ -4,8 +4,9 @@
 //! violation under the property's name, or as "behaviour changed" if it is a [conformance](OwnProperty::conformance)
 //! check. [`OwnProperty`] creates a fresh instance for each run.
 
+use super::Cluster;
+use super::survivors::Nodes;
 use super::watched::{Revision, Watched, Watching};
-use super::{Cluster, Nodes};
 use crate::verdict::FailureKind;
 use simulator::{NodeId, Process, Step, Time};
 use std::rc::Rc;
@@ -170,7 +171,7 @@ pub struct OwnProperty<P: Process> {
     pub about: &'static str,
     make: Box<Make<P>>,
     is_deferred: bool,
-    pub(super) is_conformance: bool,
+    pub(crate) is_conformance: bool,
     /// The parts of a node that the property reads. Empty if it may read anything.
     parts: Vec<Rc<Revision<P>>>,
 }

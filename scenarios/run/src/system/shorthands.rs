@@ -1,16 +1,15 @@
 //! The options of another tool, which a system accepts as shorthands for `--set`. This is no stable interface.
 //!
-//! The system declares them, the command line records which were given, and whoever loads a scenario expands them. From
-//! there on only the overrides exist, so journals, fleets and lines for a replay need not know the options.
+//! A system [declares](super::hooks::HostHooks::shorthands) them with these types. [`crate::shorthands`] applies them.
 
-use crate::scenario::Scenario;
-use std::sync::OnceLock;
+use squall_scenario::scenario::Scenario;
 
 /// Values by the dotted paths of their keys, as `--set` gives them.
 pub type Overrides = Vec<(String, String)>;
 
 /// One option.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Shorthand {
     /// The name, without the two hyphens.
     pub name: &'static str,
@@ -22,8 +21,21 @@ pub struct Shorthand {
     pub selects_scenario: bool,
 }
 
+impl Shorthand {
+    /// Creates an option that the help leaves out and that selects no scenario.
+    pub const fn new(name: &'static str, value_name: Option<&'static str>) -> Self {
+        Self {
+            name,
+            value_name,
+            about: None,
+            selects_scenario: false,
+        }
+    }
+}
+
 /// All options of the other tool.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Shorthands {
     /// The name of the system that accepts them.
     pub system: &'static str,
@@ -38,57 +50,25 @@ pub struct Shorthands {
     pub scenario: &'static str,
     /// Returns whether the built-in scenario of this name is one of the tool's tests, which run only on request.
     pub is_test: fn(&str) -> bool,
-    /// Returns what the [given](find_given) options mean for a scenario, or what is wrong with them.
+    /// Returns what the [given](crate::shorthands::find_given) options mean for a scenario, or what is wrong with them.
     pub expand: fn(&Scenario) -> Result<Overrides, String>,
 }
 
-static DECLARED: OnceLock<&Shorthands> = OnceLock::new();
-static GIVEN: OnceLock<Vec<(&'static str, String)>> = OnceLock::new();
-
-/// Offers these options on the command line. The first call wins.
-pub fn declare(shorthands: &'static Shorthands) {
-    DECLARED.get_or_init(|| shorthands);
-}
-
-/// Returns the options that a system has declared.
-pub fn find_declared() -> Option<&'static Shorthands> {
-    DECLARED.get().copied()
-}
-
-/// Records the name and value of each option that the user gave. The first call wins.
-pub fn give(options: Vec<(&'static str, String)>) {
-    GIVEN.get_or_init(|| options);
-}
-
-/// Returns the value that the user gave for an option.
-pub fn find_given(name: &str) -> Option<&'static str> {
-    let (_, value) = GIVEN.get()?.iter().find(|(given, _)| *given == name)?;
-    Some(value)
-}
-
-/// Returns the name of some option that the user gave.
-pub fn find_any_given() -> Option<&'static str> {
-    GIVEN.get()?.first().map(|(name, _)| *name)
-}
-
-/// Returns whether a built-in scenario runs only on request.
-pub fn is_test(system: &str, scenario: &str) -> bool {
-    find_declared().is_some_and(|declared| declared.system == system && (declared.is_test)(scenario))
-}
-
-/// Returns the overrides that the given options stand for.
-///
-/// # Errors
-/// Returns what is wrong, with a remedy.
-pub fn expand(scenario: &Scenario) -> Result<Overrides, String> {
-    let (Some(declared), Some(given)) = (find_declared(), find_any_given()) else {
-        return Ok(Vec::new());
-    };
-    if scenario.known.system != declared.system {
-        return Err(format!(
-            "--{given} is for the system {}, but this scenario is for {}: change it with --set",
-            declared.system, scenario.known.system
-        ));
+impl Shorthands {
+    /// Creates a set without options, aliases or tests. Set the other fields afterwards.
+    pub const fn new(
+        system: &'static str,
+        scenario: &'static str,
+        expand: fn(&Scenario) -> Result<Overrides, String>,
+    ) -> Self {
+        Self {
+            system,
+            heading: "",
+            options: &[],
+            aliases: &[],
+            scenario,
+            is_test: |_| false,
+            expand,
+        }
     }
-    (declared.expand)(scenario)
 }

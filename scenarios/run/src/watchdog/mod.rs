@@ -1,19 +1,19 @@
 //! Watches runs from another thread: where each one is, whether it still makes progress, and how to go on without it.
 //!
-//! A thread cannot be ended from outside. Runs are therefore made by a [`Crew`] of threads that own their inputs and
-//! can be left behind. A run that is left ends at its next event, if it has one, and its result is never used. A run
-//! whose result is used is not touched, so the watchdog changes no digest.
+//! A thread cannot be ended from outside. Runs are therefore made by a [`WorkerPool`], whose threads own their inputs
+//! and can be left behind. A run that is left ends at its next event, if it has one, and its result is never used. A
+//! run whose result is used is not touched, so the watchdog changes no digest.
 //!
-//! `post` has what one thread shows of its run, and `crew` the threads. This module has the limit and the wording. A
-//! loop that also exhausts the memory or the stack is left to `--isolate`.
+//! `progress` has what one thread shows of its run, and `pool` the threads. This module has the limit and the wording.
+//! A loop that also exhausts the memory or the stack is left to `--isolate`.
 
-mod crew;
-mod post;
+mod pool;
+mod progress;
 #[cfg(test)]
 mod tests;
 
-pub use crew::{Crew, Cut, Hand, News, Orders, Unfinished, watch};
-pub use post::{RunUnderWay, Shift, is_abandoned, left_behind, under_way};
+pub use pool::{Cut, PoolEvent, PoolOptions, Unfinished, Worker, WorkerPool, watch};
+pub use progress::{RunUnderWay, WatchedRun, is_abandoned, left_behind, under_way};
 
 use crate::verdict::{Failure, FailureKind};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! The crew with made-up jobs. Real runs are watched in the tests of the command line and of `check!`.
+//! The pool with made-up jobs. Real runs are watched in the tests of the command line and of `check!`.
 
 use super::*;
 use simulator::pulse::Pulse;
@@ -8,10 +8,10 @@ use std::sync::atomic::AtomicBool;
 
 static NEVER: AtomicBool = AtomicBool::new(false);
 
-fn impatient(interrupted: &AtomicBool) -> Orders<'_> {
-    Orders {
+fn impatient(interrupted: &AtomicBool) -> PoolOptions<'_> {
+    PoolOptions {
         stuck_after: Duration::from_millis(30),
-        ..Orders::new(interrupted)
+        ..PoolOptions::new(interrupted)
     }
 }
 
@@ -23,19 +23,19 @@ fn spin() {
 #[test]
 fn a_stuck_job_is_named_and_another_thread_does_the_rest() {
     let next = AtomicU64::new(0);
-    let mut crew = Crew::start(impatient(&NEVER), move |hand| {
+    let mut pool = WorkerPool::start(impatient(&NEVER), move |worker| {
         while let job @ 0..4 = next.fetch_add(1, Ordering::Relaxed)
-            && hand.attend(job, || (job == 1).then(spin)).is_some()
+            && worker.run_job(job, || (job == 1).then(spin)).is_some()
         {
-            hand.send(job);
+            worker.send(job);
         }
     });
     let (mut done, mut stuck) = (Vec::new(), Vec::new());
-    while let Some(news) = crew.next() {
-        match news {
-            News::Done(job) => done.push(job),
-            News::Stuck(left) => stuck.push((left.job, crew.replace())),
-            News::Nothing => {}
+    while let Some(event) = pool.next() {
+        match event {
+            PoolEvent::Done(job) => done.push(job),
+            PoolEvent::Stuck(left) => stuck.push((left.job, pool.replace())),
+            PoolEvent::Nothing => {}
         }
     }
     assert_eq!((done, stuck), (vec![0, 2, 3], vec![(1, true)]));
@@ -44,8 +44,8 @@ fn a_stuck_job_is_named_and_another_thread_does_the_rest() {
 #[test]
 fn a_long_check_of_the_history_is_not_stuck_but_can_be_interrupted() {
     static INTERRUPTED: AtomicBool = AtomicBool::new(false);
-    let orders = impatient(&INTERRUPTED);
-    let limit = orders.stuck_after;
+    let options = impatient(&INTERRUPTED);
+    let limit = options.stuck_after;
     let conclude = move || {
         Pulse::of_this_thread().enter(Stage::Concluding);
         // The limit is one of processor time, so only that shows that the check has outlasted it.
@@ -54,7 +54,7 @@ fn a_long_check_of_the_history_is_not_stuck_but_can_be_interrupted() {
         INTERRUPTED.store(true, Ordering::Relaxed);
         spin();
     };
-    let cut = watch(orders, conclude, |_| {});
+    let cut = watch(options, conclude, |_| {});
     assert!(matches!(cut, Err(Cut::Stopped(at)) if at.beat.stage == Stage::Concluding));
 }
 
@@ -70,6 +70,6 @@ fn a_thread_that_waits_for_ever_is_stuck_too() {
 #[test]
 fn a_panic_of_the_work_reaches_the_caller() {
     let work = || std::panic::resume_unwind(Box::new(7_u8));
-    let panic = std::panic::catch_unwind(|| watch::<()>(Orders::new(&NEVER), work, |_| {})).unwrap_err();
+    let panic = std::panic::catch_unwind(|| watch::<()>(PoolOptions::new(&NEVER), work, |_| {})).unwrap_err();
     assert_eq!(panic.downcast_ref(), Some(&7_u8));
 }

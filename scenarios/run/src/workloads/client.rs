@@ -10,17 +10,19 @@
 
 mod own;
 
+pub use crate::operation::record::OperationRecord;
+
 use super::ActorContext;
 use super::edge_values::EdgeValues;
 use super::script::{Ctx, Script, Unique};
 use super::tasks::Tasks;
 use crate::operation::{Operation, Reply};
-use crate::scenario::Scenario;
 use crate::system::{Answer, Attempt, System};
 use serde::Serialize;
 use serde_json::Value;
 use simulator::trace::events::{Invoke, Return};
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
+use squall_scenario::scenario::Scenario;
 
 /// The configuration of a client.
 #[derive(Clone, Debug)]
@@ -45,34 +47,6 @@ pub struct ClientConfig {
     pub faults_end: Time,
     /// Explicit operations for the fault phase, used instead of drawing from the script.
     pub given: Option<Tasks>,
-}
-
-/// One operation as the client saw it.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct OperationRecord {
-    /// The client's process ID at the time.
-    pub process: u32,
-    /// The time of the invocation.
-    pub call: Time,
-    /// The event number of the invocation.
-    pub event: u64,
-    /// The operation that was invoked.
-    pub operation: Operation,
-    /// The response time and reply, or `None` if the outcome is unknown.
-    pub returned: Option<(Time, Reply)>,
-    /// The event number of the return, or `None` while the operation is in flight.
-    pub end: Option<u64>,
-    /// The command's session and sequence number.
-    pub command: (u32, u64),
-    /// The last applied log index of the state that produced the reply.
-    pub applied: Option<u64>,
-}
-
-impl OperationRecord {
-    /// Returns whether the client took a refusal as final. The operation has then failed, and must have no effect.
-    pub fn is_refused(&self) -> bool {
-        matches!(self.returned, Some((_, Reply::NotLeader { .. } | Reply::Refused)))
-    }
 }
 
 /// A simulated client and its history.

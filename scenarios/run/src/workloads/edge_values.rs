@@ -7,8 +7,8 @@ use crate::operation::objects::{
     Call, CounterCall, ListCall, LogCall, PriorityQueueCall, QueueCall, SetCall, StackCall,
 };
 use crate::operation::{Operation, Value};
-use crate::scenario::Scenario;
 use simulator::{ClientId, Ratio, Stream};
+use squall_scenario::scenario::Scenario;
 
 /// The edge values of one client. By default there are none.
 #[derive(Clone, Debug, Default)]

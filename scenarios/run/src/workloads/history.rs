@@ -7,7 +7,6 @@ use crate::operation::objects::{
     OrderState, PriorityQueueCall, QueueCall, RegistersCall, RegistersStep, SetCall, StackCall,
 };
 use crate::operation::{Key, Operation, Reply};
-use crate::scenario::Model;
 use checker::history::{Clock, History, Op, OperationId, Output, OwnedValue, Value};
 use checker::linearizability::{Guide, Options, Report, check_guided};
 use checker::models::{
@@ -15,6 +14,7 @@ use checker::models::{
 };
 use checker::properties::Observation;
 use checker::sort;
+use squall_scenario::scenario::Model;
 use std::borrow::Cow;
 use std::sync::LazyLock;
 

@@ -19,7 +19,6 @@ pub mod scripted;
 pub mod tasks;
 
 use crate::operation::Operation;
-use crate::scenario::ScriptedOrder;
 use crate::system::own_client::{Outcome, OwnClient};
 use crate::system::{Answer, Attempt, RequestOf, ResponseOf, System};
 use client::{Client, ClientConfig};
@@ -27,6 +26,7 @@ use operator::{OperatorConfig, RandomOperator};
 use scripted::Scripted;
 use simulator::process::Polled;
 use simulator::{ClientContext, Duration, NodeId, Process, Time, World};
+use squall_scenario::scenario::ScriptedOrder;
 use std::ops::{Deref, DerefMut};
 
 /// The world that a system runs in.
@@ -43,7 +43,7 @@ pub struct Actor<S: System> {
 /// A system's own client, which shares its actor's timer.
 #[derive(Debug)]
 struct Hosted<S: System> {
-    client: Box<dyn OwnClient<S>>,
+    client: Box<dyn OwnClient<Actor<S>>>,
     /// The actor's own deadline.
     alarm: Option<Time>,
 }
@@ -246,9 +246,8 @@ impl<S: System> Actor<S> {
     }
 
     /// Lets a system's own client carry out this actor's operations.
-    pub(crate) fn with_own_client(mut self, client: Option<Box<dyn OwnClient<S>>>) -> Self {
-        self.own = client.map(|client| Hosted { client, alarm: None });
-        self
+    pub(crate) fn set_own_client(&mut self, client: Box<dyn OwnClient<Self>>) {
+        self.own = Some(Hosted { client, alarm: None });
     }
 
     /// Creates an operator for a cluster with `founders` founding members.

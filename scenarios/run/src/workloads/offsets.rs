@@ -111,9 +111,9 @@ fn as_answer(record: &OperationRecord) -> Option<(u64, &Datum)> {
 mod tests {
     use super::super::history::{EffectIndexes, history, judge};
     use super::*;
-    use crate::scenario::Model;
     use checker::linearizability::Options;
     use simulator::Time;
+    use squall_scenario::scenario::Model;
 
     fn record(at: u64, call: LogCall, answer: Option<Datum>) -> OperationRecord {
         let reply = |datum| Reply::Answer {

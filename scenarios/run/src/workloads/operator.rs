@@ -5,11 +5,11 @@ use super::client::json;
 use super::tasks::{Task, Tasks};
 use super::{ActorContext, Redirects};
 use crate::operation::{Operation, Reply};
-use crate::scenario::OrderMix;
 use crate::system::{Answer, Attempt, System};
 use checker::sort;
 use simulator::trace::events::{Order, Ordered};
 use simulator::{Duration, NodeId, Time, Topic};
+use squall_scenario::scenario::OrderMix;
 use std::collections::BTreeSet;
 
 /// The configuration of an operator.

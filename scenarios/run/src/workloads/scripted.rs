@@ -3,11 +3,11 @@
 
 use super::{ActorContext, Redirects};
 use crate::operation::{Operation, Reply};
-use crate::scenario::{Order, ScriptedOrder};
 use crate::system::{Answer, Attempt, System};
 use serde_json::json;
 use simulator::trace::events;
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
+use squall_scenario::scenario::{Order, ScriptedOrder};
 
 /// The delay between a refusal and the next attempt.
 const RETRY_AFTER: Duration = Duration::from_millis(50);

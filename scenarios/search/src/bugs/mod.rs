@@ -26,7 +26,7 @@ use squall_engine::run::LINEARIZABLE;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::PlantedBug;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog::{Crew, News, Orders};
+use squall_engine::watchdog::{PoolEvent, PoolOptions, WorkerPool};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -196,27 +196,27 @@ pub fn resume_in_full(
             tasks.push(task);
         }
     }
-    let orders = Orders {
+    let pool_options = PoolOptions {
         jobs: plan.jobs,
-        ..Orders::new(interrupted)
+        ..PoolOptions::new(interrupted)
     };
-    let mut crew = start_crew(plan, &tasks, orders);
+    let mut pool = start_pool(plan, &tasks, pool_options);
     let mut unrelated = BTreeSet::new();
-    while let Some(news) = crew.next() {
-        let (ended, failure) = match news {
-            News::Done(TrialMessage::Ended(task, trial)) => (vec![(task, trial)], None),
-            News::Done(TrialMessage::Unrelated(finding)) => {
+    while let Some(event) = pool.next() {
+        let (ended, failure) = match event {
+            PoolEvent::Done(TrialMessage::Ended(task, trial)) => (vec![(task, trial)], None),
+            PoolEvent::Done(TrialMessage::Unrelated(finding)) => {
                 if unrelated.insert(finding.signature.clone()) {
                     on_unrelated(&finding);
                 }
                 continue;
             }
-            News::Stuck(stuck) => {
-                replace_thread(&mut crew);
-                let failure = stuck.position.to_failure(orders.stuck_after);
+            PoolEvent::Stuck(stuck) => {
+                replace_thread(&mut pool);
+                let failure = stuck.position.to_failure(pool_options.stuck_after);
                 (stuck.job.end_stuck(stuck.position.still), Some(failure))
             }
-            News::Nothing => (Vec::new(), None),
+            PoolEvent::Nothing => (Vec::new(), None),
         };
         if ended.is_empty() {
             // The observer is called all the same, so that it can refresh its display.
@@ -241,7 +241,11 @@ pub fn resume_in_full(
 }
 
 /// Starts the threads that run the trials. They get a copy of the plan, since they may outlive it.
-fn start_crew<'a>(plan: &Plan<'_>, tasks: &[TrialKey], orders: Orders<'a>) -> Crew<'a, IfStuck, TrialMessage> {
+fn start_pool<'a>(
+    plan: &Plan<'_>,
+    tasks: &[TrialKey],
+    pool_options: PoolOptions<'a>,
+) -> WorkerPool<'a, IfStuck, TrialMessage> {
     let groups = tasks.chunk_by(|one, other| can_share_search(plan, one, other));
     let groups: Vec<Vec<TrialKey>> = groups.map(<[_]>::to_vec).collect();
     let bugs = plan.bugs.to_vec();
@@ -253,8 +257,8 @@ fn start_crew<'a>(plan: &Plan<'_>, tasks: &[TrialKey], orders: Orders<'a>) -> Cr
         ..*plan
     };
     let next = AtomicU64::new(0);
-    Crew::start(orders, move |hand| {
-        while hand.is_wanted()
+    WorkerPool::start(pool_options, move |worker| {
+        while worker.is_wanted()
             && let Some(group) = groups.get(next.fetch_add(1, Ordering::Relaxed) as usize)
         {
             let plan = Plan {
@@ -262,7 +266,7 @@ fn start_crew<'a>(plan: &Plan<'_>, tasks: &[TrialKey], orders: Orders<'a>) -> Cr
                 scenarios: if group[0].blind { &blind } else { &sighted },
                 ..bare
             };
-            trial::run(&plan, group, hand);
+            trial::run(&plan, group, worker);
         }
     })
 }

@@ -14,7 +14,7 @@ use squall_engine::run::RunOptions;
 use squall_engine::scenario::Scenario;
 use squall_engine::situations::Situation;
 use squall_engine::verdict::FailureKind;
-use squall_engine::watchdog::{Hand, PROCESS, TIMEOUT};
+use squall_engine::watchdog::{PROCESS, TIMEOUT, Worker};
 use std::time::Duration;
 
 /// What a search tells its measurement.
@@ -75,7 +75,7 @@ impl Cost {
 
 /// Runs the trials of `keys`, which are one trial or those of gated bugs over one range, and sends each as it ends. An
 /// interrupted trial says nothing, and is not sent; the result is then `None`.
-pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<IfStuck, TrialMessage>) -> Option<()> {
+pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], worker: &Worker<IfStuck, TrialMessage>) -> Option<()> {
     let scenarios = plan.scenarios;
     let watch = ThreadStopwatch::start();
     let TrialKey { bug, range, blind } = keys[0];
@@ -97,7 +97,7 @@ pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<IfStuck, Trial
     let mut uncharged = Duration::ZERO;
     let budget = if blind { plan.blind_budget } else { plan.budget };
     while !open.is_empty() && cost.runs < plan.runs && watch.cpu().saturating_sub(uncharged) < budget {
-        if !hand.is_wanted() {
+        if !worker.is_wanted() {
             return None;
         }
         let batch = search.propose().at_most(plan.runs - cost.runs);
@@ -115,7 +115,7 @@ pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<IfStuck, Trial
             open: open.iter().map(|(key, _)| (*key, true)).collect(),
             trial: with_next_run.to_trial(range, Some(stuck_finding(batch.first(), scenario))),
         };
-        for outcome in hand.attend(if_stuck, || batch.run(scenario, options))? {
+        for outcome in worker.run_job(if_stuck, || batch.run(scenario, options))? {
             cost.runs += 1;
             cost.events += outcome.events;
             search.learn(&outcome);
@@ -128,7 +128,7 @@ pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<IfStuck, Trial
                     trial: cost.to_trial(range, None),
                 };
                 let again = Batch::of(outcome.candidate.clone());
-                let control = hand.attend(if_stuck, || again.run(scenario, RunOptions { bug: None, ..options }))?;
+                let control = worker.run_job(if_stuck, || again.run(scenario, RunOptions { bug: None, ..options }))?;
                 unrelated = to_finding(&control[0], scenario, blind);
             }
             // End each open trial whose bug this run shows.
@@ -144,20 +144,20 @@ pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<IfStuck, Trial
                     };
                     let again = Batch::of(outcome.candidate.clone());
                     let bug = Some(plan.bugs[key.bug]);
-                    let again = hand.attend(if_stuck, || again.run(scenario, RunOptions { bug, ..options }))?;
+                    let again = worker.run_job(if_stuck, || again.run(scenario, RunOptions { bug, ..options }))?;
                     to_finding(&again[0], scenario, blind)
                 } else {
                     to_finding(&outcome, scenario, blind)
                 };
                 if found.is_some() {
                     let (key, _) = open.remove(at);
-                    hand.send(TrialMessage::Ended(key, cost.to_trial(range, found)));
+                    worker.send(TrialMessage::Ended(key, cost.to_trial(range, found)));
                 } else {
                     at += 1;
                 }
             }
             if let Some(finding) = unrelated {
-                hand.send(TrialMessage::Unrelated(finding));
+                worker.send(TrialMessage::Unrelated(finding));
             }
             uncharged = watch.cpu().saturating_sub(cost.cpu);
         }
@@ -165,7 +165,7 @@ pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<IfStuck, Trial
     // The budget is spent, and the remaining trials end without a finding.
     cost.cpu = watch.cpu().saturating_sub(uncharged);
     for (key, _) in open {
-        hand.send(TrialMessage::Ended(key, cost.to_trial(range, None)));
+        worker.send(TrialMessage::Ended(key, cost.to_trial(range, None)));
     }
     Some(())
 }

@@ -28,7 +28,7 @@ use squall_engine::run::RunOptions;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::PlantedBug;
 use squall_engine::verdict::Failure;
-use squall_engine::watchdog::{Crew, Hand, News, Orders, Unfinished};
+use squall_engine::watchdog::{PoolEvent, PoolOptions, Unfinished, Worker, WorkerPool};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -173,12 +173,12 @@ pub fn explore_in_full(
             batches,
             next: AtomicUsize::new(0),
         };
-        let orders = Orders {
+        let pool_options = PoolOptions {
             jobs: exploration.jobs,
             time: exploration.time.map(|limit| limit.saturating_sub(watch.elapsed())),
-            ..Orders::new(interrupted)
+            ..PoolOptions::new(interrupted)
         };
-        rest = generation.run(orders, |outcomes| {
+        rest = generation.run(pool_options, |outcomes| {
             for outcome in outcomes {
                 search.learn(&outcome);
                 report.fold(outcome);
@@ -222,24 +222,24 @@ struct Remainder {
 impl Generation {
     /// Runs the batches, and passes their outcomes to `goes_on` in order until that returns `false`. While no batch
     /// ends, `goes_on` gets an empty list now and then, so that it can show progress.
-    fn run(self, orders: Orders<'_>, mut goes_on: impl FnMut(Vec<CandidateOutcome>) -> bool) -> Remainder {
+    fn run(self, pool_options: PoolOptions<'_>, mut goes_on: impl FnMut(Vec<CandidateOutcome>) -> bool) -> Remainder {
         let generation = Arc::new(self);
         let first = |index: usize| generation.batches[index].first().clone();
         let theirs = Arc::clone(&generation);
-        let mut crew = Crew::start(orders, move |hand| theirs.work(hand));
+        let mut pool = WorkerPool::start(pool_options, move |worker| theirs.work(worker));
         // Outcomes wait in `ended` until all earlier batches have ended. `due` is the next batch to pass on.
         let mut ended = BTreeMap::new();
         let mut due = 0;
         let mut is_crippled = false;
-        while let Some(news) = crew.next() {
-            match news {
-                News::Done((index, outcomes)) => drop(ended.insert(index, outcomes)),
-                News::Stuck(Unfinished { job, position, .. }) => {
-                    let failure = position.to_failure(orders.stuck_after);
+        while let Some(event) = pool.next() {
+            match event {
+                PoolEvent::Done((index, outcomes)) => drop(ended.insert(index, outcomes)),
+                PoolEvent::Stuck(Unfinished { job, position, .. }) => {
+                    let failure = position.to_failure(pool_options.stuck_after);
                     ended.insert(job, vec![CandidateOutcome::stuck(first(job), failure)]);
-                    is_crippled |= !replace_thread(&mut crew);
+                    is_crippled |= !replace_thread(&mut pool);
                 }
-                News::Nothing => _ = goes_on(Vec::new()),
+                PoolEvent::Nothing => _ = goes_on(Vec::new()),
             }
             while let Some(outcomes) = ended.remove(&due) {
                 due += 1;
@@ -254,7 +254,7 @@ impl Generation {
                 break;
             }
         }
-        let mut unfinished = crew.into_unfinished();
+        let mut unfinished = pool.into_unfinished();
         sort::by_any_key(&mut unfinished, |left| left.job);
         Remainder {
             unfinished: unfinished.into_iter().map(|left| left.map(first)).collect(),
@@ -263,18 +263,20 @@ impl Generation {
     }
 
     /// The loop of one thread: takes the next batch, runs it under the watchdog, and sends its outcomes.
-    fn work(&self, hand: &Hand<usize, (usize, Vec<CandidateOutcome>)>) {
+    fn work(&self, worker: &Worker<usize, (usize, Vec<CandidateOutcome>)>) {
         let options = RunOptions {
             bug: self.bug,
             sightings: true,
             ..RunOptions::default()
         };
-        while hand.is_wanted() {
+        while worker.is_wanted() {
             let index = self.next.fetch_add(1, Ordering::Relaxed);
             let Some(batch) = self.batches.get(index) else { return };
             let run = || batch.clone().run(&self.scenarios[batch.first().scenario], options);
-            let Some(ended) = hand.attend(index, run) else { return };
-            hand.send((index, ended));
+            let Some(ended) = worker.run_job(index, run) else {
+                return;
+            };
+            worker.send((index, ended));
         }
     }
 }

@@ -14,7 +14,7 @@ use squall_base::deadlines;
 use squall_engine::checker::sort;
 use squall_engine::tally::Tally;
 use squall_engine::verdict::Failure;
-use squall_engine::watchdog::{Crew, News, Orders, Unfinished};
+use squall_engine::watchdog::{PoolEvent, PoolOptions, Unfinished, WorkerPool};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -98,14 +98,14 @@ impl<'a> Fold<'a> {
     /// Does all jobs that are left, or as many as there is time for.
     pub(super) fn complete(
         &mut self,
-        pool: &Arc<JobQueue>,
+        queue: &Arc<JobQueue>,
         interrupted: &AtomicBool,
         watch: Stopwatch,
         observer: &mut dyn SweepObserver,
     ) {
         // A resumed sweep may already know the outcome of its next job.
         self.fold_ready(observer);
-        let unfinished = self.run_jobs(pool, interrupted, watch, observer);
+        let unfinished = self.run_jobs(queue, interrupted, watch, observer);
         self.save_progress(observer);
         if !self.is_over {
             self.count_stranded_failures(observer);
@@ -116,7 +116,7 @@ impl<'a> Fold<'a> {
     /// Starts the threads, and folds their outcomes until they end. Returns the runs that were left unfinished.
     fn run_jobs(
         &mut self,
-        pool: &Arc<JobQueue>,
+        queue: &Arc<JobQueue>,
         interrupted: &AtomicBool,
         watch: Stopwatch,
         observer: &mut dyn SweepObserver,
@@ -124,34 +124,34 @@ impl<'a> Fold<'a> {
         if self.is_over {
             return Vec::new();
         }
-        let total = (pool.total < u64::MAX).then_some(pool.total);
-        let orders = Orders {
+        let total = (queue.total < u64::MAX).then_some(queue.total);
+        let pool_options = PoolOptions {
             jobs: self.sweep.jobs,
             time: self.sweep.time,
-            ..Orders::new(interrupted)
+            ..PoolOptions::new(interrupted)
         };
-        let queue = Arc::clone(pool);
-        let mut crew = Crew::start(orders, move |hand| queue.work(hand));
+        let shared = Arc::clone(queue);
+        let mut pool = WorkerPool::start(pool_options, move |worker| shared.work(worker));
         let mut next_look = TICK;
-        while let Some(news) = crew.next() {
+        while let Some(event) = pool.next() {
             let now = watch.elapsed();
-            match news {
-                News::Done((index, outcome)) => self.receive(index, outcome, now, observer),
-                News::Stuck(Unfinished { job, position, .. }) => {
-                    let outcome = pool.jobs.fail(job, position.to_failure(orders.stuck_after));
+            match event {
+                PoolEvent::Done((index, outcome)) => self.receive(index, outcome, now, observer),
+                PoolEvent::Stuck(Unfinished { job, position, .. }) => {
+                    let outcome = queue.jobs.fail(job, position.to_failure(pool_options.stuck_after));
                     // A thread cannot be killed. Its run fails, and another thread takes its place.
                     self.receive(job, outcome, now, observer);
-                    pool.isolate();
-                    self.has_too_many_stuck |= !self.is_over && !replace_thread(&mut crew);
+                    queue.isolate();
+                    self.has_too_many_stuck |= !self.is_over && !replace_thread(&mut pool);
                 }
-                News::Nothing => {}
+                PoolEvent::Nothing => {}
             }
             if self.is_over {
-                crew.stop();
+                pool.stop();
             }
             if now >= next_look {
                 next_look = now + TICK;
-                observer.wait_for(&self.name_runs(crew.under_way(LONG_RUN)));
+                observer.wait_for(&self.name_runs(pool.under_way(LONG_RUN)));
             }
             self.report_overdue(now, observer);
             // A kill loses about 2% of the work, and a day-long sweep does not write needless records.
@@ -166,7 +166,7 @@ impl<'a> Fold<'a> {
                 elapsed: watch.elapsed(),
             });
         }
-        self.name_runs(crew.into_unfinished())
+        self.name_runs(pool.into_unfinished())
     }
 
     /// Queues the outcome of job `index`, and folds all that no longer wait for an earlier one.

@@ -16,7 +16,7 @@ use squall_base::clock::{SAMPLE_MAX, WallWatch, cpu_time_of, is_asleep};
 use squall_base::deadlines;
 use squall_base::plain;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog::{self, Orders, Position, Shift, TIMEOUT};
+use squall_engine::watchdog::{self, PoolOptions, Position, TIMEOUT, WatchedRun};
 use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::fmt;
@@ -115,15 +115,15 @@ pub fn work_from(
     // Set once the sweep no longer reads the replies, which interrupts the run.
     let is_pipe_closed = AtomicBool::new(false);
     // The sweep decides when a run is stuck, and kills this process.
-    let orders = Orders {
+    let pool_options = PoolOptions {
         stuck_after: Duration::MAX,
-        ..Orders::new(&is_pipe_closed)
+        ..PoolOptions::new(&is_pipe_closed)
     };
     for line in jobs.lines() {
         let index = line?.trim().parse().map_err(io::Error::other)?;
         let all = Arc::clone(&all);
         let outcome = watchdog::watch(
-            orders,
+            pool_options,
             move || all.run(index),
             |run| {
                 let sent = send_reply(&mut answers, &WorkerReply::Reached(run.position));
@@ -169,13 +169,13 @@ impl<'a> Isolated<'a> {
     /// Runs a job in the worker process. If that dies or must be killed, the job fails, and the next gets a new one.
     pub(crate) fn job(&mut self, index: u64) -> JobOutcome {
         let (scenario, seed) = self.jobs.look_up(index);
-        let shift = Shift::begin(&scenario.name, Some(seed));
-        shift.mirror(Position::default());
+        let watched = WatchedRun::begin(&scenario.name, Some(seed));
+        watched.mirror(Position::default());
         let times = if self.jobs.runs_twice(index) { 2 } else { 1 };
         let limit = self.isolation.limits.time.saturating_mul(times);
         let ended = match self.assign(index) {
             Err(error) => WorkerExit::NotStarted(error.to_string()),
-            Ok(mut worker) => match worker.wait_for_outcome(index, limit, &shift) {
+            Ok(mut worker) => match worker.wait_for_outcome(index, limit, &watched) {
                 Ok(outcome) => {
                     self.worker = Some(worker);
                     return outcome;
@@ -333,8 +333,13 @@ impl Worker {
         writeln!(self.jobs, "{index}")
     }
 
-    /// Waits for the outcome of job `index`, subject to the time limits. Shows the run's position in `shift`.
-    fn wait_for_outcome(&mut self, index: u64, limit: Duration, shift: &Shift) -> Result<JobOutcome, WorkerExit> {
+    /// Waits for the outcome of job `index`, subject to the time limits. Shows the run's position in `watched`.
+    fn wait_for_outcome(
+        &mut self,
+        index: u64,
+        limit: Duration,
+        watched: &WatchedRun,
+    ) -> Result<JobOutcome, WorkerExit> {
         let mut position = Position::default();
         let mut slept = Duration::ZERO;
         // The wall time stands in for the CPU time where the OS does not report that.
@@ -349,7 +354,7 @@ impl Worker {
                 }
                 Ok(Ok(WorkerReply::Reached(reached))) => {
                     position = reached;
-                    shift.mirror(position);
+                    watched.mirror(position);
                 }
                 Err(RecvTimeoutError::Disconnected) => return Err(self.collect_exit()),
                 // Any other line is output from the code under test.
@@ -369,7 +374,7 @@ impl Worker {
                 slept += passed;
             }
             let cpu = cpu_time_of(self.child.id()).map_or(wall, |now| now.saturating_sub(self.cpu_before_job));
-            shift.mirror_cpu(self.cpu_before_job + cpu);
+            watched.mirror_cpu(self.cpu_before_job + cpu);
             if cpu > limit || slept > limit.saturating_mul(SLEEP_FACTOR) || watchdog::is_abandoned() {
                 return Err(WorkerExit::TimedOut(position));
             }

@@ -13,7 +13,7 @@ use squall_engine::setup::Parameters;
 use squall_engine::system::PlantedBug;
 use squall_engine::tally::Tally;
 use squall_engine::verdict::Failure;
-use squall_engine::watchdog::{self, Hand};
+use squall_engine::watchdog::{self, Worker};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -171,11 +171,11 @@ impl JobQueue {
 
     /// The loop of one thread: takes the next job number, runs that job and sends its outcome, until no job is left or
     /// the sweep ends.
-    pub(super) fn work(&self, hand: &Hand<u64, (u64, JobOutcome)>) {
+    pub(super) fn work(&self, worker: &Worker<u64, (u64, JobOutcome)>) {
         let isolation = self.isolation.as_ref();
         let mut isolated = isolation.map(|isolation| Isolated::new(&self.jobs, isolation));
         let mut is_owed = self.owes_first_jobs.load(Ordering::Relaxed);
-        while is_owed || hand.is_wanted() {
+        while is_owed || worker.is_wanted() {
             let index = self.next.fetch_add(1, Ordering::Relaxed);
             if self.known.contains(&index) {
                 continue;
@@ -185,14 +185,14 @@ impl JobQueue {
                 return;
             }
             let watch = WallWatch::start();
-            let outcome = hand.attend(index, || match &mut isolated {
+            let outcome = worker.run_job(index, || match &mut isolated {
                 Some(isolated) if self.is_isolating.load(Ordering::Relaxed) => isolated.job(index),
                 _ => self.jobs.run(index),
             });
             let Some(outcome) = outcome else { return };
             let scenario = self.jobs.schedule.look_up(index).scenario;
             self.spent_us[scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);
-            hand.send((index, outcome));
+            worker.send((index, outcome));
         }
     }
 

@@ -6,7 +6,7 @@
 use super::child::{Child, count_step};
 use super::step_meter::StepMeter;
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
-use crate::source::BUILD;
+use crate::guest::BUILD;
 use serde::Deserialize;
 use serde_json::Value;
 use squall_base::plain;

@@ -12,6 +12,9 @@ use squall_files::Files;
 /// The most bytes that a guest may write in one event.
 pub(crate) const OUTPUT_MAX: usize = 8 << 20;
 
+/// The command that makes a module of a Go program.
+pub(crate) const BUILD: &str = "GOOS=wasip1 GOARCH=wasm go build -o node.wasm .";
+
 /// What a module may use.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {

@@ -1,12 +1,15 @@
 //! Maelstrom's own words: `options` reads those of `maelstrom test`, `exercises` has the tests of Gossip Glomers as
-//! scenarios, `levels` maps its consistency models, and `schema` says which messages it rejects.
+//! scenarios, `levels` maps its consistency models, and `schema` says which messages it rejects. `service` lists
+//! its workloads, and `protocol` has what nodes and clients must agree on.
 //!
 //! This module has what options and exercises share: how a latency and a nemesis are written in a scenario.
 
 pub(crate) mod exercises;
 pub(crate) mod levels;
 pub(crate) mod options;
+pub(crate) mod protocol;
 pub(crate) mod schema;
+pub(crate) mod service;
 
 /// What a message takes where Maelstrom adds no latency. Its pipes and threads take some time, and without any, a
 /// node that retries at once would stop the simulated clock.
@@ -17,6 +20,12 @@ const NEMESIS_INTERVAL_MS: u64 = 10_000;
 
 /// The largest `workload.operations`, with which the rate alone decides how many there are.
 const OPERATIONS_MAX: u32 = 100_000;
+
+/// The largest `--rate`, in requests a second.
+pub(crate) const RATE_MAX: u32 = 100_000;
+
+/// The values of `--topology`.
+pub(crate) const TOPOLOGIES: &[&str] = &["grid", "line", "total", "tree", "tree2", "tree3", "tree4"];
 
 fn format_latency(millis: u64) -> String {
     match millis {

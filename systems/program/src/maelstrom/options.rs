@@ -1,7 +1,10 @@
 //! The options of `maelstrom test`, as shorthands for `--set`.
 
-use super::{LEAST_LATENCY, NEMESIS_INTERVAL_MS, OPERATIONS_MAX, exercises, format_latency, format_partitions, levels};
-use crate::settings::{self, TOPOLOGIES};
+use super::{
+    LEAST_LATENCY, NEMESIS_INTERVAL_MS, OPERATIONS_MAX, RATE_MAX, TOPOLOGIES, exercises, format_latency,
+    format_partitions, levels,
+};
+use crate::text;
 use squall_base::plain;
 use squall_engine::scenario::{MAX_NODES, Scenario};
 use squall_engine::system::binding;
@@ -10,88 +13,76 @@ use std::ops::RangeInclusive;
 
 /// An option that says what happens in a test. Whoever gives one means Maelstrom's defaults for the others.
 const fn of_test(name: &'static str, value_name: &'static str, about: &'static str) -> Shorthand {
-    Shorthand {
-        name,
-        value_name: Some(value_name),
-        about: Some(about),
-        selects_scenario: true,
-    }
+    let mut option = of_any(name, value_name, about);
+    option.selects_scenario = true;
+    option
 }
 
 /// An option that suits the default scenarios too.
 const fn of_any(name: &'static str, value_name: &'static str, about: &'static str) -> Shorthand {
-    Shorthand {
-        selects_scenario: false,
-        ..of_test(name, value_name, about)
-    }
+    let mut option = Shorthand::new(name, Some(value_name));
+    option.about = Some(about);
+    option
 }
 
-/// An option that is only answered with our equivalent.
-const fn answered(name: &'static str, value_name: Option<&'static str>) -> Shorthand {
-    Shorthand {
-        name,
-        value_name,
-        about: None,
-        selects_scenario: false,
-    }
-}
+const OPTIONS: &[Shorthand] = &[
+    of_test(
+        "node-count",
+        "N",
+        "Number of nodes; this and the next seven make `maelstrom` the default scenario",
+    ),
+    of_test("concurrency", "N", "Number of clients, or 2n for two a node"),
+    of_test("time-limit", "SECONDS", "Simulated time in which clients work"),
+    of_test("rate", "N", "Requests a second, of all clients together"),
+    of_test(
+        "latency",
+        "MILLIS",
+        "Mean delay of a message between nodes, or to a service",
+    ),
+    of_test(
+        "latency-dist",
+        "KIND",
+        "Distribution of that delay: constant or uniform",
+    ),
+    of_test("nemesis", "FAULT", "Faults in place of the scenario's own: partition"),
+    of_test(
+        "nemesis-interval",
+        "SECONDS",
+        "Mean time for which a partition lasts, and between two",
+    ),
+    of_any(
+        "topology",
+        "NAME",
+        "Neighbours for broadcast: grid, line, total, tree, tree2, tree3 or tree4",
+    ),
+    of_any(
+        "availability",
+        "SHARE",
+        "Requests that must succeed: total, or a share such as 0.99",
+    ),
+    of_any(
+        "consistency-models",
+        "NAMES",
+        "Levels that transactions must have, such as read-committed",
+    ),
+    of_any("key-count", "N", "Number of keys in use at a time"),
+    // The rest are only answered with our equivalent.
+    Shorthand::new("test-count", Some("N")),
+    Shorthand::new("nodes", Some("NAMES")),
+    Shorthand::new("max-txn-length", Some("N")),
+    Shorthand::new("max-writes-per-key", Some("N")),
+    Shorthand::new("log-stderr", None),
+    Shorthand::new("log-net-send", None),
+    Shorthand::new("log-net-recv", None),
+];
 
-pub(crate) static SHORTHANDS: Shorthands = Shorthands {
-    system: "program",
-    heading: "Maelstrom's options, for --program",
-    options: &[
-        of_test(
-            "node-count",
-            "N",
-            "Number of nodes; this and the next seven make `maelstrom` the default scenario",
-        ),
-        of_test("concurrency", "N", "Number of clients, or 2n for two a node"),
-        of_test("time-limit", "SECONDS", "Simulated time in which clients work"),
-        of_test("rate", "N", "Requests a second, of all clients together"),
-        of_test(
-            "latency",
-            "MILLIS",
-            "Mean delay of a message between nodes, or to a service",
-        ),
-        of_test(
-            "latency-dist",
-            "KIND",
-            "Distribution of that delay: constant or uniform",
-        ),
-        of_test("nemesis", "FAULT", "Faults in place of the scenario's own: partition"),
-        of_test(
-            "nemesis-interval",
-            "SECONDS",
-            "Mean time for which a partition lasts, and between two",
-        ),
-        of_any(
-            "topology",
-            "NAME",
-            "Neighbours for broadcast: grid, line, total, tree, tree2, tree3 or tree4",
-        ),
-        of_any(
-            "availability",
-            "SHARE",
-            "Requests that must succeed: total, or a share such as 0.99",
-        ),
-        of_any(
-            "consistency-models",
-            "NAMES",
-            "Levels that transactions must have, such as read-committed",
-        ),
-        of_any("key-count", "N", "Number of keys in use at a time"),
-        answered("test-count", Some("N")),
-        answered("nodes", Some("NAMES")),
-        answered("max-txn-length", Some("N")),
-        answered("max-writes-per-key", Some("N")),
-        answered("log-stderr", None),
-        answered("log-net-send", None),
-        answered("log-net-recv", None),
-    ],
-    aliases: &[("workload", "w"), ("program", "bin")],
-    scenario: exercises::PLAIN,
-    is_test: exercises::is_test,
-    expand,
+pub(crate) static SHORTHANDS: Shorthands = {
+    let mut shorthands = Shorthands::new("program", exercises::PLAIN, expand);
+    shorthands.heading = "Maelstrom's options, for --program";
+    shorthands.options = OPTIONS;
+    shorthands.aliases = &[("workload", "w"), ("program", "bin")];
+    shorthands.is_test = exercises::is_test;
+    shorthands
 };
 
 const MILLION: u64 = 1_000_000;
@@ -170,7 +161,7 @@ impl Expansion<'_> {
         }
         if let Some(name) = find_given("topology") {
             if !TOPOLOGIES.contains(&name) {
-                return Err(settings::describe_unknown("--topology", name, TOPOLOGIES));
+                return Err(text::describe_unknown("--topology", name, TOPOLOGIES));
             }
             self.set("system.topology", name);
         }
@@ -189,7 +180,7 @@ impl Expansion<'_> {
                           --skip-property recovers --trace FILE";
             return Err(complain("rate", remedy));
         }
-        if let Some(rate) = read_count("rate", 1..=settings::RATE_MAX.into())? {
+        if let Some(rate) = read_count("rate", 1..=RATE_MAX.into())? {
             self.set("system.rate", rate);
             if self.scenario.workload.operations.largest() < OPERATIONS_MAX {
                 self.set("workload.operations", OPERATIONS_MAX);
@@ -281,7 +272,7 @@ impl Expansion<'_> {
             };
             let share = share.filter(|share| *share <= MILLION);
             let share = share.ok_or_else(|| complain("availability", "write total, or a share from 0 to 1"))?;
-            self.set("system.availability", settings::format_share(share));
+            self.set("system.availability", text::format_share(share));
         }
         if let Some(names) = find_given("consistency-models") {
             levels::parse_list(names)?;

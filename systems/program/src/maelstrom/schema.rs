@@ -1,7 +1,7 @@
 //! The replies that Maelstrom's clients reject although their meaning is plain. Its schemas are closed: each field that
 //! they name must be there, and no other.
 
-use crate::workload::Service;
+use super::service::Service;
 use serde_json::value::RawValue;
 use squall_base::plain;
 use std::collections::BTreeMap;

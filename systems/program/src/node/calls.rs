@@ -4,8 +4,10 @@
 //! lost if it crashes.
 
 use super::failure::Fault;
-use super::line::{Envelope, parse_name, strip_numbers};
-use super::{Ctx, Node, SERVICE_REQUEST, numbers, write_reply};
+use super::line::{Envelope, parse_name};
+use super::{Ctx, Node, numbers, write_reply};
+use crate::maelstrom::protocol::strip_numbers;
+use crate::workload::figures::SERVICE_REQUEST;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

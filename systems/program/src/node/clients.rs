@@ -1,11 +1,14 @@
 //! A node's dealings with clients: it passes replies on, keeps the ledger, and tells what Maelstrom would reject.
 
-use super::failure::{Fault, quote};
-use super::ledger::Answer;
+use super::failure::Fault;
 use super::line::{Envelope, Line, parse_name};
 use super::{Ctx, Node, services, setup};
+use crate::maelstrom::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
 use crate::maelstrom::schema;
-use crate::workload::{Service, grading};
+use crate::maelstrom::service::Service;
+use crate::text::quote;
+use crate::workload::grading;
+use crate::workload::ledger::Answer;
 use simulator::ClientId;
 use squall_engine::system::binding;
 use squall_engine::system::own_workload::FinishedRun;
@@ -75,10 +78,7 @@ impl Node {
         }
         let body = reply.body();
         let is_result = settings.service == Service::LinKv
-            && matches!(
-                body["code"].as_u64(),
-                Some(services::KEY_DOES_NOT_EXIST | services::PRECONDITION_FAILED)
-            );
+            && matches!(body["code"].as_u64(), Some(KEY_DOES_NOT_EXIST | PRECONDITION_FAILED));
         let answer = match objection {
             Some(objection) if settings.is_strict => Answer::Rejected(objection),
             _ if body["type"] == "error" && !is_result => {

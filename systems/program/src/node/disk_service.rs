@@ -3,7 +3,8 @@
 //! Requests are carried out in order. Only `sync` lets later ones pass while it waits.
 
 use super::failure::Fault;
-use super::services::{ABORT, CRASH, KEY_DOES_NOT_EXIST, MALFORMED, write_error};
+use super::services::write_error;
+use crate::maelstrom::protocol::{ABORT, CRASH, KEY_DOES_NOT_EXIST, MALFORMED};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;

@@ -2,10 +2,9 @@
 
 use super::Node;
 use super::reports::Objection;
-use crate::PROGRAM;
 use crate::guest::{Ending, SocketUse};
+use crate::text::{CHARS_SHOWN, quote};
 use squall_base::names::UNSUPPORTED;
-use squall_base::plain;
 use squall_engine::prelude::*;
 use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use std::collections::VecDeque;
@@ -13,20 +12,12 @@ use std::collections::VecDeque;
 /// How much of a guest's last output a failure shows. Go's report of a panic begins with what matters.
 const LINES_KEPT: usize = 200;
 const LINES_SHOWN: usize = 16;
-const CHARS_SHOWN: usize = 200;
 
 /// What Rust's `std::thread::spawn` panics with.
 const RUST_SPAWN_FAILED: &str = "failed to spawn thread";
 
-/// Makes a guest's text fit for one line of a report.
-pub(super) fn quote(text: &str) -> String {
-    let (start, rest) = text.split_at(text.floor_char_boundary(CHARS_SHOWN));
-    format!(
-        "{}{}",
-        plain::line(&start.replace('\t', "    ")),
-        if rest.is_empty() { "" } else { "…" }
-    )
-}
+/// The property that a program keeps running, and reports no failure of its own.
+pub(crate) const PROGRAM: &str = "program";
 
 /// The last lines of a guest's standard error.
 #[derive(Debug, Default)]

@@ -1,6 +1,7 @@
 //! A message of the protocol: one JSON object on a line, with `src`, `dest` and `body`.
 
 use super::numbers;
+use crate::maelstrom::protocol::strip_numbers;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -200,13 +201,6 @@ impl Payload for Line {
 
     fn size(&self) -> u64 {
         self.text.len() as u64
-    }
-}
-
-/// Removes the numbers that pair a request with its reply.
-pub(crate) fn strip_numbers(body: &mut Value) {
-    if let Some(fields) = body.as_object_mut() {
-        fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
     }
 }
 

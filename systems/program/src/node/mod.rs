@@ -3,7 +3,7 @@
 //! | module | owns |
 //! |---|---|
 //! | `line`, `numbers`, `setup` | a message, its long numbers, and the requests that begin each boot |
-//! | `clients`, `ledger` | replies to clients, and what became of each request |
+//! | `clients` | replies to clients, and what became of each request |
 //! | `services`, `disk_service`, `reports` | the addresses other than nodes and clients |
 //! | `calls` | the way to a service and back |
 //! | `failure` | what a run says when a guest ends or breaks the protocol |
@@ -12,24 +12,25 @@ mod calls;
 mod clients;
 mod disk_service;
 mod failure;
-mod ledger;
 mod line;
 mod numbers;
 mod reports;
-pub(crate) mod services;
+mod services;
 mod setup;
 
-pub(crate) use failure::Unbroken;
-pub(crate) use ledger::Ledger;
-pub(crate) use line::{Line, strip_numbers};
-pub(crate) use setup::round_up_clients;
+pub(crate) use failure::{PROGRAM, Unbroken};
+pub(crate) use line::Line;
 
 use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop};
 use crate::settings::Settings;
 use crate::source::Source;
+use crate::text::quote;
+use crate::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE};
+use crate::workload::ledger::Ledger;
+use crate::workload::paced::START_SPREAD;
 use calls::Calls;
 use disk_service::DiskService;
-use failure::{Fault, LastWords, quote};
+use failure::{Fault, LastWords};
 use line::{Envelope, Words, parse_name};
 use reports::Reports;
 use serde_json::{Value, json};
@@ -40,20 +41,6 @@ use squall_files::{Controller, Device, FileError, Files, Names, SCRATCH};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-pub(crate) const PEER_MESSAGE: Sometimes = Sometimes {
-    name: "peer-message",
-    about: "a program sends a message to a node",
-};
-pub(crate) const SERVICE_REQUEST: Sometimes = Sometimes {
-    name: "service-request",
-    about: "a program asks a key-value store or the source of timestamps",
-};
-
-pub(crate) const CLIENT_REQUEST: Sometimes = Sometimes {
-    name: "client-request",
-    about: "a client's request reaches a program",
-};
-
 const SECOND: u64 = 1_000_000_000;
 /// What the wall clock reads when a run begins: 1 January 2025.
 const EPOCH: u64 = 1_735_689_600 * SECOND;
@@ -62,9 +49,6 @@ const RESTART_AFTER: Duration = Duration::from_millis(500);
 /// The most bytes that a node may write or get from services in a second, and the most messages. They all take memory.
 const BYTES_A_SECOND_MAX: usize = 64 << 20;
 const LINES_A_SECOND_MAX: usize = 200_000;
-
-/// Under a rate, the nodes start within this time, as real processes would. Their timers are then out of step.
-pub(crate) const START_SPREAD: Duration = Duration::from_millis(30);
 
 /// What the nodes of one run have in common.
 #[derive(Clone)]

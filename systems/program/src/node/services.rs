@@ -1,18 +1,12 @@
 //! Maelstrom's services, which all nodes of a run share: three key-value stores and a source of timestamps.
 
+use crate::maelstrom::protocol::{KEY_DOES_NOT_EXIST, NOT_SUPPORTED, PRECONDITION_FAILED};
 use serde_json::{Value, json};
 use simulator::{NodeId, Stream};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 pub(super) const NAMES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
-
-const NOT_SUPPORTED: u64 = 10;
-pub(super) const MALFORMED: u64 = 12;
-pub(super) const CRASH: u64 = 13;
-pub(super) const ABORT: u64 = 14;
-pub(crate) const KEY_DOES_NOT_EXIST: u64 = 20;
-pub(crate) const PRECONDITION_FAILED: u64 = 22;
 
 /// How many changes `seq-kv` may lag behind.
 const LAG_MAX: usize = 31;

@@ -1,15 +1,10 @@
 //! The requests that a node gets after each boot, before those of any client: `init`, and `topology` for `broadcast`.
 
+use crate::maelstrom::service::Service;
 use crate::settings::Settings;
-use crate::workload::Service;
 use serde_json::{Map, Value, json};
 use simulator::NodeId;
 use std::collections::VecDeque;
-
-/// Returns a round number that is above that of every client.
-pub(crate) fn round_up_clients(clients: u16) -> u16 {
-    if clients <= 100 { 100 } else { 1000 }
-}
 
 /// Returns the name of the client that sends these requests, which none of the scenario's `clients` has.
 pub(super) fn name_client(clients: u16) -> &'static str {

@@ -3,15 +3,29 @@
 //! The definitions are those of Maelstrom's `:servers :msgs-per-op` and of Jepsen's `:stable-latencies`.
 
 use super::Service;
-use crate::node::{CLIENT_REQUEST, PEER_MESSAGE, SERVICE_REQUEST};
 use crate::settings::Settings;
 use checker::history::{Atom, History, Op, Operation, Output};
 use simulator::Exposure;
 use squall_base::text::{counted, span};
-use squall_engine::run::RunReport;
 use squall_engine::run::activity::Counter;
 use squall_engine::situations::{Situation, Situations, Sometimes};
-use squall_engine::system::own_workload::Figures;
+use squall_engine::system::own_workload::{Figures, MeasuredRun};
+
+// The nodes report these situations, and their counts give the figures.
+pub(crate) const PEER_MESSAGE: Sometimes = Sometimes {
+    name: "peer-message",
+    about: "a program sends a message to a node",
+};
+
+pub(crate) const SERVICE_REQUEST: Sometimes = Sometimes {
+    name: "service-request",
+    about: "a program asks a key-value store or the source of timestamps",
+};
+
+pub(crate) const CLIENT_REQUEST: Sometimes = Sometimes {
+    name: "client-request",
+    about: "a client's request reaches a program",
+};
 
 /// A time in nanoseconds, and when the operation that took it was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -110,14 +124,14 @@ fn count(situations: &Situations, counted: Sometimes) -> u64 {
     Situation::from_name(counted.name).map_or(0, |situation| situations.count(situation))
 }
 
-pub(super) fn describe(settings: &Settings, report: &RunReport) -> Option<Figures> {
-    let costs = Costs::measure(settings, &report.history, &report.situations, &report.exposure);
+pub(super) fn describe(settings: &Settings, run: &MeasuredRun<'_>) -> Option<Figures> {
+    let costs = Costs::measure(settings, run.history, run.situations, run.activity);
     let latency = costs.latency?;
     let results = Counter::Succeeded
-        .list(&report.exposure)
-        .chain(Counter::Mismatched.list(&report.exposure));
+        .list(run.activity)
+        .chain(Counter::Mismatched.list(run.activity));
     let succeeded: u64 = results.map(|(_, count)| count).sum();
-    let nodes = report.draw.all_nodes().into();
+    let nodes = run.nodes.into();
     let mut figures = Figures::default();
     figures.values.extend([
         ("nodes", nodes),

@@ -1,9 +1,10 @@
 //! What a scenario can demand of a run whose history is correct: availability, and figures below their thresholds.
 
 use super::figures::{Costs, Sample};
+use super::ledger::Ledger;
 use super::to_body;
-use crate::node::Ledger;
-use crate::settings::{Settings, Thresholds, format_share};
+use crate::settings::{Settings, Thresholds};
+use crate::text::format_share;
 use squall_base::counts::grouped;
 use squall_base::names::THRESHOLD;
 use squall_base::text::span;

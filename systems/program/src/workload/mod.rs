@@ -1,18 +1,21 @@
 //! Maelstrom's workloads: `script` draws the requests and reads the replies, `history` and `judge` check what the
 //! clients saw, and `figures` measures it. `paced` makes the clients behave like Maelstrom's, and `grading` holds a run
-//! to its availability and its thresholds.
+//! to its availability and its thresholds, by what the nodes wrote into the `ledger`.
 //!
 //! The operations of `lin-kv` are the engine's own, and so is its check. The engine has no words for the others. Such a
 //! request travels as an [`Operation::Append`] of its JSON text, and its reply as a [`Reply::Value`] of the same kind.
 
-mod figures;
+pub(crate) mod figures;
 pub(crate) mod grading;
 mod history;
 mod judge;
-mod paced;
+pub(crate) mod ledger;
+pub(crate) mod paced;
 mod replies;
 mod script;
 
+use crate::maelstrom::protocol::strip_numbers;
+use crate::maelstrom::service::Service;
 use crate::settings::Settings;
 use checker::history::History;
 use checker::transactions::Isolation;
@@ -20,79 +23,15 @@ use serde_json::{Value, json};
 use simulator::{ClientId, Ratio};
 use squall_engine::operation::{Operation, Reply};
 use squall_engine::parameters::Parameters;
-use squall_engine::run::RunReport;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::Answer;
-use squall_engine::system::own_workload::{Figures, OperationRecord, OwnScript, OwnWorkload};
+use squall_engine::system::own_workload::{Figures, MeasuredRun, OperationRecord, OwnScript, OwnWorkload};
 use squall_engine::verdict::Failure;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 /// About how many requests a sweep of a test with a rate makes by default.
 const SWEPT_REQUESTS: u64 = 10_000;
-
-/// What a program offers to its clients.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Service {
-    Echo,
-    UniqueIds,
-    Broadcast,
-    GSet,
-    GCounter,
-    PnCounter,
-    LinKv,
-    TxnRegister,
-    TxnList,
-    Kafka,
-}
-
-impl Service {
-    pub(crate) const ALL: [Self; 10] = [
-        Self::Echo,
-        Self::UniqueIds,
-        Self::Broadcast,
-        Self::GSet,
-        Self::GCounter,
-        Self::PnCounter,
-        Self::LinKv,
-        Self::TxnRegister,
-        Self::TxnList,
-        Self::Kafka,
-    ];
-
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Echo => "echo",
-            Self::UniqueIds => "unique-ids",
-            Self::Broadcast => "broadcast",
-            Self::GSet => "g-set",
-            Self::GCounter => "g-counter",
-            Self::PnCounter => "pn-counter",
-            Self::LinKv => "lin-kv",
-            Self::TxnRegister => "txn-rw-register",
-            Self::TxnList => "txn-list-append",
-            Self::Kafka => "kafka",
-        }
-    }
-
-    /// Returns whether reads may lag, so that the service is judged by what is read in the end.
-    pub(crate) fn is_eventual(self) -> bool {
-        self.is_set() || self.is_counter() || self == Self::Kafka
-    }
-
-    /// Returns whether each node must answer in the end, and not only some node.
-    pub(crate) fn asks_every_node(self) -> bool {
-        self.is_set() || self.is_counter() || matches!(self, Self::Echo | Self::UniqueIds)
-    }
-
-    pub(crate) fn is_set(self) -> bool {
-        matches!(self, Self::Broadcast | Self::GSet)
-    }
-
-    fn is_counter(self) -> bool {
-        matches!(self, Self::GCounter | Self::PnCounter)
-    }
-}
 
 /// The workload of one run.
 pub(crate) struct Workload {
@@ -170,8 +109,8 @@ impl OwnWorkload for Workload {
         judge::judge(self, records, history)
     }
 
-    fn measure(&self, report: &RunReport) -> Option<Figures> {
-        figures::describe(&self.settings, report)
+    fn measure(&self, run: &MeasuredRun<'_>) -> Option<Figures> {
+        figures::describe(&self.settings, run)
     }
 }
 
@@ -200,7 +139,7 @@ pub(crate) fn to_answer(body: Value) -> Answer {
 }
 
 fn to_reply(mut body: Value) -> Reply {
-    crate::node::strip_numbers(&mut body);
+    strip_numbers(&mut body);
     let value = body.to_string().into();
     Reply::Value { value }
 }

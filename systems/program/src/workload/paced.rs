@@ -10,7 +10,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// When the clients begin. Maelstrom's wait until every node has answered `init`.
-const START: Time = Time(2 * crate::node::START_SPREAD.0);
+const START: Time = Time(2 * START_SPREAD.0);
+
+/// Under a rate, the nodes start within this time, as real processes would. Their timers are then out of step.
+pub(crate) const START_SPREAD: Duration = Duration::from_millis(30);
 
 const WRITES_PER_KEY: u32 = 16;
 

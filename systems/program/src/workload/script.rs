@@ -3,7 +3,7 @@
 use super::paced::{self, Paced};
 use super::replies::find_lack;
 use super::{Service, Workload, list_items, to_body, to_operation, to_reply, to_response};
-use crate::node::services::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
+use crate::maelstrom::protocol::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, round_up_clients};
 use serde_json::{Map, Value, json};
 use simulator::trace::format_value;
 use simulator::{ClientId, Duration, NodeId, Ratio, Stream, Time};
@@ -98,7 +98,7 @@ impl Script {
     /// Returns a number that occurs once in the run. Its last digits name the client.
     fn make_value(&mut self) -> u64 {
         self.count += 1;
-        self.count * u64::from(crate::node::round_up_clients(self.clients)) + self.client
+        self.count * u64::from(round_up_clients(self.clients)) + self.client
     }
 
     /// Without edge values this draws nothing, so that the seed's other operations stay the same.

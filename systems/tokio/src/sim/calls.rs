@@ -4,8 +4,7 @@ use serde_json::{Value, json};
 use squall_engine::checker::history::{Clock, History, Op, Output, Value as Atom};
 use squall_engine::parameters::Parameters;
 use squall_engine::prelude::{ClientId, Duration, NodeId, Operation, Reply, Stream};
-use squall_engine::run::RunReport;
-use squall_engine::system::own_workload::{Figures, OperationRecord, OwnScript, OwnWorkload};
+use squall_engine::system::own_workload::{Figures, MeasuredRun, OperationRecord, OwnScript, OwnWorkload};
 use squall_engine::verdict::Failure;
 
 pub(crate) struct Calls;
@@ -39,7 +38,7 @@ impl OwnWorkload for Calls {
         None
     }
 
-    fn measure(&self, _: &RunReport) -> Option<Figures> {
+    fn measure(&self, _: &MeasuredRun<'_>) -> Option<Figures> {
         None
     }
 }

@@ -1,19 +1,19 @@
 //! A client's runtime: it carries out the engine's operations with the service's own client, one at a time.
 
 use super::host::{Host, Report};
-use super::node::format_error;
+use super::node::{Node, format_error};
 use super::runtime::{Owner, Runtime};
 use super::script::Script;
 use super::stalls::Stalls;
-use super::system::{Run, Simulated};
+use super::system::Run;
 use crate::machine::packet::Packet;
 use crate::machine::{Machine, Port};
 use send_wrapper::SendWrapper;
 use serde_json::{Value, json};
-use simulator::{ClientId, Endpoint, Topic};
+use simulator::{ClientContext, ClientId, ClientOf, Endpoint, Topic};
 use squall_base::names::DISTURBANCE;
 use squall_engine::prelude::*;
-use squall_engine::system::own_client::{Outcome, OwnClient, OwnContext};
+use squall_engine::system::own_client::{Outcome, OwnClient};
 use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -25,8 +25,6 @@ use tokio::task::JoinHandle;
 
 /// The least time that a call takes, so that one which fails at once is not repeated forever at one instant.
 const CALL_MIN: Duration = Duration::from_millis(1);
-
-type Ctx<'a> = OwnContext<'a, Simulated>;
 
 /// The service's clients that are not in use, by the node for which they were made.
 type Idle = Rc<RefCell<BTreeMap<NodeId, Box<dyn Any>>>>;
@@ -79,7 +77,7 @@ impl Client {
     }
 
     /// Returns the runtime, which starts if it has not yet.
-    fn start(&mut self, ctx: &mut Ctx<'_>) -> &mut Started {
+    fn start<C: ClientOf<Node>>(&mut self, ctx: &mut ClientContext<'_, C>) -> &mut Started {
         self.started.get_or_insert_with(|| {
             let seed = ctx.stream().on(Topic::Process, Stream::next_u64);
             let random = Stream::new(seed, "tokio-client", self.id.0.into());
@@ -97,7 +95,7 @@ impl Client {
         self.run.script.as_ref().filter(|_| self.started.is_none())
     }
 
-    fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
+    fn advance<C: ClientOf<Node>>(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut ClientContext<'_, C>) {
         if let Some(script) = self.find_waiting_script() {
             let program = Arc::clone(script).run_client(self.id);
             drop(self.start(ctx).runtime.spawn(program));
@@ -117,8 +115,15 @@ impl Client {
     }
 }
 
-impl OwnClient<Simulated> for Client {
-    fn call(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration, ctx: &mut Ctx<'_>) {
+impl<C: ClientOf<Node>> OwnClient<C> for Client {
+    fn call(
+        &mut self,
+        node: NodeId,
+        operation: Operation,
+        attempt: Attempt,
+        stall: Duration,
+        ctx: &mut ClientContext<'_, C>,
+    ) {
         self.stalls.begin_call(ctx.now(), stall);
         let (run, me, began) = (Arc::clone(&self.run), self.id.into(), ctx.now());
         let started = self.start(ctx);
@@ -157,7 +162,7 @@ impl OwnClient<Simulated> for Client {
         self.advance(None, ctx);
     }
 
-    fn receive(&mut self, from: NodeId, packet: Packet, ctx: &mut Ctx<'_>) {
+    fn receive(&mut self, from: NodeId, packet: Packet, ctx: &mut ClientContext<'_, C>) {
         self.advance(Some((from.into(), packet)), ctx);
     }
 
@@ -178,7 +183,7 @@ impl OwnClient<Simulated> for Client {
             })
     }
 
-    fn wake(&mut self, ctx: &mut Ctx<'_>) {
+    fn wake(&mut self, ctx: &mut ClientContext<'_, C>) {
         self.advance(None, ctx);
     }
 
@@ -262,12 +267,12 @@ impl fmt::Debug for Client {
     }
 }
 
-struct ClientPort<'a, 'c> {
-    ctx: &'a mut Ctx<'c>,
+struct ClientPort<'a, 'c, C: ClientOf<Node>> {
+    ctx: &'a mut ClientContext<'c, C>,
     stalls: &'a mut Stalls,
 }
 
-impl Port for ClientPort<'_, '_> {
+impl<C: ClientOf<Node>> Port for ClientPort<'_, '_, C> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
         let stall = self.stalls.find_delay(&packet, self.ctx.now());
         self.ctx
@@ -283,7 +288,7 @@ impl Port for ClientPort<'_, '_> {
     }
 }
 
-impl Owner for ClientPort<'_, '_> {
+impl<C: ClientOf<Node>> Owner for ClientPort<'_, '_, C> {
     fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) {
         self.ctx.trace(kind, fields);
     }

@@ -11,13 +11,13 @@ use super::script::{Plan, Script};
 use super::service::AnyService;
 use super::settings;
 use crate::machine::packet::{Body, KINDS, Packet};
-use simulator::Endpoint;
+use simulator::{ClientOf, Endpoint};
 use squall_engine::Registered;
 use squall_engine::logbook::Logbook;
 use squall_engine::parameters::Parameters;
 use squall_engine::prelude::*;
 use squall_engine::scenario::{FOR_ANY_SYSTEM, Flips, Scenario};
-use squall_engine::system::hosting::{Sandbox, TestScript};
+use squall_engine::system::hooks::{HostHooks, TestScript};
 use squall_engine::system::own_client::OwnClient;
 use squall_engine::system::own_workload::OwnWorkload;
 use squall_files::Names;
@@ -36,14 +36,14 @@ const OF_CLUSTER: &[(&str, &str)] = scenarios!("": "broken-connections", "unsync
 const OF_SINGLE: &[(&str, &str)] = scenarios!("single/": "calm", "broken-connections", "pauses", "crashes", "failing-disks", "unsynced-names", "swarm");
 
 /// What makes two runs differ although the C library is interposed.
-const LEAKS: &str = "\
+const CAUSES: &str = "\
 the usual causes:
   an order or a hash of addresses on the heap, or of a thread's ID: use numbers of your own
   randomness or time from the processor, /dev/urandom or a raw system call
   a value that was made before the run, such as a HashMap in the service: create all state in `serve`
   if runs are not forked, a static or Tokio's own seed: use `Sim`, `check!` or the command line";
 
-const LEAKS_WITHOUT_LIBC: &str = "\
+const CAUSES_WITHOUT_LIBC: &str = "\
 the usual causes:
   the order of a HashMap or HashSet: use BTreeMap or BTreeSet
   an order of tasks from Tokio's watch or own select!: build with RUSTFLAGS=\"--cfg tokio_unstable\"
@@ -51,7 +51,8 @@ the usual causes:
   rand::rng or Uuid::new_v4: seed a generator with squall_tokio::random
   a static, a thread or std::fs: create all state in `serve`, and use squall_tokio::fs";
 
-pub(crate) struct Simulated {
+/// A service, as the engine's system.
+struct Simulated {
     /// The test that the service stands for, if any.
     plan: Option<&'static Plan>,
     service: &'static dyn AnyService,
@@ -60,12 +61,13 @@ pub(crate) struct Simulated {
 }
 
 pub(crate) fn register(service: &'static dyn AnyService, plan: Option<&'static Plan>) -> Registered {
-    Registered::from(Simulated {
+    let system = Simulated {
         plan,
         service,
         settings: [service.settings(), settings::ALL].concat().leak(),
         message_kinds: [service.message_kinds(), &KINDS].concat().leak(),
-    })
+    };
+    Registered::in_sandbox(system, &TokioSandbox)
 }
 
 /// What the nodes and clients of one run have in common.
@@ -152,18 +154,6 @@ impl System for Simulated {
         shape
     }
 
-    /// A server may rightly wait for ever. But if Squall has nothing of its own to check, `serve` is a script.
-    fn is_mid_script(&self, node: &Node) -> bool {
-        let service = self.service;
-        let has_checks =
-            !service.models().is_empty() || !service.properties().is_empty() || !service.log_properties().is_empty();
-        self.plan.is_none() && !has_checks && node.is_waiting_unobserved()
-    }
-
-    fn own_workload(&self, _: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        self.service.models().is_empty().then(|| Arc::new(Calls) as _)
-    }
-
     fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> NodeConfig {
         NodeConfig(Arc::new(Run {
             service: self.service,
@@ -177,16 +167,6 @@ impl System for Simulated {
             surprises: Default::default(),
             has_requests: AtomicBool::new(false),
         }))
-    }
-
-    fn boot_all(&self, cluster: &Cluster<'_>) -> Vec<NodeConfig> {
-        vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()]
-    }
-
-    fn own_client(&self, nodes: &[NodeConfig], id: ClientId) -> Option<Box<dyn OwnClient<Self>>> {
-        let NodeConfig(run) = nodes.first()?;
-        run.network.add_client();
-        Some(Box::new(Client::new(Arc::clone(run), id)))
     }
 
     /// The packet is never sent.
@@ -209,22 +189,6 @@ impl System for Simulated {
 
     fn is_idempotent(&self, operation: &Operation) -> bool {
         self.service.is_idempotent(operation)
-    }
-
-    fn list_leaks(&self) -> Option<&'static str> {
-        Some(if squall_libc::is_available() {
-            LEAKS
-        } else {
-            LEAKS_WITHOUT_LIBC
-        })
-    }
-
-    fn sandbox(&self) -> Option<&'static dyn Sandbox> {
-        Some(&TokioSandbox)
-    }
-
-    fn test_script(&self, NodeConfig(run): &NodeConfig) -> Option<Arc<dyn TestScript>> {
-        Some(run.script.clone()?)
     }
 
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
@@ -310,5 +274,45 @@ impl System for Simulated {
     /// When the faults end, a node may be about to restart.
     fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
         Duration(RESTART_AFTER.0 + network::catch_up(cluster).0 + self.service.catch_up(cluster).0)
+    }
+
+    fn host_hooks(&self) -> &impl HostHooks<Node> {
+        self
+    }
+}
+
+impl HostHooks<Node> for Simulated {
+    fn boot_all(&self, cluster: &Cluster<'_>) -> Option<Vec<NodeConfig>> {
+        Some(vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()])
+    }
+
+    fn own_workload(&self, _: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        self.service.models().is_empty().then(|| Arc::new(Calls) as _)
+    }
+
+    fn own_client<C: ClientOf<Node>>(&self, nodes: &[NodeConfig], id: ClientId) -> Option<Box<dyn OwnClient<C>>> {
+        let NodeConfig(run) = nodes.first()?;
+        run.network.add_client();
+        Some(Box::new(Client::new(Arc::clone(run), id)))
+    }
+
+    fn test_script(&self, NodeConfig(run): &NodeConfig) -> Option<Arc<dyn TestScript>> {
+        Some(run.script.clone()?)
+    }
+
+    /// A server may rightly wait for ever. But if Squall has nothing of its own to check, `serve` is a script.
+    fn is_mid_script(&self, node: &Node) -> bool {
+        let service = self.service;
+        let has_checks =
+            !service.models().is_empty() || !service.properties().is_empty() || !service.log_properties().is_empty();
+        self.plan.is_none() && !has_checks && node.is_waiting_unobserved()
+    }
+
+    fn nondeterminism_causes(&self) -> Option<&'static str> {
+        Some(if squall_libc::is_available() {
+            CAUSES
+        } else {
+            CAUSES_WITHOUT_LIBC
+        })
     }
 }

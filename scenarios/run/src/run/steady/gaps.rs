@@ -1,11 +1,11 @@
 //! Tells where `expect.steady` would leave a promise unchecked, so that a pass is not taken for more than it is.
 
-use super::super::runner::runner;
+use super::super::registry::runner;
 use crate::operation::Operation;
-use crate::parameters::Parameters;
-use crate::scenario::{DurationRange, Scenario, Warning};
 use crate::system::{Attempt, Cluster, Steadiness, System};
 use simulator::Duration;
+use squall_scenario::parameters::Parameters;
+use squall_scenario::scenario::{DurationRange, Scenario, Warning};
 use std::mem::discriminant;
 
 /// The number of seeds that stand for a scenario. A gap is reported only if all of them have it.
@@ -105,7 +105,7 @@ pub fn find_steady_warnings(scenario: &Scenario, is_chosen: bool) -> Vec<Warning
     if !scenario.strictness().is_steady {
         return Vec::new();
     }
-    let list = |seed| match crate::swarm::resolve(scenario, seed) {
+    let list = |seed| match squall_scenario::swarm::resolve(scenario, seed) {
         Ok(drawn) => runner(&drawn).list_gaps(&drawn, seed),
         Err(_) => Vec::new(),
     };

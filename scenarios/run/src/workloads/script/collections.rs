@@ -5,7 +5,7 @@ use crate::operation::objects::{
     Call, CallResult, CounterCall, Datum, PriorityQueueCall, QueueCall, SetCall, StackCall,
 };
 use crate::operation::{Key, Operation, Reply};
-use crate::scenario::Model;
+use squall_scenario::scenario::Model;
 
 /// Generates operations on one type of collection.
 #[derive(Clone, Debug)]

@@ -15,8 +15,8 @@ pub use texts::TextScript;
 
 use crate::operation::objects::Call;
 use crate::operation::{Key, Operation, Reply};
-use crate::scenario::Model;
 use simulator::{ClientId, Duration, Stream, Time};
+use squall_scenario::scenario::Model;
 
 /// The time and randomness available to a script.
 #[derive(Debug)]

@@ -12,7 +12,7 @@ mod host;
 mod stack;
 
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
-use crate::source::BUILD;
+use crate::guest::BUILD;
 use host::{Port, State};
 use squall_base::plain;
 use stack::Stack;

@@ -7,7 +7,6 @@
 
 mod compound;
 mod directory;
-pub(crate) mod failure;
 mod file;
 mod metadata;
 mod open_file;
@@ -26,8 +25,8 @@ pub use refused::*;
 pub use tokio::fs::FileTimes;
 
 use crate::machine::disk::Ticket;
+use crate::machine::file_failure::Failure;
 use crate::machine::find_current;
-use failure::Failure;
 use squall_files::{Files, normalize};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};

@@ -4,9 +4,9 @@
 //! on the same `File`, a sync too, waits for the write but does not report that error.
 
 use super::Metadata;
-use super::failure::Failure;
 use crate::machine::Machine;
 use crate::machine::disk::{BackgroundWrite, Kind, Ticket};
+use crate::machine::file_failure::Failure;
 use serde_json::json;
 use squall_files::{Directory, Entry, FileError, Handle};
 use std::io::{self, Error, IoSlice, SeekFrom};

@@ -1,6 +1,6 @@
 //! The system calls on paths of `squall-files`, from the root directory and with this crate's errors.
 
-use super::failure::Failure;
+use crate::machine::file_failure::Failure;
 use squall_files::paths::{self, PathError};
 use squall_files::{Directory, Entry, Files, Opening};
 

@@ -7,7 +7,7 @@
 //! it stays in the queue while a few later operations pass, or until the tasks have nothing else to do.
 
 use super::Machine;
-use crate::fs::failure::Failure;
+use crate::machine::file_failure::Failure;
 use serde_json::json;
 use simulator::{Context, Process, Ratio, Stream, SyncToken, Topic};
 use squall_files::{Controller, Device, FileError, Files, Names, SCRATCH};

@@ -8,6 +8,7 @@ pub mod chance;
 pub mod clock;
 pub mod connection;
 pub mod disk;
+pub(crate) mod file_failure;
 pub mod late_tasks;
 pub mod packet;
 pub mod sockets;

@@ -32,7 +32,7 @@ mod time;
 pub use fork::{Child, fix_addresses, fork};
 pub use random::set_hash_keys;
 
-use crate::{Escape, Kernel, inside};
+use crate::{Escape, Kernel}; use crate::thread::inside;
 use libc::{c_char, c_int, c_long, c_void};
 use std::borrow::Cow;
 use std::ffi::CStr;

@@ -13,8 +13,8 @@ use simulator::pulse::{Beat, Pulse};
 use simulator::{EventLine, TraceSink};
 use squall_base::names::intern;
 use squall_engine::clock::{ThreadHandle, add_delegated_time, is_asleep};
+use squall_engine::run::sandbox::Job;
 use squall_engine::run::{Deviation, RunReport, Steering};
-use squall_engine::system::hosting::Job;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog::{self, PROCESS};
 use squall_libc::Child;
@@ -198,7 +198,7 @@ impl Listener<'_, '_> {
     /// Passes on what the child says. Returns `None` if it has died, or if nobody waits for its result any longer.
     fn listen(&mut self, child: &Child, socket: UnixStream, is_last_fork: bool) -> Option<End> {
         let handle = ThreadHandle::of_process(child.id());
-        self.job.shift.follow(&handle, Beat::default());
+        self.job.watched.follow(&handle, Beat::default());
         let mut socket = BufReader::new(socket);
         let mut line = Vec::new();
         let mut events = 0;
@@ -225,7 +225,7 @@ impl Listener<'_, '_> {
                     if std::mem::replace(&mut self.beat, beat) != beat {
                         asleep = 0;
                     }
-                    self.job.shift.follow(&handle, beat);
+                    self.job.watched.follow(&handle, beat);
                 }
                 Message::Event { seq, kind, json } => {
                     events += 1;

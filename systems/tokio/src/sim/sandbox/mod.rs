@@ -16,7 +16,7 @@ use simulator::pulse::Pulse;
 use squall_engine::clock::{ThreadHandle, ThreadStopwatch, add_delegated_time};
 use squall_engine::panics::FirstPanic;
 use squall_engine::run::Steering;
-use squall_engine::system::hosting::{Job, JobResult, Sandbox};
+use squall_engine::run::sandbox::{Job, JobResult, Sandbox};
 use squall_engine::watchdog;
 use std::io::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -143,7 +143,7 @@ fn execute_on_thread(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
         });
         while ended.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
             if let Some((handle, pulse)) = started.get() {
-                job.shift.follow(handle, pulse.read());
+                job.watched.follow(handle, pulse.read());
                 if watchdog::is_abandoned() {
                     pulse.abandon();
                 }

@@ -4,10 +4,10 @@ use serde::{Deserialize, Serialize};
 use simulator::{Digest, Exposure, FaultClass, Time, TraceEvent};
 use squall_engine::checker::history::{Clock, History, Op, Output, OwnedValue};
 use squall_engine::panics::{add_backtrace, find_new_backtrace};
+use squall_engine::run::sandbox::Job;
 use squall_engine::run::{Deviation, DigestMark, RunReport};
 use squall_engine::run_plan::RunPlan;
 use squall_engine::situations::{ClusterShape, Landmark, Sighting, Situation, Situations};
-use squall_engine::system::hosting::Job;
 use squall_engine::verdict::Failure;
 
 #[derive(Serialize, Deserialize)]

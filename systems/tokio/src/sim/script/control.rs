@@ -12,7 +12,7 @@ use serde_json::json;
 use simulator::{ClientId, Endpoint, FaultAction, NodeId, Target, Time};
 use squall_base::names::DISTURBANCE;
 use squall_engine::scenario::Scenario;
-use squall_engine::system::hosting::TestScript;
+use squall_engine::system::hooks::TestScript;
 use squall_engine::verdict::{Failure, FailureKind};
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};

@@ -13,7 +13,7 @@ pub(crate) use plan::Plan;
 
 use super::sandbox::TokioSandbox;
 use super::service::Error;
-use squall_engine::system::hosting::Sandbox;
+use squall_engine::run::sandbox::Sandbox;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::time::Duration;

@@ -4,11 +4,12 @@
 //! the blame: a panic in the harness says nothing about the code under test. A panic outside [`caught`] is printed as
 //! usual.
 
-pub use super::backtraces::find_backtrace;
-#[doc(hidden)]
-pub use super::backtraces::{add_backtrace, find_new_backtrace};
+mod backtraces;
 
-use super::backtraces;
+pub use backtraces::find_backtrace;
+#[doc(hidden)]
+pub use backtraces::{add_backtrace, find_new_backtrace};
+
 use crate::verdict::{Failure, FailureKind};
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, Location, PanicHookInfo};
@@ -212,7 +213,7 @@ mod tests {
         assert!(
             failure
                 .signature
-                .starts_with("harness-panic/scenarios/run/src/panics.rs:"),
+                .starts_with("harness-panic/scenarios/run/src/panics/mod.rs:"),
             "{}",
             failure.signature
         );
@@ -261,7 +262,7 @@ mod tests {
 
     #[test]
     fn a_panic_in_any_crate_of_the_harness_is_blamed_on_the_harness() {
-        let in_scenario = caught(|| crate::scenario::Builtin::new("broken", "not TOML")).unwrap_err();
+        let in_scenario = caught(|| squall_scenario::scenario::Builtin::new("broken", "not TOML")).unwrap_err();
         assert_eq!(in_scenario.kind, FailureKind::Harness, "{}", in_scenario.message);
 
         // A crate that is added beside this one must be added to `SIBLINGS`.

@@ -1,8 +1,8 @@
 //! The nodes that a system can lose, if it has no rule of its own in `System::can_do_without`.
 
 use crate::operation::Operation;
-use crate::scenario::Assumptions;
 use simulator::NodeId;
+use squall_scenario::scenario::Assumptions;
 use std::collections::BTreeSet;
 
 /// The nodes that count towards a quorum when the faults end.
@@ -17,7 +17,7 @@ pub(crate) struct Quorums {
 
 impl Quorums {
     /// Returns whether the groups that the system declares can do without `lost`, or `None` if it declares none.
-    pub(super) fn check_groups(&self, lost: &BTreeSet<NodeId>) -> Option<bool> {
+    pub(crate) fn check_groups(&self, lost: &BTreeSet<NodeId>) -> Option<bool> {
         self.assumptions.allows_loss(&(lost | &self.damaged))
     }
 

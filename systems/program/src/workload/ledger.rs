@@ -3,13 +3,13 @@
 //! A client that times out cannot tell a node that never answered from a fault that delayed its request, lost the reply
 //! or killed the node. Only the first counts against availability.
 
-use super::failure::quote;
+use crate::text::quote;
 use simulator::{Duration, LocalTime, NodeId};
 use squall_base::text::{grouped, span};
 use std::collections::BTreeMap;
 
 /// The number of a client, and the `msg_id` of its request.
-pub(super) type RequestId = (u32, u64);
+pub(crate) type RequestId = (u32, u64);
 
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
@@ -36,7 +36,7 @@ struct Request {
 }
 
 #[derive(Debug)]
-pub(super) enum Answer {
+pub(crate) enum Answer {
     Result,
     /// The body of an error.
     Error(String),
@@ -45,14 +45,14 @@ pub(super) enum Answer {
 }
 
 impl Ledger {
-    pub(super) fn new(timeout: Duration) -> Self {
+    pub(crate) fn new(timeout: Duration) -> Self {
         Self {
             timeout,
             ..Self::default()
         }
     }
 
-    pub(super) fn note_request(&mut self, id: RequestId, node: NodeId, arrived: LocalTime) {
+    pub(crate) fn note_request(&mut self, id: RequestId, node: NodeId, arrived: LocalTime) {
         self.requests.insert(
             id,
             Request {
@@ -63,7 +63,7 @@ impl Ledger {
         );
     }
 
-    pub(super) fn note_answer(&mut self, id: RequestId, now: LocalTime, answer: Answer) {
+    pub(crate) fn note_answer(&mut self, id: RequestId, now: LocalTime, answer: Answer) {
         if let Some(request) = self.requests.get_mut(&id)
             && now.0 < request.arrived.0 + self.timeout.0
         {
@@ -72,36 +72,36 @@ impl Ledger {
     }
 
     /// Forgets the requests that a node had not answered when it went down.
-    pub(super) fn note_boot(&mut self, node: NodeId) {
+    pub(crate) fn note_boot(&mut self, node: NodeId) {
         self.requests
             .retain(|_, request| request.node != node || request.answer.is_some());
     }
 
-    pub(super) fn note_reply(&mut self, kind: &'static str, objection: Option<&String>) {
+    pub(crate) fn note_reply(&mut self, kind: &'static str, objection: Option<&String>) {
         let first = self.objections.entry(kind).or_insert_with(|| objection.cloned());
         if objection.is_none() {
             *first = None;
         }
     }
 
-    pub(super) fn count_message(&mut self, kind: &'static str) {
+    pub(crate) fn count_message(&mut self, kind: &'static str) {
         *self.messages.entry(kind).or_default() += 1;
     }
 
-    pub(super) fn note_error(&mut self, node: NodeId, body: &str) {
+    pub(crate) fn note_error(&mut self, node: NodeId, body: &str) {
         self.last_error = Some(format!(
             "The last error that a client got, from {node}: {}\n",
             quote(body)
         ));
     }
 
-    pub(super) fn note_exception(&mut self, node: NodeId, exception: &str) {
+    pub(crate) fn note_exception(&mut self, node: NodeId, exception: &str) {
         self.first_exception
             .get_or_insert_with(|| format!("The first exception that was logged, by {node}: {exception}\n"));
     }
 
     /// Returns lines for the details of a failure. Every node is asked for them, and only the first gets any.
-    pub(super) fn take_remarks(&mut self, is_unserved: bool) -> String {
+    pub(crate) fn take_remarks(&mut self, is_unserved: bool) -> String {
         if std::mem::replace(&mut self.has_remarked, true) {
             return String::new();
         }

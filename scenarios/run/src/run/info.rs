@@ -1,12 +1,11 @@
-//! The registry of this program's systems and their metadata. A system is registered once, by name, and never removed.
+//! What is known of a registered system without its type: its names, scenarios, properties and planted bugs.
 
-use super::System;
-use super::bug::{NotPlanted, PlantedBug, UnknownBug};
-use crate::scenario::{
-    Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, KnownNames, Model, Scenario, Setting, UnknownScenario, nearest,
-};
+use super::registry;
 use crate::situations::Situation;
-use std::sync::RwLock;
+use crate::system::{NotPlanted, PlantedBug, SHARE_MAX, System, UnknownBug};
+use squall_scenario::scenario::{
+    Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, KnownNames, Model, Setting, UnknownScenario, nearest,
+};
 
 /// The metadata of a registered system.
 #[derive(Debug)]
@@ -37,75 +36,17 @@ pub struct Info {
     pub known: KnownNames,
 }
 
-/// The largest of a system's [shares](System::shares). A larger one counts as this.
-pub const SHARE_MAX: u32 = 1_000;
-
-/// Each recorded share, with the names of its system and its scenario. Users can write an [`Info`] as a literal.
-static SHARES: RwLock<Vec<(&str, &str, u32)>> = RwLock::new(Vec::new());
-static SYSTEMS: RwLock<Vec<&'static Info>> = RwLock::new(Vec::new());
-
-/// Registers a system's metadata under its name. Returns the existing entry if the name is taken.
-pub fn register<S: System>(system: &S) -> &'static Info {
-    let mut systems = SYSTEMS.write().unwrap_or_else(std::sync::PoisonError::into_inner);
-    if let Some(info) = systems.iter().find(|info| info.name == system.name()) {
-        return info;
-    }
-    let info: &'static Info = Box::leak(Box::new(Info::of(system)));
-    systems.push(info);
-    let mut shares = SHARES.write().unwrap_or_else(std::sync::PoisonError::into_inner);
-    shares.extend(system.shares().iter().map(|(name, share)| (info.name, *name, *share)));
-    for property in system.properties() {
-        squall_base::names::declare_property(property.name, property.is_conformance);
-    }
-    squall_base::names::set_bug_lookup(|id| all().iter().find_map(|system| Some(system.bug(id).ok()?.about)));
-    info
-}
-
-/// Returns all registered systems, default first.
-pub fn all() -> Vec<&'static Info> {
-    SYSTEMS
-        .read()
-        .unwrap_or_else(std::sync::PoisonError::into_inner)
-        .clone()
-}
-
-/// Returns the default system, which is the first one registered.
-///
-/// # Panics
-/// Panics if no system is registered.
-pub fn default() -> &'static Info {
-    let first = all().first().copied();
-    first
-        .expect("a program registers its systems before it reads a scenario: see `squall::main` and `squall::register`")
-}
-
-/// Looks up a system by name.
-///
-/// # Errors
-/// Returns an error if no such system is registered.
-pub fn find(name: &str) -> Result<&'static Info, UnknownSystem> {
-    let systems = all();
-    let found = systems.iter().find(|info| info.name == name).copied();
-    found.ok_or_else(|| UnknownSystem {
-        name: name.chars().take(64).collect(),
-        known: systems.iter().map(|info| info.name).collect(),
-    })
-}
-
-/// Returns the system that a scenario targets.
-///
-/// # Panics
-/// Panics if that system is not registered, which cannot happen for a scenario parsed by this program.
-pub fn of(scenario: &Scenario) -> &'static Info {
-    find(scenario.known.system).unwrap_or_else(|error| panic!("{error}"))
-}
-
 /// Returns the names of the `[cluster]` settings if `in_cluster` is set, and otherwise of the `[system]` settings.
 fn keys(settings: &'static [Setting], in_cluster: bool) -> impl Iterator<Item = &'static str> {
     let here = settings
         .iter()
         .filter(move |setting| setting.is_in_cluster() == in_cluster);
     here.map(|setting| setting.name)
+}
+
+/// Keeps names for as long as the process lives, as the registry keeps their system.
+fn leak(names: Vec<&'static str>) -> &'static [&'static str] {
+    names.leak()
 }
 
 /// Returns a system's scenarios. One of its own takes the place of a generic one of the same name, so a system that
@@ -121,22 +62,9 @@ fn list_scenarios<S: System>(system: &S) -> impl Iterator<Item = (&'static str, 
     all.into_iter()
 }
 
-fn known_of(name: &str) -> Option<KnownNames> {
-    find(name).ok().map(|info| info.known)
-}
-
-/// The error returned when no registered system has the requested name.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("this program has no system \"{name}\": it has {}", known.join(", "))]
-pub struct UnknownSystem {
-    /// The requested name.
-    pub name: String,
-    /// The names of the registered systems.
-    pub known: Vec<&'static str>,
-}
-
 impl Info {
-    fn of<S: System>(system: &S) -> Self {
+    /// Asks a system for its metadata, and fits the built-in scenarios to its shape.
+    pub(super) fn of<S: System>(system: &S) -> Self {
         let mut situations = system.situations();
         situations.extend(system.sometimes().iter().copied().map(Situation::declare));
         let own_properties: Vec<(&'static str, &'static str)> = system
@@ -159,7 +87,7 @@ impl Info {
         let mut properties = log_properties.clone();
         properties.extend(own_properties.iter().map(|(name, _)| *name));
         properties.extend([crate::verdict::LINEARIZABLE, crate::verdict::RECOVERS]);
-        let leak = |names: Vec<&'static str>| -> &'static [&'static str] { Box::leak(names.into_boxed_slice()) };
+        // A scenario may name what disks do even if the system's own list of situations leaves that out.
         let of_disk = simulator::DiskEffect::ALL
             .iter()
             .copied()
@@ -167,12 +95,12 @@ impl Info {
         let of_disk = of_disk.filter(|situation| !situations.contains(situation));
         let known = KnownNames {
             system: system.name(),
-            systems: known_of,
+            systems: |name| registry::find(name).ok().map(|info| info.known),
             models,
             properties: leak(properties),
             fault_classes: leak(simulator::FaultClass::ALL.iter().map(|class| class.name()).collect()),
             situations: leak(situations.iter().copied().chain(of_disk).map(Situation::name).collect()),
-            swarm_classes: leak(crate::swarm::CLASSES.iter().map(|class| class.name).collect()),
+            swarm_classes: leak(squall_scenario::swarm::CLASSES.iter().map(|class| class.name).collect()),
             message_kinds: system.message_kinds(),
             settings,
             system_keys: leak(std::iter::once("name").chain(keys(settings, false)).collect()),
@@ -213,9 +141,7 @@ impl Info {
 
     /// Returns a scenario's [share](System::shares).
     pub fn share_of(&self, scenario: &str) -> u32 {
-        let shares = SHARES.read().unwrap_or_else(std::sync::PoisonError::into_inner);
-        let found = shares.iter().find(|known| (known.0, known.1) == (self.name, scenario));
-        found.map_or(1, |(.., share)| (*share).clamp(1, SHARE_MAX))
+        registry::find_share(self.name, scenario).map_or(1, |share| share.clamp(1, SHARE_MAX))
     }
 
     /// Returns the properties that were written for this system alone. The others are *generic*: those of replicated
@@ -236,14 +162,20 @@ impl Info {
             .chain(self.ladder)
             .chain(self.drills)
             .find(|bug| bug.is_called(name));
-        let is_named = |bug: &&NotPlanted| bug.id.eq_ignore_ascii_case(name) || bug.name.eq_ignore_ascii_case(name);
-        let names = || self.bugs.iter().flat_map(|bug| [bug.id, bug.name]).collect::<Vec<_>>();
-        found.ok_or_else(|| UnknownBug {
+        if let Some(bug) = found {
+            return Ok(bug);
+        }
+        let names: Vec<_> = self.bugs.iter().flat_map(|bug| [bug.id, bug.name]).collect();
+        let not_planted = self
+            .not_planted
+            .iter()
+            .find(|bug| bug.id.eq_ignore_ascii_case(name) || bug.name.eq_ignore_ascii_case(name));
+        Err(UnknownBug {
             name: name.to_owned(),
             system: self.name,
             planted: self.bugs.len() + self.ladder.len(),
-            nearest: nearest(name, &names()),
-            not_planted: self.not_planted.iter().find(is_named).copied(),
+            nearest: nearest(name, &names),
+            not_planted: not_planted.copied(),
         })
     }
 

@@ -3,7 +3,7 @@
 //! They stay in this process, apart from the failure, so no result depends on the variable. Only the first few panics
 //! of each place are captured, and symbols are looked up only for one that is shown: shrinking stays as fast.
 
-use super::panics::file_and_text;
+use super::file_and_text;
 use crate::verdict::Failure;
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;

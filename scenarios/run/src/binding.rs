@@ -4,23 +4,13 @@
 //! here what the user gave for it, and whoever loads a scenario or a stored run calls [`bind`]. The system then writes
 //! its findings into the scenario, from where they reach journals, traces and capsules. This is no stable interface.
 
-use super::Info;
-use crate::scenario::{Scenario, SettingValue};
+pub use crate::system::hooks::Origin;
+
+use crate::run::registry::{self, Info};
+use squall_scenario::scenario::{Scenario, SettingValue};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::sync::{Mutex, OnceLock, PoisonError};
-
-/// Where a scenario comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Origin {
-    /// It is built in, or a file that the user has named.
-    Scenario,
-    /// A capsule or a trace, which may be replayed with changed code.
-    StoredRun,
-    /// A sweep that has begun, whose further runs must be of the same code.
-    Sweep,
-}
 
 /// What the command line says.
 #[derive(Debug)]
@@ -50,7 +40,7 @@ pub fn pass_on() -> impl Iterator<Item = OsString> {
 
 /// Returns the system of which the user gave an option.
 pub fn find_chosen_system() -> Option<&'static Info> {
-    super::all().into_iter().find(|system| {
+    registry::all().into_iter().find(|system| {
         let mut settings = system.known.settings.iter();
         settings.any(|setting| setting.option().is_some() && find_given(setting.name).is_some())
     })
@@ -65,12 +55,12 @@ pub fn list_options(scenario: &Scenario) -> impl Iterator<Item = (&'static str, 
     })
 }
 
-/// Lets the scenario's system [bind](super::System::bind) it.
+/// Lets the scenario's system [bind](crate::system::hooks::HostHooks::bind) it.
 ///
 /// # Errors
 /// Returns what is wrong, with a remedy.
 pub fn bind(scenario: &mut Scenario, origin: Origin) -> Result<(), String> {
-    if let Some(warning) = crate::run::runner::bind(scenario, origin)? {
+    if let Some(warning) = registry::bind(scenario, origin)? {
         warn_once(&warning);
     }
     Ok(())

@@ -6,10 +6,10 @@ use squall_base::clock::{BusyMeter, ThreadHandle};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-static POSTS: Mutex<Vec<Weak<Post>>> = Mutex::new(Vec::new());
+static THREADS: Mutex<Vec<Weak<Progress>>> = Mutex::new(Vec::new());
 
 thread_local! {
-    static POST: Arc<Post> = Post::open();
+    static THIS_THREAD: Arc<Progress> = Progress::register();
 }
 
 /// No code under test runs under the locks of the watchdog, and each update leaves their contents whole.
@@ -17,8 +17,8 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// One thread that makes runs.
-pub(super) struct Post {
+/// What one thread shows of the run that it is making.
+pub(super) struct Progress {
     pub pulse: Arc<Pulse>,
     pub thread: ThreadHandle,
     state: Mutex<State>,
@@ -28,7 +28,7 @@ pub(super) struct Post {
 struct State {
     /// The scenario's name and the seed of the run under way.
     run: Option<(String, Option<u64>)>,
-    is_in_crew: bool,
+    is_in_pool: bool,
     /// The position of a run that another process makes for this thread.
     remote: Option<Position>,
     /// The processor time that this other process has used in all.
@@ -41,24 +41,33 @@ struct State {
     meter: Option<BusyMeter>,
 }
 
-impl Post {
-    fn open() -> Arc<Self> {
-        let post = Arc::new(Self {
+impl State {
+    /// Returns whether the run has made no progress since the last look.
+    fn stands_still_at(&self, beat: Beat) -> bool {
+        // The harness's own checks have a budget of steps, and may take long after a long run.
+        self.seen == Some(beat) && beat.stage != Stage::Concluding
+    }
+}
+
+impl Progress {
+    /// Adds the calling thread to the list, and drops the threads that have ended from it.
+    fn register() -> Arc<Self> {
+        let progress = Arc::new(Self {
             pulse: Pulse::of_this_thread(),
             thread: ThreadHandle::current(),
             state: Mutex::default(),
         });
-        let mut posts = lock(&POSTS);
-        posts.retain(|post| post.strong_count() > 0);
-        posts.push(Arc::downgrade(&post));
-        post
+        let mut threads = lock(&THREADS);
+        threads.retain(|progress| progress.strong_count() > 0);
+        threads.push(Arc::downgrade(&progress));
+        progress
     }
 
-    /// Returns the calling thread's post, for the crew that watches it from now on.
-    pub(super) fn enlist() -> Arc<Self> {
-        let post = POST.with(Arc::clone);
-        lock(&post.state).is_in_crew = true;
-        post
+    /// Returns the calling thread's progress, for the pool that watches it from now on.
+    pub(super) fn join_pool() -> Arc<Self> {
+        let progress = THIS_THREAD.with(Arc::clone);
+        lock(&progress.state).is_in_pool = true;
+        progress
     }
 
     /// Starts the watch afresh.
@@ -81,15 +90,14 @@ impl Post {
     }
 
     /// Returns the run's position. The time that it stands still is measured from one call to the next.
-    pub(super) fn look(&self) -> Position {
+    pub(super) fn sample_position(&self) -> Position {
         let mut state = lock(&self.state);
         if let Some(remote) = state.remote {
             return remote;
         }
-        // The harness's own checks have a budget of steps, and may take long after a long run.
-        let stands = |beat: Beat, seen| seen == Some(beat) && beat.stage != Stage::Concluding;
+
         let mut still = Duration::ZERO;
-        if stands(self.pulse.read(), state.seen) {
+        if state.stands_still_at(self.pulse.read()) {
             let State { meter, delegate, .. } = &mut *state;
             still = meter
                 .get_or_insert_default()
@@ -97,7 +105,7 @@ impl Post {
         }
         // Read again: this thread may have waited for a processor while the run went on and used its time well.
         let beat = self.pulse.read();
-        if !stands(beat, state.seen) {
+        if !state.stands_still_at(beat) {
             (state.seen, state.meter, still) = (Some(beat), None, Duration::ZERO);
         }
         Position { beat, still }
@@ -105,15 +113,15 @@ impl Post {
 }
 
 /// Shows the calling thread's run to the watchdog until it is dropped.
-pub struct Shift(Arc<Post>);
+pub struct WatchedRun(Arc<Progress>);
 
-impl Shift {
+impl WatchedRun {
     /// Begins a run of `scenario`. A capsule's run has no seed.
     pub fn begin(scenario: &str, seed: Option<u64>) -> Self {
-        let post = POST.with(Arc::clone);
-        post.reset();
-        lock(&post.state).run = Some((scenario.to_owned(), seed));
-        Self(post)
+        let progress = THIS_THREAD.with(Arc::clone);
+        progress.reset();
+        lock(&progress.state).run = Some((scenario.to_owned(), seed));
+        Self(progress)
     }
 
     /// Shows the position of a run in another process. Whether that run is stuck is then for the caller to decide.
@@ -134,7 +142,7 @@ impl Shift {
     }
 }
 
-impl Drop for Shift {
+impl Drop for WatchedRun {
     fn drop(&mut self) {
         self.0.pulse.enter(Stage::Concluding);
         let mut state = lock(&self.0.state);
@@ -157,32 +165,37 @@ pub struct RunUnderWay {
     pub is_watched: bool,
 }
 
-fn list_posts() -> Vec<Arc<Post>> {
-    lock(&POSTS).iter().filter_map(Weak::upgrade).collect()
+fn list_threads() -> Vec<Arc<Progress>> {
+    lock(&THREADS).iter().filter_map(Weak::upgrade).collect()
 }
 
 /// Returns the runs of this process whose results are still awaited.
 pub fn under_way() -> Vec<RunUnderWay> {
-    let describe = |post: Arc<Post>| {
-        let state = lock(&post.state);
-        let (scenario, seed) = state.run.clone().filter(|_| !post.pulse.is_abandoned())?;
-        let is_watched = state.is_in_crew || state.remote.is_some();
-        drop(state);
-        Some(RunUnderWay {
-            scenario,
-            seed,
-            position: post.look(),
-            is_watched,
-        })
-    };
-    list_posts().into_iter().filter_map(describe).collect()
+    let mut runs = Vec::new();
+    for progress in list_threads() {
+        let state = lock(&progress.state);
+        if let Some((scenario, seed)) = state.run.clone()
+            && !progress.pulse.is_abandoned()
+        {
+            let is_watched = state.is_in_pool || state.remote.is_some();
+            // Sampling takes the same lock.
+            drop(state);
+            runs.push(RunUnderWay {
+                scenario,
+                seed,
+                position: progress.sample_position(),
+                is_watched,
+            });
+        }
+    }
+    runs
 }
 
 /// Returns the threads of this process that were abandoned and have stayed in their event for some time.
 pub fn left_behind() -> Vec<ThreadHandle> {
-    let is_left = |post: &Arc<Post>| post.pulse.is_abandoned() && lock(&post.state).meter.is_some();
-    let posts = list_posts().into_iter().filter(is_left);
-    posts.map(|post| post.thread.clone()).collect()
+    let is_left = |progress: &Arc<Progress>| progress.pulse.is_abandoned() && lock(&progress.state).meter.is_some();
+    let threads = list_threads().into_iter().filter(is_left);
+    threads.map(|progress| progress.thread.clone()).collect()
 }
 
 /// Returns whether the calling thread was left behind, so that its results are of no use.

@@ -1,0 +1,90 @@
+//! Runs of a system whose nodes are ordinary programs, with statics and thread-locals. This is no stable interface.
+
+use super::runner::Runner;
+use super::{Deviation, RunInputs, RunReport, Steering};
+use crate::panics;
+use crate::watchdog::WatchedRun;
+use simulator::ConfigError;
+use squall_scenario::parameters::Parameters;
+use std::cell::Cell;
+
+/// Makes each run of a system in a place where no earlier run has left anything.
+pub trait Sandbox: Sync {
+    /// Calls `job.run` with `steering`, or with one that passes everything on to it.
+    fn execute(&self, job: &Job<'_>, steering: Steering<'_>) -> JobResult;
+
+    /// Called when the command line starts. No other code then expects to share memory with a run.
+    fn take_process(&self);
+
+    /// Makes the runs from now on in this process, to which a debugger is attached.
+    fn stay_in_process(&self);
+
+    /// Calls `test`, which is all that a `#[test]` does, where the other tests have left nothing either.
+    fn run_test(&self, test: &dyn Fn() -> Result<(), String>) -> Result<(), String>;
+}
+
+/// A run for a [`Sandbox`] to make.
+#[non_exhaustive]
+pub struct Job<'a> {
+    /// The run's seed.
+    pub seed: u64,
+    /// What the seed has drawn.
+    pub draw: Parameters,
+    /// Shows the run to the watchdog.
+    pub watched: &'a WatchedRun,
+    /// Makes the run on the calling thread. It does not panic.
+    pub run: &'a (dyn Fn(Steering<'_>) -> JobResult + Sync),
+}
+
+/// A run's report, and the scripted events that did not happen as written.
+pub type JobResult = Result<(RunReport, Vec<Deviation>), ConfigError>;
+
+/// Has `sandbox` call `runner`, which it may do on another thread or in another process.
+pub(super) fn execute_in(
+    sandbox: &dyn Sandbox,
+    watched: &WatchedRun,
+    runner: &dyn Runner,
+    inputs: &RunInputs<'_>,
+    steering: Steering<'_>,
+) -> Result<RunReport, ConfigError> {
+    // The caller's cell for deviations cannot leave its thread. So the job borrows all other inputs, collects the
+    // deviations in a cell of its own, and returns them with the report.
+    let RunInputs {
+        scenario,
+        draw,
+        seed,
+        options,
+        run_plan,
+        ref chance,
+        deviations: callers_cell,
+    } = *inputs;
+    let wants_deviations = callers_cell.is_some();
+    let run = |steering: Steering<'_>| -> JobResult {
+        let deviations = Cell::default();
+        let inputs = RunInputs {
+            scenario,
+            draw,
+            seed,
+            options,
+            run_plan,
+            chance: chance.clone(),
+            deviations: wants_deviations.then_some(&deviations),
+        };
+        let report = match panics::caught(|| runner.execute(&inputs, steering)) {
+            Ok(report) => report?,
+            Err(failure) => RunReport::without_events(seed, *draw, *failure),
+        };
+        Ok((report, deviations.take()))
+    };
+    let job = Job {
+        seed,
+        draw: *draw,
+        watched,
+        run: &run,
+    };
+    let (report, deviations) = sandbox.execute(&job, steering)?;
+    if let Some(cell) = callers_cell {
+        cell.set(deviations);
+    }
+    Ok(report)
+}

@@ -1,0 +1,110 @@
+//! What a *host* needs of the engine beyond [`System`](super::System). This is no stable interface.
+//!
+//! A host is a system that runs other people's programs as its nodes: `squall-program` and `squall-tokio`.
+
+use super::Cluster;
+use super::own_client::OwnClient;
+use super::own_workload::{FinishedRun, OwnWorkload};
+use super::shorthands::Shorthands;
+use crate::verdict::Failure;
+use simulator::{ClientId, ClientOf, FaultAction, NodeId, Process, Time};
+use squall_scenario::scenario::Scenario;
+use std::sync::Arc;
+
+/// The hooks of a system whose nodes are `P`, in the order in which the engine calls them. No default has an effect.
+pub trait HostHooks<P: Process> {
+    /// Returns the options of another tool that the command line should accept for this system.
+    fn shorthands(&self) -> Option<&'static Shorthands> {
+        None
+    }
+
+    /// Finds what the runs of a scenario need from outside, and records it in the scenario: see [`crate::binding`].
+    /// Returns a warning, if there is one.
+    ///
+    /// # Errors
+    /// Returns what is wrong, with a remedy.
+    fn bind(&self, _scenario: &mut Scenario, _origin: Origin) -> Result<Option<String>, String> {
+        Ok(None)
+    }
+
+    /// Returns whether a built-in scenario is among those that run when the user names none.
+    fn runs_by_default(&self, _scenario: &Scenario) -> bool {
+        true
+    }
+
+    /// Returns the configurations of all nodes of one run, so that they can share something that the run owns. With
+    /// `None`, the engine asks `System::boot` for each.
+    fn boot_all(&self, _cluster: &Cluster<'_>) -> Option<Vec<P::Config>> {
+        None
+    }
+
+    /// Returns the workload that takes the place of `workload.model`, if the system brings its own.
+    fn own_workload(&self, _scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        None
+    }
+
+    /// Returns a client of the system's own, given the configurations of the run's nodes. `System::request` then only
+    /// tells which operations there are. Such a system must [poll](Process::POLLS_TIMER) its timers.
+    fn own_client<C: ClientOf<P>>(&self, _nodes: &[P::Config], _id: ClientId) -> Option<Box<dyn OwnClient<C>>> {
+        None
+    }
+
+    /// Returns the test that directs the run in which a node boots with this configuration, if one does.
+    fn test_script(&self, _config: &P::Config) -> Option<Arc<dyn TestScript>> {
+        None
+    }
+
+    /// Holds a run of an [own workload](Self::own_workload) to what is demanded beside a correct history, such as
+    /// availability. The node is any that is up.
+    fn grade(&self, _node: &P, _run: &FinishedRun<'_>) -> Option<Failure> {
+        None
+    }
+
+    /// Lets a node that is up add what only its host knows to the run's failure. Returns whether it has, in which case
+    /// no further node is asked.
+    fn explain_failure(&self, _id: NodeId, _node: &P, _failure: &mut Failure) -> bool {
+        false
+    }
+
+    /// Returns whether a node, at the end of a run, is still in the middle of a script that holds the only checks.
+    fn is_mid_script(&self, _node: &P) -> bool {
+        false
+    }
+
+    /// Returns what usually makes two runs of one seed differ, if that is not what it is for a state machine.
+    fn nondeterminism_causes(&self) -> Option<&'static str> {
+        None
+    }
+}
+
+/// The hooks of an ordinary system.
+pub(super) struct NoHooks;
+
+impl<P: Process> HostHooks<P> for NoHooks {}
+
+/// A test whose own code asks for faults, and decides when its run is over. Such a run has no phase of recovery.
+pub trait TestScript {
+    /// Returns the next fault that the test has asked for.
+    fn take_fault(&self) -> Option<FaultAction>;
+
+    /// Returns the verdict, once there is one.
+    fn find_verdict(&self) -> Option<Result<(), Box<Failure>>>;
+
+    /// Returns when the test must be over.
+    fn deadline(&self) -> Time;
+
+    /// Returns the failure of a test that is not over by then.
+    fn time_out(&self) -> Failure;
+}
+
+/// Where a scenario comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Origin {
+    /// It is built in, or a file that the user has named.
+    Scenario,
+    /// A capsule or a trace, which may be replayed with changed code.
+    StoredRun,
+    /// A sweep that has begun, whose further runs must be of the same code.
+    Sweep,
+}

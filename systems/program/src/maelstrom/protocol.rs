@@ -1,0 +1,23 @@
+//! The parts of Maelstrom's protocol that both the nodes' side and the clients' side need.
+
+use serde_json::Value;
+
+// The codes of errors.
+pub(crate) const NOT_SUPPORTED: u64 = 10;
+pub(crate) const MALFORMED: u64 = 12;
+pub(crate) const CRASH: u64 = 13;
+pub(crate) const ABORT: u64 = 14;
+pub(crate) const KEY_DOES_NOT_EXIST: u64 = 20;
+pub(crate) const PRECONDITION_FAILED: u64 = 22;
+
+/// Removes the numbers that pair a request with its reply.
+pub(crate) fn strip_numbers(body: &mut Value) {
+    if let Some(fields) = body.as_object_mut() {
+        fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
+    }
+}
+
+/// Returns a round number that is above that of every client.
+pub(crate) fn round_up_clients(clients: u16) -> u16 {
+    if clients <= 100 { 100 } else { 1000 }
+}

@@ -1,0 +1,64 @@
+//! Maelstrom's workloads, by the service that each asks of a program.
+
+/// What a program offers to its clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Service {
+    Echo,
+    UniqueIds,
+    Broadcast,
+    GSet,
+    GCounter,
+    PnCounter,
+    LinKv,
+    TxnRegister,
+    TxnList,
+    Kafka,
+}
+
+impl Service {
+    pub(crate) const ALL: [Self; 10] = [
+        Self::Echo,
+        Self::UniqueIds,
+        Self::Broadcast,
+        Self::GSet,
+        Self::GCounter,
+        Self::PnCounter,
+        Self::LinKv,
+        Self::TxnRegister,
+        Self::TxnList,
+        Self::Kafka,
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Echo => "echo",
+            Self::UniqueIds => "unique-ids",
+            Self::Broadcast => "broadcast",
+            Self::GSet => "g-set",
+            Self::GCounter => "g-counter",
+            Self::PnCounter => "pn-counter",
+            Self::LinKv => "lin-kv",
+            Self::TxnRegister => "txn-rw-register",
+            Self::TxnList => "txn-list-append",
+            Self::Kafka => "kafka",
+        }
+    }
+
+    /// Returns whether reads may lag, so that the service is judged by what is read in the end.
+    pub(crate) fn is_eventual(self) -> bool {
+        self.is_set() || self.is_counter() || self == Self::Kafka
+    }
+
+    /// Returns whether each node must answer in the end, and not only some node.
+    pub(crate) fn asks_every_node(self) -> bool {
+        self.is_set() || self.is_counter() || matches!(self, Self::Echo | Self::UniqueIds)
+    }
+
+    pub(crate) fn is_set(self) -> bool {
+        matches!(self, Self::Broadcast | Self::GSet)
+    }
+
+    pub(crate) fn is_counter(self) -> bool {
+        matches!(self, Self::GCounter | Self::PnCounter)
+    }
+}
