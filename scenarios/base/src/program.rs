@@ -52,7 +52,8 @@ fn renamed<'t>(text: &'t str, name: &str) -> Cow<'t, str> {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = rest.find(OURS) {
-        let (before, after) = (&rest[..at], &rest[at + OURS.len()..]);
+        let before = &rest[..at];
+        let after = &rest[at + OURS.len()..];
         out.push_str(before);
         // Do not rename directories, files, variables or mentions of the tool itself.
         let begins = !before.ends_with(|c: char| c.is_alphanumeric() || "/-_.".contains(c));

@@ -22,7 +22,9 @@ pub fn quote_argument(word: &str) -> String {
 /// Splits a line into the words that [`quote`] was given. Returns `None` if a quote is
 /// left open.
 pub fn split_quoted(line: &str) -> Option<Vec<String>> {
-    let (mut words, mut word, mut is_quoted) = (Vec::new(), String::new(), false);
+    let mut words = Vec::new();
+    let mut word = String::new();
+    let mut is_quoted = false;
     let mut characters = line.chars();
     while let Some(character) = characters.next() {
         match character {

@@ -40,10 +40,12 @@ pub fn compare_reports(
             Some(failure) => format!("{} ({})", failure.signature, failure.message),
             None => "a pass".to_owned(),
         };
-        let (one, other) = (describe(one), describe(other));
+        let one = describe(one);
+        let other = describe(other);
         format!("two runs of one seed have one digest, but end differently: in {one} and in {other}")
     } else {
-        let (one, other) = (one.digest.short(), other.digest.short());
+        let one = one.digest.short();
+        let other = other.digest.short();
         format!("two runs of one seed differ: digests {one} and {other}")
     };
     let traced = |sink| {
@@ -68,28 +70,33 @@ pub fn compare_reports(
 /// Says how the two events at the end of `place` differ, and what usually does that.
 fn suggest_cause(place: &str) -> Option<&'static str> {
     let mut events = place.lines().rev().map(|line| serde_json::from_str::<Value>(line).ok());
-    let (mut one, mut other) = (events.next()??, events.next()??);
+    let mut one = events.next()??;
+    let mut other = events.next()??;
     for event in [&mut one, &mut other] {
         event.as_object_mut()?.retain(|key, _| !key.starts_with("squall:"));
     }
-    let spell = |event: &Value, keeps: fn(&char) -> bool| {
-        let mut letters: Vec<char> = event.to_string().chars().filter(keeps).collect();
-        sort::ascending(&mut letters);
-        letters
-    };
-    let is_spelt_alike = |keeps| spell(&one, keeps) == spell(&other, keeps);
     Some(if one["t"] != other["t"] {
         "\nthe time differs; the likely cause is a delay taken from the real clock or from an unseeded generator"
     } else if one["to"] != other["to"] || one["kind"] != other["kind"] {
         "\nthings happen in another order; the likely cause is a HashMap, a HashSet or an unseeded order of tasks"
-    } else if is_spelt_alike(|_| true) {
+    } else if have_same_characters(&one, &other, |_| true) {
         "\nonly the order within the event differs; the likely cause is iterating over a HashMap or HashSet"
     // In bytes that are shown as digits, anything looks like a number.
-    } else if one["message"]["hex"].is_null() && is_spelt_alike(|letter| !letter.is_ascii_digit()) {
+    } else if one["message"]["hex"].is_null() && have_same_characters(&one, &other, |letter| !letter.is_ascii_digit()) {
         "\nonly a number differs; the likely cause is the real clock or an unseeded generator"
     } else {
         "\nthe content differs; the likely cause is a HashMap, a HashSet, the real clock or an unseeded choice"
     })
+}
+
+/// Returns whether the texts of two events are anagrams, if only the characters that `counts` accepts are looked at.
+fn have_same_characters(one: &Value, other: &Value, counts: fn(&char) -> bool) -> bool {
+    let [one, other] = [one, other].map(|event| {
+        let mut characters: Vec<char> = event.to_string().chars().filter(counts).collect();
+        sort::ascending(&mut characters);
+        characters
+    });
+    one == other
 }
 
 /// Describes the first differing events of two runs, or returns `None` if they match. Each closure must send its trace
@@ -151,6 +158,7 @@ struct TraceComparison {
 }
 
 impl TraceComparison {
+    /// Compares the run's next event, or its end if that is `None`, with the other side's. Keeps the first difference.
     fn take(&mut self, event: Option<&str>) {
         let Some(expected) = &mut self.expected else { return };
         let other = expected();
@@ -159,7 +167,8 @@ impl TraceComparison {
             return;
         }
         let shown = |line: Option<&str>| line.unwrap_or("(the trace ends)").to_owned();
-        let (one, other) = (shown(other.as_deref()), shown(event));
+        let one = shown(other.as_deref());
+        let other = shown(event);
         self.found = Some(format!("after {} equal events:\n  {one}\n  {other}", self.equal));
         self.expected = None;
     }

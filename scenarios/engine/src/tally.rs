@@ -101,7 +101,9 @@ impl Tally {
             *slowest = (*slowest).max(other);
         }
         for (runs, more) in self.recoveries.iter_mut().zip(&other.recoveries) {
-            runs.iter_mut().zip(more).for_each(|(runs, more)| *runs += more);
+            for (runs, more) in runs.iter_mut().zip(more) {
+                *runs += more;
+            }
         }
         self.runs_with_fault.merge(&other.runs_with_fault);
         self.runs_with_situation.merge(&other.runs_with_situation);

@@ -90,7 +90,8 @@ impl Decided {
 
     /// Records the content of the next decided entry. A failure shows its first bytes, as text if they are text.
     pub fn push(&mut self, content: &[u8]) {
-        let (len, mut head) = (content.len(), [0; HEAD_BYTES]);
+        let len = content.len();
+        let mut head = [0; HEAD_BYTES];
         let kept = len.min(HEAD_BYTES);
         head[..kept].copy_from_slice(&content[..kept]);
         self.add(content, Entry::Bytes { len, head });
@@ -112,7 +113,8 @@ impl Decided {
 
     /// Replaces the log with a snapshot that covers `len` entries whose digest is `hash`.
     pub fn install(&mut self, len: u64, hash: u64) {
-        (self.start, self.chain) = (len, vec![hash]);
+        self.start = len;
+        self.chain = vec![hash];
         self.entries.clear();
     }
 
@@ -143,7 +145,8 @@ impl Decision {
     /// Returns the violation of deciding this after `first`. Both have `len` entries.
     #[cold]
     fn contradict(&self, first: &Self, len: u64) -> Broken {
-        let (node, index) = (self.node, len.saturating_sub(1));
+        let node = self.node;
+        let index = len.saturating_sub(1);
         let other = match first.node {
             same if same == node => "it had itself".to_owned(),
             other => format!("{other} had"),
@@ -175,7 +178,8 @@ impl DecidedAgrees {
 
     /// Compares what `node` has decided since it was last compared with what was decided first.
     fn compare(&mut self, node: NodeId, decided: &Decided) -> Result<(), Broken> {
-        let (now, compared) = (decided.len(), self.compared.entry(node).or_default());
+        let now = decided.len();
+        let compared = self.compared.entry(node).or_default();
         if now < *compared {
             let message = format!("{node} had decided {compared} entries, but has undone those from index {now} on");
             return Err(Broken::new("moved-back", message).of(node));

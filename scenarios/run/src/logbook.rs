@@ -285,13 +285,15 @@ impl Logbook {
 
     /// Records the node's current role and term, and its vote in that term.
     pub fn set_role<P: Process>(&mut self, role: Role, term: u64, vote: Option<u32>, ctx: &mut Context<'_, P>) {
-        let is_entered = term != self.term;
-        if is_entered {
+        let is_new_term = term != self.term;
+        if is_new_term {
             self.note(Observation::Term { term });
         }
-        if is_entered || role != self.role {
-            let is_early = role == Role::Leader && self.durable_term.is_some_and(|durable| durable < term);
-            if is_early && self.is_sole_voter(ctx.id()) {
+        if is_new_term || role != self.role {
+            let wins_before_term_is_durable =
+                role == Role::Leader && self.durable_term.is_some_and(|durable| durable < term);
+            if wins_before_term_is_durable && self.is_sole_voter(ctx.id()) {
+                // Nobody else knows of this win, and a crash would undo it. So its report waits.
                 self.hidden.get_or_insert(self.notes.len());
             }
             self.note(Observation::Role { role, term });
@@ -303,11 +305,13 @@ impl Logbook {
             };
             ctx.tell(|| RoleChanged { role, term });
         }
-        if vote != self.vote && vote.is_some() || is_entered && vote.is_some() {
+        if vote.is_some() && (vote != self.vote || is_new_term) {
             let candidate = vote.map(u64::from);
             ctx.tell(|| Vote { term, candidate });
         }
-        (self.role, self.term, self.vote) = (role, term, vote);
+        self.role = role;
+        self.term = term;
+        self.vote = vote;
     }
 
     /// Like [`set_role`](Self::set_role), for a library without pre-votes. `legal-roles` expects a pre-candidate and a
@@ -320,8 +324,10 @@ impl Logbook {
         ctx: &mut Context<'_, P>,
     ) {
         if matches!(role, Role::Candidate | Role::Leader) && (self.role == Role::Follower || self.term != term) {
-            let (role, before) = (Role::PreCandidate, self.term);
-            self.note(Observation::Role { role, term: before });
+            self.note(Observation::Role {
+                role: Role::PreCandidate,
+                term: self.term,
+            });
             self.set_role(Role::Candidate, term, vote, ctx);
         }
         self.set_role(role, term, vote, ctx);
@@ -350,22 +356,31 @@ impl Logbook {
         entry_at: impl Fn(u64) -> Option<(EntryMark, Option<Members>)>,
         ctx: &mut Context<'_, P>,
     ) {
-        let (start, active) = (self.log.start.index, self.configuration_index());
-        let term = |index: u64| self.log.entries[(index - start) as usize - 1].term;
-        let is_kept = |index: &u64| entry_at(*index).is_none_or(|(entry, _)| entry.term == term(*index));
+        let start = self.log.start.index;
+        let active = self.configuration_index();
+        // Search backwards for the last entry that both logs have. One that is compacted was committed, and so is kept.
         let kept = (start + 1..=last.min(self.log.last()))
             .rev()
-            .find(is_kept)
+            .find(|index| {
+                entry_at(*index)
+                    .is_none_or(|(entry, _)| entry.term == self.log.entries[(index - start) as usize - 1].term)
+            })
             .unwrap_or(start);
         self.truncated(kept, ctx);
         // The entries that were recovered at boot are known, but their configurations are not.
         let first = std::mem::replace(&mut self.mirrored, last).clamp(start, kept) + 1;
-        let (mut entries, mut configurations) = (Vec::new(), Vec::new());
+        let mut entries = Vec::new();
+        let mut configurations = Vec::new();
         for (entry, members) in (first..=last).filter_map(&entry_at) {
-            entries.extend((entry.index > kept).then_some(entry));
-            configurations.extend(members.map(|members| (entry.index, members)));
+            if entry.index > kept {
+                entries.push(entry);
+            }
+            if let Some(members) = members {
+                configurations.push((entry.index, members));
+            }
         }
         self.appended(&entries, ctx);
+        // The truncation has removed the active configuration, so the one before it is active again.
         if self.configuration_index() != active && configurations.is_empty() {
             let previous = self.configurations.values().next_back().cloned();
             self.acts_under(self.configuration_index(), &previous.unwrap_or_default(), ctx);
@@ -524,12 +539,14 @@ impl Logbook {
     pub fn durable(&mut self, written: LogWrite) {
         if let Some((term, voted_for)) = written.hard {
             self.durable_term = self.durable_term.map(|_| term);
+            // A win stays hidden only until its term is durable.
             self.hidden = self.hidden.filter(|_| term < self.term);
             self.note(Observation::DurableHardState { term, voted_for });
         }
         if let Some(LogMark { index, term }) = written.installed {
             self.note(Observation::DurableInstalled { term, index });
             self.durable_last = self.durable_last.max(index);
+            // A snapshot that replaces the whole log also takes the entries after it off the disk.
             if self.replaced.remove(&index) && std::mem::replace(&mut self.durable_last, index) > index {
                 self.note(Observation::DurableTruncated { from: index + 1 });
             }
@@ -549,6 +566,7 @@ impl Logbook {
     /// Returns the reporter's first error. The remaining observations are discarded.
     pub fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
         self.dropped = None;
+        // The notes from a hidden win on stay, and are then at the front.
         let due = self.hidden.as_mut().map_or(self.notes.len(), std::mem::take);
         self.notes.drain(..due).try_for_each(|note| match &note {
             Note::Plain(observation) => tell.observation(observation),

@@ -24,6 +24,6 @@ note: Squall was built without optimisation, so runs take about ten times as lon
 /// Returns the advice for an unoptimised build, at most once in a process.
 pub fn take_advice() -> Option<&'static str> {
     static IS_GIVEN: AtomicBool = AtomicBool::new(false);
-    let is_silenced = || std::env::var_os(SILENCE).is_some_and(|value| !value.is_empty());
-    (!IS_OPTIMISED && !is_silenced() && !IS_GIVEN.swap(true, Ordering::Relaxed)).then_some(ADVICE)
+    let is_silenced = std::env::var_os(SILENCE).is_some_and(|value| !value.is_empty());
+    (!IS_OPTIMISED && !is_silenced && !IS_GIVEN.swap(true, Ordering::Relaxed)).then_some(ADVICE)
 }

@@ -63,12 +63,12 @@ impl RunPlan {
     ///
     /// `damageable` and `flips` keep their defaults: they are fixed before the run, and the world does not know them.
     pub fn of<S: System>(world: &WorldOf<S>, struck: Option<usize>) -> Self {
-        let is_fault = |action: &FaultAction| *action != FaultAction::Heal;
+        let is_no_healing = |action: &FaultAction| *action != FaultAction::Heal;
         let applied = world.applied();
         let (faults, losses) = applied.split_at(struck.unwrap_or(applied.len()));
         // If a node panics during healing, the run is still in its first phase.
-        let faults = faults.iter().filter(|applied| is_fault(&applied.fault.action));
-        let strike = |applied: &simulator::Applied| ScheduledFault {
+        let faults = faults.iter().filter(|applied| is_no_healing(&applied.fault.action));
+        let fault = |applied: &simulator::Applied| ScheduledFault {
             at: applied.fault.at,
             after: applied.after,
             action: applied.fault.action.clone(),
@@ -81,8 +81,8 @@ impl RunPlan {
         // The clients' tasks already capture the workload decisions.
         decisions.retain(|subject, _, _| subject.topic != simulator::Topic::Work);
         Self {
-            faults: faults.map(strike).collect(),
-            losses: losses.filter(is_fault).collect(),
+            faults: faults.map(fault).collect(),
+            losses: losses.filter(is_no_healing).collect(),
             clients: actors().filter_map(|actor| actor.client()).map(Client::tasks).collect(),
             orders,
             decisions: Arc::new(decisions),
@@ -92,16 +92,16 @@ impl RunPlan {
 
     /// Returns the faults that fire before any other event at their instant.
     pub fn planned(&self) -> impl Iterator<Item = PlannedFault> + '_ {
-        let first = self.faults.iter().filter(|strike| strike.after == 0);
-        first.map(|strike| PlannedFault {
-            at: strike.at,
-            action: strike.action.clone(),
+        let first = self.faults.iter().filter(|fault| fault.after == 0);
+        first.map(|fault| PlannedFault {
+            at: fault.at,
+            action: fault.action.clone(),
         })
     }
 
     /// Returns the faults that fire after other events at their instant.
     pub fn afterwards(&self) -> impl Iterator<Item = &ScheduledFault> + '_ {
-        self.faults.iter().filter(|strike| strike.after > 0)
+        self.faults.iter().filter(|fault| fault.after > 0)
     }
 
     /// Returns the tasks of `client`.
@@ -111,14 +111,15 @@ impl RunPlan {
 
     /// Returns whether any fault redelivers old messages.
     pub fn replays_old(&self) -> bool {
-        let replays = |strike: &ScheduledFault| matches!(strike.action, FaultAction::Replay { .. });
-        self.faults.iter().any(replays)
+        self.faults
+            .iter()
+            .any(|fault| matches!(fault.action, FaultAction::Replay { .. }))
     }
 
     /// Counts the faults and permanent losses, excluding actions that only end a fault.
     pub fn strikes(&self) -> usize {
-        let strikes = self.faults.iter().filter(|strike| !ends_a_fault(&strike.action));
-        strikes.count() + self.losses.len()
+        let faults = self.faults.iter().filter(|fault| !ends_a_fault(&fault.action));
+        faults.count() + self.losses.len()
     }
 
     /// Counts the client operations and operator commands.

@@ -185,11 +185,14 @@ pub fn flips(scenario: &Scenario, run_plan: Option<&RunPlan>) -> Option<Flips> {
     if let Some(run_plan) = run_plan {
         return run_plan.flips;
     }
-    let of_fault = |fault: &Fault| match fault.kind {
-        FaultKind::Upgrade { flips, .. } => Some(flips),
-        _ => None,
-    };
-    let upgrades: Vec<Flips> = scenario.faults.iter().filter_map(of_fault).collect();
+    let upgrades: Vec<Flips> = scenario
+        .faults
+        .iter()
+        .filter_map(|fault| match fault.kind {
+            FaultKind::Upgrade { flips, .. } => Some(flips),
+            _ => None,
+        })
+        .collect();
     Flips::of(|flip| upgrades.iter().any(|flips| flips.has(flip)))
 }
 
@@ -222,7 +225,8 @@ fn operator_config(scenario: &Scenario, from: &scenario::Operator) -> OperatorCo
 }
 
 fn client_config(scenario: &Scenario, draw: &Parameters) -> ClientConfig {
-    let (from, mix) = (&scenario.workload, &scenario.workload.mix);
+    let from = &scenario.workload;
+    let mix = &scenario.workload.mix;
     let timeout = Duration(from.timeout_ns);
     let settings = ScriptConfig {
         model: from.model,

@@ -91,17 +91,21 @@ impl Controller {
             Operation::Read(file, offset, len) => {
                 let file = ctx.file(file);
                 let end = (offset + len).min(file.len());
-                outcome = match file.unreadable().iter().any(|bad| bad.start < end && offset < bad.end) {
-                    true => Err(FileError::Io),
-                    false => Ok(Outcome::Bytes(file.read(offset, len as usize))),
+                outcome = if file.unreadable().iter().any(|bad| bad.start < end && offset < bad.end) {
+                    Err(FileError::Io)
+                } else {
+                    Ok(Outcome::Bytes(file.read(offset, len as usize)))
                 };
             }
             Operation::Write(file, offset, bytes) => ctx.file(file).write(offset, &bytes),
             Operation::Rename(from, to) => _ = ctx.file(from).rename(to),
-            Operation::Exchange(one, other) => match ctx.file(one).exchange(other) {
-                true => ctx.trace("truncation", || BTreeMap::from([("file", other.0)])),
-                false => outcome = Ok(Outcome::Refused),
-            },
+            Operation::Exchange(one, other) => {
+                if ctx.file(one).exchange(other) {
+                    ctx.trace("truncation", || BTreeMap::from([("file", other.0)]));
+                } else {
+                    outcome = Ok(Outcome::Refused);
+                }
+            }
             Operation::Remove(file) => _ = ctx.file(file).remove(),
             Operation::Name(file, path) => ctx.log(LogLevel::Debug, "squall", &format!("file {} is {path}", file.0)),
             Operation::Sync(file) => {

@@ -165,6 +165,7 @@ impl Files {
         }
     }
 
+    /// Returns the directory that holds `directory` now: of the names that it has had, the one that is on the disk.
     async fn find_parent(&self, directory: Directory) -> Option<Directory> {
         let parents = self.names().parents.get(&directory)?.clone();
         for (id, parent) in parents.into_iter().rev() {
@@ -182,6 +183,7 @@ impl Files {
         }
     }
 
+    /// Opens the file or directory at `path`, and creates or truncates a file if `how` says so.
     pub async fn open(&self, base: Directory, path: &str, how: Opening) -> Result<Entry> {
         let (mut above, place) = self.resolve(base, path).await?;
         let Some(place) = place else {
@@ -216,6 +218,7 @@ impl Files {
         Ok(entry)
     }
 
+    /// Closes an entry. The last handle of a file that was removed while it was open frees its copy.
     pub async fn close(&self, entry: Entry) {
         let Entry::File(file) = entry else { return };
         if Arc::strong_count(&file.0) == 1 && self.names().orphans.remove(&file.id()) {
@@ -235,8 +238,10 @@ impl Files {
         }
     }
 
+    /// Reads up to `len` bytes from `offset`, which counts from after the hidden sector.
     pub async fn read(&self, file: &Handle, offset: u64, len: u64) -> Result<Vec<u8>> {
-        let (offset, len) = (offset.min(FILE_BYTES_MAX), len.min(FILE_BYTES_MAX));
+        let offset = offset.min(FILE_BYTES_MAX);
+        let len = len.min(FILE_BYTES_MAX);
         match self
             .device
             .ask(Operation::Read(file.id(), HEADER_BYTES + offset, len))
@@ -272,6 +277,7 @@ impl Files {
         self.device.ask(Operation::Sync(file)).await.map(drop)
     }
 
+    /// Extends a file with zeros, or shortens it by exchanging its content with a durable copy of the part that stays.
     pub async fn resize(&self, file: &Handle, size: u64) -> Result<()> {
         let now = self.measure(&Entry::File(file.clone())).await;
         self.touch(&Entry::File(file.clone()));
@@ -293,6 +299,7 @@ impl Files {
         Ok(())
     }
 
+    /// Creates a directory's marker file, and syncs it, since the disk would forget an empty file in a power cut.
     pub async fn create_directory(&self, base: Directory, path: &str) -> Result<()> {
         let place = self.resolve(base, path).await?.1.ok_or(FileError::Exists)?;
         if self.find(&place).await.is_some() {
@@ -327,10 +334,13 @@ impl Files {
             found.extend(there.map(|(identity, id)| (*id, name.clone(), *identity)));
         }
         found.sort();
-        let open = |(id, name, identity): (FileId, _, _)| (id.0.into(), name, names.open(id, identity));
-        found.into_iter().map(open).collect()
+        found
+            .into_iter()
+            .map(|(id, name, identity)| (id.0.into(), name, names.open(id, identity)))
+            .collect()
     }
 
+    /// Removes a file, or an empty directory if `is_directory` is set.
     pub async fn remove(&self, base: Directory, path: &str, is_directory: bool) -> Result<()> {
         let place = self.resolve(base, path).await?.1.ok_or(FileError::BadName)?;
         let found = self.find(&place).await.ok_or(FileError::Missing)?;
@@ -339,10 +349,11 @@ impl Files {
         self.device.ask(Operation::Remove(found.0)).await.map(drop)
     }
 
-    pub async fn rename(&self, from: (Directory, &str), to: (Directory, &str)) -> Result<()> {
-        let place = self.resolve(from.0, from.1).await?.1.ok_or(FileError::BadName)?;
+    /// Moves an entry, and replaces the one that has the new name. Open handles follow it.
+    pub async fn rename(&self, from_base: Directory, from: &str, to_base: Directory, to: &str) -> Result<()> {
+        let place = self.resolve(from_base, from).await?.1.ok_or(FileError::BadName)?;
         let (id, identity) = self.find(&place).await.ok_or(FileError::Missing)?;
-        let (above, other) = self.resolve(to.0, to.1).await?;
+        let (above, other) = self.resolve(to_base, to).await?;
         let other = other.ok_or(FileError::BadName)?;
         if other == place {
             return Ok(());
@@ -358,7 +369,7 @@ impl Files {
         }
         self.touch(&Entry::Directory(place.0));
         self.touch(&Entry::Directory(other.0));
-        let target = self.number(other, identity, to.1).await?;
+        let target = self.number(other, identity, to).await?;
         self.names().follow(id, target);
         self.device.ask(Operation::Rename(id, target)).await.map(drop)
     }
@@ -374,7 +385,8 @@ impl Files {
         let shared = self.names().open.get(&id).and_then(Weak::upgrade);
         if let Some(file) = shared.map(Handle) {
             self.names().count_write(0)?;
-            let (bytes, orphan) = (self.read(&file, 0, FILE_BYTES_MAX).await?, self.names().allocate()?);
+            let bytes = self.read(&file, 0, FILE_BYTES_MAX).await?;
+            let orphan = self.names().allocate()?;
             self.create(orphan, bytes).await?;
             self.names().orphans.insert(orphan);
             self.names().follow(id, orphan);
@@ -387,7 +399,8 @@ impl Files {
         if path.len() > PATH_BYTES_MAX || path.contains('\0') {
             return Err(FileError::BadName);
         }
-        let (mut above, mut last) = (vec![base], None);
+        let mut above = vec![base];
+        let mut last = None;
         for name in path.split('/').filter(|name| !name.is_empty()) {
             if let Some(place) = last.take() {
                 above.push(match self.find(&place).await {
@@ -405,6 +418,7 @@ impl Files {
         Ok((above, last))
     }
 
+    /// Returns what exists at a place now: of the numbers that it has had, the one that is on the disk.
     async fn find(&self, place: &Place) -> Option<Found> {
         let numbers = self.names().numbers.get(place)?.clone();
         for (identity, id) in numbers.into_iter().rev() {
@@ -434,6 +448,7 @@ impl Files {
         Ok(id)
     }
 
+    /// Writes a new file: the hidden sector, of which only the last byte needs writing, and then `content`.
     async fn create(&self, id: FileId, content: Vec<u8>) -> Result<()> {
         self.names().count_write(content.len() as u64)?;
         let bytes = [vec![0], content].concat();

@@ -59,13 +59,16 @@ impl Names {
             .any(|parent| self.numbers.contains_key(&Place(parent, last.to_owned())))
     }
 
+    /// Returns a number that no name has had in this run.
     pub(crate) fn allocate(&mut self) -> Result<FileId> {
-        self.last = Some(self.last + 1)
-            .filter(|next| *next < SCRATCH[0].0)
-            .ok_or(FileError::NoSpace)?;
+        if self.last + 1 >= SCRATCH[0].0 {
+            return Err(FileError::NoSpace);
+        }
+        self.last += 1;
         Ok(FileId(self.last))
     }
 
+    /// Counts a write, and fails once the node has written too much. Even an empty one takes the simulator's memory.
     pub(crate) fn count_write(&mut self, bytes: u64) -> Result<()> {
         self.written += bytes + 64;
         if self.written > WRITTEN_MAX {
@@ -75,6 +78,7 @@ impl Names {
         }
     }
 
+    /// Returns the entry for a number. All handles of a file share one cell, so that a rename can redirect them.
     pub(crate) fn open(&mut self, id: FileId, directory: Option<Directory>) -> Entry {
         if let Some(directory) = directory {
             return Entry::Directory(directory);
@@ -85,6 +89,7 @@ impl Names {
         Entry::File(Handle(shared))
     }
 
+    /// Returns a file's inode, which it gets when it is first asked for.
     pub(crate) fn inode(&mut self, id: FileId) -> u64 {
         *self.inodes.entry(id).or_insert_with(|| {
             self.inodes_given += 1;

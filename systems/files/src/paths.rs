@@ -29,6 +29,7 @@ struct Last<'a> {
 }
 
 impl<'a> Last<'a> {
+    /// Follows `path` up to its last name, as Linux does before it looks at that name.
     async fn walk(files: &Files, base: Directory, path: &'a str) -> Result<Self, PathError> {
         if path.contains('\0') {
             return Err(PathError::Invalid);
@@ -93,6 +94,7 @@ pub async fn find(files: &Files, base: Directory, path: &str) -> Result<Entry, P
     open(files, base, path, Opening::default()).await
 }
 
+/// `openat`. The checks are in Linux's order, which decides the error if several apply.
 pub async fn open(files: &Files, base: Directory, path: &str, mut how: Opening) -> Result<Entry, PathError> {
     let last = Last::walk(files, base, path).await?;
     if how.is_exclusive && last.is_special() {
@@ -111,6 +113,7 @@ pub async fn create_directory(files: &Files, base: Directory, path: &str) -> Res
     Ok(files.create_directory(base, path).await?)
 }
 
+/// `unlinkat`, for a file.
 pub async fn remove_file(files: &Files, base: Directory, path: &str) -> Result<(), PathError> {
     let last = Last::walk(files, base, path).await?;
     if !last.is_file(files).await? {
@@ -122,6 +125,7 @@ pub async fn remove_file(files: &Files, base: Directory, path: &str) -> Result<(
     Ok(files.remove(base, path, false).await?)
 }
 
+/// `unlinkat`, for a directory. The root, `.` and `..` each have an error of their own.
 pub async fn remove_directory(files: &Files, base: Directory, path: &str) -> Result<(), PathError> {
     let last = Last::walk(files, base, path).await?;
     last.check_length()?;
@@ -133,6 +137,7 @@ pub async fn remove_directory(files: &Files, base: Directory, path: &str) -> Res
     }
 }
 
+/// `renameat`. The checks are in Linux's order, which decides the error if several apply.
 pub async fn rename(
     files: &Files,
     from_base: Directory,
@@ -160,5 +165,5 @@ pub async fn rename(
     if source.is_below(files, &target).await {
         return Err(FileError::NotEmpty.into());
     }
-    Ok(files.rename((from_base, from), (to_base, to)).await?)
+    Ok(files.rename(from_base, from, to_base, to).await?)
 }

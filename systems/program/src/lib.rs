@@ -118,9 +118,10 @@ impl System for Program {
             "no request of a client arrives twice",
             "set it to \"connections\"",
         );
-        match Settings::read(cluster.scenario).is_ok_and(|settings| settings.service.asks_every_node()) {
-            true => usual.lose_at_most(0, (0..cluster.nodes()).map(NodeId)),
-            false => usual,
+        if Settings::read(cluster.scenario).is_ok_and(|settings| settings.service.asks_every_node()) {
+            usual.lose_at_most(0, (0..cluster.nodes()).map(NodeId))
+        } else {
+            usual
         }
     }
 

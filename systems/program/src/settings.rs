@@ -183,6 +183,10 @@ fn read_word(scenario: &Scenario, setting: &Setting) -> &'static str {
     }
 }
 
+fn set_word(scenario: &mut Scenario, setting: &Setting, text: &str) {
+    scenario.set(setting, SettingValue::Word(names::intern(text)));
+}
+
 fn read_number(scenario: &Scenario, setting: &Setting) -> u64 {
     match scenario.setting(setting) {
         SettingValue::Number(number) => number,
@@ -196,8 +200,10 @@ fn read_optional(scenario: &Scenario, setting: &Setting) -> Option<u64> {
 }
 
 impl Settings {
+    /// Reads and checks the settings. The error says what is missing or wrong, with a remedy.
     pub(crate) fn read(scenario: &Scenario) -> Result<Self, String> {
-        let (program, workload) = (read_word(scenario, &PROGRAM), read_word(scenario, &WORKLOAD));
+        let program = read_word(scenario, &PROGRAM);
+        let workload = read_word(scenario, &WORKLOAD);
         if program.is_empty() {
             return Err("no program is named: add --program node.wasm".to_owned());
         }
@@ -265,18 +271,16 @@ impl Settings {
 
     /// Returns how long the clients wait after the faults.
     pub(crate) fn wait(&self) -> Duration {
-        match self.service.is_eventual() {
-            true => self.converge,
-            false => Duration::ZERO,
+        if self.service.is_eventual() {
+            self.converge
+        } else {
+            Duration::ZERO
         }
     }
 }
 
 /// Applies the command line's options to a scenario, loads its program, and records the hash of that.
 pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
-    let set = |scenario: &mut Scenario, setting, text: &str| {
-        scenario.set(setting, SettingValue::Word(names::intern(text)));
-    };
     let mut other_arguments = None;
     if let Some(given) = binding::find_given(PROGRAM.name) {
         let stored = Some(read_word(scenario, &PROGRAM)).filter(|_| origin != Origin::Scenario);
@@ -287,7 +291,7 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
                 plain::line(stored)
             )
         });
-        set(scenario, &PROGRAM, &program);
+        set_word(scenario, &PROGRAM, &program);
     }
     let recorded = read_word(scenario, &WORKLOAD);
     match binding::find_given(WORKLOAD.name) {
@@ -297,7 +301,7 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
                 scenario.name
             ));
         }
-        Some(workload) if origin == Origin::Scenario => set(scenario, &WORKLOAD, workload),
+        Some(workload) if origin == Origin::Scenario => set_word(scenario, &WORKLOAD, workload),
         Some(workload) if workload != recorded => {
             let recorded = plain::line(recorded);
             return Err(format!(
@@ -308,11 +312,12 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
     }
     // A stored run that does not say where its services are is older than the setting, and had them near.
     if origin == Origin::Scenario && read_word(scenario, &SERVICES) == "auto" {
-        set(scenario, &SERVICES, "far");
+        set_word(scenario, &SERVICES, "far");
     }
     let program = Settings::read(scenario)?.program;
-    let (recorded, found) = (read_word(scenario, &SHA256), Source::load(program)?);
-    set(scenario, &SHA256, &found.sha256);
+    let recorded = read_word(scenario, &SHA256);
+    let found = Source::load(program)?;
+    set_word(scenario, &SHA256, &found.sha256);
     if recorded.is_empty() || recorded == found.sha256 {
         return Ok(other_arguments);
     }
@@ -323,6 +328,7 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
         short(recorded)
     );
     let program = plain::line(program);
+    // Replaying with a changed program is how a fix is tested, but the runs of one sweep must be of one program.
     match origin {
         Origin::Sweep => Err(format!(
             "{program} is not the program that this sweep began with ({hashes}): restore it, or begin a new sweep"

@@ -33,16 +33,20 @@ impl Source {
     pub(crate) fn load(text: &str) -> Result<Arc<Self>, String> {
         static LOADED: Mutex<BTreeMap<String, Result<Arc<Source>, String>>> = Mutex::new(BTreeMap::new());
         let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
-        let load = || {
+        if let Some(known) = loaded.get(text) {
+            return known.clone();
+        }
+        let source = Self::read(text).map(Arc::new).map_err(|what| {
             // What is wrong with a module has nothing to do with its arguments.
-            let module = split(text).and_then(|words| words.into_iter().next());
-            let name = module.filter(|first| is_module(Path::new(first)));
-            let blame = |what| format!("{}: {what}", plain::line(name.as_deref().unwrap_or(text)));
-            Self::read(text).map(Arc::new).map_err(blame)
-        };
-        loaded.entry(text.to_owned()).or_insert_with(load).clone()
+            let first = split(text).and_then(|words| words.into_iter().next());
+            let module = first.filter(|first| is_module(Path::new(first)));
+            format!("{}: {what}", plain::line(module.as_deref().unwrap_or(text)))
+        });
+        loaded.insert(text.to_owned(), source.clone());
+        source
     }
 
+    /// Compiles the module that `text` names, or tries out its command, and hashes its files.
     fn read(text: &str) -> Result<Self, String> {
         let words = split(text).ok_or("a quotation mark is not closed")?;
         let (first, arguments) = words.split_first().ok_or("no program is named")?;
@@ -99,9 +103,10 @@ fn open_command(command: Vec<String>) -> Result<Form, String> {
 
 /// Splits a program into words as a shell would, unless all of it is the name of a file.
 fn split(text: &str) -> Option<Vec<String>> {
-    match Path::new(text).is_file() {
-        true => Some(vec![text.to_owned()]),
-        false => shlex::split(text),
+    if Path::new(text).is_file() {
+        Some(vec![text.to_owned()])
+    } else {
+        shlex::split(text)
     }
 }
 
@@ -112,7 +117,8 @@ fn is_module(path: &Path) -> bool {
 /// Returns the program that is `given` in place of a `stored` one, and whether their arguments differ. A module that is
 /// given without any keeps the stored ones.
 pub(crate) fn keep_arguments(given: &str, stored: &str) -> (String, bool) {
-    let (words, stored) = (split(given).unwrap_or_default(), split(stored).unwrap_or_default());
+    let words = split(given).unwrap_or_default();
+    let stored = split(stored).unwrap_or_default();
     match (&words[..], stored.get(1..).unwrap_or_default()) {
         ([module], arguments @ [_, ..]) if is_module(Path::new(module)) => {
             let words: Vec<String> = [module].into_iter().chain(arguments).map(|word| quote(word)).collect();
@@ -131,6 +137,7 @@ fn read_start(path: &Path) -> Vec<u8> {
     start
 }
 
+/// Reads a module. If the file is something else, its first bytes tell the user what.
 fn read_module(path: &Path) -> Result<Vec<u8>, String> {
     let unread = |error| format!("cannot be read ({error}); name the module with --program, or build it: {BUILD}");
     let file = std::fs::metadata(path).map_err(unread)?;

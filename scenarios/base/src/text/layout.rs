@@ -33,7 +33,8 @@ impl Layout {
     /// Formats a label followed by items, wrapping with a hanging indent.
     pub fn label(self, label: &str, words: &[String]) -> String {
         const LABEL: usize = 12;
-        let (mut text, mut column) = (format!("{label:<LABEL$}"), LABEL);
+        let mut text = format!("{label:<LABEL$}");
+        let mut column = LABEL;
         let most = self.width;
         for (index, word) in words.iter().enumerate() {
             let width = count_columns(word);
@@ -61,7 +62,9 @@ fn fold(line: &str, indent: usize, width: usize) -> String {
         return line.to_owned();
     }
     let visible = |text: &str| count_columns(&strip_str(text).to_string());
-    let (mut text, mut column, mut is_quoted) = (String::new(), 0, false);
+    let mut text = String::new();
+    let mut column = 0;
+    let mut is_quoted = false;
     let words = line.split_inclusive(|c| {
         is_quoted ^= c == '`';
         c == ' ' && !is_quoted

@@ -126,6 +126,7 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
             omissions.push(Omission::new(first, &operation.kind, message));
         }
     }
+    // A Tokio service whose only checks are its own assertions has checked nothing if it never got to them.
     let mut waiting = Counter::MidScript.list(&total.exposure);
     if let Some((node, runs)) = waiting.find(|(_, runs)| *runs == total.runs) {
         let message = format!(
@@ -150,9 +151,12 @@ fn is_beyond_chance(operation: &OperationCount, all: &[OperationCount]) -> bool 
     // Kinds that never succeed must not excuse each other.
     let working = all.iter().filter(|other| other.succeeded > 0);
     let tried: u128 = working.map(|other| u128::from(other.tried)).sum();
+    // Its tries, times the others' rate of success `succeeded / tried`, without a division.
     u128::from(operation.tried) * succeeded >= SUCCESSES_EXPECTED * tried
 }
 
+/// Says why a kind of operation has never succeeded, and what to change: it was never drawn, never swapped, or never
+/// got a result.
 fn describe_operation(operation: &OperationCount, mismatches: u64, runs: u64, scenario: &Scenario) -> String {
     let OperationCount { kind, tried, .. } = operation;
     let runs = counted(runs, "run");

@@ -29,6 +29,7 @@ pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) ->
         .map(|(_, runs)| runs)
         .sum::<u64>()
         .saturating_sub(runs);
+    // At the rate `failed / runs`, the runs of other sizes should have failed several times.
     let stands_out =
         failed >= FAILURES_MIN && u128::from(failed) * u128::from(others) >= FAILURES_EXPECTED * u128::from(runs);
 

@@ -5,7 +5,7 @@ use crate::system::{self, UnknownBug};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use simulator::decision::DECISIONS_MAX;
-use simulator::{FaultAction, FaultError, Topic};
+use simulator::{FaultError, Topic};
 use squall_base::program;
 use squall_run::operation::Operation;
 use squall_run::operation::objects::Call;
@@ -99,6 +99,7 @@ impl Capsule {
         if text.len() > BYTES_MAX {
             return Err(CapsuleError::TooLong { bytes: text.len() });
         }
+        // The version comes first: a file of another one would only give a confusing error about some field.
         let head: Head = serde_json::from_str(text)?;
         if head.schema != SCHEMA {
             let found = head.schema.chars().take(60).collect();
@@ -108,8 +109,8 @@ impl Capsule {
         let name = format!("{source}, in the text of `scenario`");
         let mut scenario = scenario::parse(&name, &file.scenario, &[], &system::default().known)?;
         scenario.imply_first_editions(&file.scenario);
-        closed(&scenario)?;
-        fits(&file.run_plan, &scenario)?;
+        check_fixed(&scenario)?;
+        check_run_plan(&file.run_plan, &scenario)?;
         Ok(Self {
             origin: file.origin,
             bug: file
@@ -129,8 +130,8 @@ impl Capsule {
     /// # Errors
     /// Same as [`parse`](Self::parse).
     pub fn check(&self) -> Result<(), CapsuleError> {
-        closed(&self.scenario)?;
-        fits(&self.run_plan, &self.scenario)
+        check_fixed(&self.scenario)?;
+        check_run_plan(&self.run_plan, &self.scenario)
     }
 
     /// Serializes the capsule. [`parse`](Self::parse) reads the result back to an equal value.
@@ -148,8 +149,9 @@ impl Capsule {
 }
 
 /// Checks that the scenario has no random choices left.
-fn closed(scenario: &Scenario) -> Result<(), CapsuleError> {
+fn check_fixed(scenario: &Scenario) -> Result<(), CapsuleError> {
     let open = |what, remedy| Err(CapsuleError::Open { what, remedy });
+    // If drawing the choices changes nothing, there were none.
     let mut fixed = scenario.clone();
     Parameters::new(scenario, 0).fix(&mut fixed);
     let has_lists = !scenario.alternatives.is_empty();
@@ -166,33 +168,42 @@ fn closed(scenario: &Scenario) -> Result<(), CapsuleError> {
 }
 
 /// Checks that the run plan refers only to things that exist in the scenario.
-fn fits(run_plan: &RunPlan, scenario: &Scenario) -> Result<(), CapsuleError> {
+fn check_run_plan(run_plan: &RunPlan, scenario: &Scenario) -> Result<(), CapsuleError> {
     let draw = Parameters::new(scenario, 0);
-    let (nodes, clients) = (draw.all_nodes(), draw.clients);
+    let nodes = draw.all_nodes();
+    let clients = draw.clients;
+    // Operators are clients to the simulator, so a fault may name them too.
     let actors = clients + u16::from(scenario.operator.is_some()) + scenario.orders.len() as u16;
-    let wrong = |place: &str, what: String| {
-        Err(CapsuleError::RunPlan {
-            place: place.to_owned(),
-            what,
-        })
-    };
+
     if run_plan.faults.len() > FAULTS_MAX || run_plan.operations() > OPERATIONS_MAX {
-        return wrong(
+        return reject(
             "faults",
             format!("at most {FAULTS_MAX} faults and {OPERATIONS_MAX} operations"),
         );
     }
-    let check = |list, actions: &mut dyn Iterator<Item = &FaultAction>| {
-        let mut checked = actions.enumerate();
-        checked.try_for_each(|(index, action)| {
-            let fault = |error| CapsuleError::Fault { list, index, error };
-            action.check(nodes, actors).map_err(fault)
+    for (index, fault) in run_plan.faults.iter().enumerate() {
+        fault.action.check(nodes, actors).map_err(|error| CapsuleError::Fault {
+            list: "faults",
+            index,
+            error,
+        })?;
+    }
+
+    fn reject(place: &str, what: String) -> Result<(), CapsuleError> {
+        Err(CapsuleError::RunPlan {
+            place: place.to_owned(),
+            what,
         })
-    };
-    check("faults", &mut run_plan.faults.iter().map(|strike| &strike.action))?;
-    check("losses", &mut run_plan.losses.iter())?;
+    }
+    for (index, loss) in run_plan.losses.iter().enumerate() {
+        loss.check(nodes, actors).map_err(|error| CapsuleError::Fault {
+            list: "losses",
+            index,
+            error,
+        })?;
+    }
     if run_plan.clients.len() > usize::from(clients) {
-        return wrong(
+        return reject(
             "clients",
             format!("{} lists for {clients} clients: remove some", run_plan.clients.len()),
         );
@@ -200,28 +211,29 @@ fn fits(run_plan: &RunPlan, scenario: &Scenario) -> Result<(), CapsuleError> {
     for (client, tasks) in run_plan.clients.iter().enumerate() {
         for (number, task) in tasks.tasks.iter().enumerate() {
             if let Some(what) = operation_error(&task.operation, scenario.workload.model, draw.keys) {
-                return wrong(&format!("clients[{client}].tasks[{number}]"), what);
+                return reject(&format!("clients[{client}].tasks[{number}]"), what);
             }
         }
     }
     for (number, task) in run_plan.orders.iter().flat_map(|orders| &orders.tasks).enumerate() {
-        if !is_order(&task.operation, nodes) {
+        if !is_valid_command(&task.operation, nodes) {
             let what = format!("an operator changes members, transfers or campaigns, among {nodes} nodes from 0");
-            return wrong(&format!("orders.tasks[{number}]"), what);
+            return reject(&format!("orders.tasks[{number}]"), what);
         }
     }
     let has_leases = scenario.log_rules().lease;
     if has_leases && run_plan.flips.is_some_and(|flips| flips.has(Flip::CheckQuorum)) {
         let what = "`check-quorum` is flipped on some voters, but `cluster.lease` depends on it: remove one of the two";
-        return wrong("flips", what.to_owned());
+        return reject("flips", what.to_owned());
     }
     if run_plan.decisions.len() > DECISIONS_MAX {
-        return wrong("decisions", format!("at most {DECISIONS_MAX}"));
+        return reject("decisions", format!("at most {DECISIONS_MAX}"));
     }
     Ok(())
 }
 
-fn is_order(operation: &Operation, nodes: u16) -> bool {
+/// Returns whether the random operator could issue this command in a cluster of `nodes`.
+fn is_valid_command(operation: &Operation, nodes: u16) -> bool {
     match operation {
         Operation::Change { voters, learners } => {
             !voters.is_empty() && voters.iter().chain(learners).all(|node| *node < nodes)
@@ -239,7 +251,7 @@ fn operation_error(operation: &Operation, model: Model, keys: u16) -> Option<Str
         | Operation::Write { key, .. }
         | Operation::Cas { key, .. }
         | Operation::Append { key, .. } => (key, model.stores_strings()),
-        Operation::Call { key, call } => (key, is_of(call, model)),
+        Operation::Call { key, call } => (key, belongs_to(call, model)),
         Operation::Change { .. }
         | Operation::Join { .. }
         | Operation::Leave { .. }
@@ -255,7 +267,7 @@ fn operation_error(operation: &Operation, model: Model, keys: u16) -> Option<Str
     (*key >= keys).then(|| format!("key {key} is beyond the {keys} that `workload.keys` allows"))
 }
 
-fn is_of(call: &Call, model: Model) -> bool {
+fn belongs_to(call: &Call, model: Model) -> bool {
     let of = match call {
         Call::Counter(_) => Model::Counter,
         Call::Set(_) => Model::Set,

@@ -27,7 +27,7 @@ use simulator::{DecisionSource, DigestAlgorithm, TraceSink};
 use squall_run::panics;
 use squall_run::run::{RunOptions, RunReport, guarded, run_with_plan};
 use squall_run::setup::Parameters;
-use squall_run::verdict::Failure;
+use squall_run::verdict::{Failure, FailureKind};
 use squall_scenario::scenario::{self, Scenario};
 use squall_scenario::swarm;
 use std::sync::Arc;
@@ -198,6 +198,7 @@ impl Capsule {
         Ok(capsule)
     }
 
+    /// Calls `run` so that it records its plan, makes a capsule of that, and checks that the capsule ends alike.
     fn of_run(
         name: &str,
         scenario: &Scenario,
@@ -253,34 +254,35 @@ impl Capsule {
     /// Like [`Capsule::run`], but streams the trace to `sink`.
     pub fn run_recorded(&self, options: RunOptions, sink: Option<Box<dyn TraceSink>>) -> RunReport {
         let chance = DecisionSource::Given(Arc::clone(&self.run_plan.decisions));
-        self.execute(&chance, 0, (options, sink))
+        self.execute(&chance, 0, options, sink)
     }
 
     /// Runs the capsule with different random decisions: none, or those drawn from `seed`, which affects nothing else.
     pub fn run_by(&self, chance: &DecisionSource, seed: u64, options: RunOptions) -> RunReport {
-        self.execute(chance, seed, (options, None))
+        self.execute(chance, seed, options, None)
     }
 
+    /// Runs the plan with the decisions of `chance`. A panic, or a plan that does not fit, becomes the failure.
     fn execute(
         &self,
         chance: &DecisionSource,
         seed: u64,
-        (options, sink): (RunOptions, Option<Box<dyn TraceSink>>),
+        options: RunOptions,
+        sink: Option<Box<dyn TraceSink>>,
     ) -> RunReport {
         let options = RunOptions {
             bug: self.bug,
+            // An older capsule may have another hash function, and digests compare only under the same.
             digest: DigestAlgorithm::of_recorded(&self.outcome.digest),
             ..options
         };
-        let run = || run_with_plan(&self.scenario, seed, &self.run_plan, chance, (options, sink));
-        panics::caught(|| {
-            run().map_err(|error| {
-                let kind = squall_run::verdict::FailureKind::Inconclusive;
-                Box::new(Failure::new(kind, "capsule", "misfit", error.to_string()))
-            })
-        })
-        .and_then(|run| run)
-        .unwrap_or_else(|failure| RunReport::without_events(seed, Parameters::new(&self.scenario, seed), *failure))
+        let ended = panics::caught(|| run_with_plan(&self.scenario, seed, &self.run_plan, chance, (options, sink)));
+        let failure = match ended {
+            Ok(Ok(report)) => return report,
+            Ok(Err(misfit)) => Failure::new(FailureKind::Inconclusive, "capsule", "misfit", misfit.to_string()),
+            Err(panic) => *panic,
+        };
+        RunReport::without_events(seed, Parameters::new(&self.scenario, seed), failure)
     }
 
     /// Returns the size of the run.
@@ -327,6 +329,7 @@ impl Recorded {
         self.signature == other.signature || self.panic().is_some_and(|panic| Some(panic) == other.panic())
     }
 
+    /// Returns what identifies a panic after the code was edited or moved: its file and its text, but not its line.
     fn panic(&self) -> Option<(&str, &str)> {
         let (file, text) = panics::file_and_text(self.signature.as_deref()?, self.message.as_deref()?)?;
         // A crate outside the workspace, as under the Tokio patch, has a path that differs in each checkout.

@@ -63,27 +63,28 @@ fn reproducing_seed(capsule: &Capsule, text: &str) -> Option<u64> {
 fn sections(capsule: &Capsule) -> String {
     let mut text = capsule.scenario.to_toml();
     let chaos = capsule.scenario.time.chaos_ns;
-    for strike in capsule
+    for fault in capsule
         .run_plan
         .faults
         .iter()
-        .filter(|strike| !ends_a_fault(&strike.action))
+        .filter(|fault| !ends_a_fault(&fault.action))
     {
-        let lasts = || fault_duration(capsule, &strike.action, strike.at);
-        match section(&strike.action, lasts).filter(|_| strike.at.0 < chaos) {
+        let lasts = || fault_duration(capsule, &fault.action, fault.at);
+        match section(&fault.action, lasts).filter(|_| fault.at.0 < chaos) {
             Some(section) => {
-                let _ = write!(text, "\n[[fault]]\n{section}at = \"{}\"\n", Duration(strike.at.0));
+                let _ = write!(text, "\n[[fault]]\n{section}at = \"{}\"\n", Duration(fault.at.0));
             }
             None => {
-                let action = serde_json::to_string(&strike.action).expect("actions are JSON");
-                let _ = write!(text, "\n# at {}: {}\n", Duration(strike.at.0), plain::line(&action));
+                let action = serde_json::to_string(&fault.action).expect("actions are JSON");
+                let _ = write!(text, "\n# at {}: {}\n", Duration(fault.at.0), plain::line(&action));
             }
         }
     }
     text
 }
 
-/// Returns the body of a `[[fault]]` section that performs this action.
+/// Returns the body of a `[[fault]]` section that performs this action, or `None` if the format has none. `until` gives
+/// its duration, if another action ends it.
 fn section(action: &FaultAction, until: impl FnOnce() -> Duration) -> Option<String> {
     let node = |target: &Target| match target {
         Target::Node(node) => Some(format!("target = \"n{}\"\n", node.0)),
@@ -154,12 +155,14 @@ fn section(action: &FaultAction, until: impl FnOnce() -> Duration) -> Option<Str
     }
 }
 
+/// Returns the keys of a `[[fault]]` that impairs links in this way.
 fn impairment(by: &Impairment) -> String {
     let bandwidth = match by.bandwidth {
         0 => "off".to_owned(),
         bytes => format!("{bytes}B"),
     };
-    let (loss, Latency { min, max, .. }) = (by.loss, by.latency);
+    let loss = by.loss;
+    let Latency { min, max, .. } = by.latency;
     format!("loss = \"{loss}\"\nlatency = \"{min}..{max}\"\nbandwidth = \"{bandwidth}\"\n")
 }
 
@@ -174,8 +177,8 @@ fn fault_duration(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration
         | (FaultAction::Pause { target, .. }, FaultAction::Resume { node }) => *target == Target::Node(*node),
         _ => false,
     };
-    let mut later = capsule.run_plan.faults.iter().filter(|strike| strike.at >= at);
-    let end = later.find(|strike| ends(&strike.action)).map(|strike| strike.at);
+    let mut later = capsule.run_plan.faults.iter().filter(|fault| fault.at >= at);
+    let end = later.find(|fault| ends(&fault.action)).map(|fault| fault.at);
     end.unwrap_or(Time(capsule.scenario.time.chaos_ns)).since(at)
 }
 

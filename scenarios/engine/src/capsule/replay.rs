@@ -97,9 +97,11 @@ impl Capsule {
                 ..RunOptions::default()
             })
         };
-        let (one, other) = (marked(), marked());
+        let one = marked();
+        let other = marked();
         if one.digest != other.digest || one.failure != other.failure {
-            let (one, other) = (one.digest.short(), other.digest.short());
+            let one = one.digest.short();
+            let other = other.digest.short();
             return Err(format!("two runs of the capsule differ: digests {one} and {other}"));
         }
         self.outcome = Recorded {
@@ -140,7 +142,7 @@ pub fn compare_recorded(
         Expectation::Fail => Outcome::Another,
     };
     let stale = !is_same_digest(&now.digest, &recorded.digest);
-    let parts = stale.then(|| parts(recorded, &report)).flatten();
+    let parts = stale.then(|| locate_divergence(recorded, &report)).flatten();
     let first_difference = parts.and_then(|(same, _)| first_after(capsule, &report, same));
     let comparison = Comparison {
         outcome,
@@ -155,16 +157,18 @@ pub fn compare_recorded(
 }
 
 /// Returns the event counts between which the runs diverge, or `None` if the capsule has no marks.
-fn parts(recorded: &Recorded, report: &RunReport) -> Option<(u64, u64)> {
+fn locate_divergence(recorded: &Recorded, report: &RunReport) -> Option<(u64, u64)> {
     let Marks { every, digests } = &recorded.marks;
     if *every == 0 {
         return None;
     }
     let now = text(report);
-    let (before, now) = (digests.as_bytes(), now.as_bytes());
+    let before = digests.as_bytes();
+    let now = now.as_bytes();
     let pairs = before.chunks(DIGITS).zip(now.chunks(DIGITS));
     let same = pairs.take_while(|(before, now)| before == now).count() as u64;
     let both = before.len().min(now.len()) / DIGITS;
+    // If all the marks that both have are equal, they part somewhere before the end of the longer run.
     let differs = if same < both as u64 {
         (same + 1) * every
     } else {
@@ -176,12 +180,13 @@ fn parts(recorded: &Recorded, report: &RunReport) -> Option<(u64, u64)> {
 /// Returns the trace line of the event that follows the first `same` events.
 fn first_after(capsule: &Capsule, report: &RunReport, same: u64) -> Option<String> {
     let every = capsule.outcome.marks.every;
+    // A trace numbers more events than the digest counts. The last equal mark knows its number there.
     let mark = same.checked_div(every).filter(|number| *number > 0);
     let seq = mark.map_or(0, |number| {
         report.marks.get(number as usize - 1).map_or(0, |mark| mark.seq)
     });
     let found = Arc::new(Mutex::new(None));
-    let after = After {
+    let after = FirstEventAfter {
         seq,
         found: Arc::clone(&found),
     };
@@ -190,12 +195,12 @@ fn first_after(capsule: &Capsule, report: &RunReport, same: u64) -> Option<Strin
 }
 
 /// Captures the first event after `seq`, skipping sends, which the digest does not cover.
-struct After {
+struct FirstEventAfter {
     seq: u64,
     found: Arc<Mutex<Option<String>>>,
 }
 
-impl TraceSink for After {
+impl TraceSink for FirstEventAfter {
     fn record(&mut self, event: EventLine<'_>) {
         if event.seq > self.seq && event.kind != "send" {
             let mut found = self.found.lock().unwrap_or_else(PoisonError::into_inner);

@@ -93,7 +93,7 @@ struct Memory {
     /// The seeds whose runs were stuck, and must not be run again.
     stuck: BTreeSet<u64>,
     /// The seeds whose runs differed.
-    unsteady: BTreeSet<u64>,
+    nondeterministic: BTreeSet<u64>,
     /// The number of seeds that have been run.
     seeds: u64,
     /// What those runs have exercised.
@@ -143,7 +143,7 @@ impl Check {
             explain: None,
             memory: Arc::new(Mutex::new(Memory {
                 stuck: BTreeSet::new(),
-                unsteady: BTreeSet::new(),
+                nondeterministic: BTreeSet::new(),
                 seeds: 0,
                 tally: Tally::default(),
                 notice_after: NOTICE_FIRST,
@@ -254,7 +254,8 @@ impl Check {
                 Ok(Some(failure)) => (failure, self.tell_story(&path)),
                 Err(stuck) => (*stuck, String::new()),
             };
-            let (failure, replay) = (describe(&failure), self.advise_replay(&path));
+            let failure = describe(&failure);
+            let replay = self.advise_replay(&path);
             return Err(format!("{failure}\n{story}kept from before; {replay}"));
         }
         Ok(())
@@ -272,12 +273,11 @@ impl Check {
             0 => 2,
             _ => usize::from(number < REPEATED_FIRST || number.is_multiple_of(REPEATED_EVERY)),
         };
-        let judge = |report: RunReport| {
+        match self.run(seed).and_then(|report| {
             self.memory().tally.merge(&Tally::of(&report));
             let failure = expectation::judged(&self.scenario, report.failure.clone());
             Ok(self.repeat(report, repeats)?.or(failure))
-        };
-        match self.run(seed).and_then(judge) {
+        }) {
             Ok(None) => Ok(()),
             Ok(Some(failure)) => Err(describe(&failure)),
             Err(stuck) => {
@@ -326,7 +326,8 @@ impl Check {
             if !self.has_binary {
                 return "not kept: a run that does not end has no capsule".to_owned();
             }
-            let (name, bug) = (program::name(), self.bug.map(|bug| format!(" --bug {}", bug.id)));
+            let name = program::name();
+            let bug = self.bug.map(|bug| format!(" --bug {}", bug.id));
             return format!(
                 "not kept: a run that does not end has no capsule\nreplay: {name} run {} --seed {seed:#018x}{}\n(for \
                  `{name}`, use a binary of yours that passes this system to `squall::main`; in a test, call \
@@ -335,7 +336,7 @@ impl Check {
                 bug.unwrap_or_default()
             );
         }
-        if self.memory().unsteady.contains(&seed) {
+        if self.memory().nondeterministic.contains(&seed) {
             return "not kept: a capsule of runs that differ would not replay".to_owned();
         }
         let report = self.run(seed);
@@ -346,6 +347,7 @@ impl Check {
         {
             return "not kept: the simulation could not go on, so this is no finding".to_owned();
         }
+        // A capsule is of use only if the seed gives the same run each time.
         let not_kept = match report.and_then(|report| self.repeat(report, 2)) {
             Ok(None) => return self.save(seed).unwrap_or_else(|error| format!("not kept: {error}")),
             Ok(Some(difference)) => difference,
@@ -354,8 +356,11 @@ impl Check {
         format!("not kept: the seed does not repeat its run\n{}", describe(&not_kept))
     }
 
+    /// Makes the capsule of a failing seed, shrinks it, and writes it to a file named after its failure.
     fn save(&self, seed: u64) -> Result<String, Box<dyn std::error::Error>> {
-        let (name, scenario, bug) = (self.name.clone(), Arc::clone(&self.scenario), self.bug);
+        let name = self.name.clone();
+        let scenario = Arc::clone(&self.scenario);
+        let bug = self.bug;
         let capsule = self.watch(&self.describe_seed(seed), move || {
             Capsule::of_seed(&name, &scenario, seed, bug)
         });
@@ -367,7 +372,8 @@ impl Check {
         atomic_file::create_folder(&self.folder)?;
         atomic_file::write(&path, shrunk.capsule.to_json().as_bytes())?;
         // The capsule's own replay of the seed may take an event more or less than the seed's run did.
-        let (before, after) = (shrunk.capsule.origin.size, shrunk.after);
+        let before = shrunk.capsule.origin.size;
+        let after = shrunk.after;
         Ok(format!(
             "shrunk: {} → {}, {} → {}, {} → {}\n{}{}",
             grouped(before.events),
@@ -403,8 +409,10 @@ impl Check {
         self.explain.map_or_else(String::new, |explain| explain(capsule))
     }
 
+    /// Runs a seed on a watched thread. Fails only if the run is stuck.
     fn run(&self, seed: u64) -> Result<RunReport, Box<Failure>> {
-        let (scenario, options) = (Arc::clone(&self.scenario), self.options());
+        let scenario = Arc::clone(&self.scenario);
+        let options = self.options();
         self.watch(&self.describe_seed(seed), move || {
             screen(&scenario, seed, options, Conformance::Checked)
         })
@@ -415,12 +423,16 @@ impl Check {
         if times == 0 {
             return Ok(None);
         }
-        let (scenario, options, seed) = (Arc::clone(&self.scenario), self.options(), first.seed);
+        let scenario = Arc::clone(&self.scenario);
+        let options = self.options();
+        let seed = first.seed;
         let difference = self.watch(&self.describe_seed(seed), move || {
             let mut others = (0..times).map(|_| screen(&scenario, seed, options, Conformance::Checked));
             others.find_map(|other| divergence::compare_reports(&scenario, options.bug, &first, &other))
         })?;
-        self.memory().unsteady.extend(difference.as_ref().map(|_| seed));
+        if difference.is_some() {
+            self.memory().nondeterministic.insert(seed);
+        }
         Ok(difference)
     }
 
@@ -446,7 +458,8 @@ impl Check {
             let mut memory = self.memory();
             if run.lasted >= memory.notice_after {
                 memory.notice_after = run.lasted * 2;
-                let (seconds, position) = (run.lasted.as_secs(), run.position);
+                let seconds = run.lasted.as_secs();
+                let position = run.position;
                 let line = format!("squall: {what} is still running after {seconds} s, {position}\n");
                 // The test harness holds back what `eprintln!` prints, and loses it if it is killed.
                 let _ = std::io::stderr().write_all(line.as_bytes());
@@ -474,6 +487,7 @@ impl Check {
     }
 }
 
+/// Shrinks for a short time, and for longer only if the run is still too long to read.
 fn shrink_until_readable(capsule: &Capsule) -> Result<Shrunk, ShrinkError> {
     let shrink_for = |capsule: &Capsule, time| {
         let options = Options {

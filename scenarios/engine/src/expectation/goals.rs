@@ -119,6 +119,7 @@ fn rate_of(fault: &Fault, chaos_ns: u64) -> Rate {
             | FaultKind::CrashAtDisk { .. }
             | FaultKind::ReplayOld { .. }
     );
+    // A timed fault is dependable only if it comes round several times, and lasts long enough to meet a message.
     let usual = match fault.when {
         When::Every(pause) if pause.max_ns.saturating_mul(4) <= chaos_ns && !is_brief && !waits => BY_CLOCK,
         When::At { .. } | When::Every(_) | When::Reached(_) => OTHERWISE,
@@ -167,9 +168,11 @@ fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
     } = scenario;
     let links = &network.links;
     let pause = scenario.workload.think.max_ns;
+    // Low estimates of how many messages and syncs a run has. Each is one chance for a fault.
     let messages = scenario.time.chaos_ns / (BETWEEN_MESSAGES_NS + pause);
     let syncs = scenario.time.chaos_ns / (BETWEEN_SYNCS_NS + pause);
     let unsynced = |ppm: u32| share(u64::from(ppm) / u64::from(OF_UNSYNCED));
+    // Each class, the setting that switches it on, and the share of runs in which it should then fire.
     let ratios = [
         (FaultClass::Loss, network.loss_ppm, each(network.loss_ppm, messages)),
         (

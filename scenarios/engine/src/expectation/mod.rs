@@ -73,6 +73,7 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
     if tally.runs == 0 {
         return coverage;
     }
+    // What cannot have an effect is a finding after any number of runs.
     let idle = scenario::idle(scenario);
     for idle in &idle {
         let Ineffective { subject, remedy, .. } = idle;
@@ -92,8 +93,8 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
             coverage.findings.push(failure);
         }
     }
-    // Its rates assume files, peers, timers and clients, and a correct system may lack any of them. The sweep's
-    // account names the faults that hit nothing.
+    // The rates of a generic scenario assume files, peers, timers and clients, and a correct system may lack any of
+    // them. The sweep's account names the faults that hit nothing.
     if scenario.is_generic() {
         return coverage;
     }
@@ -110,12 +111,15 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
                 enough,
             });
         } else {
-            coverage.findings.push(silent(scenario, what, rate, tally.runs));
+            coverage
+                .findings
+                .push(describe_missed_goal(scenario, what, rate, tally.runs));
         }
     }
     coverage
 }
 
+/// Returns whether any of the tallied runs has met a goal.
 fn occurred(what: Goal, tally: &Tally) -> bool {
     match what {
         Goal::Class(class) => tally.exposure.count(class) > 0,
@@ -140,7 +144,8 @@ pub fn key_of(failure: &Failure) -> Option<String> {
     }
 }
 
-fn silent(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) -> Failure {
+/// Returns the finding for a goal that none of `runs` has met, although it should at this `rate`.
+fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) -> Failure {
     let name = &scenario.name;
     let (kind, place, never) = match what {
         Goal::Class(class) => {

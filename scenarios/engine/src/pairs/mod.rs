@@ -62,6 +62,7 @@ struct PairCounts {
 impl TryFrom<PairCounts> for Pairs {
     type Error = &'static str;
 
+    /// Checks counts that were read from a file, so that no later index is out of bounds.
     fn try_from(counts: PairCounts) -> Result<Self, Self::Error> {
         let features = counts.names[0].len();
         let fits = counts
@@ -99,8 +100,10 @@ impl PairCounts {
 
     /// Returns this table's column for each column of `other`, or `None` if it lacks one.
     fn columns_of(&self, other: &Self) -> Option<Vec<usize>> {
-        let (mut columns, mut first) = (Vec::with_capacity(other.width()), 0);
+        let mut columns = Vec::with_capacity(other.width());
+        let mut first = 0;
         for (own, others) in self.names.iter().zip(&other.names) {
+            // Both lists are sorted, so each search goes on where the last has ended.
             let mut rest = own.iter().zip(first..);
             for name in others {
                 columns.push(rest.find(|(own, _)| *own == name)?.1);
@@ -110,8 +113,10 @@ impl PairCounts {
         Some(columns)
     }
 
+    /// Adds the counts of `other`, whose rows and columns are matched by their names.
     fn merge(&mut self, other: &Self) {
         let Some(columns) = self.columns_of(other) else {
+            // `other` has new names. Start an empty table with the names of both, and add both to it.
             let names = std::array::from_fn(|kind| [&self.names[kind][..], &other.names[kind]].concat());
             let narrow = std::mem::replace(self, Self::uniform(names, 0));
             self.merge(&narrow);
@@ -119,7 +124,9 @@ impl PairCounts {
         };
         let add = |count: &mut u64, more: u64| *count = count.saturating_add(more);
         add(&mut self.runs, other.runs);
-        let (rows, width) = (&columns[..other.names[0].len()], self.width());
+        // The first columns are the features, in the order of the rows.
+        let rows = &columns[..other.names[0].len()];
+        let width = self.width();
         for (row, counts) in rows.iter().zip(other.pairs.chunks(columns.len().max(1))) {
             for (column, more) in columns.iter().zip(counts) {
                 add(&mut self.pairs[row * width + column], *more);

@@ -138,7 +138,8 @@ macro_rules! __kit_defaults {
 
 /// Returns the kit's assumptions for a library that needs at least two nodes.
 pub fn assume_peers(cluster: &Cluster<'_>) -> Assumptions {
-    let (assumption, remedy) = ("there are at least two nodes", "set `cluster.nodes` to 2 or more");
+    let assumption = "there are at least two nodes";
+    let remedy = "set `cluster.nodes` to 2 or more";
     provided::assume(cluster).require(cluster.founders() >= 2, "cluster.nodes", assumption, remedy)
 }
 
@@ -158,19 +159,23 @@ pub fn can_lose<P: Process>(
     (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
     held: impl Fn(&P) -> Vec<Members>,
 ) -> bool {
-    let voter_sets = |process| {
-        let sets = held(process).into_iter().flat_map(|held| [held.voters, held.outgoing]);
-        let sets = sets.filter(|voters| !voters.is_empty());
-        sets.map(|voters| voters.into_iter().map(|node| node as u16).collect::<Vec<_>>())
-    };
-    // Where one node founds the cluster, only that node knows of it until the first entry is replicated.
-    let mut left = all.up().filter(|(node, _)| !lost.contains(node));
-    let is_founded = left.any(|(_, process)| voter_sets(process).next().is_some());
-    let mut sets = all
-        .up()
-        .flat_map(|(_, process)| voter_sets(process))
-        .chain(asked.clone());
+    let mut voter_sets: Vec<Vec<u16>> = asked.iter().cloned().collect();
+    // Where one node founds the cluster, only that node knows of it until the first entry is replicated. So a node
+    // that stays must know some configuration.
+    let mut is_founded = false;
+    for (node, process) in all.up() {
+        for members in held(process) {
+            for voters in [members.voters, members.outgoing] {
+                if !voters.is_empty() {
+                    is_founded |= !lost.contains(&node);
+                    voter_sets.push(voters.into_iter().map(|voter| voter as u16).collect());
+                }
+            }
+        }
+    }
     is_founded
         && !scripted.iter().any(Operation::changes_members)
-        && sets.all(|voters| 2 * lost.iter().filter(|node| voters.contains(&node.0)).count() < voters.len())
+        && voter_sets
+            .iter()
+            .all(|voters| 2 * lost.iter().filter(|node| voters.contains(&node.0)).count() < voters.len())
 }

@@ -56,8 +56,11 @@ impl<P: Storable, T> DurableLog<P, T> {
     ) -> (Self, MemoryLog<P>) {
         let (journal, changes) = Journal::recover(image, options);
         let mut memory = MemoryLog::new(founding);
-        changes.iter().for_each(|change| memory.apply(change));
-        let (hard, snapshot) = (memory.hard(), memory.covered());
+        for change in &changes {
+            memory.apply(change);
+        }
+        let hard = memory.hard();
+        let snapshot = memory.covered();
         let entries = memory.entries_from(snapshot.index + 1).unwrap_or_default();
         let found = RecoveredState {
             term: hard.term,
@@ -85,9 +88,10 @@ impl<P: Storable, T> DurableLog<P, T> {
     /// Panics if the change comes before the report of its term, or after that of its commit.
     #[track_caller]
     pub fn stage(&mut self, mut change: Change<P>, ctx: &mut Context<'_, P>) {
-        let vote = |vote: Option<NodeId>| vote.map(|node| node.0.into());
         let mut report = LogWrite {
-            hard: change.hard().map(|hard| (hard.term, vote(hard.vote))),
+            hard: change
+                .hard()
+                .map(|hard| (hard.term, hard.vote.map(|node| node.0.into()))),
             installed: change.snapshot.as_ref().map(P::last_covered),
             entries: change.entries.iter().map(P::mark).collect(),
         };
@@ -95,6 +99,7 @@ impl<P: Storable, T> DurableLog<P, T> {
         if let Some(last) = report.installed {
             self.book.installed(last, ctx);
         }
+        // A library may hand over entries again that its snapshot already covers.
         let covered = 1..=self.book.start();
         report.entries.retain(|entry| !covered.contains(&entry.index));
         self.book.rewritten(&report.entries, ctx);
@@ -141,7 +146,9 @@ impl<P: Storable, T> DurableLog<P, T> {
     pub fn release(&mut self, ctx: &mut Context<'_, P>) -> Option<T> {
         let batch = self.journal.pop()?;
         let (reports, receipt) = batch.receipt;
-        reports.into_iter().for_each(|report| self.book.durable(report));
+        for report in reports {
+            self.book.durable(report);
+        }
         self.send(batch.messages, ctx);
         Some(receipt)
     }
@@ -149,6 +156,7 @@ impl<P: Storable, T> DurableLog<P, T> {
     /// Sends messages that need not wait, and reports the votes and acknowledgements among them.
     pub fn send(&mut self, messages: Vec<(NodeId, P::Message)>, ctx: &mut Context<'_, P>) {
         for (to, message) in messages {
+            // Once a message leaves, others may know that this node leads, and so must the checkers.
             self.book.reveal_win();
             if let Some(vote) = P::find_vote(&message) {
                 let (term, candidate) = match vote {
@@ -172,7 +180,8 @@ impl<P: Storable, T> DurableLog<P, T> {
     #[track_caller]
     pub fn compact(&mut self, snapshot: &P::Snapshot, ctx: &mut Context<'_, P>) {
         let bytes = if ctx.tracing() { encode(snapshot).len() } else { 0 };
-        let (last, held) = (P::last_covered(snapshot), self.book.progress().has);
+        let last = P::last_covered(snapshot);
+        let held = self.book.progress().has;
         assert!(last.index > 0, "{NO_ENTRY_COVERED}");
         assert!(
             last.index <= held,
@@ -181,8 +190,10 @@ impl<P: Storable, T> DurableLog<P, T> {
         );
         if last.index == self.book.start() {
             // It is a leader's, which `Logbook::installed_before` has reported, and the disk may lack its entries.
-            let (installed, nothing) = (Some(last), LogWrite::default());
-            self.reports.push(LogWrite { installed, ..nothing });
+            self.reports.push(LogWrite {
+                installed: Some(last),
+                ..LogWrite::default()
+            });
         }
         self.book.snapshot(last, bytes as u64, ctx);
         let mut change = Change::new(None, Some(snapshot.clone()), Vec::new());
@@ -219,7 +230,8 @@ impl<P: Storable, T> DurableLog<P, T> {
         let Some(last) = report.entries.last().map(|entry| entry.index).or(installed) else {
             return;
         };
-        let (term, progress) = (report.hard.map_or(0, |(term, _)| term), self.book.progress());
+        let term = report.hard.map_or(0, |(term, _)| term);
+        let progress = self.book.progress();
         assert!(
             term <= self.book.term(),
             "`stage` got a change of term {term} before `set_role` reported that term: call `set_role` first"

@@ -91,7 +91,8 @@ impl<R: Serialize + DeserializeOwned, M, T> Journal<R, M, T> {
         self.records.sync(ctx)
     }
 
-    /// Queues a batch. Returns the messages to send at once, which is a mistake.
+    /// Queues a batch until the sync `until`. Returns the messages to send at once: none, unless the planted mistake
+    /// `SentBeforeSync` is on.
     pub(super) fn queue(&mut self, until: SyncToken, messages: Vec<(NodeId, M)>, receipt: T) -> Vec<(NodeId, M)> {
         let (early, messages) = match self.mistake {
             Some(Mistake::SentBeforeSync) => (messages, Vec::new()),
@@ -111,5 +112,7 @@ impl<R: Serialize + DeserializeOwned, M, T> Journal<R, M, T> {
 }
 
 fn send<P: Process>(messages: Vec<(NodeId, P::Message)>, ctx: &mut Context<'_, P>) {
-    messages.into_iter().for_each(|(to, message)| ctx.send(to, message));
+    for (to, message) in messages {
+        ctx.send(to, message);
+    }
 }

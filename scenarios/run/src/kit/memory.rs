@@ -72,9 +72,11 @@ impl<P: Storable> Change<P> {
     /// from their first index on. They may repeat entries that the node holds, such as those that the library keeps
     /// after that snapshot.
     pub fn new(hard: Option<HardState>, snapshot: Option<P::Snapshot>, entries: Vec<P::Entry>) -> Self {
-        let number = |vote: Option<NodeId>| vote.map_or(0, |node| u64::from(node.0) + 1);
         Self {
-            hard: hard.map(|hard| (hard.term, number(hard.vote), hard.commit)),
+            hard: hard.map(|hard| {
+                let vote = hard.vote.map_or(0, |node| u64::from(node.0) + 1);
+                (hard.term, vote, hard.commit)
+            }),
             snapshot,
             is_own: false,
             entries,
@@ -82,9 +84,9 @@ impl<P: Storable> Change<P> {
     }
 
     pub(super) fn hard(&self) -> Option<HardState> {
-        let node = |number: u64| Some(NodeId(number.checked_sub(1)? as u16));
         let (term, vote, commit) = self.hard?;
-        Some(HardState::new(term, node(vote), commit))
+        let vote = vote.checked_sub(1).map(|node| NodeId(node as u16));
+        Some(HardState::new(term, vote, commit))
     }
 }
 
@@ -180,6 +182,7 @@ impl<P: Storable> MemoryLog<P> {
     /// Keeps a snapshot that the node took itself, and drops the entries that it covers, except for the last `tail`.
     pub fn compact(&mut self, snapshot: P::Snapshot, tail: u64) {
         let covered = P::last_covered(&snapshot);
+        // If the log lacks the snapshot's last entry, nothing in it is known to follow the snapshot.
         if self.term(covered.index) != Some(covered.term) {
             return self.install(snapshot);
         }
@@ -189,12 +192,14 @@ impl<P: Storable> MemoryLog<P> {
             let index = self.start.index + dropped as u64;
             self.start = LogMark { index, term };
         }
-        (self.snapshot, self.covered) = (Some(snapshot), covered);
+        self.snapshot = Some(snapshot);
+        self.covered = covered;
     }
 
     fn install(&mut self, snapshot: P::Snapshot) {
         let HardState { term, vote, .. } = self.hard;
         *self = Self::new(Some(snapshot));
-        (self.hard.term, self.hard.vote) = (term, vote);
+        self.hard.term = term;
+        self.hard.vote = vote;
     }
 }

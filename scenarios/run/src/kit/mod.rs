@@ -101,7 +101,8 @@ pub struct Options {
 impl Options {
     /// Reads the options, in [`System::boot`](crate::system::System::boot).
     pub fn of(cluster: &Cluster<'_>) -> Self {
-        let (times, node) = (&cluster.scenario.cluster, cluster.node.map_or(0, |node| node.0));
+        let times = &cluster.scenario.cluster;
+        let node = cluster.node.map_or(0, |node| node.0);
         Self {
             founders: cluster.founders(),
             heartbeat: Duration(times.heartbeat_ns),

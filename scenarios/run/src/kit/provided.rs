@@ -22,6 +22,7 @@ pub fn campaign(command: &Operation) -> bool {
     *command == Operation::Campaign
 }
 
+/// Returns the role and term that a node's logbook has.
 pub fn status(process: &impl Process, book: &Logbook) -> NodeStatus {
     let word = match book.role() {
         Role::Follower => "follower",
@@ -37,40 +38,39 @@ pub fn status(process: &impl Process, book: &Logbook) -> NodeStatus {
     }
 }
 
+/// Returns the first member that has not applied all that the leader of the highest term has committed.
 pub fn find_obstacle<P: Process>(all: &Survivors<'_, P>, book: fn(&P) -> &Logbook) -> Option<Obstacle> {
     let leaders = all.up().filter(|(_, process)| process.is_primary());
-    let (leader, leads) = leaders.max_by_key(|(_, process)| book(process).term())?;
-    let members = book(leads).members();
+    let (leader, leader_process) = leaders.max_by_key(|(_, process)| book(process).term())?;
+    let members = book(leader_process).members();
     let members = members.voters.iter().chain(&members.outgoing).chain(&members.learners);
-    let committed = (leader, book(leads).progress().decided);
+    let committed = (leader, book(leader_process).progress().decided);
     let members = members.map(|node| NodeId(*node as u16));
     all.member_behind(committed, members, |process| book(process).progress().applied)
 }
 
-/// Lists the properties in the checker's order.
+/// Lists a logbook's usual properties, with `more` and without `fewer`, in the checker's order.
 #[track_caller]
 pub fn list_properties(more: &[&str], fewer: &[&str]) -> Vec<&'static str> {
-    let known = || checker::properties::PROPERTIES.iter().map(|property| property.name);
-    if let Some(name) = more
+    let mut names: Vec<_> = checker::properties::PROPERTIES
         .iter()
-        .chain(fewer)
-        .find(|name| !known().any(|known| known == **name))
-    {
-        panic!(
-            "`{name}` is no property of a log: choose from {}",
-            Vec::from_iter(known()).join(", ")
-        );
+        .map(|property| property.name)
+        .collect();
+    if let Some(name) = more.iter().chain(fewer).find(|name| !names.contains(name)) {
+        panic!("`{name}` is no property of a log: choose from {}", names.join(", "));
     }
-    let is_listed = |name: &&str| (logbook::PROPERTIES.contains(name) || more.contains(name)) && !fewer.contains(name);
-    known().filter(is_listed).collect()
+    names.retain(|name| (logbook::PROPERTIES.contains(name) || more.contains(name)) && !fewer.contains(name));
+    names
 }
 
+/// Returns the usual assumptions. If a node reads under a lease, clocks must also run at one rate.
 pub fn assume(cluster: &Cluster<'_>) -> Assumptions {
     let has_lease = |node| cluster.scenario.setting_of(node, "reads") == Some(SettingValue::Word("lease"));
     let usual = Assumptions::usual(cluster.scenario);
-    match (0..cluster.nodes()).any(has_lease) {
-        true => usual.need_clocks_within(0, "system.reads = \"lease\""),
-        false => usual,
+    if (0..cluster.nodes()).any(has_lease) {
+        usual.need_clocks_within(0, "system.reads = \"lease\"")
+    } else {
+        usual
     }
 }
 
@@ -86,7 +86,7 @@ pub fn list_mistakes(listed: &[(Mistake, Option<&'static str>)], properties: &[&
         _ => listed.iter().map(describe).collect(),
     };
     for bug in &mut bugs {
-        // Each mistake reaches the clients in the end.
+        // If the system does not check the property that a mistake breaks first, its clients still see the harm.
         bug.breaks = bug
             .breaks
             .filter(|name| properties.contains(name))

@@ -114,9 +114,10 @@ struct Commands(Vec<Command>);
 
 impl fmt::Display for Commands {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0.is_empty() {
-            true => f.write_str("an entry without a command"),
-            false => f.write_str(&Vec::from_iter(self.0.iter().map(Command::to_string)).join(" and ")),
+        if self.0.is_empty() {
+            f.write_str("an entry without a command")
+        } else {
+            f.write_str(&Vec::from_iter(self.0.iter().map(Command::to_string)).join(" and "))
         }
     }
 }
@@ -132,6 +133,7 @@ impl<K: Ord> Service<K> {
             waiting: BTreeMap::new(),
             reads: BTreeMap::new(),
             // A leader confirms the reads of all nodes, and its confirmation may arrive after a restart.
+            // So the IDs of reads begin with the node and the number of its boot.
             next_read: u64::from(ctx.id().0) << 48 | u64::from(ctx.boots()) << 24,
         }
     }
@@ -179,7 +181,8 @@ impl<K: Ord> Service<K> {
     /// Like [`decide`](Self::decide), for an entry that a failure calls `name`, such as a change of members.
     pub fn decide_named(&mut self, content: &[u8], name: impl fmt::Display + Send + Sync + RefUnwindSafe + 'static) {
         self.decided.push_named(content, name);
-        (self.applied, self.state.hash) = (self.decided.len(), self.decided.hash());
+        self.applied = self.decided.len();
+        self.state.hash = self.decided.hash();
     }
 
     /// Returns whether enough entries were applied since the snapshot that covers those up to `last`.
@@ -202,7 +205,8 @@ impl<K: Ord> Service<K> {
         if (applied, state.hash) != (self.decided.len(), self.decided.hash()) {
             self.decided.install(applied, state.hash);
         }
-        (self.applied, self.state) = (applied, state);
+        self.applied = applied;
+        self.state = state;
     }
 
     /// Lets a request wait under `key`, now that the library has taken it.

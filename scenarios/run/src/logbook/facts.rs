@@ -35,7 +35,8 @@ impl Logbook {
     ///
     /// The property `lease-promise` checks this against [`voted`](Self::voted) and the leases that leaders report.
     pub fn promised(&mut self, term: u64, now: LocalTime, lasts: Duration) {
-        let (clock, lasts) = (now.0, lasts.0);
+        let clock = now.0;
+        let lasts = lasts.0;
         self.state(Fact::Promised { term, clock, lasts });
     }
 

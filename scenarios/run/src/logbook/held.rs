@@ -26,12 +26,19 @@ impl HeldLog {
 
     /// Starts anew at a snapshot, with entries of these `terms`. Returns the other entries that followed it.
     pub(super) fn install(&mut self, last: LogMark, terms: Vec<u64>) -> VecDeque<EntryMark> {
+        // The entries after a snapshot continue it only if the log has its last entry (Raft paper, section 7).
         let is_held = last == self.start || self.get(last.index).is_some_and(|entry| entry.term == last.term);
-        let follows = |entry: &EntryMark| is_held && entry.index > last.index;
-        let mut tail: VecDeque<_> = self.entries.drain(..).filter(follows).collect();
-        // A library that keeps entries of another history breaks `index-order` at its next append.
-        let keep = |(index, term)| tail.pop_front().unwrap_or(EntryMark { index, term, digest: 0 });
-        (self.start, self.entries) = (last, (last.index + 1..).zip(terms).map(keep).collect());
+        let mut tail: VecDeque<_> = self
+            .entries
+            .drain(..)
+            .filter(|entry| is_held && entry.index > last.index)
+            .collect();
+        self.start = last;
+        for (index, term) in (last.index + 1..).zip(terms) {
+            // A library that keeps entries of another history breaks `index-order` at its next append.
+            self.entries
+                .push(tail.pop_front().unwrap_or(EntryMark { index, term, digest: 0 }));
+        }
         tail
     }
 }

@@ -11,6 +11,7 @@ impl Planner<'_> {
         self.reset_rates(Time(0));
     }
 
+    /// Plans that every clock with a baseline drift takes that rate at the time `at`.
     pub(super) fn reset_rates(&mut self, at: Time) {
         for (node, ppm) in self.rates.clone().into_iter().enumerate().filter(|(_, ppm)| *ppm != 0) {
             self.add_end(
@@ -58,6 +59,7 @@ impl Planner<'_> {
                 self.add(at, drift);
             }
             FaultKind::ClockFreeze { target, lasts, then } => {
+                // Drawn even if `then` decides, so that changing that key shifts no later draw.
                 let leaps = self.stream.below(2) == 0;
                 let freeze = FaultAction::ClockFreeze {
                     target: aim(target),

@@ -10,7 +10,9 @@ impl Planner<'_> {
         &mut self,
         at: Time,
         lasts: DurationRange,
-        (target, side, with_clients): (Target, Side, bool),
+        target: Target,
+        side: Side,
+        with_clients: bool,
         chosen: HoldFilter,
     ) {
         let id = self.cut_id();
@@ -28,12 +30,14 @@ impl Planner<'_> {
         self.add_end(until, FaultAction::Release { id });
     }
 
+    /// Holds all messages in one direction of a random link.
     pub(super) fn clog_link(&mut self, at: Time, lasts: DurationRange) {
         let nodes = u64::from(self.draw.all_nodes());
         if nodes < 2 {
             return;
         }
         let from = self.stream.below(nodes);
+        // Any node but `from`, with one draw.
         let to = (from + 1 + self.stream.below(nodes - 1)) % nodes;
         let id = self.cut_id();
         self.add(
@@ -87,6 +91,7 @@ impl Planner<'_> {
     }
 }
 
+/// Translates a scenario's `side` into the simulator's terms.
 pub(super) fn one_way(side: Side) -> OneWay {
     match side {
         Side::Both => OneWay::None,

@@ -55,6 +55,7 @@ impl CueWatcher {
         std::mem::take(&mut self.signs)
     }
 
+    /// Records that a cue has occurred, if a fault waits for it.
     fn signal(&mut self, cue: Cue, node: NodeId, kind: Option<&'static str>) {
         let sign = Sign { cue, node, kind };
         // The signs are taken after each step, so a broadcast counts once for its sender.
@@ -63,6 +64,7 @@ impl CueWatcher {
         }
     }
 
+    /// Counts a message that has left a node, and signals the cues about it for its sender and its receiver.
     pub(crate) fn note_departure(&mut self, departure: Departure) {
         let Departure { from, to, kind, .. } = departure;
         let known = self.counts.iter().position(|(other, _)| *other == kind);

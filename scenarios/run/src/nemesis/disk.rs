@@ -5,29 +5,40 @@ use simulator::{DiskFault, FaultAction, FaultAim, NodeId, PlannedFault, Target, 
 use squall_scenario::parameters::small;
 use squall_scenario::scenario::{DiskKind, RotForm, Scenario};
 
-/// Returns the aims of the actions in `plan` that have one, each with its index. `origins` is empty for a given plan.
+/// Returns the aims of the actions in `plan` that have one, each with its index. An aim refines an action: it says, for
+/// example, that a crash cuts the power.
+///
+/// `origins` has the `[[fault]]` of each action, and is empty if the plan comes from a capsule.
 pub(crate) fn find_aims(
     scenario: &Scenario,
     plan: &[PlannedFault],
     origins: &[Option<FaultOrigin>],
 ) -> Vec<(usize, FaultAim)> {
-    let is_crash = |planned: &PlannedFault| matches!(planned.action, FaultAction::Crash { .. });
-    let find = |index: usize| {
-        if let Some(origin) = origins.get(index) {
-            return origin.map_or_else(FaultAim::default, |origin| scenario.find_aim(origin.fault));
-        }
-        // A given plan has its aims among its decisions. If the shrinker draws those afresh, a power loss should stay
-        // one, and it shows as crashes at one instant.
-        let is_alike = |other: &PlannedFault| is_crash(other) && other.at == plan[index].at;
-        let mut neighbours = [index.wrapping_sub(1), index + 1]
-            .into_iter()
-            .filter_map(|other| plan.get(other));
+    let mut aims = Vec::new();
+    for index in 0..plan.len() {
         let mut aim = FaultAim::default();
-        aim.cuts_power = is_crash(&plan[index]) && neighbours.any(is_alike);
-        aim
-    };
-    let aims = (0..plan.len()).map(|index| (index, find(index)));
-    aims.filter(|(_, aim)| *aim != FaultAim::default()).collect()
+        match origins.get(index) {
+            Some(Some(origin)) => aim = scenario.find_aim(origin.fault),
+            Some(None) => {}
+            // A capsule has its aims among its decisions. If the shrinker draws those afresh, a power loss should stay
+            // one, and it shows as crashes at one instant.
+            None => aim.cuts_power = is_simultaneous_crash(plan, index),
+        }
+
+        /// Returns whether the action at `index` and one next to it are crashes at the same instant.
+        fn is_simultaneous_crash(plan: &[PlannedFault], index: usize) -> bool {
+            let at = plan[index].at;
+            let crashes_then = |index: usize| {
+                plan.get(index)
+                    .is_some_and(|planned| planned.at == at && matches!(planned.action, FaultAction::Crash { .. }))
+            };
+            crashes_then(index) && (crashes_then(index + 1) || index > 0 && crashes_then(index - 1))
+        }
+        if aim != FaultAim::default() {
+            aims.push((index, aim));
+        }
+    }
+    aims
 }
 
 impl Planner<'_> {
@@ -49,11 +60,13 @@ impl Planner<'_> {
             DiskKind::Rot { form } => self.rot(form),
             DiskKind::Misdirect => DiskFault::Misdirect,
         };
+        // A kind without a target destroys data. It is left out if the budget allows no victim.
         if let Some(target) = kind.target().map(aim).or_else(|| self.victim().map(Target::Node)) {
             self.add(at, FaultAction::Disk { target, fault });
         }
     }
 
+    /// Chooses how data rots. It draws even if `form` decides, so that changing that key shifts no later draw.
     fn rot(&mut self, form: RotForm) -> DiskFault {
         let bits = self.stream.below(2) == 0;
         match form {

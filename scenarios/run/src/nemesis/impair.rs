@@ -40,7 +40,8 @@ impl Planner<'_> {
         };
         for (from, to, one_way) in links {
             let id = self.cut_id();
-            let (from, to) = (endpoints(&from), endpoints(&to));
+            let from = endpoints(&from);
+            let to = endpoints(&to);
             self.add(
                 at,
                 FaultAction::Impair {

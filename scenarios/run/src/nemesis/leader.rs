@@ -49,6 +49,7 @@ impl LeaderGuess {
         }
     }
 
+    /// Counts a message as an answer to the last broadcast of `to`.
     fn note_arrival(&mut self, from: NodeId, to: NodeId) {
         if from == to {
             return;
@@ -65,6 +66,7 @@ impl LeaderGuess {
         }
     }
 
+    /// Takes `node` for the leader if it broadcasts, and a majority has answered its previous broadcast.
     fn note_sending(&mut self, node: NodeId, mut recipients: Vec<NodeId>) {
         recipients.retain(|peer| *peer != node);
         let is_broadcast = recipients.iter().any(|peer| *peer != recipients[0]) && recipients.len() > self.quorum;

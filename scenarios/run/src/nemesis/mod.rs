@@ -46,12 +46,13 @@ pub fn attributed(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<(Pla
         .enumerate()
         .filter(|(_, fault)| fault.until.is_none())
     {
-        planner.numbered(number, fault, seed, Time(scenario.time.chaos_ns));
+        planner.plan_fault_number(number, fault, seed, Time(scenario.time.chaos_ns));
     }
     sort::by_any_key(&mut planner.plan, |(planned, _)| planned.at);
     planner.plan
 }
 
+/// Expands faults into timed actions, and collects them in `plan`.
 #[derive(Clone)]
 struct Planner<'a> {
     draw: &'a Parameters,
@@ -115,7 +116,7 @@ impl Planner<'_> {
     }
 
     /// Plans the fault at index `number`, using that fault's own stream.
-    fn numbered(&mut self, number: usize, fault: &Fault, seed: u64, end: Time) {
+    fn plan_fault_number(&mut self, number: usize, fault: &Fault, seed: u64, end: Time) {
         self.stream = Stream::new(seed, "nemesis", self.find_stream(number));
         self.origin = Some(number);
         self.fault(fault, end);
@@ -125,11 +126,11 @@ impl Planner<'_> {
     fn fault(&mut self, fault: &Fault, end: Time) {
         match fault.when {
             When::At { ns } if Time(ns) >= end => {}
-            When::At { ns } => self.strike(Time(ns), &fault.kind, end),
+            When::At { ns } => self.plan_injection(Time(ns), &fault.kind, end),
             When::Every(pause) => {
                 let mut at = Time(0) + self.span(pause);
                 while at < end {
-                    self.strike(at, &fault.kind, end);
+                    self.plan_injection(at, &fault.kind, end);
                     at += self.span(pause);
                 }
             }
@@ -138,7 +139,8 @@ impl Planner<'_> {
         }
     }
 
-    fn strike(&mut self, at: Time, kind: &FaultKind, end: Time) {
+    /// Plans the actions of one injection at the time `at`. The fault phase lasts until `end`.
+    fn plan_injection(&mut self, at: Time, kind: &FaultKind, end: Time) {
         match kind {
             FaultKind::Partition { .. }
             | FaultKind::CutClients { .. }
@@ -169,6 +171,7 @@ impl Planner<'_> {
     }
 }
 
+/// Translates a scenario's target into the simulator's, which picks the node when the fault fires.
 fn aim(target: Target) -> simulator::Target {
     match target {
         Target::Leader => simulator::Target::Primary,

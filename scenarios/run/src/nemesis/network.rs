@@ -17,20 +17,21 @@ impl Planner<'_> {
                 lasts,
                 clients,
                 keeps,
-            } => self.isolate(at, lasts, (target, OneWay::None), clients, keeps),
+            } => self.isolate(at, lasts, target, OneWay::None, clients, keeps),
             FaultKind::OneWay {
                 target,
                 direction,
                 lasts,
                 clients,
             } => {
+                // Drawn even if `direction` decides, so that changing that key shifts no later draw.
                 let inwards = self.stream.below(2) == 0;
                 let one_way = match direction {
                     Direction::Out => OneWay::Out,
                     Direction::Any if !inwards => OneWay::Out,
                     Direction::In | Direction::Any => OneWay::In,
                 };
-                self.isolate(at, lasts, (target, one_way), clients, 0);
+                self.isolate(at, lasts, target, one_way, clients, 0);
             }
             FaultKind::Impair { links, by, lasts } => self.impair(at, lasts, &links, &by),
             FaultKind::Clog {
@@ -38,7 +39,7 @@ impl Planner<'_> {
                 side,
                 lasts,
                 clients,
-            } => self.hold(at, lasts, (target, side, clients), HoldFilter::default()),
+            } => self.hold(at, lasts, target, side, clients, HoldFilter::default()),
             FaultKind::ClogLink { lasts } => self.clog_link(at, lasts),
             FaultKind::SwizzleClog { lasts, gap } => self.swizzle_clog(at, lasts, gap, end),
             FaultKind::Hold {
@@ -56,13 +57,14 @@ impl Planner<'_> {
                     count: Some(count),
                     reversed,
                 };
-                self.hold(at, lasts, (target, side, false), chosen);
+                self.hold(at, lasts, target, side, false, chosen);
             }
             FaultKind::ReplayOld { messages } => self.add(at, FaultAction::Replay { count: messages }),
             _ => unreachable!("nemesis: {} is not a network fault", kind.name()),
         }
     }
 
+    /// Splits the nodes as `split` says. With `clients`, each client joins a random side and reaches only that.
     pub(super) fn partition(&mut self, at: Time, lasts: DurationRange, split: Split, clients: bool) {
         let nodes = self.draw.all_nodes();
         if nodes < 2 {
@@ -73,15 +75,20 @@ impl Planner<'_> {
         let size = match split {
             Split::Random => self.stream.range(1, u64::from(nodes) - 1),
             Split::Minority => self.stream.range(1, (u64::from(nodes - 1) / 2).max(1)),
+            // The other splits have fixed sizes.
             _ => 0,
         };
         let Topology { apart, sides } = Topology::new(split, &order, size as usize);
-        let between = |(one, other): &(Vec<u16>, Vec<u16>)| (endpoints(one), endpoints(other));
-        let mut cuts: Vec<_> = apart.iter().map(between).collect();
-        for client in (0..self.draw.clients).filter(|_| clients) {
-            let side = &sides[self.stream.below(sides.len() as u64) as usize];
-            let lost: Vec<u16> = (0..nodes).filter(|node| !side.contains(node)).collect();
-            cuts.push((vec![Endpoint::Client(ClientId(client))], endpoints(&lost)));
+        let mut cuts: Vec<_> = apart
+            .iter()
+            .map(|(one, other)| (endpoints(one), endpoints(other)))
+            .collect();
+        if clients {
+            for client in 0..self.draw.clients {
+                let side = &sides[self.stream.below(sides.len() as u64) as usize];
+                let lost: Vec<u16> = (0..nodes).filter(|node| !side.contains(node)).collect();
+                cuts.push((vec![Endpoint::Client(ClientId(client))], endpoints(&lost)));
+            }
         }
         let until = at + self.span(lasts);
         for (from, to) in cuts {
@@ -89,17 +96,21 @@ impl Planner<'_> {
         }
     }
 
+    /// Cuts some of the clients off from some of the nodes.
     fn cut_clients(&mut self, at: Time, lasts: DurationRange) {
-        let some = |planner: &mut Self, count: u16| {
-            let mut all: Vec<u16> = (0..count).collect();
-            planner.stream.shuffle(&mut all);
-            all.truncate(planner.stream.range(1, u64::from(count)) as usize);
-            all
-        };
-        let (clients, nodes) = (some(self, self.draw.clients), some(self, self.draw.all_nodes()));
+        let clients = self.draw_subset(self.draw.clients);
+        let nodes = self.draw_subset(self.draw.all_nodes());
         let clients = clients.into_iter().map(|client| Endpoint::Client(ClientId(client)));
         let until = at + self.span(lasts);
         self.cut(at, until, clients.collect(), endpoints(&nodes));
+    }
+
+    /// Draws at least one of the numbers below `count`.
+    fn draw_subset(&mut self, count: u16) -> Vec<u16> {
+        let mut all: Vec<u16> = (0..count).collect();
+        self.stream.shuffle(&mut all);
+        all.truncate(self.stream.range(1, u64::from(count)) as usize);
+        all
     }
 
     /// Cuts each link separately, so that shrinking can drop some of the cuts. They all heal together.
@@ -120,6 +131,7 @@ impl Planner<'_> {
         }
     }
 
+    /// Cuts all links between two groups, in both directions, from `at` to `until`.
     fn cut(&mut self, at: Time, until: Time, from: Vec<Endpoint>, to: Vec<Endpoint>) {
         let id = self.cut_id();
         self.add(
@@ -134,11 +146,13 @@ impl Planner<'_> {
         self.add_end(until, FaultAction::Mend { id });
     }
 
+    /// Cuts a node off from all but `keeps` of its peers. The world picks the node when the fault fires.
     fn isolate(
         &mut self,
         at: Time,
         lasts: DurationRange,
-        (target, one_way): (Target, OneWay),
+        target: Target,
+        one_way: OneWay,
         with_clients: bool,
         keeps: u32,
     ) {

@@ -65,7 +65,8 @@ impl Planner<'_> {
                 up,
                 times,
             } => {
-                let (down, up) = (self.span(lasts), self.span(up));
+                let down = self.span(lasts);
+                let up = self.span(up);
                 let target = aim(target);
                 self.add(
                     at,
@@ -95,6 +96,7 @@ impl Planner<'_> {
         self.add(at, wipe);
     }
 
+    /// Restarts the nodes one by one with the next version. Those whose turn comes after `end` keep theirs.
     fn upgrade(&mut self, at: Time, lasts: DurationRange, gap: DurationRange, end: Time) {
         self.version += 1;
         let version = self.version;
@@ -114,6 +116,7 @@ impl Planner<'_> {
         }
     }
 
+    /// Restarts the nodes one by one until `end`. Each is down for `lasts`, and the next follows after `gap`.
     pub(super) fn rolling_restart(&mut self, at: Time, lasts: DurationRange, gap: DurationRange, end: Time) {
         let mut at = at;
         for node in (0..self.draw.all_nodes()).map(NodeId) {

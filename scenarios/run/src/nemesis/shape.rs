@@ -38,35 +38,34 @@ impl Topology {
         }
     }
 
+    /// Cuts every group off from every other.
     fn of_groups(groups: Vec<&[u16]>) -> Self {
         let groups: Vec<Vec<u16>> = groups
             .into_iter()
             .filter(|group| !group.is_empty())
             .map(<[u16]>::to_vec)
             .collect();
-        let pairs = |one: usize| (one + 1..groups.len()).map(move |other| (one, other));
-        let apart = (0..groups.len()).flat_map(pairs);
-        Self {
-            apart: apart
-                .map(|(one, other)| (groups[one].clone(), groups[other].clone()))
-                .collect(),
-            sides: groups,
+        let mut apart = Vec::new();
+        for (index, one) in groups.iter().enumerate() {
+            for other in &groups[index + 1..] {
+                apart.push((one.clone(), other.clone()));
+            }
         }
+        Self { apart, sides: groups }
     }
 
+    /// Leaves each node only the links to its two neighbours in `order`, whose ends are neighbours too.
     fn ring(order: &[u16]) -> Self {
-        let count = order.len();
-        let neighbours = |one: usize, other: usize| other - one == 1 || other - one == count - 1;
-        let beyond = |one: usize| -> Vec<u16> {
-            let others = one + 1..count;
-            others
-                .filter(|other| !neighbours(one, *other))
-                .map(|other| order[other])
-                .collect()
-        };
-        let apart = (0..count).map(|one| (vec![order[one]], beyond(one)));
+        let mut apart = Vec::new();
+        for (index, node) in order.iter().enumerate() {
+            // Each pair is listed once, at its earlier node.
+            let end = if index == 0 { order.len() - 1 } else { order.len() };
+            if index + 2 < end {
+                apart.push((vec![*node], order[index + 2..end].to_vec()));
+            }
+        }
         Self {
-            apart: apart.filter(|(_, beyond)| !beyond.is_empty()).collect(),
+            apart,
             sides: order.iter().map(|node| vec![*node]).collect(),
         }
     }
@@ -78,7 +77,9 @@ impl Topology {
         };
         let (one, other) = rest.split_at(rest.len() / 2);
         let mut shape = Self::of_groups(vec![one, other]);
-        shape.sides.iter_mut().for_each(|side| side.push(*bridge));
+        for side in &mut shape.sides {
+            side.push(*bridge);
+        }
         shape
     }
 }

@@ -38,15 +38,16 @@ pub struct Triggers<'a> {
     armed: Vec<Armed>,
     /// For each `[[fault]]`, the situation that ends it, if any.
     until: Vec<Option<Awaited>>,
-    lasting: Vec<ActiveFault>,
+    active: Vec<ActiveFault>,
     /// Decides how long faults outlast their `until`.
     linger_stream: Stream,
     end: Time,
     /// The pending actions, ordered by time and then by draw order.
-    coming: BTreeMap<(Time, u64), PendingAction>,
+    queue: BTreeMap<(Time, u64), PendingAction>,
     drawn: u64,
 }
 
+/// A fault that waits for a situation or a cue.
 #[derive(Clone)]
 struct Armed {
     fault: usize,
@@ -79,6 +80,7 @@ impl<'a> Triggers<'a> {
     /// Creates the triggers of one run and registers their situations with `watcher`.
     pub fn new(scenario: &Scenario, draw: &'a Parameters, seed: u64, watcher: &mut Watcher) -> Self {
         let mut planner = Planner::new(scenario, draw, seed);
+        // The baseline drift is in the world's own plan already.
         planner.plan.clear();
         planner.next_cut = FIRST_CUT;
         let armed = arm(&scenario.faults, 0, seed, &planner);
@@ -87,19 +89,20 @@ impl<'a> Triggers<'a> {
             planner,
             armed,
             until: scenario.faults.iter().map(until).collect(),
-            lasting: Vec::new(),
+            active: Vec::new(),
             linger_stream: Stream::new(seed, "linger", 0),
             end: Time(scenario.time.chaos_ns),
-            coming: BTreeMap::new(),
+            queue: BTreeMap::new(),
             drawn: 0,
         };
+        // A timed fault with `until` is queued here and not in the world, so that its end can be moved.
         for (number, fault) in scenario
             .faults
             .iter()
             .enumerate()
             .filter(|(_, fault)| fault.until.is_some())
         {
-            triggers.planner.numbered(number, fault, seed, triggers.end);
+            triggers.planner.plan_fault_number(number, fault, seed, triggers.end);
             triggers.take_planned(number, None);
         }
         triggers.subscribe(watcher);
@@ -113,7 +116,9 @@ impl<'a> Triggers<'a> {
 
     fn subscribe(&self, watcher: &mut Watcher) {
         let situations = self.list_awaited().filter_map(Awaited::situation);
-        situations.for_each(|situation| watcher.want(situation));
+        for situation in situations {
+            watcher.want(situation);
+        }
     }
 
     /// Returns the cues that faults wait for.
@@ -133,14 +138,14 @@ impl<'a> Triggers<'a> {
     /// Moves the planner's actions for `fault` into the pending queue.
     fn take_planned(&mut self, fault: usize, situation: Option<Situation>) {
         for (planned, origin) in self.planner.plan.drain(..) {
-            let strike = PendingAction {
+            let pending = PendingAction {
                 action: planned.action,
                 fault,
                 origin,
                 situation,
                 after: 0,
             };
-            self.coming.insert((planned.at, self.drawn), strike);
+            self.queue.insert((planned.at, self.drawn), pending);
             self.drawn += 1;
         }
     }
@@ -156,7 +161,7 @@ impl<'a> Triggers<'a> {
         self.linger_stream = Stream::new(seed, "linger", 0);
         self.subscribe(watcher);
         for (number, fault) in (first..).zip(faults) {
-            self.planner.numbered(number, fault, seed, self.end);
+            self.planner.plan_fault_number(number, fault, seed, self.end);
             self.take_planned(number, None);
         }
     }
@@ -165,26 +170,26 @@ impl<'a> Triggers<'a> {
     pub fn given<'b>(
         scenario: &Scenario,
         draw: &'a Parameters,
-        strikes: impl Iterator<Item = &'b run_plan::ScheduledFault>,
+        faults: impl Iterator<Item = &'b run_plan::ScheduledFault>,
     ) -> Self {
-        let strike = |(number, given): (usize, &run_plan::ScheduledFault)| {
-            let strike = PendingAction {
+        let pending = |(number, given): (usize, &run_plan::ScheduledFault)| {
+            let pending = PendingAction {
                 action: given.action.clone(),
                 fault: number,
                 origin: None,
                 situation: None,
                 after: given.after,
             };
-            ((given.at, number as u64), strike)
+            ((given.at, number as u64), pending)
         };
         Self {
             planner: Planner::new(scenario, draw, 0),
             armed: Vec::new(),
             until: Vec::new(),
-            lasting: Vec::new(),
+            active: Vec::new(),
             linger_stream: Stream::new(0, "linger", 0),
             end: Time(scenario.time.chaos_ns),
-            coming: strikes.enumerate().map(strike).collect(),
+            queue: faults.enumerate().map(pending).collect(),
             drawn: 0,
         }
     }
@@ -207,16 +212,14 @@ impl<'a> Triggers<'a> {
             if armed.awaited != awaited {
                 continue;
             }
-            let often = Ratio::from_ppm(armed.trigger.probability_ppm);
+            let probability = Ratio::from_ppm(armed.trigger.probability_ppm);
             let fired = armed.fired.entry(message).or_insert(0);
-            if *fired >= armed.trigger.limit || !armed.stream.chance(often) {
+            if *fired >= armed.trigger.limit || !armed.stream.chance(probability) {
                 continue;
             }
             *fired += 1;
-            let at = now + {
-                let after = armed.trigger.after;
-                simulator::Duration(armed.stream.range(after.min_ns, after.max_ns))
-            };
+            let after = armed.trigger.after;
+            let at = now + simulator::Duration(armed.stream.range(after.min_ns, after.max_ns));
             let mut kind = match (armed.kind.target(), node) {
                 (Some(Target::Observed), Some(node)) => armed.kind.aimed(Target::Node(node)),
                 _ => armed.kind,
@@ -225,9 +228,10 @@ impl<'a> Triggers<'a> {
             if let FaultKind::Hold { message: held, .. } = &mut kind {
                 *held = held.or(message);
             }
+            // The planner borrows this trigger's stream, so that its draws shift no other fault.
             std::mem::swap(&mut self.planner.stream, &mut armed.stream);
             self.planner.origin = Some(armed.fault);
-            self.planner.strike(at, &kind, self.end);
+            self.planner.plan_injection(at, &kind, self.end);
             std::mem::swap(&mut self.planner.stream, &mut armed.stream);
             let fault = armed.fault;
             self.take_planned(fault, awaited.situation());
@@ -237,12 +241,12 @@ impl<'a> Triggers<'a> {
     /// Records that an action was applied. `node` is the node that it hit, if any.
     pub fn applied(&mut self, now: Time, fault: usize, action: &FaultAction, node: Option<NodeId>) {
         // Once the plan has ended a fault, a situation must not end it again.
-        self.lasting.retain(|lasting| lasting.end != *action);
+        self.active.retain(|active| active.end != *action);
         let Some(until) = self.until.get(fault).copied().flatten() else {
             return;
         };
         let end = end_of(action, node, now);
-        self.lasting.extend(end.map(|(end, over)| ActiveFault {
+        self.active.extend(end.map(|(end, over)| ActiveFault {
             fault,
             until,
             end,
@@ -269,15 +273,14 @@ impl<'a> Triggers<'a> {
 
     /// Ends the active faults that last until `awaited`, now or when they have lingered.
     fn end_until(&mut self, now: Time, awaited: Awaited) {
-        self.lasting
-            .retain(|lasting| lasting.over.is_none_or(|over| over > now));
-        let ended = self.lasting.extract_if(.., |lasting| lasting.until == awaited);
+        self.active.retain(|active| active.over.is_none_or(|over| over > now));
+        let ended = self.active.extract_if(.., |active| active.until == awaited);
         for ActiveFault { fault, end, over, .. } in ended {
             let mut at = now;
             if let Some(linger) = self.planner.extras[fault].linger {
                 at += simulator::Duration(self.linger_stream.range(linger.min_ns, linger.max_ns));
-                let planned = self.coming.iter().find(|(_, strike)| strike.action == end);
-                // `for` is the limit.
+                let planned = self.queue.iter().find(|(_, pending)| pending.action == end);
+                // A fault never lingers beyond its `for`: if that ends it first, it keeps that end.
                 if over
                     .or(planned.map(|((due, _), _)| *due))
                     .is_some_and(|over| over <= at)
@@ -285,15 +288,15 @@ impl<'a> Triggers<'a> {
                     continue;
                 }
             }
-            self.coming.retain(|_, strike| strike.action != end);
-            let strike = PendingAction {
+            self.queue.retain(|_, pending| pending.action != end);
+            let pending = PendingAction {
                 action: end,
                 fault,
                 origin: None,
                 situation: awaited.situation(),
                 after: 0,
             };
-            self.coming.insert((at, self.drawn), strike);
+            self.queue.insert((at, self.drawn), pending);
             self.drawn += 1;
         }
     }
@@ -301,14 +304,14 @@ impl<'a> Triggers<'a> {
     /// Returns the time at which the next action is due.
     #[inline(always)]
     pub fn next(&self) -> Option<Time> {
-        self.coming.first_key_value().map(|((at, _), _)| *at)
+        self.queue.first_key_value().map(|((at, _), _)| *at)
     }
 
     /// Pops the next action if it is due, given that `events` events have already run at `now`.
     #[inline]
     pub fn due(&mut self, now: Time, events: u64) -> Option<PendingAction> {
-        let ((at, _), strike) = self.coming.first_key_value()?;
-        let is_due = *at < now || *at == now && strike.after <= events;
-        is_due.then(|| self.coming.pop_first().map(|(_, strike)| strike))?
+        let ((at, _), pending) = self.queue.first_key_value()?;
+        let is_due = *at < now || *at == now && pending.after <= events;
+        is_due.then(|| self.queue.pop_first().map(|(_, pending)| pending))?
     }
 }

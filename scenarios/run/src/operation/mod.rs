@@ -97,8 +97,13 @@ impl Operation {
         match self {
             Self::Change { voters, learners } => Some((voters.clone(), learners.clone())),
             Self::Join { node, learner } => {
-                let (mut voters, mut learners): (Vec<u16>, Vec<u16>) = (without(voters, node), without(learners, node));
-                if *learner { &mut learners } else { &mut voters }.push(*node);
+                let mut voters: Vec<u16> = without(voters, node);
+                let mut learners: Vec<u16> = without(learners, node);
+                if *learner {
+                    learners.push(*node);
+                } else {
+                    voters.push(*node);
+                }
                 Some((voters, learners))
             }
             Self::Leave { node } => Some((without(voters, node), without(learners, node))),

@@ -77,6 +77,7 @@ impl Display for Reply {
     }
 }
 
+/// Returns a call as an imperative, such as `add 3 to k1`.
 fn describe_call(key: Key, call: &Call) -> String {
     let state = |state: OrderState| state.name().unwrap_or("new");
     match call {
@@ -130,6 +131,7 @@ fn describe_datum(datum: &Datum) -> String {
     }
 }
 
+/// Names the nodes that have a role, as in `the voter n1` or `no learners`.
 fn describe_group(role: &str, nodes: &[u16]) -> String {
     let names: Vec<String> = nodes.iter().map(|node| format!("n{node}")).collect();
     let names = join(squall_base::ranges::ranged(&names), "");

@@ -86,9 +86,10 @@ pub fn find_backtrace(failure: &Failure) -> Option<String> {
     let whole = backtrace.to_string();
     let frames = if *STYLE == Style::Full { whole } else { trim(&whole) };
     let has_lines = |line: &str| line.trim_start().starts_with("at ") && !line.contains("/library/");
-    let hint = match frames.lines().any(has_lines) {
-        true => "",
-        false => "\nnote: for files and lines, build with debug information, as with CARGO_PROFILE_DEV_DEBUG=1",
+    let hint = if frames.lines().any(has_lines) {
+        ""
+    } else {
+        "\nnote: for files and lines, build with debug information, as with CARGO_PROFILE_DEV_DEBUG=1"
     };
     Some(format!(
         "backtrace of the panic at {place}:\n{}{hint}",
@@ -157,6 +158,7 @@ impl Frame<'_> {
     }
 }
 
+/// Parses a backtrace as the standard library prints it: `3: name`, and perhaps `at file:line` below.
 fn split_frames(backtrace: &str) -> Vec<Frame<'_>> {
     let mut frames: Vec<Frame<'_>> = Vec::new();
     for line in backtrace.split_inclusive('\n') {
@@ -187,17 +189,19 @@ fn trim(backtrace: &str) -> String {
         frame.name.contains("__rust_end_short_backtrace") || frame.name.contains("rust_begin_unwind")
     };
     let frames = &frames[frames.iter().rposition(is_machinery).map_or(0, |last| last + 1)..];
+    // The frames above the run loop only say how the run was started.
     let inside = frames.iter().take_while(|frame| !frame.is_of_run());
     let own: String = inside
         .filter(|frame| !frame.is_of_others(root))
         .map(|frame| &*frame.lines)
         .collect();
-    match own.is_empty() {
-        true => frames.iter().map(|frame| &*frame.lines).collect(),
-        false => format!(
+    if own.is_empty() {
+        frames.iter().map(|frame| &*frame.lines).collect()
+    } else {
+        format!(
             "{}\nnote: RUST_BACKTRACE=full adds the frames of Squall and std",
             own.trim_end()
-        ),
+        )
     }
 }
 

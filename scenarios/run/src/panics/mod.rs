@@ -26,7 +26,9 @@ const SIBLINGS: [&str; 8] = [
 ];
 
 thread_local! {
+    /// How many calls of [`caught`] this thread is inside.
     static DEPTH: Cell<u32> = const { Cell::new(0) };
+    /// The message and place of its latest panic. Only the hook sees the place.
     static LAST: RefCell<Option<(String, String)>> = const { RefCell::new(None) };
     static FIRST: RefCell<Option<FirstPanic>> = const { RefCell::new(None) };
 }
@@ -40,30 +42,12 @@ thread_local! {
 /// Returns the failure if `code` panics.
 pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
     static HOOK: Once = Once::new();
-    HOOK.call_once(|| {
-        let printing = std::panic::take_hook();
-        std::panic::set_hook(Box::new(move |info| {
-            let first = FIRST.try_with(|first| first.borrow().clone()).ok().flatten();
-            if DEPTH.get() == 0 && first.is_none() {
-                printing(info);
-            } else {
-                let (message, place) = (
-                    message(info),
-                    info.location().map_or_else(|| "unknown".to_owned(), place),
-                );
-                backtraces::capture(&place, &message);
-                if let Some(FirstPanic(first)) = first {
-                    let mut first = first.lock().unwrap_or_else(PoisonError::into_inner);
-                    first.get_or_insert_with(|| Swallowed((message.clone(), place.clone())));
-                }
-                LAST.set(Some((message, place)));
-            }
-        }));
-    });
+    HOOK.call_once(install_hook);
     DEPTH.set(DEPTH.get() + 1);
     let result = std::panic::catch_unwind(AssertUnwindSafe(code));
     DEPTH.set(DEPTH.get() - 1);
     result.map_err(|payload| {
+        // This is no panic, but a call of `raise`.
         if let Ok(failure) = payload.downcast::<Failure>() {
             return failure;
         }
@@ -72,6 +56,26 @@ pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
             .unwrap_or_else(|| ("no message".to_owned(), "unknown".to_owned()));
         Box::new(failure_at(&place, &message))
     })
+}
+
+/// Makes the process record the panics that somebody waits for, and print only the others.
+fn install_hook() {
+    let printing = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |info| {
+        // A thread may panic while its thread-locals are being destroyed.
+        let first = FIRST.try_with(|first| first.borrow().clone()).ok().flatten();
+        if DEPTH.get() == 0 && first.is_none() {
+            return printing(info);
+        }
+        let message = message(info);
+        let place = info.location().map_or_else(|| "unknown".to_owned(), place);
+        backtraces::capture(&place, &message);
+        if let Some(FirstPanic(first)) = first {
+            let mut first = first.lock().unwrap_or_else(PoisonError::into_inner);
+            first.get_or_insert_with(|| Swallowed((message.clone(), place.clone())));
+        }
+        LAST.set(Some((message, place)));
+    }));
 }
 
 /// Ends a run from within one of its events: unwinds to [`caught`], which returns `failure`.
@@ -138,6 +142,7 @@ impl Swallowed {
     }
 }
 
+/// Returns the failure for a panic at `place`, which decides whether Squall or the code under test is blamed.
 fn failure_at(place: &str, message: &str) -> Failure {
     if is_ours(place) {
         let message = format!(
@@ -164,11 +169,11 @@ pub fn file_and_text<'a>(signature: &'a str, message: &'a str) -> Option<(&'a st
 /// The folders come from the paths that this build gave to the harness's own files. They therefore hold for a checkout,
 /// a git dependency and a package alike, and a project under test may use the same directory names.
 fn is_ours(place: &str) -> bool {
-    let mut pillars = [simulator::SOURCE, checker::SOURCE, checker::CORE_SOURCE]
+    let mut libraries = [simulator::SOURCE, checker::SOURCE, checker::CORE_SOURCE]
         .into_iter()
         .filter_map(crate_folder);
     crate_folder(place).is_some_and(|folder| {
-        pillars.any(|pillar| pillar == folder) || crate_folder(file!()).is_some_and(|own| is_sibling(folder, own))
+        libraries.any(|library| library == folder) || crate_folder(file!()).is_some_and(|own| is_sibling(folder, own))
     })
 }
 
@@ -197,6 +202,7 @@ fn place(location: &Location<'_>) -> String {
     format!("{}:{}", portable(location.file()), location.line())
 }
 
+/// Strips what differs between machines from a path in Cargo's registry or in the standard library.
 fn portable(file: &str) -> &str {
     let after = |marker: &str| file.split_once(marker)?.1.split_once('/').map(|(_, rest)| rest);
     after("/registry/src/").or_else(|| after("/rustc/")).unwrap_or(file)

@@ -4,7 +4,6 @@ use crate::operation::Operation;
 use crate::system::quorums::Quorums;
 use crate::system::{Survivors, System};
 use crate::workloads::WorldOf;
-use crate::workloads::operator::RandomOperator;
 use checker::sort;
 use simulator::{CutId, FaultAction, NodeId, OneWay, Stream, Target};
 use squall_scenario::scenario::{Assumptions, PermanentLoss};
@@ -109,33 +108,40 @@ impl<'a, S: System> LossChooser<'a, S> {
     /// recover.
     pub(crate) fn keep_affordable(&self, given: &[FaultAction]) -> Vec<FaultAction> {
         let mut lost = Vec::new();
-        let mut is_affordable = |action: &FaultAction| {
-            let Some(Target::Node(node)) = action.target() else {
-                return true;
-            };
-            lost.push(node);
-            let can = self.can_go_on_without(&lost);
-            lost.pop_if(|_| !can);
-            can
-        };
-        given.iter().filter(|action| is_affordable(action)).cloned().collect()
+        let mut kept = Vec::new();
+        for action in given {
+            if let Some(Target::Node(node)) = action.target() {
+                lost.push(node);
+                if !self.can_go_on_without(&lost) {
+                    lost.pop();
+                    continue;
+                }
+            }
+            kept.push(action.clone());
+        }
+        kept
     }
 
+    /// Returns whether the system must still recover if the `lost` nodes never return.
     fn can_go_on_without(&self, lost: &[NodeId]) -> bool {
         let world = self.world;
         // An operator command still in flight may take effect after the faults end.
-        let actors = || world.clients().map(|client| world.client(client));
-        let asked = actors()
-            .filter_map(|actor| actor.operator())
-            .flat_map(RandomOperator::asked)
-            .cloned()
-            .collect();
-        let scripted = actors().filter_map(|actor| actor.scripted());
-        let scripted: Vec<Operation> = scripted.map(|operator| operator.operation().clone()).collect();
+        let mut asked = BTreeSet::new();
+        let mut scripted: Vec<Operation> = Vec::new();
+        for id in world.clients() {
+            let actor = world.client(id);
+            if let Some(operator) = actor.operator() {
+                asked.extend(operator.asked().cloned());
+            }
+            if let Some(operator) = actor.scripted() {
+                scripted.push(operator.operation().clone());
+            }
+        }
         let lost: BTreeSet<NodeId> = lost.iter().copied().collect();
         let nobody = BTreeSet::new();
         let mut all = Survivors::of(world, &nobody);
         if let Some(quorums) = &self.quorums {
+            // The groups in a system's assumptions hold even if it has a rule of its own.
             if quorums.check_groups(&lost) == Some(false) {
                 return false;
             }

@@ -119,11 +119,12 @@ impl RecoveryProgress {
         let own_timeout = super::find_own_timeout(system, scenario);
         let own_elections = own_timeout.map_or(0, |timeout| Pace::with_election(scenario, timeout).elections_ns);
         let elections = Duration(pace.elections_ns.max(own_elections));
-        let attempts = Duration(pace.patience_ns(&scenario.workload).saturating_mul(2));
+        let backed_off_attempts = Duration(pace.patience_ns(&scenario.workload).saturating_mul(2));
         let operations = elections + Duration(pace.operation_ns.saturating_mul(OPERATIONS));
         let attempt = Duration((scenario.workload.timeout_ns / 4).saturating_mul(2));
         let patience = operations + attempt;
         let last = faults_end + Duration(scenario.time.settle_ns) + allowance;
+        // Some faults have effects that outlast them: a clock that was set back, or a queue of messages.
         let begin = faults_end
             .max(elections_begin_by(system, world))
             .max(timers_run_by::<S>(world))
@@ -134,6 +135,7 @@ impl RecoveryProgress {
                 Milestone::Elect => (Duration::ZERO, elections),
                 _ => (allowance, operations),
             };
+            // The scenario's bound, within `time.settle`, but never less than a correct system needs.
             (faults_end + Duration(bound) + more).min(last).max(begin + least)
         };
         Self {
@@ -145,7 +147,7 @@ impl RecoveryProgress {
             next_look: faults_end,
             moved: faults_end,
             patience,
-            waiting: patience + attempts,
+            waiting: patience + backed_off_attempts,
             ready: begin + operations,
             attempt_max: Duration(pace.patience_ns(&scenario.workload)),
         }
@@ -173,6 +175,7 @@ impl RecoveryProgress {
         world: &WorldOf<S>,
         lost: &BTreeSet<NodeId>,
     ) -> bool {
+        // An election has no measure of progress.
         if milestone == Milestone::Elect {
             return false;
         }
@@ -225,6 +228,7 @@ impl RecoveryProgress {
         self.reached.at(milestone).is_some() || self.note_now(milestone, now, is_reached)
     }
 
+    /// Returns whether a milestone holds now, even if it was reached before. Records the first time that it does.
     fn note_now(&mut self, milestone: Milestone, now: Time, is_reached: impl FnOnce() -> bool) -> bool {
         let is_reached = is_reached();
         if is_reached {
@@ -250,11 +254,14 @@ impl RecoveryProgress {
 /// Returns the time by which every running node's next timer has fired. A node whose clock was set back legitimately
 /// waits longer for its known leader, and ignores candidates in the meantime.
 fn elections_begin_by<S: System>(system: &S, world: &WorldOf<S>) -> Time {
-    let timer = |id: NodeId| {
-        let deadline = system.waits_until(world.process(id)?)?;
-        Some(world.clock(id).true_time(deadline))
-    };
-    world.nodes().filter_map(timer).max().unwrap_or(Time(0))
+    world
+        .nodes()
+        .filter_map(|id| {
+            let deadline = system.waits_until(world.process(id)?)?;
+            Some(world.clock(id).true_time(deadline))
+        })
+        .max()
+        .unwrap_or(Time(0))
 }
 
 /// Returns the time from which the timers of all nodes run again. A clock that was set back holds up every timer that

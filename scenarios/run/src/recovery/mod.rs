@@ -25,7 +25,7 @@ use crate::system::{Cluster, Obstacle, Survivors, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
-use simulator::{ClientId, Duration, NodeId, Time};
+use simulator::{Duration, NodeId, Time};
 use squall_base::counts::counted;
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{DurationRange, Scenario};
@@ -44,48 +44,66 @@ pub fn why_not<S: System>(
     scenario: &Scenario,
     (milestone, faults_end, deadline): (Milestone, Time, Time),
 ) -> Failure {
-    let waits = |client| Some((client, world.client(client).client()?.describe_request()?));
-    let unserved = || {
-        let (client, operation) = world.clients().find_map(waits)?;
-        if let Some(error) = world.client(client).find_lasting_error() {
-            return Some(("not-served", format!("{client}'s calls keep failing with \"{error}\"")));
+    let survivors = Survivors::of(world, lost);
+    let mut obstacle = system.obstacle(&survivors);
+    if obstacle.is_none() && !system.is_led(&survivors) {
+        obstacle = Some(Obstacle {
+            place: "no-primary",
+            sentence: "no node considers itself the leader".to_owned(),
+            is_late: false,
+        });
+    }
+
+    /// Describes the first client that still waits for a result.
+    fn find_waiting_client<S: System>(world: &WorldOf<S>, faults_end: Time) -> Option<Obstacle> {
+        let (client, operation) = world
+            .clients()
+            .find_map(|id| Some((id, world.client(id).client()?.describe_request()?)))?;
+        let actor = world.client(client);
+        if let Some(error) = actor.find_lasting_error() {
+            return Some(not_served(format!("{client}'s calls keep failing with \"{error}\"")));
         }
-        let sentence = match world.client(client).client()?.recorded().last() {
+        let sentence = match actor.client()?.recorded().last() {
             // Only a client that sends each request once records a refusal during recovery.
             Some(last) if last.is_refused() && last.call >= faults_end => {
                 format!("{client} has still had no result: its last request to {operation} was refused")
             }
             _ => format!("{client} still waits for an answer to its request to {operation}"),
         };
-        Some(("not-served", sentence))
-    };
-    let of_clients = matches!(milestone, Milestone::Serve | Milestone::Durable);
-    let survivors = Survivors::of(world, lost);
-    let nobody_leads = || {
-        let sentence = "no node considers itself the leader".to_owned();
-        let is_late = false;
-        (!system.is_led(&survivors)).then_some(Obstacle {
-            place: "no-primary",
+        Some(not_served(sentence))
+    }
+
+    /// Describes the first client that has operations left, when none has one in flight.
+    fn find_unfinished_client<S: System>(world: &WorldOf<S>) -> Option<Obstacle> {
+        let client = world
+            .clients()
+            .find(|id| world.client(*id).client().is_some_and(|client| !client.has_served()))?;
+        Some(not_served(format!(
+            "{client} has operations left but has not begun the next"
+        )))
+    }
+
+    fn not_served(sentence: String) -> Obstacle {
+        Obstacle {
+            place: "not-served",
             sentence,
-            is_late,
-        })
+            is_late: false,
+        }
+    }
+    let is_about_clients = matches!(milestone, Milestone::Serve | Milestone::Durable);
+    let cause = match obstacle {
+        // If there is no leader, or it cannot commit, report that as the cause rather than the waiting client.
+        Some(obstacle) if !is_about_clients || !obstacle.is_late => Some(obstacle),
+        harmless_to_clients => find_waiting_client::<S>(world, faults_end)
+            .or(harmless_to_clients)
+            .or_else(|| find_unfinished_client::<S>(world)),
     };
-    let obstacle = system.obstacle(&survivors).or_else(nobody_leads);
-    // If there is no leader, or it cannot commit, report that as the cause rather than the waiting client.
-    let shown = |obstacle: Obstacle| (obstacle.place, obstacle.sentence);
-    let obstacle = match obstacle {
-        Some(obstacle) if !of_clients || !obstacle.is_late => Some(shown(obstacle)),
-        late => unserved().or(late.map(shown)),
-    };
-    let between_operations = || {
-        let has_work = |id: &ClientId| world.client(*id).client().is_some_and(|client| !client.has_served());
-        let client = world.clients().find(has_work)?;
-        Some((
-            "not-served",
-            format!("{client} has operations left but has not begun the next"),
-        ))
-    };
-    let Some((place, reason)) = obstacle.or_else(between_operations) else {
+    let Some(Obstacle {
+        place,
+        sentence: reason,
+        ..
+    }) = cause
+    else {
         let message = format!(
             "the deadline for `{}` has passed, but nothing seems to be missing",
             milestone.name()

@@ -53,6 +53,7 @@ impl RemainingWork {
         for id in world.nodes().filter(|id| !lost.contains(id)) {
             let Some(process) = world.process(id) else { continue };
             let progress = system.progress(process);
+            // Only the entries from the fault phase count here, or a leader that appends for ever would progress.
             let now = NodeSample {
                 up: true,
                 entries: progress.has.min(self.entries),
@@ -72,11 +73,13 @@ impl RemainingWork {
             has_moved |= better != *best;
             *best = better;
         }
+        // For later entries: how many each node lacks of the longest log, and how many it has yet to commit.
         let longest = ends.iter().map(|(last, _)| *last).max().unwrap_or(0);
         let behind = ends
             .iter()
             .map(|(last, commit)| (longest - last) + longest.saturating_sub(*commit))
             .sum();
+        // Unlike the others, this measure is compared with the last sample and not with the best.
         has_moved |= behind < std::mem::replace(&mut self.behind, behind);
         let clients = world.clients().filter_map(|client| world.client(client).client());
         for (number, client) in clients.enumerate() {

@@ -30,7 +30,9 @@ impl<S: System> Run<'_, S> {
             FailureKind::Panic => &mut failure.details,
             FailureKind::Inconclusive | FailureKind::Harness | FailureKind::NonDeterminism => return,
         };
-        self.describe_disk_losses().for_each(|note| add_sentence(text, &note));
+        for note in self.describe_disk_losses() {
+            add_sentence(text, &note);
+        }
         if self.may_be_volatile() {
             add_sentence(text, VOLATILE);
         }

@@ -19,9 +19,11 @@ impl<S: System> Run<'_, S> {
             || status.is_some_and(|status| status.is_primary == Some(true))
     }
 
+    /// Finds the cues in one step, such as a new leader or a message of some kind, and triggers their faults.
     #[inline(never)]
     fn pass_on_cues(&mut self, step: &Step) {
         let mut leads = step.node.is_some_and(|node| self.leads(node));
+        // For a system that reports no roles, faults that target the leader hit the guessed one.
         if let Some(guess) = &mut self.leader {
             guess.observe(step, leads, self.world.take_recipients());
             self.world.presume_primary(guess.leader());
@@ -36,6 +38,7 @@ impl<S: System> Run<'_, S> {
             _ => {}
         }
         if let Some(node) = step.node {
+            // A system reports its term in its status or in its observations. The other is 0.
             let epoch = self.statuses[node.index()].map_or(0, |status| status.epoch);
             cues.note_standing(node, leads, epoch.max(self.watcher.term_of(node.index())));
         }

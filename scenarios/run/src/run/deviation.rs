@@ -5,7 +5,7 @@ use crate::nemesis::{EffectEvidence, FaultOrigin};
 use crate::system::System;
 use serde::Serialize;
 use simulator::{Duration, SkipReason};
-use squall_scenario::scenario::{DiskKind, FaultKind, Order, When};
+use squall_scenario::scenario::{DiskKind, Fault, FaultKind, Order, When};
 use std::fmt;
 
 /// A fault or a command that did not happen as the scenario has it.
@@ -29,27 +29,35 @@ impl fmt::Display for Deviation {
 impl<S: System> Run<'_, S> {
     /// Returns the deviations so far, faults first.
     pub(super) fn list_deviations(&self) -> Vec<Deviation> {
-        let actors = self
+        let mut deviations = Vec::new();
+        for index in 0..self.scenario.faults.len() {
+            if let Some(deviation) = self.find_skips(index).or_else(|| self.find_shortfall(index)) {
+                deviations.push(deviation);
+            }
+        }
+        // Each scripted command has an operator of its own, in the scenario's order.
+        let operators = self
             .world
             .clients()
             .filter_map(|client| self.world.client(client).scripted());
-        let orders = actors.zip(&self.scenario.orders).enumerate();
-        let orders = orders.filter_map(|(index, (actor, scripted))| {
-            Some(Deviation {
-                outcome: actor.find_deviation(self.world.now())?,
-                path: self.scenario.order_path(index),
-                event: format!("{} at {}", describe(&scripted.order), Duration(scripted.at_ns)),
-            })
-        });
-        let faults = (0..self.scenario.faults.len())
-            .filter_map(|index| self.find_skips(index).or_else(|| self.find_shortfall(index)));
-        faults.chain(orders).collect()
+        for (index, (operator, scripted)) in operators.zip(&self.scenario.orders).enumerate() {
+            if let Some(outcome) = operator.find_deviation(self.world.now()) {
+                deviations.push(Deviation {
+                    outcome,
+                    path: self.scenario.order_path(index),
+                    event: format!("{} at {}", describe(&scripted.order), Duration(scripted.at_ns)),
+                });
+            }
+        }
+        deviations
     }
 
+    /// Returns the deviation of the scenario's fault number `index`, if the world has refused to apply it.
     fn find_skips(&self, index: usize) -> Option<Deviation> {
         let planned = self.origins.iter().enumerate();
         let planned = planned.filter(|(_, origin)| origin.is_some_and(|origin| origin.fault == index));
         let reasons: Vec<SkipReason> = planned.filter_map(|(place, _)| self.world.why_skipped(place)).collect();
+        // The world knows of skipped actions in its plan, and `struck` of those that were triggered.
         let of_plan = reasons.first().map(|reason| (reasons.len(), *reason));
         let (count, reason) = of_plan.or_else(|| self.struck.as_ref()?.skips_of(index))?;
         let fault = &self.scenario.faults[index];
@@ -60,22 +68,9 @@ impl<S: System> Run<'_, S> {
             // Any other fault that repeats is meant to fire only where it can.
             _ => return None,
         };
-        let explain = |reason| match (reason, fault.kind) {
-            (SkipReason::TooManyDown, _) => {
-                let most = self.scenario.max_down(self.draw.all_nodes().into());
-                format!("`max_down` allows {most} of the nodes to be down, and no more")
-            }
-            (SkipReason::NoTarget, _) => "no running node matched its `target`".to_owned(),
-            (SkipReason::NothingSettled, _) => {
-                "no data (of its `file` and `region`, if it has them) had been durable for `disk.rot_age`".to_owned()
-            }
-            (SkipReason::AlreadySo, FaultKind::Pause { .. }) => "its node was already paused, or down".to_owned(),
-            (SkipReason::AlreadySo, FaultKind::ClockFreeze { .. }) => "its clock was already frozen".to_owned(),
-            (SkipReason::AlreadySo, FaultKind::ReplayOld { .. }) => "no message had been sent".to_owned(),
-            (SkipReason::AlreadySo, _) => "its node was already down".to_owned(),
-        };
-        let mut whys = vec![explain(reason)];
-        for other in reasons.into_iter().map(explain) {
+
+        let mut whys = vec![self.explain_skip(reason, fault)];
+        for other in reasons.into_iter().map(|reason| self.explain_skip(reason, fault)) {
             if !whys.contains(&other) {
                 whys.push(other);
             }
@@ -97,6 +92,24 @@ impl<S: System> Run<'_, S> {
         })
     }
 
+    /// Says why the world has skipped an action of `fault`, in the terms of the scenario.
+    fn explain_skip(&self, reason: SkipReason, fault: &Fault) -> String {
+        match (reason, fault.kind) {
+            (SkipReason::TooManyDown, _) => {
+                let most = self.scenario.max_down(self.draw.all_nodes().into());
+                format!("`max_down` allows {most} of the nodes to be down, and no more")
+            }
+            (SkipReason::NoTarget, _) => "no running node matched its `target`".to_owned(),
+            (SkipReason::NothingSettled, _) => {
+                "no data (of its `file` and `region`, if it has them) had been durable for `disk.rot_age`".to_owned()
+            }
+            (SkipReason::AlreadySo, FaultKind::Pause { .. }) => "its node was already paused, or down".to_owned(),
+            (SkipReason::AlreadySo, FaultKind::ClockFreeze { .. }) => "its clock was already frozen".to_owned(),
+            (SkipReason::AlreadySo, FaultKind::ReplayOld { .. }) => "no message had been sent".to_owned(),
+            (SkipReason::AlreadySo, _) => "its node was already down".to_owned(),
+        }
+    }
+
     /// Returns the deviation of a scripted fault that began, and that the end of the fault phase left undone.
     fn find_shortfall(&self, index: usize) -> Option<Deviation> {
         let fault = &self.scenario.faults[index];
@@ -108,7 +121,7 @@ impl<S: System> Run<'_, S> {
             return None;
         }
         let nodes = usize::from(self.draw.all_nodes());
-        let is_idle = |origin: &&FaultOrigin| match origin.shows_as {
+        let had_no_effect = |origin: &&FaultOrigin| match origin.shows_as {
             EffectEvidence::AtOnce => false,
             EffectEvidence::Link(id) => !self.world.is_effective(id),
             EffectEvidence::Class(classes) => classes.iter().all(|class| self.world.exposure().count(*class) == 0),
@@ -120,7 +133,7 @@ impl<S: System> Run<'_, S> {
                     planned.len()
                 )
             }
-            _ if !planned.iter().all(is_idle) => return None,
+            _ if !planned.iter().all(had_no_effect) => return None,
             FaultKind::CrashAtDisk { .. } => {
                 "never fired: its node made too few disk operations before `time.chaos` ended; lower `within`"
                     .to_owned()

@@ -51,9 +51,10 @@ impl<S: System> Run<'_, S> {
             let names: Vec<String> = hit.map(|node| node.to_string()).collect();
             let mut names = squall_base::ranges::ranged(&names);
             let last = names.pop()?;
-            Some(match names.is_empty() {
-                true => format!("In this run, {last} {what}"),
-                false => format!("In this run, {} and {last} {what}", names.join(", ")),
+            Some(if names.is_empty() {
+                format!("In this run, {last} {what}")
+            } else {
+                format!("In this run, {} and {last} {what}", names.join(", "))
             })
         })
     }

@@ -39,7 +39,7 @@ pub(super) struct PausedRun<'a, S: System> {
 
 impl<'a> Fork<'a> {
     /// Creates a run paused before its first event. `scenario` must already be resolved for `seed` by
-    /// [`swarm::resolve`](squall_scenario::swarm::resolve), and `draw` must be the parameters that the seed draws from it.
+    /// [`swarm::resolve`](squall_scenario::swarm::resolve), and `draw` must be what the seed draws from it.
     ///
     /// # Errors
     /// Returns the failure if the run fails before its first event, or an inconclusive failure if the system's nodes

@@ -14,6 +14,7 @@ use simulator::{Duration, Time};
 const BOUNDED: &str = "bounded";
 
 impl<S: System> Run<'_, S> {
+    /// Runs on until every node is within its footprint, or fails if that takes longer than `time.settle`.
     pub(super) fn wait_for_bounds(&mut self) -> Checked {
         if !self.scenario.strictness().is_growth_bounded {
             return Ok(());

@@ -22,6 +22,7 @@ pub(super) struct NodeReport<'a> {
 impl Reporter for NodeReport<'_> {
     type Stop = Box<Violation>;
 
+    /// Passes an observation to all checks. Leases of different nodes can be compared only in true time.
     #[inline]
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Box<Violation>> {
         let in_true_time;

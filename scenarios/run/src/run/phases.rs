@@ -73,7 +73,8 @@ impl<S: System> Run<'_, S> {
                 }
             }
             let missed = (milestone, self.faults_end, deadline);
-            let (system, scenario) = (self.system, self.scenario);
+            let system = self.system;
+            let scenario = self.scenario;
             let (Recovering { lost, .. }, world) = self.recovering();
             return Err(Box::new(match world.halted() {
                 Some(halt) => Failure::halted(&halt),
@@ -229,7 +230,8 @@ impl<S: System> Run<'_, S> {
             let Some(strike) = self.triggers.due(now, events) else {
                 return Ok(());
             };
-            let (when, fault) = (self.triggers.name_cause(&strike), strike.fault);
+            let when = self.triggers.name_cause(&strike);
+            let fault = strike.fault;
             self.world
                 .note(None, "trigger", || serde_json::json!({ "fault": fault, "when": when }));
             let action = self

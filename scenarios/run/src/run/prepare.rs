@@ -47,7 +47,9 @@ pub(super) fn prepare<'a, S: System>(
     };
     let aims = nemesis::find_aims(scenario, &plan, &origins);
     let mut world = setup::world(system, (scenario, draw), plan, world_inputs, sink)?;
-    aims.into_iter().for_each(|(index, aim)| world.aim_planned(index, aim));
+    for (index, aim) in aims {
+        world.aim_planned(index, aim);
+    }
 
     // What watches the run, and the faults that wait for what it sees.
     let info = registry::of(scenario);

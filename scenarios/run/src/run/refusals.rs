@@ -19,10 +19,9 @@ impl<S: System> Run<'_, S> {
 
     /// Returns the failure for the first refused operation that a node has executed.
     pub(super) fn find_refusal_with_effect(&self) -> Option<Box<Failure>> {
-        let with_place = |record| Some((self.effects.find_update(record)?, record));
         let (place, record) = self
             .list_refused()
-            .filter_map(with_place)
+            .filter_map(|record| Some((self.effects.find_update(record)?, record)))
             .min_by_key(|(place, _)| *place)?;
         let (_, reply) = record.returned.as_ref()?;
         let message = format!(

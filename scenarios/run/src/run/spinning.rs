@@ -23,7 +23,8 @@ impl Spin {
     #[inline]
     pub(super) fn count(&mut self, step: &Step) -> Checked {
         if step.time.0 - self.since.0 > WINDOW_NS {
-            (self.since, self.timers) = (step.time, 0);
+            self.since = step.time;
+            self.timers = 0;
         }
         self.timers += 1;
         if self.timers > TIMERS_MAX {

@@ -146,6 +146,7 @@ impl Situation {
         })
     }
 
+    /// Returns the situation of this name, which is added if it is new. Returns `None` if the table is full.
     fn try_declare(sometimes: Sometimes) -> Option<Self> {
         if let Some(known) = Self::from_name(sometimes.name) {
             return Some(known);
@@ -160,7 +161,8 @@ impl Situation {
     /// only once they are reached, since most scenarios leave the model off. A system whose own situations leave no
     /// room goes without.
     pub(crate) fn of_disk(effect: simulator::DiskEffect) -> Option<Self> {
-        let (name, about) = (effect.name(), effect.about());
+        let name = effect.name();
+        let about = effect.about();
         Self::try_declare(Sometimes { name, about })
     }
 

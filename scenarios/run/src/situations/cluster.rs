@@ -39,15 +39,19 @@ pub struct Connectivity {
 impl Connectivity {
     /// Builds the matrix for `nodes` nodes. `is_cut(from, to)` returns whether messages in that direction are blocked.
     pub fn new(nodes: usize, is_cut: impl Fn(usize, usize) -> bool) -> Self {
-        let row = |from: usize| {
-            let lost = (0..nodes).filter(|to| *to != from && is_cut(from, *to));
-            lost.fold(0, |set, to| set | bit(to))
-        };
-        let cut: Vec<NodeMask> = (0..nodes).map(row).collect();
+        let mut cut: Vec<NodeMask> = vec![0; nodes];
+        let mut unheard: Vec<NodeMask> = vec![0; nodes];
+        for (from, receivers) in cut.iter_mut().enumerate() {
+            for (to, senders) in unheard.iter_mut().enumerate() {
+                if from != to && is_cut(from, to) {
+                    *receivers |= bit(to);
+                    *senders |= bit(from);
+                }
+            }
+        }
         let any = cut.iter().any(|set| *set != 0);
-        let column = |to: usize| (0..nodes).fold(0, |set, from| set | (cut[from] >> to & 1) << from);
         let mut links = Self {
-            unheard: (0..nodes).map(column).collect(),
+            unheard,
             cut,
             any,
             is_partial: false,
@@ -80,15 +84,17 @@ impl Connectivity {
         self.sends_to(node) & self.hears(node)
     }
 
+    /// Returns whether two nodes that cannot reach each other both reach a third.
     fn has_bridge(&self) -> bool {
-        let nodes = 0..self.cut.len();
-        let apart = |one: usize, other: usize| {
+        for one in 0..self.cut.len() {
             let reached = self.reaches(one);
-            reached & bit(other) == 0 && reached & self.reaches(other) != 0
-        };
-        nodes
-            .clone()
-            .any(|one| nodes.clone().any(|other| one != other && apart(one, other)))
+            for other in 0..self.cut.len() {
+                if one != other && reached & bit(other) == 0 && reached & self.reaches(other) != 0 {
+                    return true;
+                }
+            }
+        }
+        false
     }
 }
 
@@ -121,39 +127,41 @@ impl States {
         mut reached: impl FnMut(Situation, Option<usize>),
     ) {
         for (state, situation) in self.of_leaders.iter_mut().zip(OF_LEADERS) {
-            let holds = |node: &usize| views[*node].leads() && links.any && of_leader(situation, *node, views, links);
-            let now = (0..views.len()).filter(holds).fold(0, |set, node| set | bit(node));
+            let now = (0..views.len())
+                .filter(|node| views[*node].leads() && links.any && holds_for_leader(situation, *node, views, links))
+                .fold(0, |set, node| set | bit(node));
             let begun = now & !std::mem::replace(state, now);
-            (0..views.len())
-                .filter(|node| begun & bit(*node) != 0)
-                .for_each(|node| reached(situation, Some(node)));
+            for node in (0..views.len()).filter(|node| begun & bit(*node) != 0) {
+                reached(situation, Some(node));
+            }
         }
         let partial = links.is_partial;
-        if partial && !std::mem::replace(&mut self.partial, partial) {
+        if partial && !self.partial {
             reached(Situation::PartialPartition, None);
         }
         self.partial = partial;
         let up = (0..views.len()).filter(|node| views[*node].up);
         let up = up.fold(0, |set, node| set | bit(node));
-        match (self.has_quorum.replace(members.is_quorum(up)), self.has_quorum) {
-            (Some(true), Some(false)) => reached(Situation::QuorumLost, None),
-            (Some(false), Some(true)) => reached(Situation::QuorumRegained, None),
+        let has_quorum = members.is_quorum(up);
+        let had_quorum = self.has_quorum.replace(has_quorum);
+        match (had_quorum, has_quorum) {
+            (Some(true), false) => reached(Situation::QuorumLost, None),
+            (Some(false), true) => reached(Situation::QuorumRegained, None),
             _ => {}
         }
         let all_down = up == 0;
-        if all_down && !std::mem::replace(&mut self.all_down, all_down) {
+        if all_down && !self.all_down {
             reached(Situation::WholeClusterDown, None);
         }
         self.all_down = all_down;
     }
 }
 
-fn of_leader(situation: Situation, node: usize, views: &[NodeView], links: &Connectivity) -> bool {
+/// Returns whether one of [`OF_LEADERS`] holds for the leader `node`, by its own configuration.
+fn holds_for_leader(situation: Situation, node: usize, views: &[NodeView], links: &Connectivity) -> bool {
     let members = views[node].members();
-    let (sends, hears) = (
-        members.is_quorum(links.sends_to(node)),
-        members.is_quorum(links.hears(node)),
-    );
+    let sends = members.is_quorum(links.sends_to(node));
+    let hears = members.is_quorum(links.hears(node));
     let reaches = links.reaches(node);
     match situation {
         Situation::LeaderIsolated => !members.is_quorum(reaches),

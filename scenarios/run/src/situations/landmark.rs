@@ -48,15 +48,11 @@ impl ClusterShape {
     const MANY: usize = 3;
 
     /// Returns the shape of a cluster whose newest leader is `leader`, of `term`.
-    pub(super) fn of(views: &[NodeView], (leader, term): (usize, u64)) -> Self {
+    pub(super) fn of(views: &[NodeView], leader: usize, term: u64) -> Self {
         let leader = &views[leader];
-        let last_term = |view: &NodeView| view.terms.at(view.last).unwrap_or(0);
-        // Term 0 stands for a snapshot, whose entries are committed.
-        let differs = |view: &NodeView, index: u64| match (view.terms.at(index), leader.terms.at(index)) {
-            (Some(its @ 1..), Some(leaders @ 1..)) => its != leaders || index > leader.last,
-            _ => false,
-        };
-        let rivals = || views.iter().filter(|view| differs(view, view.last));
+
+        let rivals = || views.iter().filter(|view| is_unknown_to(leader, view, view.last));
+        // A bit set counts distinct terms without allocating. That terms 64 apart share a bit does no harm.
         let terms = rivals().fold(0_u64, |set, view| set | 1 << (last_term(view) % 64));
         let capped = |count: usize| count.min(Self::MANY) as u8;
         let members = leader.members();
@@ -65,7 +61,7 @@ impl ClusterShape {
             rivals: capped(rivals().count()),
             rival_terms: capped(terms.count_ones() as usize),
             rival_voters: rivals()
-                .filter(|view| differs(view, view.members().index))
+                .filter(|view| is_unknown_to(leader, view, view.members().index))
                 .map(|view| capped((view.members().all_voters() ^ members.all_voters()).count_ones() as usize))
                 .max()
                 .unwrap_or(0),
@@ -84,4 +80,17 @@ pub(super) struct Trail {
     pub shape: ClusterShape,
     /// Whether something has happened that may change the shape.
     pub is_stale: bool,
+}
+
+fn last_term(view: &NodeView) -> u64 {
+    view.terms.at(view.last).unwrap_or(0)
+}
+
+/// Returns whether `view` has an entry at `index` that `leader` lacks.
+fn is_unknown_to(leader: &NodeView, view: &NodeView, index: u64) -> bool {
+    match (view.terms.at(index), leader.terms.at(index)) {
+        (Some(its @ 1..), Some(leaders @ 1..)) => its != leaders || index > leader.last,
+        // Term 0 stands for a snapshot, whose entries are committed.
+        _ => false,
+    }
 }

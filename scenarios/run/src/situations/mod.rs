@@ -108,10 +108,9 @@ impl Situations {
 
     /// Adds the counts of another run.
     pub fn merge(&mut self, other: &Self) {
-        self.counts
-            .iter_mut()
-            .zip(other.counts)
-            .for_each(|(count, more)| *count += more);
+        for (count, more) in self.counts.iter_mut().zip(other.counts) {
+            *count += more;
+        }
         self.admitted |= other.admitted;
     }
 

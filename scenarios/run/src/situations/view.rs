@@ -146,8 +146,11 @@ impl NodeView {
 
     /// Returns the active configuration.
     pub(crate) fn members(&self) -> MemberMasks {
-        let known = || self.configurations.iter().rev();
-        let active = known().find(|members| members.index <= self.active);
+        let active = self
+            .configurations
+            .iter()
+            .rev()
+            .find(|members| members.index <= self.active);
         active.or(self.configurations.first()).copied().unwrap_or_default()
     }
 

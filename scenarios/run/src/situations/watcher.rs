@@ -7,9 +7,9 @@ use super::{ServiceSignal, Situation, Situations};
 use checker::properties::{EntryMark, Observation, Role};
 
 /// The minimum number of truncated entries in a long divergence.
-const LONG: u64 = 5;
+const LONG_DIVERGENCE: u64 = 5;
 /// The window for a mass restart, in nanoseconds.
-const MASS: u64 = 1_000_000_000;
+const MASS_RESTART_WINDOW: u64 = 1_000_000_000;
 /// The number of terms whose candidates are remembered.
 const TERMS: usize = 4;
 
@@ -26,8 +26,8 @@ pub struct Watcher {
     committed: u64,
     /// The leader of the latest term that had one, and that term.
     latest: Option<(usize, u64)>,
-    /// The most recent elections: the term, its candidates, and whether one of them won.
-    elections: [(u64, NodeMask, bool); TERMS],
+    /// The most recent elections.
+    elections: [Election; TERMS],
     /// A lower bound on the next time that a lease is half spent.
     next_half: u64,
     /// The bit set of situations whose occurrences are queued for [`take`](Self::take).
@@ -44,6 +44,13 @@ pub struct Watcher {
     awaited: Vec<Situation>,
 }
 
+#[derive(Clone, Copy, Debug, Default)]
+struct Election {
+    term: u64,
+    candidates: NodeMask,
+    is_won: bool,
+}
+
 impl Watcher {
     /// Creates a watcher for `nodes` nodes, of which the first `founders` are the initial voters.
     pub fn new(nodes: u16, founders: u16) -> Self {
@@ -57,7 +64,7 @@ impl Watcher {
             states: States::default(),
             committed: 0,
             latest: None,
-            elections: [(0, 0, false); TERMS],
+            elections: [Election::default(); TERMS],
             next_half: u64::MAX,
             wanted: 0,
             fresh: Vec::new(),
@@ -115,17 +122,18 @@ impl Watcher {
     /// Records the cluster's shape if the event that has just ended changed it.
     #[inline]
     pub fn event_over(&mut self) {
-        if let (Some(trail), Some(latest)) = (&mut self.trail, self.latest)
+        if let (Some(trail), Some((leader, term))) = (&mut self.trail, self.latest)
             && std::mem::take(&mut trail.is_stale)
         {
-            let shape = ClusterShape::of(&self.views, latest);
+            let shape = ClusterShape::of(&self.views, leader, term);
             if std::mem::replace(&mut trail.shape, shape) != shape {
-                self.sight(Landmark::Shape(shape));
+                self.record_sighting(Landmark::Shape(shape));
             }
         }
     }
 
-    fn sight(&mut self, landmark: Landmark) {
+    /// Records a landmark for a search, if one has asked for them.
+    fn record_sighting(&mut self, landmark: Landmark) {
         if let Some(trail) = &mut self.trail {
             let at = simulator::Time(self.now);
             trail.sightings.push(Sighting { landmark, at });
@@ -166,6 +174,7 @@ impl Watcher {
         }
     }
 
+    /// Counts each lease that has passed its halfway point, once, and finds the next such time.
     #[cold]
     fn note_half_spent_leases(&mut self, now: u64) {
         self.next_half = u64::MAX;
@@ -195,9 +204,10 @@ impl Watcher {
         }
     }
 
+    /// Counts a situation, and tells all that wait for it: a search, a gated bug, `[expect] never` and triggers.
     fn count(&mut self, situation: Situation, node: Option<usize>) {
         self.situations.reached(situation, 1);
-        self.sight(Landmark::Situation(situation));
+        self.record_sighting(Landmark::Situation(situation));
         self.awaited.pop_if(|next| *next == situation);
         if self.forbidden & situation.bit() != 0 && self.now >= self.forbidden_from {
             self.broken.get_or_insert((situation, node.map(|node| node as u32)));
@@ -217,10 +227,13 @@ impl Watcher {
     fn refresh(&mut self) {
         self.reshaped_if(|_| true);
         let mut states = std::mem::take(&mut self.states);
-        let (views, links) = (std::mem::take(&mut self.views), std::mem::take(&mut self.links));
+        let views = std::mem::take(&mut self.views);
+        let links = std::mem::take(&mut self.links);
         let members = self.members_by(&views);
         states.update(&views, &links, members, |situation, node| self.count(situation, node));
-        (self.states, self.views, self.links) = (states, views, links);
+        self.states = states;
+        self.views = views;
+        self.links = links;
     }
 
     /// Returns the latest leader's configuration.
@@ -245,7 +258,8 @@ impl Watcher {
 
     /// Records that a node was paused.
     pub fn paused(&mut self, node: usize) {
-        let (leads, now) = (self.views[node].leads(), self.now);
+        let leads = self.views[node].leads();
+        let now = self.now;
         self.reached_if(leads, Situation::LeaderPaused, node);
         let view = &mut self.views[node];
         view.paused_with_lease = leads && view.lease.is_some_and(|lease| lease.until > now);
@@ -258,7 +272,8 @@ impl Watcher {
         if !view.leads() {
             return;
         }
-        let (term, within) = (view.role_term, view.lease.is_some_and(|lease| lease.until > self.now));
+        let term = view.role_term;
+        let within = view.lease.is_some_and(|lease| lease.until > self.now);
         self.reached_if(term < self.latest_term(), Situation::PausedLeaderSuperseded, node);
         self.reached_if(with_lease && within, Situation::LeaseAcrossPause, node);
         self.reached_if(with_lease && !within, Situation::LeaseRanOutInPause, node);
@@ -295,7 +310,7 @@ impl Watcher {
                 voters,
                 outgoing,
                 learners,
-            } => self.configuration(node, index, (voters, outgoing, learners)),
+            } => self.configuration(node, index, voters, outgoing, learners),
             Observation::ConfigurationActive { index } => self.active(node, index),
             Observation::VoteCast { candidate, .. } => {
                 self.reached_if(candidate as usize != node, Situation::VoteGranted, node);
@@ -327,6 +342,7 @@ impl Watcher {
                 let view = &self.views[node];
                 let term = match view.deposed {
                     _ if view.leads() => Some(view.role_term),
+                    // A leader refuses its waiting reads in the event in which it steps down.
                     Some((at, term)) if at == self.now => Some(term),
                     _ => None,
                 };
@@ -344,6 +360,7 @@ impl Watcher {
         }
     }
 
+    /// Detects a vote that comes after its election, or for the second time.
     fn vote_arrived(&mut self, node: usize, from: u32, term: u64) {
         let view = &mut self.views[node];
         let is_over = view.term > term || view.role != Role::Candidate;
@@ -356,36 +373,48 @@ impl Watcher {
         self.reached_if(before & bit(from as usize) != 0, Situation::DuplicateVote, node);
     }
 
+    /// Rebuilds the view of a node from what it has recovered, and detects the situations of a restart.
     #[cold]
     fn booted(&mut self, node: usize, term: u64, snapshot: u64, entries: &[EntryMark]) {
         let view = &mut self.views[node];
+        // A view begins as up, and every later boot follows a crash.
         let is_first = view.up;
         let mut fresh = NodeView::new(self.founders);
         fresh.seen_members = view.seen_members;
         fresh.restarted = (!is_first).then_some(self.now);
-        (fresh.term, fresh.role_term) = (term, term);
+        fresh.term = term;
+        fresh.role_term = term;
         let last = entries.last().map_or(snapshot, |entry| entry.index);
-        (fresh.last, fresh.durable, fresh.commit) = (last, last, snapshot);
+        fresh.last = last;
+        fresh.durable = last;
+        fresh.commit = snapshot;
         fresh.terms.reset(snapshot, 0);
-        entries
-            .iter()
-            .for_each(|entry| fresh.terms.append(entry.index, entry.term));
+        for entry in entries {
+            fresh.terms.append(entry.index, entry.term);
+        }
         *view = fresh;
         if !is_first {
             self.reached_if(last > self.committed, Situation::RestartedWithTail, node);
             self.reached_if(term + 2 <= self.latest_term(), Situation::StaleNodeRejoined, node);
-            let lately = |view: &&NodeView| view.restarted.is_some_and(|at| at + MASS > self.now);
-            let (restarted, all) = (self.views.iter().filter(lately).count(), self.views.len());
+            let restarted = self
+                .views
+                .iter()
+                .filter(|view| view.restarted.is_some_and(|at| at + MASS_RESTART_WINDOW > self.now))
+                .count();
+            let all = self.views.len();
             // Count each mass restart once, on the node that completes the majority.
             self.reached_if(all > 1 && restarted == all / 2 + 1, Situation::MassRestart, node);
         }
         self.refresh();
     }
 
+    /// Detects what a crash has interrupted, and forgets what the node had only in memory.
     #[cold]
     fn crashed(&mut self, node: usize) {
         let view = &self.views[node];
-        let (last, durable, commit) = (view.last, view.durable, view.commit);
+        let last = view.last;
+        let durable = view.durable;
+        let commit = view.commit;
         if view.leads() {
             self.reached(Situation::LeaderCrashed, node);
             self.reached_if(last > commit, Situation::LeaderCrashedWithTail, node);
@@ -399,18 +428,25 @@ impl Watcher {
         self.reached_if(last > durable, Situation::CrashedBeforeSync, node);
         self.reached_if(self.views[node].receiving.is_some(), Situation::SnapshotCutShort, node);
         let view = &mut self.views[node];
-        (view.up, view.role, view.lease, view.receiving) = (false, Role::Follower, None, None);
+        view.up = false;
+        view.role = Role::Follower;
+        view.lease = None;
+        view.receiving = None;
         // Only the durable entries are certain to survive.
         view.last = durable.min(last);
         view.terms.truncate(view.last + 1);
         self.refresh();
     }
 
+    /// Detects the situations of leaving the old role, and then those of taking the new one.
     #[cold]
     fn role(&mut self, node: usize, role: Role, term: u64) {
         let view = &mut self.views[node];
-        let (before, before_term) = (view.role, view.role_term);
-        (view.role, view.role_term, view.term) = (role, term, term);
+        let before = view.role;
+        let before_term = view.role_term;
+        view.role = role;
+        view.role_term = term;
+        view.term = term;
         match before {
             Role::Leader if role != Role::Leader => self.deposed(node, before_term),
             Role::Candidate if role != Role::Leader => {
@@ -424,7 +460,7 @@ impl Watcher {
         }
         match role {
             Role::Leader => self.elected(node, term),
-            Role::Candidate | Role::PreCandidate => self.stands(node, role, term),
+            Role::Candidate | Role::PreCandidate => self.campaigned(node, role, term),
             Role::Follower | Role::Learner => {}
         }
         if role == Role::Leader || before == Role::Leader {
@@ -432,25 +468,29 @@ impl Watcher {
         }
     }
 
-    /// Returns the election record for `term`, evicting the oldest record if the term is new.
-    fn election(&mut self, term: u64) -> &mut (u64, NodeMask, bool) {
-        let position = self.elections.iter().position(|election| election.0 == term);
+    /// Returns the election of `term`. A new one takes the place of the oldest.
+    fn election(&mut self, term: u64) -> &mut Election {
+        let position = self.elections.iter().position(|election| election.term == term);
         let slot = position.unwrap_or_else(|| {
-            let oldest = (0..TERMS).min_by_key(|slot| self.elections[*slot].0).unwrap_or(0);
-            self.elections[oldest] = (term, 0, false);
+            let oldest = (0..TERMS).min_by_key(|slot| self.elections[*slot].term).unwrap_or(0);
+            self.elections[oldest] = Election {
+                term,
+                ..Election::default()
+            };
             oldest
         });
         &mut self.elections[slot]
     }
 
     fn was_split(&mut self, term: u64) -> bool {
-        let (_, candidates, won) = *self.election(term);
-        candidates.count_ones() > 1 && !won
+        let election = self.election(term);
+        election.candidates.count_ones() > 1 && !election.is_won
     }
 
-    fn stands(&mut self, node: usize, role: Role, term: u64) {
+    /// Detects a second candidate in one term, and a candidate that the latest leader has removed.
+    fn campaigned(&mut self, node: usize, role: Role, term: u64) {
         if role == Role::Candidate {
-            let candidates = &mut self.election(term).1;
+            let candidates = &mut self.election(term).candidates;
             *candidates |= bit(node);
             let is_second = candidates.count_ones() == 2;
             self.reached_if(is_second, Situation::TwoCandidates, node);
@@ -459,9 +499,10 @@ impl Watcher {
         self.reached_if(is_left_out, Situation::RemovedNodeCampaigned, node);
     }
 
+    /// Detects the situations of a new leader, and remembers the uncommitted entries that it inherits.
     fn elected(&mut self, node: usize, term: u64) {
         self.reached(Situation::LeaderElected, node);
-        self.election(term).2 = true;
+        self.election(term).is_won = true;
         let others = self.views.iter().filter(|view| view.leads()).count();
         self.reached_if(others > 1, Situation::TwoLeaders, node);
         self.reached_if(self.links.any_cut(), Situation::ElectedUnderPartition, node);
@@ -471,7 +512,8 @@ impl Watcher {
         let view = &mut self.views[node];
         let last_term = view.terms.at(view.last).filter(|_| view.last > view.commit);
         view.inherited = last_term.filter(|last| *last < term).map(|last| (view.last, last));
-        let (inherits, joint) = (view.inherited.is_some(), view.members().is_joint());
+        let inherits = view.inherited.is_some();
+        let joint = view.members().is_joint();
         self.reached_if(inherits, Situation::InheritedTail, node);
         self.reached_if(joint, Situation::JointInherited, node);
         for receiver in 0..self.views.len() {
@@ -483,6 +525,7 @@ impl Watcher {
         }
     }
 
+    /// Detects the situations of a node that has stopped leading `term` without a crash.
     fn deposed(&mut self, node: usize, term: u64) {
         self.reached(Situation::LeaderDeposed, node);
         let members = self.views[node].members();
@@ -493,7 +536,8 @@ impl Watcher {
         );
         self.leader_ended(node);
         let view = &mut self.views[node];
-        (view.lease, view.deposed) = (None, Some((self.now, term)));
+        view.lease = None;
+        view.deposed = Some((self.now, term));
     }
 
     /// Checks whether a deposed or crashed leader left the state shown in figure 8 of the Raft paper.
@@ -508,11 +552,13 @@ impl Watcher {
         self.reached_if(on_majority && self.committed < index, Situation::FigureEight, node);
     }
 
+    /// Follows the removal of a node's entries from the index `from` on.
     #[cold]
     fn truncated(&mut self, node: usize, from: u64) {
         self.reshaped_if(|_| true);
         let view = &mut self.views[node];
-        let (removed, was_durable) = ((view.last + 1).saturating_sub(from), view.durable >= from);
+        let removed = (view.last + 1).saturating_sub(from);
+        let was_durable = view.durable >= from;
         view.last = from - 1;
         view.durable = view.durable.min(view.last);
         view.terms.truncate(from);
@@ -520,17 +566,21 @@ impl Watcher {
             .retain(|members| members.index < from || members.index == 0);
         self.reached(Situation::EntriesTruncated, node);
         self.reached_if(was_durable, Situation::DurableTruncated, node);
-        self.reached_if(removed >= LONG, Situation::LongDivergence, node);
+        self.reached_if(removed >= LONG_DIVERGENCE, Situation::LongDivergence, node);
     }
 
+    /// Follows a new entry in a node's memory.
     fn appended(&mut self, node: usize, entry: EntryMark) {
         self.reshaped_if(|views| views[node].terms.at(entry.index) != Some(entry.term));
         let latest = self.latest_term();
         let view = &mut self.views[node];
         let before = std::mem::replace(&mut view.last, entry.index);
         view.terms.append(entry.index, entry.term);
-        let (synced, clean) = (view.durable == before, view.commit == before);
-        let (leads, term, role_term) = (view.leads(), view.term, view.role_term);
+        let synced = view.durable == before;
+        let clean = view.commit == before;
+        let leads = view.leads();
+        let term = view.term;
+        let role_term = view.role_term;
         self.reached_if(synced, Situation::BetweenAppendAndSync, node);
         self.reached_if(leads && clean, Situation::TailUncommitted, node);
         self.reached_if(leads && role_term < latest, Situation::StaleLeaderAppended, node);
@@ -542,12 +592,14 @@ impl Watcher {
         self.committed = self.committed.max(index);
         let view = &mut self.views[node];
         view.commit = index;
-        let (leads, ahead) = (view.leads(), index > view.durable);
+        let leads = view.leads();
+        let ahead = index > view.durable;
         let inherited = view.inherited.take_if(|(last, _)| *last <= index).is_some();
         self.reached_if(leads && ahead, Situation::CommittedBeforeOwnSync, node);
         self.reached_if(leads && inherited, Situation::InheritedTailCommitted, node);
     }
 
+    /// Follows the installation of a leader's snapshot. A log that has its last entry is kept.
     #[cold]
     fn installed(&mut self, node: usize, index: u64, term: u64) {
         self.committed = self.committed.max(index);
@@ -557,14 +609,16 @@ impl Watcher {
             view.last = index;
             view.terms.reset(index, term);
         }
-        (view.commit, view.receiving) = (index, None);
+        view.commit = index;
+        view.receiving = None;
         self.reached(Situation::SnapshotInstalled, node);
         self.reached_if(had_tail, Situation::SnapshotReplacedTail, node);
         self.reached_if(self.links.any_cut(), Situation::SnapshotUnderPartition, node);
     }
 
+    /// Follows a new configuration in a node's log. A change of members is counted once, at the leader.
     #[cold]
-    fn configuration(&mut self, node: usize, index: u64, (voters, outgoing, learners): (&[u32], &[u32], &[u32])) {
+    fn configuration(&mut self, node: usize, index: u64, voters: &[u32], outgoing: &[u32], learners: &[u32]) {
         let view = &mut self.views[node];
         let known = view.seen_members;
         let (before, members) = view.configuration(index, voters, outgoing, learners);
@@ -587,6 +641,7 @@ impl Watcher {
         self.refresh();
     }
 
+    /// Follows a lease that lasts until the true time `until`. A renewal does not count as a new one.
     fn lease(&mut self, node: usize, until: u64) {
         let half = self.now + until.saturating_sub(self.now) / 2;
         let lease = Lease {

@@ -87,8 +87,10 @@ pub(super) struct Watching<P: Process> {
 
 impl<P: Process> Watching<P> {
     pub(super) fn new(judge: Box<dyn Judge<P>>, parts: &[Rc<Revision<P>>], nodes: u16) -> Self {
-        let unseen = |part: &Rc<Revision<P>>| (Rc::clone(part), vec![UNSEEN; nodes.into()]);
-        let parts = parts.iter().map(unseen).collect();
+        let parts = parts
+            .iter()
+            .map(|part| (Rc::clone(part), vec![UNSEEN; nodes.into()]))
+            .collect();
         Self { judge, parts }
     }
 }
@@ -114,7 +116,8 @@ impl<P: Process + 'static> Judge<P> for Watching<P> {
     }
 
     fn copied(&self) -> Box<dyn Judge<P>> {
-        let (judge, parts) = (self.judge.copied(), self.parts.clone());
+        let judge = self.judge.copied();
+        let parts = self.parts.clone();
         Box::new(Self { judge, parts })
     }
 }

@@ -268,14 +268,17 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> WorkerPool<'a, J, T> {
     }
 
     fn spawn_worker(&mut self) -> std::io::Result<()> {
-        let (number, work) = (self.spawned, Arc::clone(&self.work));
+        let number = self.spawned;
+        let work = Arc::clone(&self.work);
         self.spawned += 1;
         let state = Arc::new(Mutex::new(WorkerState {
             progress: None,
             job: None,
             is_abandoned: false,
         }));
-        let (shared, stop, sender) = (Arc::clone(&state), Arc::clone(&self.stop), self.sender.clone());
+        let shared = Arc::clone(&state);
+        let stop = Arc::clone(&self.stop);
+        let sender = self.sender.clone();
         let thread = threads::start(number, move || {
             let worker = Worker {
                 number,
@@ -373,10 +376,11 @@ impl<J: Clone + Send + 'static, T: Send + 'static> Iterator for WorkerPool<'_, J
             {
                 return Some(PoolEvent::Stuck(stuck));
             }
-            let message = match self.workers.is_empty() {
+            let message = if self.workers.is_empty() {
                 // A thread that was left may have sent results before.
-                true => Some(self.receiver.receive(Duration::ZERO)?),
-                false => self.receiver.receive(TICK),
+                Some(self.receiver.receive(Duration::ZERO)?)
+            } else {
+                self.receiver.receive(TICK)
             };
             match message {
                 Some(Message::Done(result)) => {

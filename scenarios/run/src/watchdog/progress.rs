@@ -106,7 +106,9 @@ impl Progress {
         // Read again: this thread may have waited for a processor while the run went on and used its time well.
         let beat = self.pulse.read();
         if !state.stands_still_at(beat) {
-            (state.seen, state.meter, still) = (Some(beat), None, Duration::ZERO);
+            state.seen = Some(beat);
+            state.meter = None;
+            still = Duration::ZERO;
         }
         Position { beat, still }
     }
@@ -146,7 +148,8 @@ impl Drop for WatchedRun {
     fn drop(&mut self) {
         self.0.pulse.enter(Stage::Concluding);
         let mut state = lock(&self.0.state);
-        (state.run, state.remote) = (None, None);
+        state.run = None;
+        state.remote = None;
         state.delegate = None;
     }
 }

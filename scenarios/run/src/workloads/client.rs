@@ -52,7 +52,7 @@ pub struct ClientConfig {
 /// A simulated client and its history.
 #[derive(Clone, Debug)]
 pub struct Client {
-    work: ClientConfig,
+    config: ClientConfig,
     /// Whether the refusal of a first attempt ends an operation of the fault phase.
     is_refusal_final: bool,
     /// The share of attempts in the fault phase that stall on their way.
@@ -61,11 +61,11 @@ pub struct Client {
     /// The node to send requests to.
     node: NodeId,
     /// The round-robin position, which ignores redirects.
-    tour: u16,
+    round_robin: u16,
     session: u32,
     process: u32,
     sequence: u64,
-    current: Option<Current>,
+    current: Option<InFlight>,
     started: u32,
     /// The operation that the script requested in response to the last reply.
     follow_up: Option<Operation>,
@@ -82,8 +82,9 @@ pub struct Client {
     own: Option<Box<own::OwnPart>>,
 }
 
+/// The operation that a client is waiting for.
 #[derive(Clone, Debug)]
-struct Current {
+struct InFlight {
     /// The event number of the invocation.
     event: u64,
     operation: Operation,
@@ -92,7 +93,7 @@ struct Current {
     give_up: Option<Time>,
     /// Whether the last attempt has had no response.
     unanswered: bool,
-    /// The number of redirects followed since the client last chose a node itself; at most [`HINTS`].
+    /// The number of redirects followed since the client last chose a node itself; at most [`REDIRECTS_MAX`].
     redirects: u16,
     /// The number of refusals since the last attempt; at most [`ANSWERS_MAX`].
     answers: u16,
@@ -105,29 +106,31 @@ struct Current {
 const ANSWERS_MAX: u16 = 32;
 
 /// The maximum number of consecutive redirects to follow. Removed nodes can bounce a client between former leaders.
-const HINTS: u16 = 3;
+const REDIRECTS_MAX: u16 = 3;
 
 /// The number of operations that a client abandons in the serve phase before it waits longer for the next.
 const ABANDONED_MAX: u32 = 24;
 
 /// Event handlers.
 impl Client {
+    /// Spreads the clients over the nodes by their IDs, and pauses before the first operation.
     pub(super) fn start<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.session = u32::from(ctx.id().0);
         self.process = self.session;
-        self.tour = ctx.id().0 % ctx.nodes().len() as u16;
-        self.node = NodeId(self.tour);
+        self.round_robin = ctx.id().0 % ctx.nodes().len() as u16;
+        self.node = NodeId(self.round_robin);
         self.pause(ctx);
     }
 
-    pub(super) fn answered<S: System>(&mut self, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
+    /// Ends the operation in flight with a node's answer, or tries it again.
+    pub(super) fn on_answer<S: System>(&mut self, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
         if self.current.is_none() || answer.sequence != self.sequence {
             return; // late, or a second copy
         }
         if self.own.is_some() {
             return self.take_own_reply(answer.reply, ctx);
         }
-        let is_first = |current: &Current| current.attempts == 1 && current.give_up.is_some();
+        let is_first = |current: &InFlight| current.attempts == 1 && current.give_up.is_some();
         let is_final = self.is_refusal_final && self.current.as_ref().is_some_and(is_first);
         match answer.reply {
             reply @ (Reply::NotLeader { .. } | Reply::Refused) if is_final => self.refused(reply, ctx),
@@ -154,7 +157,8 @@ impl Client {
         }
     }
 
-    pub(super) fn woken<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    /// Begins the next operation after a pause, or else retries or gives up the one in flight.
+    pub(super) fn on_timer<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         match &self.current {
             None => self.next_operation(ctx),
             Some(current) if current.give_up.is_some_and(|give_up| ctx.now() >= give_up) => self.outcome_unknown(ctx),
@@ -179,14 +183,14 @@ impl Client {
 
 impl Client {
     /// Creates a client that has not started yet.
-    pub fn new(work: ClientConfig) -> Self {
+    pub fn new(config: ClientConfig) -> Self {
         Self {
-            work,
+            config,
             is_refusal_final: false,
             late_requests: Ratio::ZERO,
             edge_values: EdgeValues::default(),
             node: NodeId(0),
-            tour: 0,
+            round_robin: 0,
             session: 0,
             process: 0,
             sequence: 0,
@@ -211,7 +215,7 @@ impl Client {
 
     /// Leaves the client nothing to do, in either phase. A world always has a client, even if its system has none.
     pub(crate) fn make_idle(&mut self) {
-        self.work.operations = 0;
+        self.config.operations = 0;
         self.to_serve = Some(Vec::new());
     }
 
@@ -263,31 +267,32 @@ impl Client {
         self.current.as_ref().map(|current| &current.operation)
     }
 
+    /// Begins the next operation of either phase. A client that has none left waits for the faults to end.
     fn next_operation<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
-        if ctx.now() >= self.work.faults_end {
+        if ctx.now() >= self.config.faults_end {
             return match self.own {
                 Some(_) => self.serve_own(ctx),
                 None => self.serve_next(ctx),
             };
         }
         let Some(operation) = self.draw(ctx) else {
-            return self.wake(self.work.faults_end, ctx);
+            return self.wake(self.config.faults_end, ctx);
         };
         if let Some(home) = self.own.as_ref().and_then(|own| own.script.home()) {
             self.node = home;
         }
         self.started += 1;
-        let give_up = ctx.now() + self.work.timeout;
+        let give_up = ctx.now() + self.config.timeout;
         self.invoke(operation, Some(give_up), ctx);
     }
 
     /// Returns the next operation of the fault phase, if any.
     fn draw<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
-        if let Some(given) = &self.work.given {
+        if let Some(given) = &self.config.given {
             let task = given.tasks.get(self.started as usize)?;
             return Some(task.operation.clone());
         }
-        if self.started >= self.work.operations {
+        if self.started >= self.config.operations {
             return None;
         }
         if let Some(own) = &mut self.own {
@@ -297,7 +302,7 @@ impl Client {
         let follow_up = self.follow_up.take();
         Some(follow_up.unwrap_or_else(|| {
             let now = ctx.now();
-            let mut operation = self.work.script.draw(unique, &mut Ctx::new(now, ctx.stream()));
+            let mut operation = self.config.script.draw(unique, &mut Ctx::new(now, ctx.stream()));
             self.edge_values.apply(&mut operation, ctx.id(), ctx.stream());
             operation
         }))
@@ -309,7 +314,7 @@ impl Client {
             // Drop any follow-up left over from the fault phase.
             self.follow_up = None;
             ctx.stream().topic(Topic::Serve);
-            let share = self.work.script.share(ctx.id(), self.work.clients);
+            let share = self.config.script.share(ctx.id(), self.config.clients);
             self.to_serve = Some(share.into_iter().rev().collect());
         }
         let next = self
@@ -321,6 +326,7 @@ impl Client {
         }
     }
 
+    /// Begins an operation, whose outcome becomes unknown at the time `give_up` if there is one.
     fn invoke<S: System>(&mut self, operation: Operation, give_up: Option<Time>, ctx: &mut ActorContext<'_, '_, S>) {
         self.sequence += 1;
         let process = self.process.into();
@@ -328,7 +334,7 @@ impl Client {
             process,
             operation: self.show_operation(&operation),
         });
-        self.current = Some(Current {
+        self.current = Some(InFlight {
             event,
             operation,
             call: ctx.now(),
@@ -354,30 +360,40 @@ impl Client {
             sequence: self.sequence,
         };
         let mut stall = Duration::ZERO;
-        if !self.late_requests.is_zero() && ctx.now() < self.work.faults_end {
+        if !self.late_requests.is_zero() && ctx.now() < self.config.faults_end {
             // Long enough that the client may give up, and complete a few more operations, before it arrives.
-            let longest = Duration(2 * (self.work.timeout.0 + self.work.think.1.0));
+            let longest = Duration(2 * (self.config.timeout.0 + self.config.think.1.0));
             // Like any other fault, it ends with the fault phase.
-            let left = Duration(self.work.faults_end.0 - ctx.now().0);
+            let left = Duration(self.config.faults_end.0 - ctx.now().0);
             stall = ctx.draw_stall(self.late_requests, longest).min(left);
         }
-        let has = ctx.ask_stalled(self.node, operation, attempt, stall);
-        assert!(has, "a system must support every operation of its workloads");
-        let mut patience = self.work.attempt;
-        if self.to_serve.is_some() {
-            // Back off once every node has been tried. The operation may just be queued behind others in the log, and
-            // retries would lengthen that queue.
-            let of_current = current.timeouts.saturating_sub(ctx.nodes().len() as u32);
-            // An operation that cannot be retried has one attempt, which may be too short for any answer.
-            // A system's own client may need several round trips for one, to connect and to find the leader.
-            let (spared, trips) = if ctx.own.is_some() { (0, 4) } else { (ABANDONED_MAX, 1) };
-            let more = of_current.max(self.abandoned.saturating_sub(spared)).min(20);
-            let longer = Duration(patience.0.saturating_mul(1 << more));
-            let longest = Duration(self.work.attempt_max.0.saturating_mul(trips));
-            patience = longer.min(longest).max(patience);
-        }
+        let is_supported = ctx.ask_stalled(self.node, operation, attempt, stall);
+        assert!(is_supported, "a system must support every operation of its workloads");
+        let timeouts = current.timeouts;
+        let patience = if self.to_serve.is_some() {
+            self.back_off(timeouts, ctx.nodes().len() as u32, ctx.own.is_some())
+        } else {
+            self.config.attempt
+        };
         let until = ctx.now() + patience;
         self.wake(until, ctx);
+    }
+
+    /// Returns how long an attempt of the serve phase waits, after `timeouts` earlier ones have had no answer.
+    fn back_off(&self, timeouts: u32, nodes: u32, has_own_client: bool) -> Duration {
+        // Back off once every node has been tried. The operation may just be queued behind others in the log, and
+        // retries would lengthen that queue.
+        let by_timeouts = timeouts.saturating_sub(nodes);
+        // An operation that cannot be retried has one attempt, which may be too short for any answer.
+        let tolerated = if has_own_client { 0 } else { ABANDONED_MAX };
+        let by_abandoned = self.abandoned.saturating_sub(tolerated);
+        // A system's own client may need several round trips for one attempt, to connect and to find the leader.
+        let round_trips = if has_own_client { 4 } else { 1 };
+
+        let doublings = by_timeouts.max(by_abandoned).min(20);
+        let longer = Duration(self.config.attempt.0.saturating_mul(1 << doublings));
+        let longest = Duration(self.config.attempt_max.0.saturating_mul(round_trips));
+        longer.min(longest).max(self.config.attempt)
     }
 
     /// Sets the timer to `at` or the operation's deadline, whichever is earlier.
@@ -386,6 +402,7 @@ impl Client {
         ctx.set_timer(Some(give_up.map_or(at, |give_up| at.min(give_up))));
     }
 
+    /// Records the result of the operation in flight, shows it to the script, and pauses.
     fn returned<S: System>(&mut self, reply: Reply, applied: Option<u64>, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.take().expect("an operation is in flight");
         let process = self.process.into();
@@ -396,7 +413,7 @@ impl Client {
         self.served_fresh = self.to_serve.is_some();
         let now = ctx.now();
         let draws = &mut Ctx::new(now, ctx.stream());
-        self.follow_up = self.work.script.answered(&current.operation, &reply, draws);
+        self.follow_up = self.config.script.answered(&current.operation, &reply, draws);
         self.history.push(OperationRecord {
             applied,
             end: Some(end),
@@ -414,7 +431,7 @@ impl Client {
             reply: json(&reply),
         });
         // Former leaders may name each other for a long time, so every few operations the client picks a node itself.
-        let follows = !self.sequence.is_multiple_of(u64::from(HINTS) + 1);
+        let follows = !self.sequence.is_multiple_of(u64::from(REDIRECTS_MAX) + 1);
         match reply {
             _ if self.stays(matches!(reply, Reply::NotLeader { leader: Some(_) }), ctx.nodes().len()) => {}
             Reply::NotLeader { leader: Some(leader) } if follows => self.node = NodeId(leader),
@@ -439,7 +456,8 @@ impl Client {
             end: Some(end),
             ..self.record(&current, None)
         });
-        self.process += u32::from(self.work.clients);
+        // Stepping by the number of clients keeps the IDs of different clients apart.
+        self.process += u32::from(self.config.clients);
         self.move_on(ctx);
         self.pause(ctx);
     }
@@ -459,8 +477,8 @@ impl Client {
         self.sequence
     }
 
-    fn record(&self, current: &Current, returned: Option<(Time, Reply)>) -> OperationRecord {
-        let Current {
+    fn record(&self, current: &InFlight, returned: Option<(Time, Reply)>) -> OperationRecord {
+        let InFlight {
             event, operation, call, ..
         } = current.clone();
         OperationRecord {
@@ -489,7 +507,7 @@ impl Client {
         current.answers += 1;
         match leader {
             _ if stays => {}
-            Some(leader) if current.redirects < HINTS => {
+            Some(leader) if current.redirects < REDIRECTS_MAX => {
                 current.redirects += 1;
                 self.node = NodeId(leader);
             }
@@ -507,12 +525,12 @@ impl Client {
     fn stays(&self, is_leader_named: bool, nodes: usize) -> bool {
         const FEW_NODES: usize = 10;
         let follows = nodes > FEW_NODES && is_leader_named && self.sequence % 4 == 1;
-        self.work.sticky && self.to_serve.is_none() && !follows
+        self.config.sticky && self.to_serve.is_none() && !follows
     }
 
     /// Switches away from an unresponsive node, unless a sticky client stays.
     fn move_on<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
-        let leaves = !self.work.sticky || self.to_serve.is_some() || ctx.range_about(Topic::RetryPolicy, 0, 3) == 0;
+        let leaves = !self.config.sticky || self.to_serve.is_some() || ctx.range_about(Topic::RetryPolicy, 0, 3) == 0;
         if leaves {
             self.next_node(ctx);
         }
@@ -520,13 +538,14 @@ impl Client {
 
     /// Moves to the next node in round-robin order, regardless of redirects.
     fn next_node<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
-        self.tour = (self.tour + 1) % ctx.nodes().len() as u16;
-        self.node = NodeId(self.tour);
+        self.round_robin = (self.round_robin + 1) % ctx.nodes().len() as u16;
+        self.node = NodeId(self.round_robin);
     }
 
+    /// Sets the timer for the next operation. In the serve phase that follows at once.
     fn pause<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let mut think = Duration::ZERO;
-        if ctx.now() < self.work.faults_end {
+        if ctx.now() < self.config.faults_end {
             think = self.think(ctx);
             self.pauses.push(think);
         }
@@ -534,9 +553,10 @@ impl Client {
         ctx.set_timer(Some(wake));
     }
 
+    /// Returns the pause before the next operation: the run plan's, that of a system's own script, or a random one.
     fn think<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Duration {
-        let (min, max) = self.work.think;
-        match &self.work.given {
+        let (min, max) = self.config.think;
+        match &self.config.given {
             None => {
                 let own = self.own.as_mut();
                 let pause = own.and_then(|own| own.script.draw_pause(ctx.now(), ctx.stream()));

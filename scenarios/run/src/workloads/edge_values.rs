@@ -45,6 +45,7 @@ impl EdgeValues {
         }
     }
 
+    /// Makes the argument of a call zero, where its model allows that.
     fn apply_to_call(&mut self, call: &mut Call, client: ClientId) {
         match call {
             Call::Counter(CounterCall::Add(amount)) => *amount = 0,

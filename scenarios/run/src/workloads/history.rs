@@ -39,7 +39,8 @@ impl EffectIndexes {
                 effect: true,
                 ..
             } => {
-                let (session, sequence) = (session as usize, sequence as usize);
+                let session = session as usize;
+                let sequence = sequence as usize;
                 if self.indexes.len() <= session {
                     self.indexes.resize(session + 1, Vec::new());
                 }
@@ -47,6 +48,7 @@ impl EffectIndexes {
                 if indexes.len() <= sequence {
                     indexes.resize(sequence + 1, 0);
                 }
+                // Every node reports the command, right after the entry that holds it. The first report counts.
                 if indexes[sequence] == 0 {
                     indexes[sequence] = self.last;
                 }
@@ -57,10 +59,12 @@ impl EffectIndexes {
 
     /// Returns the index at which an operation changed the state, if it is known to have.
     pub(crate) fn find_update(&self, record: &OperationRecord) -> Option<u64> {
-        self.index(record.command).filter(|_| !is_query(&record.operation))
+        self.index(record).filter(|_| !is_query(&record.operation))
     }
 
-    fn index(&self, (session, sequence): (u32, u64)) -> Option<u64> {
+    /// Returns the log index at which an operation took effect, if a node has reported one.
+    fn index(&self, record: &OperationRecord) -> Option<u64> {
+        let (session, sequence) = record.command;
         let index = *self.indexes.get(session as usize)?.get(sequence as usize)?;
         (index > 0).then_some(index)
     }
@@ -96,6 +100,7 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
     let mut history = History::new();
     history.set_clock(Clock::Nanoseconds);
     let mut order = Vec::with_capacity(recorded.len());
+    // If the nodes have reported no order, the answers of an event log still suggest one.
     let by_offsets = effects.indexes.is_empty().then(|| offsets::find_places(&recorded));
     for (number, operation) in recorded.iter().enumerate() {
         let asked = CheckerOp::of(&operation.operation);
@@ -103,10 +108,12 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
         if let Some((time, reply)) = &operation.returned {
             history.complete(id, time.0, output(reply, &owned_value(reply)));
         }
-        let effect = effects.index(operation.command).map(|index| (index, false));
-        let place = match is_query(&operation.operation) {
-            true => operation.applied.map(|index| (index, true)).or(effect),
-            false => effect,
+        // A place is a log index and whether it is a query's, which sorts after the command at that index.
+        let effect = effects.index(operation).map(|index| (index, false));
+        let place = if is_query(&operation.operation) {
+            operation.applied.map(|index| (index, true)).or(effect)
+        } else {
+            effect
         };
         let place = by_offsets.as_ref().and_then(|places| places[number]).or(place);
         order.extend(place.map(|place| (place, id)));
@@ -121,6 +128,7 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
     }
 }
 
+/// Returns whether an operation changes nothing.
 pub(super) fn is_query(operation: &Operation) -> bool {
     match operation {
         Operation::Read { .. } => true,
@@ -134,13 +142,11 @@ pub(super) fn is_query(operation: &Operation) -> bool {
 /// # Errors
 /// Returns an error if an operation does not fit the model. The scripts never generate such operations.
 pub fn judge(model: Model, seen: &ClientHistory, options: &Options) -> Result<Report, ModelMismatch> {
-    let (history, guide) = (
-        &seen.history,
-        Guide {
-            order: Some(&seen.order),
-            ..Guide::default()
-        },
-    );
+    let history = &seen.history;
+    let guide = Guide {
+        order: Some(&seen.order),
+        ..Guide::default()
+    };
     match model {
         Model::Kv | Model::Register => check_guided(history, &KeyValue, options, guide),
         Model::Counter => check_guided(history, &Counter, options, guide),
@@ -159,8 +165,11 @@ pub fn judge(model: Model, seen: &ClientHistory, options: &Options) -> Result<Re
 
 /// Returns the bank specification, with the same opening balances as the service.
 pub(super) fn bank() -> Bank {
-    let pair = |account| OwnedValue::List(vec![OwnedValue::Integer(account), OwnedValue::Integer(OPENING_BALANCE)]);
-    let accounts = OwnedValue::List((0..ACCOUNTS).map(pair).collect());
+    let accounts = OwnedValue::List(
+        (0..ACCOUNTS)
+            .map(|account| OwnedValue::List(vec![OwnedValue::Integer(account), OwnedValue::Integer(OPENING_BALANCE)]))
+            .collect(),
+    );
     Bank::new(&accounts).expect("a list of accounts, each once")
 }
 
@@ -200,6 +209,7 @@ impl<'a> CheckerOp<'a> {
     }
 }
 
+/// Returns a key's name, such as `k3`. Every operation needs one, so the first 256 are formatted only once.
 fn name(key: Key) -> Cow<'static, str> {
     fn spelled(key: Key) -> String {
         format!("k{key}")
@@ -230,6 +240,7 @@ fn argument(call: &Call) -> OwnedValue {
     })
 }
 
+/// Translates a step of a transaction into the checker's `["r", register]` or `["w", register, value]`.
 fn step(step: &RegistersStep) -> OwnedValue {
     let text = |text: &str| OwnedValue::Text(text.to_owned());
     OwnedValue::List(match step {
@@ -240,6 +251,7 @@ fn step(step: &RegistersStep) -> OwnedValue {
     })
 }
 
+/// Translates a call into the checker's operation. `argument` is what [`argument`] returned for it.
 fn op<'a>(key: &'a str, call: &'a Call, argument: Value<'a>) -> Op<Value<'a>> {
     let state = |state: &OrderState| state.name().map_or(Value::Null, Value::Text);
     match call {
@@ -290,6 +302,7 @@ pub(super) fn owned_value(reply: &Reply) -> OwnedValue {
     }
 }
 
+/// Translates a reply into the checker's output, which borrows `value` if the reply has one.
 pub(super) fn output<'a>(reply: &'a Reply, value: &'a OwnedValue) -> Output<Value<'a>> {
     match reply {
         Reply::Value { value } => Output::value(&**value),

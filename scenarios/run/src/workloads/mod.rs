@@ -36,7 +36,7 @@ pub type WorldOf<S> = World<<S as System>::Process, Actor<S>>;
 #[derive(Debug)]
 pub struct Actor<S: System> {
     system: &'static S,
-    part: ActorKind,
+    kind: ActorKind,
     own: Option<Hosted<S>>,
 }
 
@@ -57,7 +57,7 @@ impl<S: System> Hosted<S> {
 impl<S: System> Clone for Actor<S> {
     /// A system's own client is left out. Nor can its processes be copied, so such a world is never cloned.
     fn clone(&self) -> Self {
-        Self::new(self.system, self.part.clone())
+        Self::new(self.system, self.kind.clone())
     }
 }
 
@@ -112,18 +112,18 @@ impl<S: System> ActorContext<'_, '_, S> {
     /// Like [`ask`](Self::ask), but the request arrives `stall` later.
     fn ask_stalled(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration) -> bool {
         if let Some(own) = &mut self.own {
-            let has = self.system.request(operation.clone(), attempt).is_some();
-            if has {
+            let is_supported = self.system.request(operation.clone(), attempt).is_some();
+            if is_supported {
                 own.client.call(node, operation, attempt, stall, self.ctx);
             }
-            return has;
+            return is_supported;
         }
         let request = self.system.request(operation, attempt);
-        let has = request.is_some();
+        let is_supported = request.is_some();
         if let Some(request) = request {
             self.ctx.send_stalled(node, request, stall);
         }
-        has
+        is_supported
     }
 }
 
@@ -153,10 +153,10 @@ impl<S: System> simulator::Client for Actor<S> {
     const POLLS_TIMER: bool = S::Process::POLLS_TIMER;
 
     fn on_start(&mut self, ctx: &mut ClientContext<'_, Self>) {
-        self.act(ctx, |part, line| match part {
-            ActorKind::Client(client) => client.start(line),
-            ActorKind::Operator(operator) => operator.start(line),
-            ActorKind::Scripted(operator) => operator.start(line),
+        self.act(ctx, |kind, ctx| match kind {
+            ActorKind::Client(client) => client.start(ctx),
+            ActorKind::Operator(operator) => operator.start(ctx),
+            ActorKind::Scripted(operator) => operator.start(ctx),
         });
     }
 
@@ -166,9 +166,10 @@ impl<S: System> simulator::Client for Actor<S> {
             return self.act(ctx, ActorKind::take_outcome);
         }
         let answer = self.system.answer(response);
-        self.act(ctx, |part, line| part.take_answer(from, answer, line));
+        self.act(ctx, |kind, ctx| kind.take_answer(from, answer, ctx));
     }
 
+    /// Wakes the system's own client if there is one, and then the actor if its own deadline has come.
     fn on_timer(&mut self, ctx: &mut ClientContext<'_, Self>) {
         if let Some(own) = &mut self.own {
             own.client.wake(ctx);
@@ -177,20 +178,24 @@ impl<S: System> simulator::Client for Actor<S> {
         let now = ctx.now();
         let is_due = |own: &mut Hosted<S>| own.alarm.take_if(|alarm| *alarm <= now).is_some();
         if self.own.as_mut().is_none_or(is_due) {
-            self.act(ctx, |part, line| match part {
-                ActorKind::Client(client) => client.woken(line),
-                ActorKind::Operator(operator) => operator.woken(line),
-                ActorKind::Scripted(operator) => operator.woken(line),
+            self.act(ctx, |kind, ctx| match kind {
+                ActorKind::Client(client) => client.on_timer(ctx),
+                ActorKind::Operator(operator) => operator.on_timer(ctx),
+                ActorKind::Scripted(operator) => operator.on_timer(ctx),
             });
         }
     }
 
+    /// Returns whether the timer needs an event. A system's own client may only have to let time pass.
     fn poll_timer(&mut self, now: Time) -> Polled<Time> {
         match &mut self.own {
-            Some(own) if own.alarm.is_none_or(|alarm| alarm > now) => match own.client.poll(now) {
-                true => Polled::Due,
-                false => Polled::Idle(own.deadline()),
-            },
+            Some(own) if own.alarm.is_none_or(|alarm| alarm > now) => {
+                if own.client.poll(now) {
+                    Polled::Due
+                } else {
+                    Polled::Idle(own.deadline())
+                }
+            }
             _ => Polled::Due,
         }
     }
@@ -198,39 +203,45 @@ impl<S: System> simulator::Client for Actor<S> {
 
 impl ActorKind {
     #[inline]
-    fn take_answer<S: System>(&mut self, from: NodeId, answer: Answer, line: &mut ActorContext<'_, '_, S>) {
+    fn take_answer<S: System>(&mut self, from: NodeId, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
         match self {
-            Self::Client(client) => client.answered(answer, line),
-            Self::Operator(operator) => operator.answered(from, &answer, line),
-            Self::Scripted(operator) => operator.answered(from, &answer, line),
+            Self::Client(client) => client.on_answer(answer, ctx),
+            Self::Operator(operator) => operator.on_answer(from, &answer, ctx),
+            Self::Scripted(operator) => operator.on_answer(from, &answer, ctx),
         }
     }
 
     /// Passes on how an attempt of the system's own client has ended, if it has. An operator just times out.
-    fn take_outcome<S: System>(&mut self, line: &mut ActorContext<'_, '_, S>) {
-        let now = line.now();
-        match (line.own.as_mut().and_then(|own| own.client.take_outcome(now)), self) {
-            (Some(Outcome::Answered(from, answer)), part) => part.take_answer(from, answer, line),
-            (Some(Outcome::Lost), Self::Client(client)) => client.lose_attempt(line),
+    fn take_outcome<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+        let now = ctx.now();
+        match (ctx.own.as_mut().and_then(|own| own.client.take_outcome(now)), self) {
+            (Some(Outcome::Answered(from, answer)), kind) => kind.take_answer(from, answer, ctx),
+            (Some(Outcome::Lost), Self::Client(client)) => client.lose_attempt(ctx),
             _ => {}
         }
     }
 }
 
 impl<S: System> Actor<S> {
-    fn new(system: &'static S, part: ActorKind) -> Self {
-        let own = None;
-        Self { system, part, own }
+    fn new(system: &'static S, kind: ActorKind) -> Self {
+        Self {
+            system,
+            kind,
+            own: None,
+        }
     }
 
+    /// Calls a handler of the client or operator. If a system's own client shares the timer, it is then set to the
+    /// earlier of their deadlines.
     #[inline(always)]
     fn act(
         &mut self,
         ctx: &mut ClientContext<'_, Self>,
         act: impl FnOnce(&mut ActorKind, &mut ActorContext<'_, '_, S>),
     ) {
-        let (system, own) = (self.system, self.own.as_mut());
-        act(&mut self.part, &mut ActorContext { system, ctx, own });
+        let system = self.system;
+        let own = self.own.as_mut();
+        act(&mut self.kind, &mut ActorContext { system, ctx, own });
         if let Some(own) = &self.own {
             ctx.set_timer(own.deadline());
         }
@@ -252,8 +263,8 @@ impl<S: System> Actor<S> {
 
     /// Creates an operator for a cluster with `founders` founding members.
     pub fn operator_of(system: &'static S, orders: OperatorConfig, founders: u16) -> Self {
-        let part = ActorKind::Operator(RandomOperator::new(orders, founders));
-        Self::new(system, part)
+        let kind = ActorKind::Operator(RandomOperator::new(orders, founders));
+        Self::new(system, kind)
     }
 
     /// Creates an operator that issues one scripted command.
@@ -268,8 +279,8 @@ impl<S: System> Actor<S> {
         all: &[ScriptedOrder],
         faults_end: Time,
     ) -> Self {
-        let part = ActorKind::Scripted(Scripted::new(order, faults_end).among(all));
-        Self::new(system, part)
+        let kind = ActorKind::Scripted(Scripted::new(order, faults_end).among(all));
+        Self::new(system, kind)
     }
 
     /// See [`OwnClient::find_lasting_error`].
@@ -279,7 +290,7 @@ impl<S: System> Actor<S> {
 
     /// Returns the client, if this actor is one.
     pub fn client(&self) -> Option<&Client> {
-        match &self.part {
+        match &self.kind {
             ActorKind::Client(client) => Some(client),
             ActorKind::Operator(_) | ActorKind::Scripted(_) => None,
         }
@@ -287,7 +298,7 @@ impl<S: System> Actor<S> {
 
     /// Returns the operator, if this actor issues a sequence of commands.
     pub fn operator(&self) -> Option<&RandomOperator> {
-        match &self.part {
+        match &self.kind {
             ActorKind::Operator(operator) => Some(operator),
             ActorKind::Client(_) | ActorKind::Scripted(_) => None,
         }
@@ -295,7 +306,7 @@ impl<S: System> Actor<S> {
 
     /// Returns the operator, if this actor issues one scripted command.
     pub fn scripted(&self) -> Option<&Scripted> {
-        match &self.part {
+        match &self.kind {
             ActorKind::Scripted(operator) => Some(operator),
             ActorKind::Client(_) | ActorKind::Operator(_) => None,
         }

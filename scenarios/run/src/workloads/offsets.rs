@@ -54,6 +54,7 @@ pub(super) fn find_places(recorded: &[&OperationRecord]) -> Vec<Option<Place>> {
 }
 
 impl Shown {
+    /// Learns offsets and a length from one answer, which arrived at `time`.
     fn add(&mut self, call: &LogCall, answer: &Datum, time: u64) {
         let (first, records) = match (call, answer) {
             (LogCall::Append(value), Datum::Number(offset)) => (*offset, &[Datum::Number(*value)][..]),
@@ -85,6 +86,7 @@ impl Shown {
     }
 }
 
+/// Returns the key and the call, if the operation is one on an event log.
 fn as_call(record: &OperationRecord) -> Option<(Key, &LogCall)> {
     match &record.operation {
         Operation::Call {
@@ -95,6 +97,7 @@ fn as_call(record: &OperationRecord) -> Option<(Key, &LogCall)> {
     }
 }
 
+/// Returns the time and the value of the operation's answer, if it has one.
 fn as_answer(record: &OperationRecord) -> Option<(u64, &Datum)> {
     match &record.returned {
         Some((

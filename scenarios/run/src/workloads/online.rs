@@ -20,7 +20,7 @@ const CONFIGURATIONS_MAX: usize = 256;
 
 /// The online linearizability check of one run.
 pub struct Online {
-    follows: Box<dyn Follow>,
+    checker: Box<dyn IncrementalCheck>,
     clients: Vec<ClientTracker>,
     /// Index of the entry that was applied last.
     last: u64,
@@ -37,16 +37,16 @@ struct ClientTracker {
 }
 
 /// A strategy for checking a history incrementally. Operations are identified by their index in the history.
-trait Follow {
+trait IncrementalCheck {
     fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> usize;
     fn take_effect(&mut self, operation: usize, index: u64) -> bool;
     fn complete(&mut self, operation: usize, time: u64, output: Output<Value<'_>>, asked_at: Option<u64>) -> bool;
     fn lose(&mut self, operation: usize);
     /// Returns a check of the same history that ignores the log order, or `None` if this one already does.
-    fn without_order(&self) -> Option<Box<dyn Follow>>;
+    fn without_order(&self) -> Option<Box<dyn IncrementalCheck>>;
 }
 
-impl<M: Steps + Clone + 'static> Follow for InOrder<M> {
+impl<M: Steps + Clone + 'static> IncrementalCheck for InOrder<M> {
     fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> usize {
         InOrder::invoke(self, client, time, op).index()
     }
@@ -66,7 +66,7 @@ impl<M: Steps + Clone + 'static> Follow for InOrder<M> {
         InOrder::lose(self, id);
     }
 
-    fn without_order(&self) -> Option<Box<dyn Follow>> {
+    fn without_order(&self) -> Option<Box<dyn IncrementalCheck>> {
         Some(Box::new(WithoutOrder::new(self.model().clone(), self.history())))
     }
 }
@@ -80,10 +80,11 @@ struct WithoutOrder<M: Steps> {
 impl<M: Steps> WithoutOrder<M> {
     /// Creates the check and replays `history` into it.
     fn new(model: M, history: &History) -> Self {
-        let mut follows = Self {
+        let mut checker = Self {
             check: OnlineCheck::with_configurations(model, CONFIGURATIONS_MAX),
             calls: Vec::new(),
         };
+        // Sorting puts calls before returns of the same time, so such operations count as concurrent.
         let mut events = Vec::new();
         for id in history.ids() {
             let operation = history.operation(id);
@@ -95,19 +96,19 @@ impl<M: Steps> WithoutOrder<M> {
             let operation = history.operation(id);
             if is_return {
                 let output = operation.output.expect("what returned was answered");
-                follows
+                checker
                     .check
-                    .complete(follows.calls[id.index()], time, output.map(|atom| history.value(atom)));
+                    .complete(checker.calls[id.index()], time, output.map(|atom| history.value(atom)));
             } else {
                 let op = operation.op.map(|atom| history.value(atom));
-                follows.invoke(operation.client, time, op);
+                checker.invoke(operation.client, time, op);
             }
         }
-        follows
+        checker
     }
 }
 
-impl<M: Steps> Follow for WithoutOrder<M> {
+impl<M: Steps> IncrementalCheck for WithoutOrder<M> {
     fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> usize {
         self.calls.push(self.check.invoke(client, time, op));
         self.calls.len() - 1
@@ -127,7 +128,7 @@ impl<M: Steps> Follow for WithoutOrder<M> {
         self.check.lose(self.calls[operation]);
     }
 
-    fn without_order(&self) -> Option<Box<dyn Follow>> {
+    fn without_order(&self) -> Option<Box<dyn IncrementalCheck>> {
         None
     }
 }
@@ -135,26 +136,26 @@ impl<M: Steps> Follow for WithoutOrder<M> {
 impl Online {
     /// Creates a check for `clients` clients with an empty history.
     pub fn new(model: scenario::Model, clients: u16) -> Self {
-        fn follow(model: impl Model + 'static) -> Box<dyn Follow> {
+        fn in_order(model: impl Model + 'static) -> Box<dyn IncrementalCheck> {
             Box::new(InOrder::new(BoxedModel::new(model)))
         }
-        let follows: Box<dyn Follow> = match model {
+        let checker: Box<dyn IncrementalCheck> = match model {
             // Most runs have this model, so it alone gets a check of its own.
             scenario::Model::Kv | scenario::Model::Register => Box::new(InOrder::new(KeyValue)),
-            scenario::Model::Counter => follow(Counter),
-            scenario::Model::Set => follow(Set),
-            scenario::Model::Queue => follow(Collection::Queue),
-            scenario::Model::Stack => follow(Collection::Stack),
-            scenario::Model::PriorityQueue => follow(Collection::PriorityQueue),
-            scenario::Model::AppendList => follow(AppendList),
-            scenario::Model::EventLog => follow(EventLog),
-            scenario::Model::Transactions => follow(Transactions::default()),
-            scenario::Model::Bank => follow(bank()),
-            scenario::Model::Lock => follow(Lock),
-            scenario::Model::Orders => follow(Orders::default()),
+            scenario::Model::Counter => in_order(Counter),
+            scenario::Model::Set => in_order(Set),
+            scenario::Model::Queue => in_order(Collection::Queue),
+            scenario::Model::Stack => in_order(Collection::Stack),
+            scenario::Model::PriorityQueue => in_order(Collection::PriorityQueue),
+            scenario::Model::AppendList => in_order(AppendList),
+            scenario::Model::EventLog => in_order(EventLog),
+            scenario::Model::Transactions => in_order(Transactions::default()),
+            scenario::Model::Bank => in_order(bank()),
+            scenario::Model::Lock => in_order(Lock),
+            scenario::Model::Orders => in_order(Orders::default()),
         };
         Self {
-            follows,
+            checker,
             clients: vec![ClientTracker::default(); clients.into()],
             last: 0,
             is_broken: false,
@@ -177,10 +178,11 @@ impl Online {
                 let known = client
                     .zip(place)
                     .and_then(|(client, place)| client.operations.get_mut(place));
+                // Every node reports the command, and only the first report counts.
                 if let Some((operation, took_effect)) = known
                     && !std::mem::replace(took_effect, true)
                 {
-                    self.is_broken |= !self.follows.take_effect(*operation, self.last);
+                    self.is_broken |= !self.checker.take_effect(*operation, self.last);
                 }
             }
             _ => {}
@@ -203,9 +205,9 @@ impl Online {
                     let value = owned_value(reply);
                     let asked_at = recorded.applied.filter(|_| is_query(&recorded.operation));
                     let output = output(reply, &value);
-                    self.is_broken |= !self.follows.complete(operation, time.0, output, asked_at);
+                    self.is_broken |= !self.checker.complete(operation, time.0, output, asked_at);
                 }
-                None => self.follows.lose(operation),
+                None => self.checker.lose(operation),
             }
             known.recorded += 1;
         }
@@ -218,7 +220,7 @@ impl Online {
             }) = client.in_flight()
         {
             let asked = CheckerOp::of(&operation);
-            let operation = self.follows.invoke(process, call.0, asked.op());
+            let operation = self.checker.invoke(process, call.0, asked.op());
             known.operations.push((operation, false));
         }
     }
@@ -232,7 +234,7 @@ impl Online {
     /// order was already dropped.
     pub fn without_order(self) -> Option<Self> {
         Some(Self {
-            follows: self.follows.without_order()?,
+            checker: self.checker.without_order()?,
             is_broken: false,
             ..self
         })

@@ -34,7 +34,7 @@ pub struct OperatorConfig {
 /// An operator that issues a sequence of commands.
 #[derive(Clone, Debug)]
 pub struct RandomOperator {
-    orders: OperatorConfig,
+    config: OperatorConfig,
     /// The presumed leader.
     node: NodeId,
     redirects: Redirects,
@@ -56,9 +56,9 @@ pub struct RandomOperator {
 
 impl RandomOperator {
     /// Creates an operator for a cluster with `founders` founding members.
-    pub fn new(orders: OperatorConfig, founders: u16) -> Self {
+    pub fn new(config: OperatorConfig, founders: u16) -> Self {
         Self {
-            orders,
+            config,
             node: NodeId(0),
             redirects: Redirects::default(),
             sequence: 0,
@@ -94,17 +94,19 @@ impl RandomOperator {
 
     /// Returns whether the operator has stopped issuing commands.
     pub fn is_done(&self, now: Time) -> bool {
-        now >= self.orders.faults_end
+        now >= self.config.faults_end
     }
 
     pub(super) fn start<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.pause(ctx);
     }
 
-    pub(super) fn woken<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    /// Gives up the command in flight, if there is one, and issues the next.
+    pub(super) fn on_timer<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if self.current.take().is_some() {
             // No answer: perhaps another node leads.
             self.node = NodeId((self.node.0 + 1) % ctx.nodes().len() as u16);
+            // The next command follows a timeout at once, unless a run plan has a pause before it.
             match self.next_task() {
                 Some(task) if task.pause > Duration::ZERO => return self.pause(ctx),
                 _ => self.pauses.push(Duration::ZERO),
@@ -122,19 +124,20 @@ impl RandomOperator {
             ctx.tell(|| Order {
                 operation: json(&operation),
             });
-            self.current = Some((operation, ctx.now() + self.orders.timeout));
-            self.give(ctx);
+            self.current = Some((operation, ctx.now() + self.config.timeout));
+            self.send_command(ctx);
         }
     }
 
-    pub(super) fn answered<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
+    /// Follows a redirect, or ends the command with the node's reply.
+    pub(super) fn on_answer<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
         if answer.sequence != self.sequence || self.current.is_none() {
             return;
         }
         match &answer.reply {
             Reply::NotLeader { leader: Some(leader) } if NodeId(*leader) != from && self.redirects.admit(ctx.now()) => {
                 self.node = NodeId(*leader);
-                self.give(ctx);
+                self.send_command(ctx);
             }
             Reply::NotLeader { .. } => {} // the timer goes on
             reply => {
@@ -142,13 +145,15 @@ impl RandomOperator {
                     self.voters.clone_from(voters);
                 }
                 ctx.tell(|| Ordered { reply: json(reply) });
-                (self.current, self.was_obeyed) = (None, *reply == Reply::Done);
+                self.current = None;
+                self.was_obeyed = *reply == Reply::Done;
                 self.pause(ctx);
             }
         }
     }
 
-    fn give<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    /// Sends the command in flight to the presumed leader, or to a random node if it is to campaign.
+    fn send_command<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let Some((operation, until)) = self.current.clone() else {
             return;
         };
@@ -169,9 +174,10 @@ impl RandomOperator {
         ctx.set_timer(Some(until));
     }
 
+    /// Sets the timer for the next command, and records the pause for the run plan.
     fn pause<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
-        let (min, max) = self.orders.every;
-        let pause = match &self.orders.given {
+        let (min, max) = self.config.every;
+        let pause = match &self.config.given {
             None => Some(Duration(ctx.range(min.0, max.0))),
             // After the last task, pause once more as the recorded operator did. The faults will have ended by then.
             Some(given) => {
@@ -186,17 +192,18 @@ impl RandomOperator {
 
     /// Returns the next explicit task, if any.
     fn next_task(&self) -> Option<&Task> {
-        self.orders.given.as_ref()?.tasks.get(self.done.len())
+        self.config.given.as_ref()?.tasks.get(self.done.len())
     }
 
     /// Returns the next command, if any.
     fn next<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
-        match &self.orders.given {
+        match &self.config.given {
             None => Some(self.replacement(ctx).unwrap_or_else(|| self.draw(ctx))),
             Some(_) => self.next_task().map(|task| task.operation.clone()),
         }
     }
 
+    /// Draws a command by the weights of `operator.mix`.
     fn draw<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let OrderMix {
             change,
@@ -204,8 +211,8 @@ impl RandomOperator {
             transfer,
             campaign,
             ..
-        } = self.orders.mix;
-        let draw = ctx.range(0, u64::from(self.orders.mix.total()) - 1) as u32;
+        } = self.config.mix;
+        let draw = ctx.range(0, u64::from(self.config.mix.total()) - 1) as u32;
         if draw < change {
             self.any_members(ctx)
         } else if draw < change + replace {
@@ -221,9 +228,9 @@ impl RandomOperator {
     }
 
     /// Returns the nodes that are not permanently lost.
-    fn there<S: System>(&self, ctx: &ActorContext<'_, '_, S>) -> Vec<u16> {
+    fn remaining_nodes<S: System>(&self, ctx: &ActorContext<'_, '_, S>) -> Vec<u16> {
         let is_gone = |node: &NodeId| {
-            let mut gone = self.orders.replaced.iter().filter(|(at, _)| *at <= ctx.now());
+            let mut gone = self.config.replaced.iter().filter(|(at, _)| *at <= ctx.now());
             gone.any(|(_, gone)| gone == node)
         };
         ctx.nodes().filter(|node| !is_gone(node)).map(|node| node.0).collect()
@@ -231,11 +238,14 @@ impl RandomOperator {
 
     /// Returns a change that replaces lost voters, preferring nodes that were never members.
     fn replacement<S: System>(&self, ctx: &ActorContext<'_, '_, S>) -> Option<Operation> {
-        let there = self.there(ctx);
+        let remaining_nodes = self.remaining_nodes(ctx);
         let mut voters = self.voters.clone();
-        voters.retain(|voter| there.contains(voter));
+        voters.retain(|voter| remaining_nodes.contains(voter));
         let missing = self.voters.len() - voters.len();
-        let mut others: Vec<u16> = there.into_iter().filter(|node| !voters.contains(node)).collect();
+        let mut others: Vec<u16> = remaining_nodes
+            .into_iter()
+            .filter(|node| !voters.contains(node))
+            .collect();
         sort::by_any_key(&mut others, |node| self.known.contains(node));
         voters.extend(others.into_iter().take(missing));
         (missing > 0 && !voters.is_empty()).then_some(Operation::Change {
@@ -247,9 +257,9 @@ impl RandomOperator {
     /// Returns a change that adds one voter, or removes one if enough remain.
     fn one_more_or_less<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut voters = self.voters.clone();
-        let mut outside = self.there(ctx);
+        let mut outside = self.remaining_nodes(ctx);
         outside.retain(|id| !voters.contains(id));
-        let may_shrink = voters.len() > usize::from(self.orders.min_voters.max(1));
+        let may_shrink = voters.len() > usize::from(self.config.min_voters.max(1));
         let grows = !outside.is_empty() && (!may_shrink || ctx.range(0, 1) == 0);
         if grows {
             voters.push(outside[ctx.range(0, outside.len() as u64 - 1) as usize]);
@@ -264,10 +274,10 @@ impl RandomOperator {
 
     /// Returns a change that randomly makes each node a voter, a learner or a non-member.
     fn any_members<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
-        let mut nodes = self.there(ctx);
+        let mut nodes = self.remaining_nodes(ctx);
         ctx.stream().shuffle(&mut nodes);
         let most = nodes.len() as u64;
-        let least = u64::from(self.orders.min_voters).clamp(1, most);
+        let least = u64::from(self.config.min_voters).clamp(1, most);
         let count = ctx.range(least, most) as usize;
         let learners = nodes
             .split_off(count)
@@ -282,10 +292,10 @@ impl RandomOperator {
 
     /// Returns a change that keeps the number of voters but replaces as many of them as possible.
     fn other_members<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
-        let mut nodes = self.there(ctx);
+        let mut nodes = self.remaining_nodes(ctx);
         ctx.stream().shuffle(&mut nodes);
         sort::by_any_key(&mut nodes, |id| self.voters.contains(id));
-        nodes.truncate(self.voters.len().max(usize::from(self.orders.min_voters)));
+        nodes.truncate(self.voters.len().max(usize::from(self.config.min_voters)));
         Operation::Change {
             voters: nodes,
             learners: Vec::new(),

@@ -120,12 +120,15 @@ impl Scripted {
         if self.progress.is_unsupported {
             return Some("did not happen: the system has no such command".to_owned());
         }
-        let causes = [(refusals, "refused"), (timeouts, "unanswered")]
-            .into_iter()
-            .filter(|(count, _)| *count > 0);
-        let causes =
-            causes.map(|(count, how)| format!("{count} {} {how}", if count == 1 { "attempt" } else { "attempts" }));
-        let mut causes = causes.collect::<Vec<_>>().join(", ");
+        let mut causes = Vec::new();
+        for (count, how) in [(refusals, "refused"), (timeouts, "unanswered")] {
+            match count {
+                0 => {}
+                1 => causes.push(format!("1 attempt {how}")),
+                _ => causes.push(format!("{count} attempts {how}")),
+            }
+        }
+        let mut causes = causes.join(", ");
         let was_hindered = !causes.is_empty();
         if !was_hindered {
             causes = "no leader answered in time".to_owned();
@@ -154,7 +157,7 @@ impl Scripted {
     }
 
     /// Handles the timer: the command is due, has timed out, or should be retried after a refusal.
-    pub(super) fn woken<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    pub(super) fn on_timer<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if self.is_done || ctx.now() >= self.faults_end {
             return;
         }
@@ -169,10 +172,11 @@ impl Scripted {
         } else if self.only.is_none() {
             self.node = NodeId((self.node.0 + 1) % ctx.nodes().len() as u16);
         }
-        self.give(ctx);
+        self.send_command(ctx);
     }
 
-    pub(super) fn answered<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
+    /// Follows a redirect, ends the command, or sets the timer for another attempt.
+    pub(super) fn on_answer<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
         if answer.sequence != self.sequence || self.is_done {
             return;
         }
@@ -182,7 +186,7 @@ impl Scripted {
                 if NodeId(*leader) != from && self.only.is_none() && self.redirects.admit(ctx.now()) =>
             {
                 self.node = NodeId(*leader);
-                self.give(ctx);
+                self.send_command(ctx);
             }
             Reply::Done => {
                 self.progress.confirmed = Some(ctx.now());
@@ -200,7 +204,8 @@ impl Scripted {
                 if leads && ctx.stream().on(Topic::RetryPolicy, |stream| stream.chance(Ratio::ONE)) {
                     self.has_led = true;
                     if ctx.now() >= self.contested_until {
-                        (self.progress.confirmed, self.progress.was_needless) = (Some(ctx.now()), true);
+                        self.progress.confirmed = Some(ctx.now());
+                        self.progress.was_needless = true;
                         return self.finish(reply, ctx);
                     }
                 }
@@ -217,7 +222,8 @@ impl Scripted {
         ctx.set_timer(None);
     }
 
-    fn give<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    /// Makes one attempt, and sets the timer for its timeout.
+    fn send_command<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.sequence += 1;
         let attempt = Attempt {
             session: u32::from(ctx.id().0),

@@ -106,6 +106,7 @@ impl Child {
             match stdin.write(unsent) {
                 Ok(sent) => *unsent = &unsent[sent..],
                 Err(error) if is_transient(&error) => {}
+                // The child has closed its input. Its output or its exit will say why.
                 Err(_) => *unsent = &[],
             }
         }
@@ -142,8 +143,12 @@ impl Child {
     fn wait(&self, has_unsent: bool) -> Duration {
         let stdin = self.stdin.as_ref().filter(|_| has_unsent);
         let mut pipes = vec![PollFd::new(&self.stdout, PollFlags::IN)];
-        pipes.extend(self.is_stderr_open.then(|| PollFd::new(&self.stderr, PollFlags::IN)));
-        pipes.extend(stdin.map(|stdin| PollFd::new(stdin, PollFlags::OUT)));
+        if self.is_stderr_open {
+            pipes.push(PollFd::new(&self.stderr, PollFlags::IN));
+        }
+        if let Some(stdin) = stdin {
+            pipes.push(PollFd::new(stdin, PollFlags::OUT));
+        }
         let read_clock = || Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default();
         let start = read_clock();
         let _ = poll(&mut pipes, Timespec::try_from(SLICE).ok().as_ref());
@@ -164,8 +169,12 @@ impl Child {
                     None => format!("was ended by {status}"),
                 });
             }
-            let (tv_sec, tv_nsec) = (0, 10_000_000);
-            let _ = poll(&mut [], Some(&Timespec { tv_sec, tv_nsec }));
+            // A poll of nothing sleeps. In all, the child gets a second to exit.
+            let pause = Timespec {
+                tv_sec: 0,
+                tv_nsec: 10_000_000,
+            };
+            let _ = poll(&mut [], Some(&pause));
         }
         Ending::Exit("closed its standard output".to_owned())
     }

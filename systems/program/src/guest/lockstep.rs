@@ -46,17 +46,14 @@ impl Pool {
             } else {
                 "did not answer with `done`"
             };
-            let stderr = String::from_utf8_lossy(&output.stderr);
-            let last = stderr.lines().rfind(|line| line.contains("Error"));
-            let last = last.or_else(|| stderr.lines().rfind(|line| !line.trim().is_empty()));
-            let last = last.map(|line| plain::line(line).chars().take(200).collect::<String>());
-            let last = last.map_or_else(String::new, |line| format!(" Its last words: {line}"));
+            let last = describe_last_words(&String::from_utf8_lossy(&output.stderr));
             return Err(format!("when told to boot, it {what}. {remedy}{last}"));
         }
         let idle = Mutex::new(if child.has_input() { vec![child] } else { Vec::new() });
         Ok(Arc::new(Self { command, idle }))
     }
 
+    /// Begins a boot, with an idle child if there is one. Nothing is sent before the first step.
     pub(crate) fn start(self: &Arc<Self>, boot: &Boot) -> Lockstep {
         // Every JSON parser keeps 53 bits.
         let seed = boot.random.clone().next_u64() >> 11;
@@ -107,7 +104,8 @@ impl Guest for Lockstep {
     }
 
     fn begin_event(&mut self, clocks: Clocks) {
-        (self.clocks, self.steps) = (clocks, 0);
+        self.clocks = clocks;
+        self.steps = 0;
         self.is_due = self.wake_at.is_some_and(|at| at <= clocks.monotonic);
     }
 
@@ -126,6 +124,7 @@ impl Guest for Lockstep {
 }
 
 impl Lockstep {
+    /// Gives the child one line, and waits for its `done`. A child whose step fails is dropped, and so never reused.
     fn step(&mut self, line: &str, output: &mut Output) -> Result<(), Ending> {
         count_step(&mut self.steps)?;
         let child = self.child.take().map_or_else(|| spawn(&self.pool.command), Ok);
@@ -174,6 +173,16 @@ fn take_step(child: &mut Child, line: &str, patience: Duration, output: &mut Out
     }
 }
 
+/// Returns a sentence with the last line that names an error, or else the last line at all. It is empty without one.
+fn describe_last_words(stderr: &str) -> String {
+    let error = stderr.lines().rfind(|line| line.contains("Error"));
+    let Some(line) = error.or_else(|| stderr.lines().rfind(|line| !line.trim().is_empty())) else {
+        return String::new();
+    };
+    let start: String = plain::line(line).chars().take(200).collect();
+    format!(" Its last words: {start}")
+}
+
 /// Returns the line that every command is tried with.
 pub(super) fn write_first_line() -> String {
     add_clocks(&write_boot("n0", 0), Clocks::default())
@@ -193,16 +202,18 @@ struct Done {
 }
 
 impl Done {
+    /// Returns `wake_at`. A fraction is rounded up, so that the node is never woken too early.
     fn read_deadline(&self) -> Result<Option<u64>, Ending> {
         let deadline = self
             .wake_at
             .as_u64()
             .or_else(|| Some(self.wake_at.as_f64()?.ceil() as u64));
-        match deadline.is_some() || self.wake_at.is_null() {
-            true => Ok(deadline),
-            false => Err(Ending::Unfit(
+        if deadline.is_some() || self.wake_at.is_null() {
+            Ok(deadline)
+        } else {
+            Err(Ending::Unfit(
                 "ended a step with a `wake_at` that is neither a number nor null".to_owned(),
-            )),
+            ))
         }
     }
 }

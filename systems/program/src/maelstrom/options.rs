@@ -93,6 +93,7 @@ struct Expansion<'a> {
     overrides: Overrides,
 }
 
+/// Turns the options that the user gave into overrides for `scenario`.
 fn expand(scenario: &Scenario) -> Result<Overrides, String> {
     answer_others()?;
     let mut expansion = Expansion {
@@ -107,6 +108,7 @@ fn expand(scenario: &Scenario) -> Result<Overrides, String> {
     Ok(expansion.overrides)
 }
 
+/// Rejects the options that have no equivalent here, and warns of those that are harmless.
 fn answer_others() -> Result<(), String> {
     for (name, remedy) in [
         ("test-count", "use `sweep` with --seeds 0..N"),
@@ -144,6 +146,7 @@ impl Expansion<'_> {
         Ok(given.unwrap_or(self.scenario.cluster.nodes.largest().into()))
     }
 
+    /// Expands `--node-count`, `--concurrency` and `--topology`.
     fn add_cluster(&mut self) -> Result<(), String> {
         let nodes = self.count_nodes()?;
         let has_node_count = find_given("node-count").is_some();
@@ -156,6 +159,7 @@ impl Expansion<'_> {
             let count = count.ok_or_else(|| complain("concurrency", "write a number of clients, such as 10 or 2n"))?;
             self.set("workload.clients", u64::from(count) * factor);
         } else if has_node_count && exercises::is_test(&self.scenario.name) {
+            // A test keeps its number of clients for each node.
             let per_node = self.scenario.workload.clients.largest() / self.scenario.cluster.nodes.largest();
             self.set("workload.clients", u64::from(per_node.max(1)) * nodes);
         }
@@ -168,6 +172,7 @@ impl Expansion<'_> {
         Ok(())
     }
 
+    /// Expands `--time-limit`, `--rate` and `--key-count`.
     fn add_load(&mut self) -> Result<(), String> {
         if let Some(millis) = read_seconds("time-limit")? {
             self.set("time.chaos", format!("{millis}ms"));
@@ -192,6 +197,7 @@ impl Expansion<'_> {
         Ok(())
     }
 
+    /// Expands `--latency` and `--latency-dist`, and raises the timeouts that would be too short for them.
     fn add_latency(&mut self) -> Result<(), String> {
         let is_uniform = match find_given("latency-dist") {
             None | Some("constant") => false,
@@ -226,6 +232,7 @@ impl Expansion<'_> {
         Ok(())
     }
 
+    /// Expands `--nemesis` and `--nemesis-interval` into faults that replace the scenario's own.
     fn add_nemesis(&mut self) -> Result<(), String> {
         let interval = read_seconds("nemesis-interval")?;
         let limit = read_seconds("time-limit")?;
@@ -263,6 +270,7 @@ impl Expansion<'_> {
         Ok(())
     }
 
+    /// Expands `--availability` and `--consistency-models`.
     fn add_checks(&mut self) -> Result<(), String> {
         if let Some(text) = find_given("availability") {
             let share = match text.strip_suffix('%') {
@@ -282,6 +290,7 @@ impl Expansion<'_> {
     }
 }
 
+/// Returns the error for an option, with the value that the user gave.
 fn complain(name: &str, remedy: &str) -> String {
     let value: String = plain::line(find_given(name).unwrap_or_default())
         .chars()
@@ -299,6 +308,7 @@ fn parse_millionths(text: &str) -> Option<u64> {
     format!("{whole}{fraction:0<6}").parse().ok()
 }
 
+/// Reads an option as a whole number within `bounds`. It may be written as `5.0`.
 fn read_count(name: &str, bounds: RangeInclusive<u64>) -> Result<Option<u64>, String> {
     let Some(text) = find_given(name) else { return Ok(None) };
     match parse_millionths(text) {

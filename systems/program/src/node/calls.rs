@@ -37,6 +37,7 @@ impl Calls {
 }
 
 impl Node {
+    /// Sends the guest's request on its way to a service.
     pub(super) fn ask_service(&mut self, envelope: &Envelope<'_>, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         let request = Request {
             service: envelope.dest.to_string(),
@@ -105,6 +106,7 @@ impl Node {
         Ok(())
     }
 
+    /// Lets a request or a reply arrive after the latency of this many `trips`.
     fn dispatch(&mut self, call: Call, trips: u32) {
         let (min, max) = self.config.latency;
         let delay: u64 = (0..trips).map(|_| self.random.duration(min, max).0).sum();

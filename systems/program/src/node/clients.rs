@@ -43,6 +43,7 @@ impl Node {
         }
     }
 
+    /// Sends a reply to a client. Fails if the replies of one type never say which request they answer.
     pub(super) fn respond(&mut self, client: ClientId, reply: &Line, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         ctx.respond(client, reply.clone());
         let is_numbered = reply.text().contains("in_reply_to");
@@ -51,9 +52,10 @@ impl Node {
         }
         // Clients ignore a message that answers nothing, so only a reply that never does better is at fault.
         let count = self.unnumbered.entry(reply.kind).or_insert(Some(0));
-        *count = count
-            .filter(|_| reply.kind.ends_with("_ok") && !is_numbered)
-            .map(|count| count + 1);
+        *count = match *count {
+            Some(so_far) if reply.kind.ends_with("_ok") && !is_numbered => Some(so_far + 1),
+            _ => None,
+        };
         if *count == Some(UNNUMBERED_MAX) {
             let what = format!(
                 "keeps writing to clients without `in_reply_to`: {}",
@@ -64,6 +66,7 @@ impl Node {
         Ok(())
     }
 
+    /// Writes into the ledger whether a reply is a result, an error, or one that Maelstrom would reject.
     fn note_reply(&self, client: ClientId, reply: &Line, ctx: &Ctx<'_>) {
         let Some(settings) = self.config.settings() else { return };
         let ledger = &mut self.config.shared().ledger;
@@ -77,6 +80,7 @@ impl Node {
             return;
         }
         let body = reply.body();
+        // That a key is missing or has another value is an ordinary result of a store.
         let is_result = settings.service == Service::LinKv
             && matches!(body["code"].as_u64(), Some(KEY_DOES_NOT_EXIST | PRECONDITION_FAILED));
         let answer = match objection {
@@ -129,6 +133,7 @@ impl Node {
         Ok(())
     }
 
+    /// Fails with `what` under `system.strict`, and otherwise warns of it.
     fn object(&self, subject: &'static str, what: &str, line: &str) -> Result<(), Fault> {
         if self.config.settings().is_some_and(|settings| settings.is_strict) {
             let what = format!("{what}, which Maelstrom rejects (`system.strict`): {}", quote(line));

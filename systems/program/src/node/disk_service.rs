@@ -64,6 +64,7 @@ struct Task {
 pub(super) struct DiskService(VecDeque<Task>);
 
 impl DiskService {
+    /// Queues a request. It begins only when [`advance`](Self::advance) reaches it.
     pub(super) fn submit(&mut self, body: Value, names: &Arc<Mutex<Names>>) -> Result<(), Fault> {
         if self.0.len() == WAITING_MAX {
             return Err(Fault::of_protocol(
@@ -71,11 +72,9 @@ impl DiskService {
                 format!("has more than {WAITING_MAX} requests waiting for `disk`"),
             ));
         }
-        let (files, id, is_sync) = (
-            Files::new(names, SCRATCH[1]),
-            body["msg_id"].clone(),
-            body["type"] == "sync",
-        );
+        let files = Files::new(names, SCRATCH[1]);
+        let id = body["msg_id"].clone();
+        let is_sync = body["type"] == "sync";
         let device = files.device.clone();
         let body = Box::pin(async move {
             match serde_json::from_value(body) {
@@ -93,7 +92,9 @@ impl DiskService {
     }
 
     pub(super) fn complete(&self, token: SyncToken, result: Result<(), FileError>) {
-        self.0.iter().for_each(|task| task.device.complete(token, result));
+        for task in &self.0 {
+            task.device.complete(token, result);
+        }
     }
 
     /// Works on the requests until one is finished, and returns its `msg_id` and its reply.
@@ -119,6 +120,7 @@ impl DiskService {
     }
 }
 
+/// Does what a request asks, and returns the body of its reply.
 async fn carry_out(request: Request, files: &Files) -> Result<Value, FileError> {
     let root = Directory::ROOT;
     Ok(match request {
@@ -151,7 +153,7 @@ async fn carry_out(request: Request, files: &Files) -> Result<Value, FileError> 
             json!({ "type": "sync_ok" })
         }
         Request::Rename { file, to } => {
-            files.rename((root, &file), (root, &to)).await?;
+            files.rename(root, &file, root, &to).await?;
             json!({ "type": "rename_ok" })
         }
         Request::Remove { file } => {
@@ -177,6 +179,7 @@ async fn open(files: &Files, path: &str, creates: bool) -> Result<Handle, FileEr
     }
 }
 
+/// Returns the reply for an error. `CRASH` leaves open whether the request had an effect, and the other codes deny it.
 fn describe(error: FileError) -> Value {
     match error {
         FileError::Missing => write_error(KEY_DOES_NOT_EXIST, "there is no such file"),

@@ -24,7 +24,7 @@ pub(crate) const PROGRAM: &str = "program";
 pub(super) struct LastWords(VecDeque<String>);
 
 impl LastWords {
-    /// Returns an exception with its place, if this line ends a traceback of Python.
+    /// Keeps a line. Returns an exception with its place, if this line ends a traceback of Python.
     pub(super) fn push(&mut self, line: &str) -> Option<String> {
         let frame = if line.starts_with(' ') {
             None
@@ -32,6 +32,7 @@ impl LastWords {
             self.find_own_frame()
         };
         let exception = frame.map(|frame| format!("{} ({})", quote(line), quote(frame.trim())));
+        // The oldest line's memory is reused. A little more than is shown is kept, so that `quote` sees the cut.
         let mut kept = match self.0.len() {
             LINES_KEPT => self.0.pop_front().unwrap_or_default(),
             _ => String::new(),
@@ -54,13 +55,15 @@ impl LastWords {
         self.0.iter().rposition(is_start)
     }
 
+    /// Returns the start of Go's report of a panic, or else the last lines, under a heading.
     fn show(&self, node: NodeId) -> String {
         let first = self.find_panic().unwrap_or(self.0.len().saturating_sub(LINES_SHOWN));
         let lines = self.0.range(first..).take(LINES_SHOWN);
         let lines: String = lines.map(|line| format!("  {}\n", quote(line))).collect();
-        match lines.is_empty() {
-            true => lines,
-            false => format!("The last output of {node} on standard error:\n{lines}"),
+        if lines.is_empty() {
+            lines
+        } else {
+            format!("The last output of {node} on standard error:\n{lines}")
         }
     }
 }
@@ -77,9 +80,8 @@ pub(super) struct Fault {
 
 impl Fault {
     fn of_program(rule: &'static str, kind: FailureKind, what: String) -> Self {
-        let property = PROGRAM;
         Self {
-            property,
+            property: PROGRAM,
             rule,
             kind,
             what,
@@ -93,6 +95,7 @@ impl Fault {
         }
     }
 
+    /// Classifies a guest's end. Only its last `words` tell a panic of Go from another exit.
     pub(super) fn of_ending(ending: Ending, words: &LastWords) -> Self {
         match (ending, words.find_panic()) {
             (Ending::Exit(_), Some(line)) => {

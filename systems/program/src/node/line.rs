@@ -84,9 +84,10 @@ impl<'a> Envelope<'a> {
                 ..serde_json::from_str(line).map_err(|error| error.to_string())?
             },
         };
-        match envelope.body.get().starts_with('{') {
-            true => Ok(envelope),
-            false => Err("its `body` is no object".to_owned()),
+        if envelope.body.get().starts_with('{') {
+            Ok(envelope)
+        } else {
+            Err("its `body` is no object".to_owned())
         }
     }
 
@@ -127,6 +128,7 @@ impl Line {
             kind: Cow<'a, str>,
         }
         let body = envelope.body.get();
+        // `body` is a slice of `text`, so the addresses give its place.
         let start = body.as_ptr().addr() - text.as_ptr().addr();
         let head = serde_json::from_str::<Head<'_>>(body);
         Self {
@@ -143,6 +145,7 @@ impl Line {
         self
     }
 
+    /// Wraps the body of a client's request, and gives it `id` as its `msg_id`.
     pub(crate) fn of_request(mut body: Value, id: u64) -> Self {
         body["msg_id"] = id.into();
         let kind = intern(body["type"].as_str().unwrap_or("request"));
@@ -165,7 +168,7 @@ impl Line {
     }
 
     pub(crate) fn body(&self) -> Value {
-        // Any other value that a client gets was first sent by a client, and is short.
+        // Only an ID can be a number that parsing would round. Any other value was first sent by a client.
         if self.kind == "generate_ok" {
             return parse_body(&numbers::protect(self.body_text()));
         }

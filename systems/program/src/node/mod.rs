@@ -115,7 +115,7 @@ pub(crate) struct Node {
     /// What the guest has written after its last whole lines.
     output: Output,
     /// Whether the guest has got input since it last ran.
-    has_news: bool,
+    has_new_input: bool,
     /// The guest's clocks, and the node's own reading at which they were set.
     clocks: Clocks,
     read_at: LocalTime,
@@ -130,8 +130,7 @@ pub(crate) struct Node {
     device: Device,
     disk: Controller,
     disk_service: DiskService,
-    /// The second of the monotonic clock, and the bytes and lines that were written in it.
-    traffic: (u64, usize, usize),
+    traffic: Traffic,
     /// The number of replies of each type, as long as none of that type has said what it answers.
     unnumbered: BTreeMap<&'static str, Option<u32>>,
     /// The situations that were reached in this event.
@@ -139,6 +138,14 @@ pub(crate) struct Node {
     pub reports: Reports,
     last_words: LastWords,
     fault: Option<Fault>,
+}
+
+/// What a guest has written or asked for in one second of its monotonic clock.
+#[derive(Default)]
+struct Traffic {
+    second: u64,
+    bytes: usize,
+    lines: usize,
 }
 
 impl Process for Node {
@@ -149,7 +156,8 @@ impl Process for Node {
 
     fn boot(config: &NodeConfig, _: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
         // A shrunk run may give every node the same seed, so the streams are also named after the node and the boot.
-        let (id, seed) = (ctx.id(), ctx.random());
+        let id = ctx.id();
+        let seed = ctx.random();
         let stream = |name| Stream::new(seed, name, u64::from(id.0) << 32 | u64::from(ctx.boots()));
         let mut random = stream("program-node");
         let names = Arc::clone(config.shared().names.entry(id).or_default());
@@ -158,7 +166,7 @@ impl Process for Node {
             config: config.clone(),
             guest: None,
             output: Output::default(),
-            has_news: false,
+            has_new_input: false,
             clocks: Clocks {
                 monotonic: SECOND,
                 // Programs seed their generators with the time, and real ones never start in the same nanosecond.
@@ -173,7 +181,7 @@ impl Process for Node {
             device: files.device.clone(),
             disk: Controller::default(),
             disk_service: DiskService::default(),
-            traffic: (0, 0, 0),
+            traffic: Traffic::default(),
             unnumbered: BTreeMap::new(),
             reached: Vec::new(),
             reports: Reports::new(config.shared().with_logs.contains(&id)),
@@ -212,15 +220,14 @@ impl Process for Node {
         let line = format!(r#"{{"src":"{from}","dest":"{}","body":{}}}"#, ctx.id(), request.text());
         self.reached.push(CLIENT_REQUEST.name);
         self.note_request(from, &request, ctx);
-        match self.setup.is_empty() {
-            true => self.push(&line),
-            false => {
-                ctx.trace(
-                    "held",
-                    || json!({ "until": format!("{}_ok", self.setup[0]["type"].as_str().unwrap_or_default()) }),
-                );
-                self.held.push(line);
-            }
+        if self.setup.is_empty() {
+            self.push(&line);
+        } else {
+            ctx.trace(
+                "held",
+                || json!({ "until": format!("{}_ok", self.setup[0]["type"].as_str().unwrap_or_default()) }),
+            );
+            self.held.push(line);
         }
         self.advance(ctx);
     }
@@ -252,14 +259,16 @@ impl Process for Node {
 
 impl Node {
     pub(crate) fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
-        self.reached.drain(..).for_each(|name| tell.sometimes(name));
+        for name in self.reached.drain(..) {
+            tell.sometimes(name);
+        }
         self.reports.tell(tell)
     }
 
     fn push(&mut self, line: &str) {
         if let Some(guest) = &mut self.guest {
             guest.push(line);
-            self.has_news = true;
+            self.has_new_input = true;
         }
     }
 
@@ -283,19 +292,23 @@ impl Node {
             guest.begin_event(self.clocks);
         }
         if let Err(fault) = self.deliver_calls(ctx).and_then(|()| self.run_guest(ctx)) {
-            (self.guest, self.fault) = (None, Some(fault));
+            self.guest = None;
+            self.fault = Some(fault);
         }
     }
 
+    /// Runs the guest and carries out what it writes, again and again until neither it nor its disk can go on. Then
+    /// sets the timer for its deadline or the next reply of a service.
     fn run_guest(&mut self, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         // After a cut of the power its writes would vanish, and a guest that saw that might rightly fail.
         while let Some(guest) = self.guest.as_mut().filter(|_| !ctx.has_lost_power()) {
-            self.has_news = false;
-            let before = (self.output.stdout.len(), self.output.stderr.len());
+            self.has_new_input = false;
+            let old_stdout = self.output.stdout.len();
+            let old_stderr = self.output.stderr.len();
             let stop = guest.run(&mut self.output);
-            self.count_traffic(self.output.stderr.len() - before.1, 0)?;
+            self.count_traffic(self.output.stderr.len() - old_stderr, 0)?;
             self.take_stderr(matches!(stop, Stop::Ended(_)), ctx);
-            self.take_stdout(before.0, ctx)?;
+            self.take_stdout(old_stdout, ctx)?;
             let deadline = match stop {
                 Stop::Waits(deadline) => deadline,
                 Stop::Ended(ending) => {
@@ -308,7 +321,7 @@ impl Node {
                 self.count_traffic(line.len(), 0)?;
                 self.push(&line);
             }
-            if !self.disk.serve(&self.device, ctx) && !self.has_news {
+            if !self.disk.serve(&self.device, ctx) && !self.has_new_input {
                 let next = deadline.into_iter().chain(self.calls.next_arrival()).min();
                 // Nothing that is due after a year can matter, and the sum must not overflow.
                 let wait = next.map(|at| at.saturating_sub(self.clocks.monotonic));
@@ -320,6 +333,7 @@ impl Node {
         Ok(())
     }
 
+    /// Handles the guest's end: a restart if its disk has just failed, and otherwise a fault of the program.
     fn end(&mut self, ending: Ending, ctx: &mut Ctx<'_>) {
         self.guest = None;
         let has_cause = self
@@ -333,6 +347,7 @@ impl Node {
         }
     }
 
+    /// Logs the whole lines of standard error, and an unfinished one too if it is very long or the guest's last.
     fn take_stderr(&mut self, is_last: bool, ctx: &mut Ctx<'_>) {
         let stderr = &mut self.output.stderr;
         let whole = if is_last || stderr.len() > 1 << 16 {
@@ -352,9 +367,10 @@ impl Node {
     /// Routes the whole lines. There is no line feed among the first `old` bytes.
     fn take_stdout(&mut self, old: usize, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         let mut stdout = std::mem::take(&mut self.output.stdout);
-        let whole = Some(measure_lines(&stdout[old..]))
-            .filter(|new| *new > 0)
-            .map_or(0, |new| old + new);
+        let whole = match measure_lines(&stdout[old..]) {
+            0 => 0,
+            new => old + new,
+        };
         for line in stdout[..whole].split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii) {
             if !line.is_empty() {
                 self.count_traffic(line.len(), 1)?;
@@ -370,16 +386,23 @@ impl Node {
         Ok(())
     }
 
+    /// Counts the guest's traffic, and fails if it floods the simulation.
     fn count_traffic(&mut self, more_bytes: usize, more_lines: usize) -> Result<(), Fault> {
         let second = self.clocks.monotonic / SECOND;
-        let (_, bytes, lines) = Some(self.traffic).filter(|it| it.0 == second).unwrap_or_default();
-        self.traffic = (second, bytes + more_bytes, lines + more_lines);
-        let what = match self.traffic {
-            (_, bytes, _) if bytes > BYTES_A_SECOND_MAX => {
-                format!("wrote or asked for {} MiB", BYTES_A_SECOND_MAX >> 20)
-            }
-            (_, _, lines) if lines > LINES_A_SECOND_MAX => format!("wrote {LINES_A_SECOND_MAX} messages"),
-            _ => return Ok(()),
+        if self.traffic.second != second {
+            self.traffic = Traffic {
+                second,
+                ..Traffic::default()
+            };
+        }
+        self.traffic.bytes += more_bytes;
+        self.traffic.lines += more_lines;
+        let what = if self.traffic.bytes > BYTES_A_SECOND_MAX {
+            format!("wrote or asked for {} MiB", BYTES_A_SECOND_MAX >> 20)
+        } else if self.traffic.lines > LINES_A_SECOND_MAX {
+            format!("wrote {LINES_A_SECOND_MAX} messages")
+        } else {
+            return Ok(());
         };
         Err(Fault::of_protocol("flood", format!("{what} within one second")))
     }
@@ -387,7 +410,8 @@ impl Node {
     /// Carries a line of the guest to its destination.
     fn route(&mut self, line: &[u8], ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         let malformed = |why: String| {
-            let (why, line) = (quote(&why), quote(&String::from_utf8_lossy(line)));
+            let why = quote(&why);
+            let line = quote(&String::from_utf8_lossy(line));
             let what = format!("wrote a line that is no message ({why}); logs belong on standard error: {line}");
             Fault::of_protocol("malformed-line", what)
         };
@@ -437,6 +461,7 @@ impl Node {
         Ok(())
     }
 
+    /// Checks the answer to `init` or `topology`, and goes on. A reply to anything else is ignored.
     fn take_setup_reply(&mut self, reply: &Value, id: NodeId) -> Result<(), Fault> {
         let Some(request) = self
             .setup
@@ -453,11 +478,16 @@ impl Node {
         Ok(())
     }
 
+    /// Gives the guest the next request of its setup or, after the last, the clients' requests that have waited.
     fn go_on_with_setup(&mut self, id: NodeId) {
         let client = setup::name_client(self.config.clients);
         match self.setup.front() {
             Some(body) => self.push(&format!(r#"{{"src":"{client}","dest":"{id}","body":{body}}}"#)),
-            None => std::mem::take(&mut self.held).iter().for_each(|line| self.push(line)),
+            None => {
+                for line in std::mem::take(&mut self.held) {
+                    self.push(&line);
+                }
+            }
         }
     }
 }
@@ -477,7 +507,8 @@ fn write_reply(from: &str, to: &str, id: Value, mut body: Value) -> String {
 /// Returns a node that has not answered its setup, or a member that has not got as far as its leader.
 pub(crate) fn find_obstacle(all: &Survivors<'_, Node>) -> Option<Obstacle> {
     if let Some((id, request)) = all.up().find_map(|(id, node)| Some((id, node.setup.front()?))) {
-        let (asked, number) = (request["type"].as_str().unwrap_or_default(), &request["msg_id"]);
+        let asked = request["type"].as_str().unwrap_or_default();
+        let number = &request["msg_id"];
         return Some(Obstacle {
             place: "no-setup",
             sentence: format!(
@@ -488,9 +519,9 @@ pub(crate) fn find_obstacle(all: &Survivors<'_, Node>) -> Option<Obstacle> {
         });
     }
     let leaders = all.up().filter(|(_, node)| node.is_primary());
-    let (leader, leads) = leaders.max_by_key(|(_, node)| node.reports.status.map(|status| status.epoch))?;
+    let (leader, leader_node) = leaders.max_by_key(|(_, node)| node.reports.status.map(|status| status.epoch))?;
     let is_member = |node: &NodeId| {
-        let members = leads.reports.members();
+        let members = leader_node.reports.members();
         members.is_none_or(|it| {
             it.voters
                 .iter()
@@ -500,5 +531,5 @@ pub(crate) fn find_obstacle(all: &Survivors<'_, Node>) -> Option<Obstacle> {
     };
     let members = all.each().map(|(node, _)| node).filter(is_member);
     let applied = |node: &Node| node.reports.progress().applied;
-    all.member_behind((leader, applied(leads)), members, applied)
+    all.member_behind((leader, applied(leader_node)), members, applied)
 }

@@ -89,7 +89,9 @@ impl Mark {
         if !(1..=NUMBER_MAX).contains(&self.index) {
             return Err(Objection::Unfit(format!("an index lies between 1 and {NUMBER_MAX}")));
         }
-        let (index, term, digest) = (self.index, self.term, hash(&self.data));
+        let index = self.index;
+        let term = self.term;
+        let digest = hash(&self.data);
         Ok(EntryMark { index, term, digest })
     }
 
@@ -107,13 +109,14 @@ fn hash(value: &Value) -> u64 {
 fn to_entries(marks: &[Mark], first: std::ops::RangeInclusive<u64>) -> Result<Vec<EntryMark>, Objection> {
     let entries: Vec<EntryMark> = marks.iter().map(Mark::to_entry).collect::<Result<_, _>>()?;
     let follows = entries.windows(2).all(|pair| pair[0].index + 1 == pair[1].index);
-    match follows && entries.first().is_none_or(|entry| first.contains(&entry.index)) {
-        true => Ok(entries),
-        false => Err(Objection::Unfit(format!(
+    if follows && entries.first().is_none_or(|entry| first.contains(&entry.index)) {
+        Ok(entries)
+    } else {
+        Err(Objection::Unfit(format!(
             "entries must be consecutive, and begin at an index from {} to {}",
             first.start(),
             first.end()
-        ))),
+        )))
     }
 }
 
@@ -173,6 +176,7 @@ impl Reports {
         self.book.as_ref().map(Logbook::members)
     }
 
+    /// Handles one message to `squall`.
     pub(super) fn take<P: Process>(
         &mut self,
         body: Value,
@@ -194,6 +198,7 @@ impl Reports {
                         epoch: term.unwrap_or(0),
                         is_primary: Some(matches!(&**role, "leader" | "primary")),
                     });
+                    // Only one of Raft's roles, with a term, is also a report about the log.
                     if term.is_none() || parse_role(role).is_none() {
                         return Ok(());
                     }
@@ -205,6 +210,7 @@ impl Reports {
         Ok(())
     }
 
+    /// Checks a report about the log and enters it into the logbook. A write then waits for the report of its sync.
     fn take_of_log<P: Process>(&mut self, report: Report, ctx: &mut Context<'_, P>) -> Result<(), Objection> {
         let count = ctx.nodes().len() as u16;
         let to_id = |name: String| {
@@ -234,6 +240,7 @@ impl Reports {
                 entries: to_entries(&entries.unwrap_or_default(), snapshot.index + 1..=snapshot.index + 1)?,
                 commit: snapshot.index,
             };
+            // The checkers may have been told of an empty boot. If there was something to recover, tell them again.
             self.is_announced &= found.term == 0 && found.entries.is_empty() && snapshot.index == 0;
             self.book = Some(Logbook::new(found, ctx).hiding_lone_wins());
             return Ok(());
@@ -248,7 +255,8 @@ impl Reports {
         let mut write = LogWrite::default();
         let sync = match report {
             Report::Role { role, term, vote, sync } => {
-                let (term, vote) = (term.unwrap_or(0), to_vote(vote)?);
+                let term = term.unwrap_or(0);
+                let vote = to_vote(vote)?;
                 book.set_role(parse_role(&role).unwrap_or(Role::Follower), term, vote, ctx);
                 write.hard = Some((term, vote));
                 sync
@@ -259,7 +267,8 @@ impl Reports {
                 sync
             }
             Report::Install { last, sync } => {
-                (write.installed, self.snapshot) = (Some(last.to_last()?), last.index);
+                write.installed = Some(last.to_last()?);
+                self.snapshot = last.index;
                 book.installed(last.to_last()?, ctx);
                 sync
             }
@@ -341,9 +350,10 @@ impl<T: Reporter> Reporter for BootOnce<'_, T> {
     type Stop = T::Stop;
 
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), T::Stop> {
-        match matches!(observation, Observation::Booted { .. }) && std::mem::replace(self.is_announced, true) {
-            true => Ok(()),
-            false => self.tell.observation(observation),
+        if matches!(observation, Observation::Booted { .. }) && std::mem::replace(self.is_announced, true) {
+            Ok(())
+        } else {
+            self.tell.observation(observation)
         }
     }
 
@@ -368,23 +378,32 @@ impl Shared {
         if before == value {
             return Ok(());
         }
-        let (value, before) = (value.to_string(), before.to_string());
+        let value = value.to_string();
+        let before = before.to_string();
         let same = value
             .chars()
             .zip(before.chars())
             .take_while(|(one, other)| one == other)
             .count();
         // Long values are shown from shortly before the place where they differ.
-        let show = |text: String| {
-            let skipped = same.saturating_sub(40);
-            let shown: String = text.chars().skip(skipped).take(64).collect();
-            let [start, end] =
-                [skipped > 0, text.chars().count() > skipped + 64].map(|is_cut| if is_cut { "…" } else { "" });
-            format!("{start}{shown}{end}")
-        };
-        let (value, before) = (show(value), show(before));
+        let skipped = same.saturating_sub(40);
+        let value = excerpt(&value, skipped);
+        let before = excerpt(&before, skipped);
         Err(Objection::Differs(format!(
             "decided {value} at index {index}, where {first} has decided {before}"
         )))
     }
+}
+
+/// Returns some characters of `text` after the first `skipped`, with an ellipsis at each end that is cut.
+fn excerpt(text: &str, skipped: usize) -> String {
+    const SHOWN: usize = 64;
+    let shown: String = text.chars().skip(skipped).take(SHOWN).collect();
+    let start = if skipped > 0 { "…" } else { "" };
+    let end = if text.chars().count() > skipped + SHOWN {
+        "…"
+    } else {
+        ""
+    };
+    format!("{start}{shown}{end}")
 }

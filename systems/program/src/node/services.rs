@@ -34,7 +34,9 @@ impl Services {
         match name {
             "lin-kv" => {
                 let (reply, written) = decide(request, self.linear.get(&key));
-                self.linear.extend(written.map(|value| (key, value.clone())));
+                if let Some(value) = written {
+                    self.linear.insert(key, value.clone());
+                }
                 reply
             }
             "seq-kv" => self.sequential.handle(node, key, request, random),
@@ -105,9 +107,11 @@ struct Sequential {
 }
 
 impl Sequential {
+    /// Answers from a random recent state if the request changes nothing there, and otherwise from the latest.
     fn handle(&mut self, node: NodeId, key: String, request: &Value, random: &mut Stream) -> Value {
         let seen = self.seen.entry(node).or_default();
         let lag = random.range(0, (self.version - *seen).min(self.undo.len() as u64));
+        // `lag` changes ago, the key held what the first change since then has replaced.
         let mut since = self.undo.range(self.undo.len() - lag as usize..);
         let past = since.find(|(changed, _)| *changed == key);
         let held = past.map_or(self.latest.get(&key), |(_, before)| before.as_ref());

@@ -41,13 +41,16 @@ fn list_neighbours(settings: &Settings, count: u16, node: u16) -> Vec<u16> {
     neighbours
 }
 
+/// Returns whether two of `count` nodes are linked. A grid is the smallest square that holds them, filled row by row,
+/// and a tree is numbered level by level.
 fn are_neighbours(topology: &str, count: u16, one: u16, other: u16) -> bool {
-    let (low, high) = (one.min(other), one.max(other));
+    let low = one.min(other);
+    let high = one.max(other);
     let side = (count - 1).isqrt() + 1;
     let is_parent = |children: u16| (high - 1) / children == low;
     low != high
         && match topology {
-            "grid" => high - low == side || high - low == 1 && high % side != 0,
+            "grid" => high - low == side || high - low == 1 && !high.is_multiple_of(side),
             "line" => high - low == 1,
             "tree" | "tree2" => is_parent(2),
             "tree3" => is_parent(3),

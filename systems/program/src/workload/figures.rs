@@ -62,6 +62,7 @@ pub(super) struct Costs {
 }
 
 impl Costs {
+    /// Counts a run's messages and operations as Maelstrom would, and finds its latencies.
     pub(super) fn measure(
         settings: &Settings,
         history: &History,
@@ -124,6 +125,7 @@ fn count(situations: &Situations, counted: Sometimes) -> u64 {
     Situation::from_name(counted.name).map_or(0, |situation| situations.count(situation))
 }
 
+/// Returns a run's figures for its report, or `None` if no operation has completed.
 pub(super) fn describe(settings: &Settings, run: &MeasuredRun<'_>) -> Option<Figures> {
     let costs = Costs::measure(settings, run.history, run.situations, run.activity);
     let latency = costs.latency?;

@@ -16,6 +16,8 @@ use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 /// All requests, in parts per million.
 const TOTAL: u64 = 1_000_000;
 
+/// Returns the first demand that a run has missed: replies that Maelstrom accepts, availability, a result for each kind
+/// of request, and the thresholds.
 pub(crate) fn grade(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>) -> Option<Failure> {
     if settings.is_strict
         && let Some(message) = ledger.find_always_rejected()
@@ -46,6 +48,7 @@ fn check_kinds(settings: &Settings, run: &FinishedRun<'_>) -> Option<Failure> {
     Some(Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, kind, message))
 }
 
+/// Fails if fewer than `demanded` in a million requests succeeded, of those for which the program was responsible.
 fn check_availability(demanded: u64, ledger: &Ledger, records: &[OperationRecord]) -> Option<Failure> {
     let mut succeeded = 0;
     let mut failed = Vec::new();
@@ -94,6 +97,7 @@ struct Miss {
     sample: Option<Sample>,
 }
 
+/// Names all figures that have reached their thresholds. A figure that the run does not show makes it inconclusive.
 fn check_thresholds(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>) -> Option<Failure> {
     let bounds = settings.thresholds;
     if bounds == Thresholds::default() {

@@ -5,7 +5,6 @@ use crate::settings::Settings;
 use checker::history::{Clock, History, Op, Output, OwnedValue, Value as Atom};
 use serde_json::{Value, json};
 use squall_engine::system::own_workload::OperationRecord;
-use std::collections::BTreeSet;
 
 /// A request with its response, which is null if the outcome is unknown.
 pub(super) struct Exchange {
@@ -26,6 +25,7 @@ impl Exchange {
     }
 }
 
+/// Returns a history with one operation for each record. The reads of a set or a counter after the faults are final.
 pub(super) fn record(settings: &Settings, records: &[&OperationRecord]) -> History {
     let service = settings.service;
     let mut history = History::new();
@@ -33,7 +33,8 @@ pub(super) fn record(settings: &Settings, records: &[&OperationRecord]) -> Histo
     for record in records {
         let exchange = Exchange::read(record);
         let (name, argument, result) = translate(service, &exchange);
-        let (argument, result) = (to_owned(&argument), result.as_ref().map(to_owned));
+        let argument = to_owned(&argument);
+        let result = result.as_ref().map(to_owned);
         let op = match name {
             Name::Read => Op::read(Atom::Null),
             Name::Add => Op::add(Atom::Null, argument.as_value()),
@@ -71,10 +72,11 @@ fn translate(service: Service, Exchange { request, response }: &Exchange) -> (Na
         ("broadcast", _) => add("message"),
         ("add", Service::GSet) => add("element"),
         ("add", _) => add("delta"),
-        ("read", Service::Broadcast) => read(list_distinct(&response["messages"])),
-        ("read", Service::GSet) => read(list_distinct(&response["value"])),
+        ("read", Service::Broadcast) => read(list_items(&response["messages"]).into()),
+        ("read", Service::GSet) => read(list_items(&response["value"]).into()),
         ("read", _) => read(response["value"].clone()),
         ("txn", _) => {
+            // The checker takes the steps without the results of the reads, and those as a list of their own.
             let strip = |step: &Value| {
                 if step[0] == "r" {
                     json!(["r", step[1]])
@@ -83,14 +85,17 @@ fn translate(service: Service, Exchange { request, response }: &Exchange) -> (Na
                 }
             };
             let reads = list_items(&response["txn"]).iter().filter(|step| step[0] == "r");
-            let result = |step: &Value| match service {
-                Service::TxnList => list_items(&step[2]).into(),
-                _ => step[2].clone(),
-            };
             (
                 Name::Txn,
                 list_items(&request["txn"]).iter().map(strip).collect(),
-                Some(reads.map(result).collect()),
+                Some(
+                    reads
+                        .map(|step| match service {
+                            Service::TxnList => list_items(&step[2]).into(),
+                            _ => step[2].clone(),
+                        })
+                        .collect(),
+                ),
             )
         }
         ("send", _) => (
@@ -116,13 +121,6 @@ fn translate(service: Service, Exchange { request, response }: &Exchange) -> (Na
         // The checker has no rule for committed offsets.
         _ => (Name::Txn, json!([["assign", []]]), Some(json!([null]))),
     }
-}
-
-/// The protocol does not forbid a node to list an element twice.
-fn list_distinct(list: &Value) -> Value {
-    let mut seen = BTreeSet::new();
-    let items = list_items(list).iter();
-    items.filter(|item| seen.insert(item.to_string())).cloned().collect()
 }
 
 fn to_owned(value: &Value) -> OwnedValue {

@@ -48,6 +48,7 @@ impl Finding {
     }
 }
 
+/// Checks a history by its workload's rule, and points the failure at the operations that show it.
 pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: &History) -> Option<Failure> {
     let service = workload.settings.service;
     let exchanges = || records.iter().map(|record| Exchange::read(record)).collect::<Vec<_>>();
@@ -63,20 +64,7 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
                 _ => find_misplaced_poll(&exchanges()).or(of_checker),
             }
         }
-        _ => {
-            let model = if service.is_set() { "set" } else { "counter" };
-            let checked = eventual::check(history, Some(model), None, Some(history.import().final_reads()));
-            let mut finding = read_report(checked.map_err(|error| error.to_string()), history)?;
-            // A wrong sum cites no add. Once a run is shrunk to a few, they all matter.
-            let is_add = |id: &OperationId| matches!(history.operation(*id).op, Op::Add { .. });
-            let adds: Vec<usize> = history.ids().filter(is_add).map(OperationId::index).collect();
-            if let ([read], true) = (&finding.shown_by[..], service.is_counter() && adds.len() <= ADDS_SHOWN) {
-                let is_earlier = |add: &usize| records[*add].end.is_some_and(|end| Some(end) < records[*read].end);
-                let earlier: Vec<usize> = adds.into_iter().filter(is_earlier).collect();
-                finding.shown_by.extend(earlier);
-            }
-            Some(finding)
-        }
+        _ => judge_eventual(service, records, history),
     }?;
     let mut shown_by: Vec<&OperationRecord> = finding.shown_by.iter().map(|place| records[*place]).collect();
     // A slow program and a wrong one look the same at the last reads, and only the user knows which it is.
@@ -99,6 +87,25 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
         details: name_clients(&plain::block(&finding.details), records),
         ..Failure::new(finding.kind, service.name(), finding.rule, message)
     })
+}
+
+/// Checks that a set or a counter has converged by the final reads.
+fn judge_eventual(service: Service, records: &[&OperationRecord], history: &History) -> Option<Finding> {
+    let model = if service.is_set() { "set" } else { "counter" };
+    let checked = eventual::check(history, Some(model), None, Some(history.import().final_reads()));
+    let mut finding = read_report(checked.map_err(|error| error.to_string()), history)?;
+    // A wrong sum cites no add. Once a run is shrunk to a few, they all matter.
+    let is_add = |id: &OperationId| matches!(history.operation(*id).op, Op::Add { .. });
+    let adds: Vec<usize> = history.ids().filter(is_add).map(OperationId::index).collect();
+    if service.is_counter()
+        && adds.len() <= ADDS_SHOWN
+        && let [read] = &finding.shown_by[..]
+    {
+        let is_earlier = |add: &usize| records[*add].end.is_some_and(|end| Some(end) < records[*read].end);
+        let earlier: Vec<usize> = adds.into_iter().filter(is_earlier).collect();
+        finding.shown_by.extend(earlier);
+    }
+    Some(finding)
 }
 
 /// Gives clients the names that they have in stories. In a history, a client has a new number after each timeout.
@@ -146,6 +153,7 @@ fn judge_levels(workload: &Workload, history: &History) -> Option<Finding> {
         let Some(mut finding) = find_anomaly(history, level.stronger, level.name) else {
             continue;
         };
+        // The demanded level may allow this anomaly. It is surely broken only if a weaker one is too.
         if !level.forbids(finding.rule) {
             finding = find_anomaly(history, level.weaker, level.name).unwrap_or_else(|| {
                 Finding::undecided(format!(
@@ -163,7 +171,7 @@ fn judge_levels(workload: &Workload, history: &History) -> Option<Finding> {
     doubt
 }
 
-/// `demanded` is the name of a level that implies `level`.
+/// Returns the worst anomaly that `level` forbids. The message names `demanded`, a level that implies it.
 fn find_anomaly(history: &History, level: Isolation, demanded: &str) -> Option<Finding> {
     let anomalies = match check_isolation(history, &[], level, STEPS_MAX, u64::MAX, None).map(|found| found.verdict) {
         Ok(IsolationVerdict::Consistent) => return None,

@@ -63,6 +63,7 @@ impl Ledger {
         );
     }
 
+    /// Records the first answer to a request, unless its client has given up by now.
     pub(crate) fn note_answer(&mut self, id: RequestId, now: LocalTime, answer: Answer) {
         if let Some(request) = self.requests.get_mut(&id)
             && now.0 < request.arrived.0 + self.timeout.0
@@ -77,6 +78,7 @@ impl Ledger {
             .retain(|_, request| request.node != node || request.answer.is_some());
     }
 
+    /// Keeps the first objection to a type of reply, until one reply of that type draws none.
     pub(crate) fn note_reply(&mut self, kind: &'static str, objection: Option<&String>) {
         let first = self.objections.entry(kind).or_insert_with(|| objection.cloned());
         if objection.is_none() {

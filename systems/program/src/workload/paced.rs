@@ -58,6 +58,7 @@ impl Paced {
         self.pool.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Draws the time until the next request, so that the client keeps its rate. A commit follows its poll at once.
     pub(super) fn draw_pause(&mut self, now: Time, stream: &mut Stream) -> Duration {
         if !self.uncommitted.is_empty() {
             return Duration::ZERO;

@@ -9,39 +9,62 @@ pub(super) fn find_lack(service: Service, request: &Value, response: &Value) -> 
     if response["type"] != format!("{asked}_ok") {
         return Some(format!("the type `{asked}_ok` or `error`"));
     }
-    let is_list = |value: &Value| value.is_array() || value.is_null();
-    let is_offset = |value: &Value| value.as_u64().is_some_and(|offset| offset < 1 << 62);
-    let is_map_of = |value: &Value, fits: &dyn Fn(&Value) -> bool| {
-        value.as_object().map_or(value.is_null(), |map| map.values().all(fits))
-    };
+
     let (fits, lack) = match (asked, service) {
         ("generate", _) => (!response["id"].is_null(), "an `id`"),
         ("read", Service::Broadcast) => (is_list(&response["messages"]), "a list in `messages`"),
         ("read", Service::GSet) => (is_list(&response["value"]), "a list in `value`"),
         ("read", Service::GCounter | Service::PnCounter) => (response["value"].is_i64(), "an integer in `value`"),
         ("send", _) => (is_offset(&response["offset"]), "a whole number in `offset`"),
-        ("poll", _) => {
-            let is_pair = |pair: &Value| list_items(pair).len() == 2 && is_offset(&pair[0]);
-            let is_log = |log: &Value| is_list(log) && list_items(log).iter().all(is_pair);
-            (
-                is_map_of(&response["msgs"], &is_log),
-                "`msgs` with a list of [offset, message] for each key",
-            )
-        }
+        ("poll", _) => (
+            is_map_of(&response["msgs"], is_log),
+            "`msgs` with a list of [offset, message] for each key",
+        ),
         ("list_committed_offsets", _) => (
-            is_map_of(&response["offsets"], &Value::is_i64),
+            is_map_of(&response["offsets"], Value::is_i64),
             "`offsets` with an integer for each key",
         ),
         ("txn", _) => {
-            let (asked, done) = (list_items(&request["txn"]), list_items(&response["txn"]));
-            let fits = |(asked, done): (&Value, &Value)| match asked[0] == "r" {
-                true => done[0] == "r" && done[1] == asked[1] && (service == Service::TxnRegister || is_list(&done[2])),
-                false => asked == done,
-            };
-            let fits = asked.len() == done.len() && asked.iter().zip(done).all(fits);
+            let asked = list_items(&request["txn"]);
+            let done = list_items(&response["txn"]);
+
+            let fits = asked.len() == done.len()
+                && asked
+                    .iter()
+                    .zip(done)
+                    .all(|(asked, done)| answers_step(service, asked, done));
             (fits, "the same steps in `txn`, with the reads filled in")
         }
         _ => (true, ""),
     };
     (!fits).then(|| lack.to_owned())
+}
+
+/// Go writes an empty list as `null`.
+fn is_list(value: &Value) -> bool {
+    value.is_array() || value.is_null()
+}
+
+fn is_offset(value: &Value) -> bool {
+    value.as_u64().is_some_and(|offset| offset < 1 << 62)
+}
+
+fn is_map_of(value: &Value, fits: fn(&Value) -> bool) -> bool {
+    value.as_object().map_or(value.is_null(), |map| map.values().all(fits))
+}
+
+/// Returns whether a value is a list of `[offset, message]`.
+fn is_log(log: &Value) -> bool {
+    is_list(log)
+        && list_items(log)
+            .iter()
+            .all(|pair| list_items(pair).len() == 2 && is_offset(&pair[0]))
+}
+
+/// Returns whether `done` repeats the step `asked` of a transaction, with the result filled in if it is a read.
+fn answers_step(service: Service, asked: &Value, done: &Value) -> bool {
+    if asked[0] != "r" {
+        return asked == done;
+    }
+    done[0] == "r" && done[1] == asked[1] && (service == Service::TxnRegister || is_list(&done[2]))
 }

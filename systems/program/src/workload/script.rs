@@ -59,6 +59,7 @@ impl Script {
     pub(super) fn new(workload: &Workload, client: ClientId, draw: &Parameters) -> Self {
         let settings = &workload.settings;
         let service = settings.service;
+        // After the faults, the clients share out the nodes or the keys that must be asked.
         let all = if service.asks_every_node() {
             draw.all_nodes()
         } else {
@@ -135,6 +136,7 @@ impl Script {
         Operation::Write { key, value }
     }
 
+    /// Draws an operation of `lin-kv`. A compare-and-set expects the value last seen, so that it often succeeds.
     fn draw_of_store(&mut self, stream: &mut Stream) -> Operation {
         let key = self.draw_key(stream);
         let kinds = if self.has_cas { 4 } else { 3 };
@@ -161,6 +163,7 @@ impl Script {
         json!([name, key, self.make_unique_value()])
     }
 
+    /// Draws a transaction of one to four steps, each as likely a read as a write.
     fn draw_transaction(&mut self, stream: &mut Stream) -> Value {
         let steps = (0..stream.range(1, 4)).map(|_| {
             let mut key = self.draw_key(stream).into();
@@ -177,12 +180,14 @@ impl Script {
         json!({ "type": "txn", "txn": steps.collect::<Vec<_>>() })
     }
 
+    /// Returns a request that polls each of `keys` from where this client has got to.
     fn poll(&self, keys: impl IntoIterator<Item = impl ToString>) -> Value {
         let keys = keys.into_iter().map(|key| key.to_string());
         let position = |key: String| (key.clone(), self.positions.get(&key).map_or(0, |at| *at).into());
         json!({ "type": "poll", "offsets": keys.map(position).collect::<Map<_, _>>() })
     }
 
+    /// Draws a request of `kafka`. Without a rate, half are sends and most others polls, a few of them from the start.
     fn draw_of_logs(&mut self, stream: &mut Stream) -> Value {
         if let Some(paced) = &mut self.paced {
             if let Some(request) = paced.draw_of_consumer(self.has_commits, stream) {
@@ -191,7 +196,8 @@ impl Script {
             let key = paced.draw_key(true, stream);
             return json!({ "type": "send", "key": key.to_string(), "msg": self.make_unique_value() });
         }
-        let (key, other) = (self.draw_key(stream), self.draw_key(stream));
+        let key = self.draw_key(stream);
+        let other = self.draw_key(stream);
         match stream.below(20) {
             0..10 => json!({ "type": "send", "key": key.to_string(), "msg": self.make_unique_value() }),
             10 | 11 if self.has_commits && !self.positions.is_empty() => {
@@ -226,6 +232,24 @@ impl Script {
             }
         }
         has_moved
+    }
+
+    /// Moves on to the next of the last operations, unless an acknowledged message of this key is still to be seen.
+    fn finish_or_poll_again(&mut self) {
+        if self.is_behind() && self.empty_polls < self.empty_polls_max {
+            self.empty_polls += 1;
+            // With hundreds of keys, a pause for each that another node holds would add up to minutes.
+            if self.paced.is_none() || self.empty_polls > self.nodes.into() {
+                self.wait = self.wait + POLL_PAUSE;
+            }
+        } else {
+            // There may be hundreds of keys. After that long a wait for one, each node gets one try for the others.
+            if self.paced.is_some() && self.is_behind() {
+                self.empty_polls_max = self.nodes.into();
+            }
+            self.empty_polls = 0;
+            self.left.pop();
+        }
     }
 
     /// Records the offset that a `send` has got.
@@ -264,12 +288,16 @@ impl Script {
                 // An error may have any spare field, as when one struct serves for all bodies.
                 let value = Some(&response["value"]).filter(|value| is_ok && !value.is_null());
                 let value = value.map(Value::to_string);
-                self.seen.extend(value.clone().map(|value| (*key, value)));
+                if let Some(value) = &value {
+                    self.seen.insert(*key, value.clone());
+                }
                 let value = value.unwrap_or_default().into();
                 Reply::Value { value }
             }
             Operation::Cas { key, to, .. } => {
-                self.seen.extend(is_ok.then(|| (*key, to.to_string())));
+                if is_ok {
+                    self.seen.insert(*key, to.to_string());
+                }
                 Reply::Swapped { swapped: is_ok }
             }
             Operation::Write { key, value } => {
@@ -315,6 +343,7 @@ impl OwnScript for Script {
         self.wait
     }
 
+    /// Returns the request for the next node or key in `left`. It stays the next until `read_reply` moves on.
     fn draw_last(&mut self) -> Option<(Operation, Option<NodeId>)> {
         if !std::mem::replace(&mut self.is_ending, true) {
             self.count = LAST_COUNT;
@@ -352,8 +381,10 @@ impl OwnScript for Script {
         self.left.len()
     }
 
+    /// Classifies a response as a refusal, an unknown outcome or a result, and updates what the client knows.
     fn read_reply(&mut self, operation: &Operation, reply: Reply) -> Result<Reply, String> {
-        let (request, response) = (to_body(operation).unwrap_or_default(), to_response(&reply));
+        let request = to_body(operation).unwrap_or_default();
+        let response = to_response(&reply);
         if response["type"] == "error" {
             // These errors are results: the key was missing, or had another value.
             match (operation, response["code"].as_u64()) {
@@ -371,20 +402,7 @@ impl OwnScript for Script {
         }
         let has_caught_up = self.is_ending && self.paced.is_some() && !self.is_behind();
         if self.is_ending && (!has_more || has_caught_up) {
-            if self.is_behind() && self.empty_polls < self.empty_polls_max {
-                self.empty_polls += 1;
-                // With hundreds of keys, a pause for each that another node holds would add up to minutes.
-                if self.paced.is_none() || self.empty_polls > self.nodes.into() {
-                    self.wait = self.wait + POLL_PAUSE;
-                }
-            } else {
-                // There may be hundreds of keys. After that long a wait for one, each node gets one try for the others.
-                if self.paced.is_some() && self.is_behind() {
-                    self.empty_polls_max = self.nodes.into();
-                }
-                self.empty_polls = 0;
-                self.left.pop();
-            }
+            self.finish_or_poll_again();
         }
         Ok(match self.service {
             Service::LinKv => self.read_of_store(operation, &response),
@@ -392,6 +410,7 @@ impl OwnScript for Script {
         })
     }
 
+    /// Unwraps a request that travels as an `Append` of its JSON text, so that the trace has its own name and fields.
     fn show_operation(&self, operation: &Operation) -> Value {
         match (operation, to_body(operation)) {
             (Operation::Append { .. }, Some(Value::Object(mut fields))) => {
@@ -407,6 +426,7 @@ impl OwnScript for Script {
         }
     }
 
+    /// Unwraps a reply likewise. That of a read of a set becomes the plain list.
     fn show_reply(&self, reply: &Reply) -> Value {
         let Some(Value::Object(mut fields)) = (self.service != Service::LinKv).then(|| to_response(reply)) else {
             return json!(reply);

@@ -67,12 +67,11 @@ struct Call {
 
 impl Client {
     pub(crate) fn new(run: Arc<Run>, id: ClientId) -> Self {
-        let started = None;
         Self {
             run,
             id,
             stalls: Stalls::default(),
-            started,
+            started: None,
         }
     }
 
@@ -95,6 +94,7 @@ impl Client {
         self.run.script.as_ref().filter(|_| self.started.is_none())
     }
 
+    /// Runs the tasks for one event. The client of a test starts its program in the first.
     fn advance<C: ClientOf<Node>>(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut ClientContext<'_, C>) {
         if let Some(script) = self.find_waiting_script() {
             let program = Arc::clone(script).run_client(self.id);
@@ -116,6 +116,7 @@ impl Client {
 }
 
 impl<C: ClientOf<Node>> OwnClient<C> for Client {
+    /// Spawns the task of an attempt, and cancels that of the attempt before if it is still running.
     fn call(
         &mut self,
         node: NodeId,
@@ -125,7 +126,9 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
         ctx: &mut ClientContext<'_, C>,
     ) {
         self.stalls.begin_call(ctx.now(), stall);
-        let (run, me, began) = (Arc::clone(&self.run), self.id.into(), ctx.now());
+        let run = Arc::clone(&self.run);
+        let me = self.id.into();
+        let began = ctx.now();
         let started = self.start(ctx);
         let earlier = started.call.take().map(|call| call.task);
         if let Some(task) = earlier.as_ref().filter(|task| !task.is_finished()) {
@@ -142,7 +145,8 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
             me,
             is_wiped: false,
         };
-        let (idle, outcome) = (Rc::clone(&started.idle), Rc::<Cell<_>>::default());
+        let idle = Rc::clone(&started.idle);
+        let outcome = Rc::<Cell<_>>::default();
         let ended = Rc::clone(&outcome);
         let errors = Rc::clone(&started.errors);
         let task = started.runtime.spawn(async move {
@@ -166,6 +170,7 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
         self.advance(Some((from.into(), packet)), ctx);
     }
 
+    /// Returns when the runtime's next timer is due, or when the outcome of a finished call may be taken.
     fn deadline(&self) -> Option<Time> {
         if self.find_waiting_script().is_some() {
             return Some(Time(0));
@@ -217,15 +222,15 @@ async fn attempt_call(
     let Ok(client) = client else {
         return Some(Reply::Refused);
     };
-    let mut lent = Lent {
+    let mut borrowed = BorrowedClient {
         client,
         node,
         idle,
         is_kept: service.keeps_clients(),
     };
-    match service.call(&mut *lent.client, operation, attempt).await {
+    match service.call(&mut *borrowed.client, operation, attempt).await {
         Ok(reply) => {
-            lent.is_kept = true;
+            borrowed.is_kept = true;
             errors.take();
             Some(reply).filter(|reply| *reply != Reply::Unknown)
         }
@@ -237,14 +242,14 @@ async fn attempt_call(
 }
 
 /// A client during a call, which may end by being cancelled.
-struct Lent {
+struct BorrowedClient {
     client: Box<dyn Any>,
     node: NodeId,
     idle: Idle,
     is_kept: bool,
 }
 
-impl Drop for Lent {
+impl Drop for BorrowedClient {
     fn drop(&mut self) {
         if self.is_kept {
             let client = std::mem::replace(&mut self.client, Box::new(()));

@@ -42,14 +42,14 @@ pub struct Node {
     /// Whether `serve` itself, and not a task that it has spawned, waits to read from a connection.
     is_reading: Rc<Cell<bool>>,
     disk: Disk,
-    pub(crate) told: Told,
+    pub(crate) reported: Reported,
     /// Why the node has stopped, if it should not have.
     fault: Option<String>,
 }
 
 /// What the tasks have reported.
 #[derive(Default)]
-pub(crate) struct Told {
+pub(crate) struct Reported {
     pub status: Option<NodeStatus>,
     pub progress: Option<NodeProgress>,
     pub state: Option<Arc<dyn State>>,
@@ -67,6 +67,7 @@ impl Process for Node {
 
     const POLLS_TIMER: bool = true;
 
+    /// Starts a runtime whose main task is the service's `serve`.
     fn boot(NodeConfig(run): &NodeConfig, _: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
         let id = ctx.id();
         // A shrunk run may give every node the same seed, so the stream is also named after the node and the boot.
@@ -83,7 +84,8 @@ impl Process for Node {
             is_wiped: ctx.wiped(),
         };
         let result = Rc::<Cell<_>>::default();
-        let (service, returned) = (run.service, Rc::clone(&result));
+        let service = run.service;
+        let returned = Rc::clone(&result);
         let is_reading = Rc::<Cell<bool>>::default();
         let watched = Rc::clone(&is_reading);
         let main = runtime.spawn(async move {
@@ -99,7 +101,7 @@ impl Process for Node {
             result,
             is_reading,
             disk: Disk::new(Arc::clone(&run.file_names[id.index()])),
-            told: Told::default(),
+            reported: Reported::default(),
             fault: None,
         };
         let is_killed = run.script.as_ref().is_some_and(|script| script.take_kill(id));
@@ -123,9 +125,10 @@ impl Process for Node {
     }
 
     fn poll_timer(&mut self, now: LocalTime) -> Polled<LocalTime> {
-        match self.runtime.poll(now.0) {
-            true => Polled::Due,
-            false => Polled::Idle(self.runtime.deadline().map(LocalTime)),
+        if self.runtime.poll(now.0) {
+            Polled::Due
+        } else {
+            Polled::Idle(self.runtime.deadline().map(LocalTime))
         }
     }
 
@@ -143,19 +146,21 @@ impl Process for Node {
     }
 
     fn is_primary(&self) -> bool {
-        self.told.status.is_some_and(|status| status.is_primary == Some(true))
+        self.reported
+            .status
+            .is_some_and(|status| status.is_primary == Some(true))
     }
 }
 
 impl Node {
     /// Returns what the node has last given to [`Host::set_state`], if that is a `T`.
     pub fn state<T: Any>(&self) -> Option<&T> {
-        (self.told.state.as_deref()? as &dyn Any).downcast_ref()
+        (self.reported.state.as_deref()? as &dyn Any).downcast_ref()
     }
 
     /// Returns whether `serve` waits to read, while the node has published no state and no client has reached any node.
     pub(crate) fn is_waiting_unobserved(&self) -> bool {
-        self.is_reading.get() && self.told.state.is_none() && !self.run.has_requests.load(Ordering::Relaxed)
+        self.is_reading.get() && self.reported.state.is_none() && !self.run.has_requests.load(Ordering::Relaxed)
     }
 
     /// Returns when each of the node's connections that has backed off will have tried again.
@@ -168,11 +173,13 @@ impl Node {
         ctx.set_timer(self.runtime.deadline().map(LocalTime));
     }
 
+    /// Runs the tasks for one event. Then stops the process if `serve` is over, or sets its timer.
     fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
         let Some(main) = &self.main else { return };
-        let (disk, told) = (&mut self.disk, &mut self.told);
+        let disk = &mut self.disk;
+        let reported = &mut self.reported;
         let now = ctx.now().0;
-        let mut port = NodePort { ctx, disk, told };
+        let mut port = NodePort { ctx, disk, reported };
         let packet = self.run.admit(packet, self.id.into(), &mut port);
         self.runtime.run(now, packet, &mut port);
         if main.is_finished() {
@@ -201,9 +208,10 @@ impl Node {
         network::exit(&self.runtime.machine, ctx);
         self.runtime.stop();
         ctx.set_timer(None);
-        match has_cause || self.run.service.is_supervised() {
-            true => ctx.restart(RESTART_AFTER),
-            false => self.fault = Some(how),
+        if has_cause || self.run.service.is_supervised() {
+            ctx.restart(RESTART_AFTER);
+        } else {
+            self.fault = Some(how);
         }
     }
 }
@@ -247,7 +255,7 @@ pub(crate) fn explain_missing_file(text: &str) -> Option<&'static str> {
 struct NodePort<'a, 'c> {
     ctx: &'a mut Ctx<'c>,
     disk: &'a mut Disk,
-    told: &'a mut Told,
+    reported: &'a mut Reported,
 }
 
 impl Port for NodePort<'_, '_> {
@@ -272,14 +280,14 @@ impl Owner for NodePort<'_, '_> {
     fn report(&mut self, report: Report) {
         match report {
             Report::End => {}
-            Report::Status(status) => self.told.status = Some(status),
-            Report::Progress(progress) => self.told.progress = Some(progress),
-            Report::State(state) => self.told.state = Some(state),
-            Report::Sometimes(name) => self.told.reached.push(name),
+            Report::Status(status) => self.reported.status = Some(status),
+            Report::Progress(progress) => self.reported.progress = Some(progress),
+            Report::State(state) => self.reported.state = Some(state),
+            Report::Sometimes(name) => self.reported.reached.push(name),
             Report::Event(kind, fields) => self.note(kind, fields),
-            Report::Recovered(found) => self.told.logbook = Some(Logbook::new(*found, self.ctx)),
+            Report::Recovered(found) => self.reported.logbook = Some(Logbook::new(*found, self.ctx)),
             Report::Logged(write) => {
-                let logbook = self.told.logbook.as_mut();
+                let logbook = self.reported.logbook.as_mut();
                 write(logbook.expect("call `Host::open_logbook` before `Host::log`"), self.ctx);
             }
         }

@@ -82,7 +82,7 @@ pub(crate) struct Run {
     /// How each node spells its paths on the disk. That outlives a crash.
     pub file_names: Vec<Arc<Mutex<Names>>>,
     /// For the nodes and for the clients, whether an unannounced timer has had an effect.
-    surprises: [Arc<AtomicBool>; 2],
+    has_hidden_timers: [Arc<AtomicBool>; 2],
     /// Whether a client's packet has reached a node.
     pub has_requests: AtomicBool,
 }
@@ -124,7 +124,7 @@ impl Run {
             uptime_per_look: if self.script.is_some() { 1_000 } else { 32 },
             timer_events: if self.script.is_some() { 100 } else { 0 },
             file_names: me.node().map(|node| Arc::clone(&self.file_names[node.index()])),
-            is_surprised: Arc::clone(&self.surprises[usize::from(me.node().is_none())]),
+            has_hidden_timers: Arc::clone(&self.has_hidden_timers[usize::from(me.node().is_none())]),
         })
     }
 }
@@ -141,9 +141,11 @@ impl System for Simulated {
     }
 
     fn models(&self) -> &'static [Model] {
-        Some(self.service.models())
-            .filter(|models| !models.is_empty())
-            .unwrap_or(&[Model::Register])
+        match self.service.models() {
+            // Every scenario has a model, although `Calls` takes its place here.
+            [] => &[Model::Register],
+            models => models,
+        }
     }
 
     fn shape(&self) -> SystemShape {
@@ -164,7 +166,7 @@ impl System for Simulated {
             script: self.plan.map(|plan| Script::begin(plan, cluster.scenario)),
             network: Network::new(cluster.nodes(), self.plan.map_or(&[], |plan| &plan.names)),
             file_names: (0..cluster.nodes()).map(|_| Arc::default()).collect(),
-            surprises: Default::default(),
+            has_hidden_timers: Default::default(),
             has_requests: AtomicBool::new(false),
         }))
     }
@@ -191,11 +193,13 @@ impl System for Simulated {
         self.service.is_idempotent(operation)
     }
 
+    /// Returns the built-in scenarios that suit the service. One of its own replaces the one of the same name.
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
         let own = self.service.scenarios();
-        let built_in = match self.service.is_single() {
-            true => OF_SINGLE.to_vec(),
-            false => [FOR_ANY_SYSTEM, OF_CLUSTER].concat(),
+        let built_in = if self.service.is_single() {
+            OF_SINGLE.to_vec()
+        } else {
+            [FOR_ANY_SYSTEM, OF_CLUSTER].concat()
         };
         let built_in = built_in.into_iter();
         let kept: Vec<_> = built_in
@@ -226,22 +230,26 @@ impl System for Simulated {
     }
 
     fn status(&self, node: &Node) -> Option<NodeStatus> {
-        node.told.status
+        node.reported.status
     }
 
     fn progress(&self, node: &Node) -> NodeProgress {
-        let logged = || node.told.logbook.as_ref().map(Logbook::progress);
-        node.told.progress.or_else(logged).unwrap_or_default()
+        node.reported
+            .progress
+            .or_else(|| node.reported.logbook.as_ref().map(Logbook::progress))
+            .unwrap_or_default()
     }
 
     fn inspect(&self, node: &Node) -> impl serde::Serialize {
-        let state = node.told.state.as_deref();
+        let state = node.reported.state.as_deref();
         state.map_or_else(|| serde_json::json!({}), State::show)
     }
 
     fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
-        node.told.reached.drain(..).for_each(|name| tell.sometimes(name));
-        node.told.logbook.as_mut().map_or(Ok(()), |book| book.tell(tell))
+        for name in node.reported.reached.drain(..) {
+            tell.sometimes(name);
+        }
+        node.reported.logbook.as_mut().map_or(Ok(()), |book| book.tell(tell))
     }
 
     fn log_properties(&self) -> Vec<&'static str> {

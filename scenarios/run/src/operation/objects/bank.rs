@@ -139,10 +139,12 @@ impl ObjectState for Bank {
             BankCall::Confirm(saga) => self.settle(saga, |held| held.to),
             BankCall::Cancel(saga) => self.settle(saga, |held| held.from),
             BankCall::Read => {
-                let pair = |(account, balance): (&i64, &i64)| {
-                    Datum::List(vec![Datum::Number(*account), Datum::Number(*balance)])
-                };
-                return CallResult::Value(Datum::List(self.balances.iter().map(pair).collect()));
+                return CallResult::Value(Datum::List(
+                    self.balances
+                        .iter()
+                        .map(|(account, balance)| Datum::List(vec![Datum::Number(*account), Datum::Number(*balance)]))
+                        .collect(),
+                ));
             }
         })
     }

@@ -50,7 +50,8 @@ impl ObjectState for Lock {
         match *call {
             LockCall::Acquire if self.held => None.into(),
             LockCall::Acquire => {
-                (self.last, self.held) = (self.last + 1, true);
+                self.last += 1;
+                self.held = true;
                 self.last.into()
             }
             LockCall::Release(token) => {

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 /// What a step means for the commands.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum News<'a> {
+pub(super) enum CommandEvent<'a> {
     Nothing,
     /// A command has reached the step's node. All attempts at one command have the same `number`.
     Asked {
@@ -23,6 +23,7 @@ pub(super) enum News<'a> {
     Done,
 }
 
+/// Follows the operator's commands and the leader, to find a command that the leader has ignored.
 #[derive(Clone, Debug)]
 pub(super) struct CommandWatch {
     promised: Steadiness,
@@ -30,7 +31,7 @@ pub(super) struct CommandWatch {
     patience: Duration,
     leader: Option<NodeId>,
     /// When the leader last changed, or a command before the latest arrived anywhere.
-    stirred: Time,
+    last_disturbed: Time,
     /// The voters, unless a change before the latest command is unconfirmed. Then nothing says what makes sense to ask.
     voters: Option<BTreeSet<u16>>,
     latest: Option<Command>,
@@ -52,42 +53,46 @@ impl CommandWatch {
             promised,
             patience,
             leader: None,
-            stirred: Time(0),
+            last_disturbed: Time(0),
             voters: Some((0..founders).collect()),
             latest: None,
         }
     }
 
     /// Returns the failure of a command that is overdue when `step` comes. `leads` is about the step's node, after it.
-    pub(super) fn find_ignored(&mut self, step: &Step, leads: bool, news: News<'_>) -> Option<Failure> {
-        let has_changed = step.node.is_some() && leads != (step.node == self.leader);
+    pub(super) fn find_ignored(&mut self, step: &Step, leads: bool, event: CommandEvent<'_>) -> Option<Failure> {
+        // Either the leader no longer leads, or another node does.
+        let has_leader_changed = step.node.is_some() && leads != (step.node == self.leader);
         if let Some(latest) = &mut self.latest {
             if latest.is_owed && step.time.0 - latest.arrival.time.0 > self.patience.0 {
                 return Some(latest.describe(self.leader?, self.patience));
             }
-            latest.is_owed &= !has_changed;
+            latest.is_owed &= !has_leader_changed;
         }
-        if has_changed {
-            (self.leader, self.stirred) = (step.node.filter(|_| leads), step.time);
+        if has_leader_changed {
+            self.leader = step.node.filter(|_| leads);
+            self.last_disturbed = step.time;
         }
-        match news {
-            News::Asked { number, command } => self.note(step, leads, number, command),
+        match event {
+            CommandEvent::Asked { number, command } => self.note(step, leads, number, command),
             // A transfer may be acknowledged when it begins, so only its effect counts.
-            News::Done => {
+            CommandEvent::Done => {
                 let confirmed = self.latest.take_if(|latest| latest.operation.changes_members())?;
-                (self.voters, self.stirred) = (list_voters(&confirmed.operation), step.time);
+                self.voters = list_voters(&confirmed.operation);
+                self.last_disturbed = step.time;
             }
-            News::Nothing => {}
+            CommandEvent::Nothing => {}
         }
         None
     }
 
+    /// Records that a command has reached a node. The node owes it only if it leads, and has done so undisturbed.
     fn note(&mut self, step: &Step, leads: bool, number: usize, command: &Operation) {
         if let Some(earlier) = self.latest.take_if(|latest| latest.number != number) {
-            self.stirred = self.stirred.max(earlier.arrival.time);
+            self.last_disturbed = self.last_disturbed.max(earlier.arrival.time);
             self.voters.take_if(|_| earlier.operation.changes_members());
         }
-        let is_settled = step.time.0 - self.stirred.0 >= self.patience.0;
+        let is_settled = step.time.0 - self.last_disturbed.0 >= self.patience.0;
         self.latest = Some(Command {
             number,
             operation: command.clone(),
@@ -96,6 +101,7 @@ impl CommandWatch {
         });
     }
 
+    /// Returns whether the system promises to obey this command, and obeying would change anything.
     fn is_promised(&self, command: &Operation) -> bool {
         let Some(voters) = &self.voters else { return false };
         match command {
@@ -116,6 +122,7 @@ fn list_voters(command: &Operation) -> Option<BTreeSet<u16>> {
 }
 
 impl Command {
+    /// Returns the failure of a `leader` that has not obeyed this command within `patience`.
     fn describe(&self, leader: NodeId, patience: Duration) -> Failure {
         let (place, lapse, task) = match &self.operation {
             Operation::Transfer { to } => ("no-transfer", "still leads", format!("hand over to {}", NodeId(*to))),
@@ -147,26 +154,29 @@ mod tests {
     }
 
     /// Returns the signature of the first failure. n0 leads from time 0, and has 10 ns for a command.
-    fn judge(promised: Steadiness, steps: &[(u64, u16, bool, News<'_>)]) -> Option<String> {
+    fn judge(promised: Steadiness, steps: &[(u64, u16, bool, CommandEvent<'_>)]) -> Option<String> {
         let mut watch = CommandWatch::new(promised, Duration(10), 3);
-        let (first, last) = ([(0, 0, true, News::Nothing)], [(99, 2, false, News::Nothing)]);
+        let (first, last) = (
+            [(0, 0, true, CommandEvent::Nothing)],
+            [(99, 2, false, CommandEvent::Nothing)],
+        );
         let mut all = first.iter().chain(steps).chain(&last);
-        all.find_map(|&(seq, node, leads, news)| {
+        all.find_map(|&(seq, node, leads, event)| {
             let (time, node, kind) = (Time(seq), Some(NodeId(node)), StepKind::Timer);
-            let failure = watch.find_ignored(&Step { time, seq, node, kind }, leads, news)?;
+            let failure = watch.find_ignored(&Step { time, seq, node, kind }, leads, event)?;
             Some(failure.signature)
         })
     }
 
-    fn ask(time: u64, command: &Operation) -> (u64, u16, bool, News<'_>) {
+    fn ask(time: u64, command: &Operation) -> (u64, u16, bool, CommandEvent<'_>) {
         let number = time as usize;
-        (time, 0, true, News::Asked { number, command })
+        (time, 0, true, CommandEvent::Asked { number, command })
     }
 
     #[test]
     fn a_transfer_must_end_the_reign_and_a_change_must_be_confirmed() {
         let both = Steadiness::default().transfer_on_command().change_members_on_command();
-        let (done, gone) = ((20, 0, true, News::Done), (20, 0, false, News::Nothing));
+        let (done, gone) = ((20, 0, true, CommandEvent::Done), (20, 0, false, CommandEvent::Nothing));
         assert_eq!(judge(both, &[ask(10, &TRANSFER), done]).unwrap(), "steady/no-transfer");
         assert_eq!(judge(both, &[ask(10, &TRANSFER), gone]), None);
         assert_eq!(judge(both, &[ask(10, &change(&[0, 1]))]).unwrap(), "steady/no-change");
@@ -176,7 +186,10 @@ mod tests {
 
     #[test]
     fn a_transfer_is_owed_only_to_a_known_voter() {
-        let (transfers, done) = (Steadiness::default().transfer_on_command(), (11, 0, true, News::Done));
+        let (transfers, done) = (
+            Steadiness::default().transfer_on_command(),
+            (11, 0, true, CommandEvent::Done),
+        );
         let (keeps, removes, later) = (change(&[0, 1]), change(&[0, 2]), ask(30, &TRANSFER));
         assert!(judge(transfers, &[ask(10, &keeps), done, later]).is_some());
         assert_eq!(judge(transfers, &[ask(10, &keeps), later]), None);

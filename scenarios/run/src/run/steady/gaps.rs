@@ -34,7 +34,7 @@ pub(crate) enum Gap {
 }
 
 /// What a run is held to.
-pub(super) struct Terms {
+pub(super) struct CheckedPromises {
     pub promised: Steadiness,
     pub timeouts: DurationRange,
     pub gaps: Vec<Gap>,
@@ -46,47 +46,62 @@ pub(super) fn measure_round_trip(scenario: &Scenario) -> u64 {
 }
 
 /// Returns the promises that a run can check, and why it cannot check the others.
-pub(super) fn settle_terms<S: System>(system: &S, cluster: &Cluster<'_>) -> Terms {
-    let (scenario, mut promised, mut gaps) = (cluster.scenario, system.steadiness(cluster), Vec::new());
+pub(super) fn find_checked_promises<S: System>(system: &S, cluster: &Cluster<'_>) -> CheckedPromises {
+    let scenario = cluster.scenario;
+    let mut promised = system.steadiness(cluster);
+    let mut gaps = Vec::new();
     let timeouts = system.assumptions(cluster).election();
     let timeouts = timeouts.unwrap_or(scenario.cluster.election);
     if let Some(operator) = scenario.operator {
+        // Commands disturb the service, so only the promises about commands remain.
         promised = Steadiness {
             transfers: promised.transfers,
             changes_members: promised.changes_members,
             ..Steadiness::default()
         };
-        let (session, sequence, voters, learners) = (0, 1, vec![0], Vec::new());
-        let lacks = |operation| system.request(operation, Attempt { session, sequence }).is_none();
+        let attempt = Attempt {
+            session: 0,
+            sequence: 1,
+        };
+        let lacks = |operation| system.request(operation, attempt).is_none();
         if promised.transfers && lacks(Operation::Transfer { to: 0 }) {
             gaps.push(Gap::NoRequest("Transfer"));
         }
         let needed = Duration(2 * timeouts.max_ns);
-        if promised.changes_members && lacks(Operation::Change { voters, learners }) {
+        if promised.changes_members
+            && lacks(Operation::Change {
+                voters: vec![0],
+                learners: Vec::new(),
+            })
+        {
             gaps.push(Gap::NoRequest("Change"));
         } else if promised.changes_members && operator.timeout_ns < needed.0 {
             promised.changes_members = false;
             gaps.push(Gap::HastyOperator { needed });
         }
     } else {
-        (promised.transfers, promised.changes_members) = (false, false);
+        promised.transfers = false;
+        promised.changes_members = false;
+        // A promise to come to rest is tested only if the clients ever pause for that long.
         let longest = promised.syncs_for.max(promised.sends_for);
         let unreached = longest.filter(|rest| rest.0 >= scenario.workload.think.max_ns);
         gaps.extend(unreached.map(|needed| Gap::NeverIdle { needed }));
     }
+    // These gaps leave nothing to check, and take the place of all others.
     let shortest = Duration(timeouts.min_ns);
     let needed = Duration(2 * scenario.cluster.heartbeat_ns + 4 * measure_round_trip(scenario));
-    let total = if promised == Steadiness::default() && gaps.is_empty() {
+    let gap_in_all = if promised == Steadiness::default() && gaps.is_empty() {
         Some(Gap::NoPromise)
     } else if !scenario.orders.is_empty() {
         Some(Gap::Scripted)
     } else {
         (shortest < needed).then_some(Gap::HastyElections { shortest, needed })
     };
-    if let Some(gap) = total {
-        (promised, gaps) = (Steadiness::default(), vec![gap]);
+    if let Some(gap) = gap_in_all {
+        promised = Steadiness::default();
+        gaps = vec![gap];
     }
-    Terms {
+    CheckedPromises {
         promised,
         timeouts,
         gaps,
@@ -95,7 +110,7 @@ pub(super) fn settle_terms<S: System>(system: &S, cluster: &Cluster<'_>) -> Term
 
 /// Returns the gaps of one run.
 pub(crate) fn list_gaps<S: System>(system: &S, scenario: &Scenario, seed: u64) -> Vec<Gap> {
-    settle_terms(system, &Cluster::new(scenario, &Parameters::new(scenario, seed))).gaps
+    find_checked_promises(system, &Cluster::new(scenario, &Parameters::new(scenario, seed))).gaps
 }
 
 /// Warns of what `expect.steady` leaves unchecked. Unless the scenario `is_chosen` by the user, a system need not
@@ -111,6 +126,7 @@ pub fn find_steady_warnings(scenario: &Scenario, is_chosen: bool) -> Vec<Warning
     };
     let mut gaps = list(0);
     gaps.retain(|gap| is_chosen || *gap != Gap::NoPromise);
+    // Keep the kinds of gap that every seed has. Their figures may differ from seed to seed.
     for seed in 1..SEEDS {
         let others = list(seed);
         gaps.retain(|gap| others.iter().any(|other| discriminant(other) == discriminant(gap)));
@@ -119,6 +135,7 @@ pub fn find_steady_warnings(scenario: &Scenario, is_chosen: bool) -> Vec<Warning
 }
 
 impl Gap {
+    /// Returns the warning about this gap, with a remedy.
     fn describe(self, scenario: &Scenario) -> Warning {
         let system = scenario.known.system;
         let (what, remedy) = match self {

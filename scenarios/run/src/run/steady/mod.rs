@@ -11,8 +11,8 @@ use super::{Checked, Run};
 use crate::system::{Cluster, Steadiness, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::operator::RandomOperator;
-use commands::{CommandWatch, News};
-use gaps::Terms;
+use commands::{CommandEvent, CommandWatch};
+use gaps::CheckedPromises;
 use litemap::LiteMap;
 use simulator::{ClientId, Duration, NodeId, Step, StepKind, Time};
 
@@ -44,8 +44,10 @@ impl SteadyWatch {
         if !scenario.strictness().is_steady {
             return None;
         }
-        let Terms { promised, timeouts, .. } = gaps::settle_terms(system, cluster);
-        let (round_trip, sync) = (gaps::measure_round_trip(scenario), scenario.disk.sync.max_ns);
+        let CheckedPromises { promised, timeouts, .. } = gaps::find_checked_promises(system, cluster);
+        let round_trip = gaps::measure_round_trip(scenario);
+        let sync = scenario.disk.sync.max_ns;
+        // The way back to the client, and one sync for each client, since their writes may queue.
         let extra = scenario.network.client_latency.max_ns + sync * u64::from(cluster.clients());
         let allow = |trips: u32| round_trip.saturating_mul(trips.into()).saturating_add(extra);
         let election = Duration(timeouts.max_ns);
@@ -71,7 +73,8 @@ impl SteadyWatch {
         if let Some(patience) = self.patience
             && let Some((client, request)) = waiting.find(|(_, request)| step.time.0 - request.time.0 > patience.0)
         {
-            let (node, trips) = (request.node?, self.promised.round_trips?);
+            let node = request.node?;
+            let trips = self.promised.round_trips?;
             let message = format!(
                 "{client} had no answer {patience} after its request reached {node} in event {}. No fault has been \
                  injected, and the system promises an answer within {trips} round trips",
@@ -98,7 +101,8 @@ impl SteadyWatch {
             }
             _ => return None,
         };
-        let (node, idle) = (step.node?, Duration(step.time.0 - self.busy.max(self.from?).0));
+        let node = step.node?;
+        let idle = Duration(step.time.0 - self.busy.max(self.from?).0);
         // A node that still owes an answer is not idle.
         (idle > limit && self.waiting.is_empty()).then(|| {
             let message = format!(
@@ -125,6 +129,7 @@ impl SteadyWatch {
     }
 }
 
+/// Returns the failure `steady/PLACE` of a node.
 fn blame(node: NodeId, place: &str, message: String) -> Failure {
     Failure {
         node: Some(node.0.into()),
@@ -143,9 +148,10 @@ impl<S: System> Run<'_, S> {
         }
     }
 
+    /// Checks one step of the fault phase against the system's promises.
     #[inline(never)]
     fn hold_to_promises(&mut self, step: &Step) -> Checked {
-        let standing = step.node.map(|node| (node, self.leads(node)));
+        let leadership = step.node.map(|node| (node, self.leads(node)));
         let Some(watch) = &mut self.steady else { return Ok(()) };
         if let (None, StepKind::Response { client, .. }) = (watch.from, step.kind) {
             let recorded = self
@@ -161,24 +167,28 @@ impl<S: System> Run<'_, S> {
             return Ok(());
         }
         let found = if let Some(commands) = &mut watch.commands {
-            let news = match step.kind {
+            let event = match step.kind {
                 StepKind::Request { from } => {
                     let asked = self.world.client(from).operator().and_then(RandomOperator::in_flight);
-                    asked.map_or(News::Nothing, |(number, command)| News::Asked { number, command })
+                    asked.map_or(CommandEvent::Nothing, |(number, command)| CommandEvent::Asked {
+                        number,
+                        command,
+                    })
                 }
                 StepKind::Response { client, .. } => match self.world.client(client).operator() {
-                    Some(operator) if operator.was_obeyed() => News::Done,
-                    _ => News::Nothing,
+                    Some(operator) if operator.was_obeyed() => CommandEvent::Done,
+                    _ => CommandEvent::Nothing,
                 },
-                _ => News::Nothing,
+                _ => CommandEvent::Nothing,
             };
-            commands.find_ignored(step, standing.is_some_and(|(_, leads)| leads), news)
+            commands.find_ignored(step, leadership.is_some_and(|(_, leads)| leads), event)
         } else {
-            let lost = standing.and_then(|(node, leads)| watch.find_lost_leader(node, leads));
+            let lost = leadership.and_then(|(node, leads)| watch.find_lost_leader(node, leads));
             lost.or_else(|| watch.find_late_answer(step))
                 .or_else(|| watch.find_idle_work(step))
         };
         let Some(failure) = found else { return Ok(()) };
+        // Any fault excuses the system. Asking only now spares every other step the question.
         if !self.world.exposure().is_zero() || !self.world.applied().is_empty() {
             self.steady = None;
             return Ok(());

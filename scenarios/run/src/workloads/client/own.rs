@@ -32,8 +32,9 @@ impl Clone for OwnPart {
 }
 
 impl Client {
+    /// Makes the client follow `script`. It sends each operation once, so that attempt gets the whole timeout.
     pub(crate) fn follow(&mut self, script: Box<dyn OwnScript>) {
-        self.work.attempt = self.work.timeout;
+        self.config.attempt = self.config.timeout;
         self.own = Some(Box::new(OwnPart {
             script,
             has_failed: false,
@@ -86,6 +87,7 @@ impl Client {
         }
     }
 
+    /// Has the script read a reply, and ends the operation. A reply that does not fit is kept for the run to report.
     pub(super) fn take_own_reply<S: System>(&mut self, reply: Reply, ctx: &mut ActorContext<'_, '_, S>) {
         let (Some(own), Some(current)) = (&mut self.own, &self.current) else {
             return;
@@ -115,7 +117,8 @@ impl Client {
     /// Starts the next of the last operations, or waits until it is due.
     pub(super) fn serve_own<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let Some(own) = &mut self.own else { return };
-        let (now, begin) = (ctx.now(), self.work.faults_end + own.script.wait());
+        let now = ctx.now();
+        let begin = self.config.faults_end + own.script.wait();
         if now < begin || std::mem::take(&mut own.has_failed) {
             return ctx.set_timer(Some(begin.max(now + PAUSE)));
         }
@@ -123,9 +126,10 @@ impl Client {
             ctx.stream().topic(Topic::Serve);
         }
         if let Some((operation, node)) = own.script.draw_last() {
+            // Until a result says otherwise.
             own.has_failed = true;
             self.node = node.unwrap_or(self.node);
-            self.invoke(operation, Some(now + self.work.timeout), ctx);
+            self.invoke(operation, Some(now + self.config.timeout), ctx);
         }
     }
 }

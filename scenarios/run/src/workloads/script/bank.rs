@@ -23,6 +23,7 @@ impl BankScript {
         self.banks
     }
 
+    /// Draws a transfer, a reservation or a read, three times in ten each, or cancels a saga that may be abandoned.
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         let key = key(self.banks, ctx);
         let from = ctx.range(0, ACCOUNTS as u64 - 1) as i64;
@@ -50,6 +51,7 @@ impl BankScript {
         client * 1_000_000 + number
     }
 
+    /// Returns the second step of a saga that was reserved: one in four is cancelled, and the others are confirmed.
     pub(super) fn answered(&mut self, operation: &Operation, reply: &Reply, ctx: &mut Ctx<'_>) -> Option<Operation> {
         let Operation::Call {
             key,
@@ -75,6 +77,7 @@ impl BankScript {
         })
     }
 
+    /// Returns the operations after the faults: read the balances, change them, and read them again.
     pub(super) fn serve(&self, key: Key, unique: Unique) -> Vec<Operation> {
         let transfer = BankCall::Transfer {
             from: unique.number() % ACCOUNTS,

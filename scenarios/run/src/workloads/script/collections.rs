@@ -29,6 +29,7 @@ impl CollectionScript {
         self.keys
     }
 
+    /// Draws an operation on a random key. `tenth` chooses its kind.
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         let key = key(self.keys, ctx);
         let number = unique.number();
@@ -54,6 +55,7 @@ impl CollectionScript {
         )
     }
 
+    /// Chooses a call on a set. Removals and look-ups name an element that was seen, so that they often find it.
     fn of_set(&self, key: Key, number: i64, tenth: u64) -> SetCall {
         match (tenth, self.seen[usize::from(key)]) {
             (0..4, _) | (4..8, None) => SetCall::Add(number),
@@ -63,6 +65,7 @@ impl CollectionScript {
         }
     }
 
+    /// Remembers an element of a set for later calls. No collection needs a follow-up operation.
     pub(super) fn answered(&mut self, operation: &Operation, reply: &Reply) -> Option<Operation> {
         let (Operation::Call { key, call: asked }, Reply::Answer { answer }) = (operation, reply) else {
             return None;

@@ -26,6 +26,7 @@ impl ListScript {
         self.keys
     }
 
+    /// Draws an append or a read, which are equally likely.
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         let key = key(self.keys, ctx);
         let appends = ctx.range(0, 9) < 5;
@@ -42,6 +43,7 @@ impl ListScript {
         )
     }
 
+    /// Remembers the highest offset of a log that a reply has shown.
     pub(super) fn answered(&mut self, operation: &Operation, reply: &Reply) {
         let (
             Operation::Call { key, call },
@@ -61,6 +63,7 @@ impl ListScript {
         *known = latest.max(*known);
     }
 
+    /// Returns the operations after the faults: read everything, append, and read everything again.
     pub(super) fn serve(&self, key: Key, unique: Unique) -> Vec<Operation> {
         let number = unique.number();
         let calls = if self.logs {

@@ -47,6 +47,7 @@ impl LockView {
                 ..Self::default()
             };
         } else {
+            // A wrong guess. One more failed acquisition leads to the next.
             self.guesses += 1;
             self.refused = PATIENCE - 1;
         }
@@ -64,6 +65,7 @@ impl LockScript {
         self.locks.len() as u16
     }
 
+    /// Draws a call that suits what the client believes of a random lock.
     pub(super) fn draw(&mut self, ctx: &mut Ctx<'_>) -> Operation {
         let key = key(self.keys(), ctx);
         let view = self.locks[usize::from(key)];
@@ -78,6 +80,7 @@ impl LockScript {
         call(key, Call::Lock(asked))
     }
 
+    /// Updates what the client believes of the lock.
     pub(super) fn answered(&mut self, operation: &Operation, reply: &Reply) {
         let (
             Operation::Call {
@@ -105,6 +108,7 @@ impl LockScript {
         }
     }
 
+    /// Returns the operations after the faults: one call of each kind. Any of them may rightly be refused.
     pub(super) fn serve(&self, key: Key) -> Vec<Operation> {
         let token = self.locks[usize::from(key)].latest.max(1);
         [LockCall::Acquire, LockCall::Guard(token), LockCall::Release(token)]

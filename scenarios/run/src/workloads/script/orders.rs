@@ -38,6 +38,7 @@ impl OrderScript {
         self.orders
     }
 
+    /// Draws a read of an order that is open now, or a transition from the state in which the client last saw it.
     pub(super) fn draw(&mut self, ctx: &mut Ctx<'_>) -> Operation {
         let epoch = ctx.now().0 / EPOCH.0;
         let nth = ctx.range(0, u64::from(self.open) - 1);
@@ -57,6 +58,7 @@ impl OrderScript {
         call(key, Call::Order(asked))
     }
 
+    /// Remembers the state of an order that a reply has shown.
     pub(super) fn answered(&mut self, operation: &Operation, reply: &Reply) {
         let (
             Operation::Call {
@@ -81,6 +83,7 @@ impl OrderScript {
         }
     }
 
+    /// Returns the operations after the faults: read the order, try to place it, and read it again.
     pub(super) fn serve(&self, key: Key) -> Vec<Operation> {
         let place = OrderCall::Transition(OrderState::None, OrderState::Placed);
         [OrderCall::Read, place, OrderCall::Read]

@@ -23,6 +23,7 @@ impl RegisterScript {
         1
     }
 
+    /// Draws a transaction. The last digit of a written value is its step, so that all values differ.
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         let steps = ctx.range(1, STEPS_MAX);
         let steps = (0..steps).map(|step| {
@@ -36,6 +37,7 @@ impl RegisterScript {
         call(0, Call::Registers(RegistersCall::Txn(steps.collect())))
     }
 
+    /// Returns the transactions after the faults: read all registers, write all, and read all again.
     pub(super) fn serve(&self, key: Key, unique: Unique) -> Vec<Operation> {
         let all = (0..i64::from(self.registers)).map(RegistersStep::Read);
         let read: Vec<_> = all.collect();

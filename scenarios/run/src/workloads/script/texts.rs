@@ -29,40 +29,45 @@ impl TextScript {
         self.seen.len() as u16
     }
 
+    /// Draws an operation on a random key, by the weights of `mix`.
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         let [read, write, cas, append] = self.mix;
         let key = key(self.keys(), ctx);
         let total = u64::from(read) + u64::from(write) + u64::from(cas) + u64::from(append);
         let draw = ctx.range(0, total - 1) as u32;
-        let mut text = |prefix: &str, bytes: usize| {
-            let text = &mut self.buffer;
-            text.clear();
-            text.extend([prefix, "c", itoa::Buffer::new().format(unique.client.0), "."]);
-            text.push_str(itoa::Buffer::new().format(unique.number));
-            text.push_str(&self.padding[..bytes.saturating_sub(text.len())]);
-            Value::from(text.as_str())
-        };
+
         if draw < read {
             Operation::Read { key }
         } else if draw < read + write {
             Operation::Write {
                 key,
-                value: text("", self.padding.len()),
+                value: self.spell_value(unique, "", self.padding.len()),
             }
         } else if draw < read + write + cas {
             Operation::Cas {
                 key,
                 from: self.seen[usize::from(key)].clone(),
-                to: text("", self.padding.len()),
+                to: self.spell_value(unique, "", self.padding.len()),
             }
         } else {
             Operation::Append {
                 key,
-                value: text("+", 0),
+                value: self.spell_value(unique, "+", 0),
             }
         }
     }
 
+    /// Returns a value that occurs once in a run, such as `c2.17` for the 17th draw of client 2, padded to `bytes`.
+    fn spell_value(&mut self, unique: Unique, prefix: &str, bytes: usize) -> Value {
+        let text = &mut self.buffer;
+        text.clear();
+        text.extend([prefix, "c", itoa::Buffer::new().format(unique.client.0), "."]);
+        text.push_str(itoa::Buffer::new().format(unique.number));
+        text.push_str(&self.padding[..bytes.saturating_sub(text.len())]);
+        Value::from(text.as_str())
+    }
+
+    /// Remembers the value that a key was last seen to have.
     pub(super) fn answered(&mut self, operation: &Operation, reply: &Reply) {
         if let (Reply::Value { value }, Operation::Read { key }) | (Reply::Done, Operation::Write { key, value }) =
             (reply, operation)

@@ -7,6 +7,14 @@ use wasmtime::{Error, FuncType, Linker, Val, ValType};
 
 const MODULE: &str = "wasi_snapshot_preview1";
 
+/// WASI's number for the real-time clock. All other clocks read as the monotonic one.
+const WALL_CLOCK: u64 = 0;
+
+// The kinds of subscription in `poll_oneoff`, and the one descriptor on which a read can wait.
+const ON_CLOCK: u64 = 0;
+const ON_READ: u64 = 1;
+const STDIN: u64 = 0;
+
 /// Each function with its parameters: `i` has 32 bits and `I` 64. All but `proc_exit` return an error number.
 const FUNCTIONS: [(&str, &str); 46] = [
     ("args_get", "ii"),
@@ -71,6 +79,7 @@ pub(super) fn has(module: &str, name: &str) -> bool {
     module == MODULE && FUNCTIONS.iter().any(|(known, _)| *known == name)
 }
 
+/// Links every function of WASI to [`call`], and turns its result into an error number or the guest's end.
 pub(super) fn define(linker: &mut Linker<State>) -> Result<(), Error> {
     for (name, parameters) in FUNCTIONS {
         let parameters = parameters
@@ -104,26 +113,36 @@ pub(super) fn define(linker: &mut Linker<State>) -> Result<(), Error> {
     Ok(())
 }
 
+/// Carries out the WASI function `name`. Results go to addresses in the guest's memory that are among the arguments.
 async fn call(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
-    let [first, second, third, ..] = arguments;
     match name {
         "clock_time_get" => {
+            let [clock, _precision, result, ..] = arguments;
             let clocks = host.read_clocks();
-            let time = if first == 0 { clocks.wall } else { clocks.monotonic };
-            host.put(third, &time.to_le_bytes())
+            let time = if clock == WALL_CLOCK {
+                clocks.wall
+            } else {
+                clocks.monotonic
+            };
+            host.put(result, &time.to_le_bytes())
         }
         "poll_oneoff" => poll(host, arguments).await,
-        "clock_res_get" => host.put(second, &1u64.to_le_bytes()),
+        "clock_res_get" => {
+            let [_clock, result, ..] = arguments;
+            host.put(result, &1u64.to_le_bytes())
+        }
         "random_get" => {
+            let [buffer, length, ..] = arguments;
             if host.state().is_go
-                && let Some(usage) = go::read_announcement(first, second)
+                && let Some(usage) = go::read_announcement(buffer, length)
             {
                 host.note_socket(usage);
             }
-            host.bytes(first, second)?;
-            let words = (0..second.div_ceil(8)).flat_map(|_| host.state().random.next_u64().to_le_bytes());
-            let bytes: Vec<u8> = words.take(second as usize).collect();
-            host.put(first, &bytes)
+            // This fails for a length beyond the guest's memory, before that much is drawn.
+            host.bytes(buffer, length)?;
+            let words = (0..length.div_ceil(8)).flat_map(|_| host.state().random.next_u64().to_le_bytes());
+            let bytes: Vec<u8> = words.take(length as usize).collect();
+            host.put(buffer, &bytes)
         }
         "sched_yield" => {
             host.state().yields += 1;
@@ -138,22 +157,29 @@ async fn call(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(
             Ok(())
         }
         "args_sizes_get" => {
+            let [count_at, bytes_at, ..] = arguments;
             let all = &host.state().arguments;
-            let (count, bytes) = (all.len(), all.iter().map(|argument| argument.len() + 1).sum());
-            host.put_u32(first, count).and_then(|()| host.put_u32(second, bytes))
+            let count = all.len();
+            let bytes = all.iter().map(|argument| argument.len() + 1).sum();
+            host.put_u32(count_at, count)?;
+            host.put_u32(bytes_at, bytes)
         }
         "args_get" => {
-            let mut at = second;
-            for (slot, argument) in (first..).step_by(4).zip(host.state().arguments.clone()) {
+            let [pointers, mut at, ..] = arguments;
+            for (slot, argument) in (pointers..).step_by(4).zip(host.state().arguments.clone()) {
                 host.put_u32(slot, at as usize)?;
                 host.put(at, format!("{argument}\0").as_bytes())?;
                 at += argument.len() as u64 + 1;
             }
             Ok(())
         }
-        "environ_sizes_get" => host.put_u32(first, 0).and_then(|()| host.put_u32(second, 0)),
+        "environ_sizes_get" => {
+            let [count_at, bytes_at, ..] = arguments;
+            host.put_u32(count_at, 0)?;
+            host.put_u32(bytes_at, 0)
+        }
         "environ_get" => Ok(()),
-        "proc_exit" => Err(host.end(Ending::Exit(format!("exited with code {first}")))),
+        "proc_exit" => Err(host.end(Ending::Exit(format!("exited with code {}", arguments[0])))),
         _ if name.starts_with("fd_") => descriptors::call_on_descriptor(host, name, arguments).await,
         _ if name.starts_with("path_") => descriptors::call_on_path(host, name, arguments).await,
         _ => Err(NOT_SUPPORTED),
@@ -169,25 +195,30 @@ enum Awaited {
     Nothing,
 }
 
+/// Does `poll_oneoff`: waits until one of the guest's subscriptions is ready, and writes an event for each that is.
 async fn poll(host: &mut Host<'_>, [subscriptions, events, count, result, ..]: Arguments) -> Result<(), Failed> {
     if !(1..=1_024).contains(&count) {
         return Err(INVALID);
     }
     let now = host.read_clocks();
     let mut all = Vec::new();
+    // A subscription has 48 bytes: user data, its kind, a clock or a descriptor, and for a clock a time and flags.
     for at in (0..count).map(|number| subscriptions + 48 * number) {
-        let (tag, subject, time) = (host.get(at + 8, 1)?, host.get(at + 16, 4)?, host.get(at + 24, 8)?);
+        let tag = host.get(at + 8, 1)?;
+        let subject = host.get(at + 16, 4)?;
+        let time = host.get(at + 24, 8)?;
         let is_absolute = host.get(at + 40, 2)? & 1 == 1;
         let awaited = match (tag, subject) {
-            (0, clock) => {
-                let since = if clock == 0 { now.wall } else { now.monotonic };
+            (ON_CLOCK, clock) => {
+                let since = if clock == WALL_CLOCK { now.wall } else { now.monotonic };
                 match time.saturating_sub(if is_absolute { since } else { 0 }) {
                     0 => Awaited::Time(0),
+                    // Go sleeps before it reports a panic. Skipping that keeps the report in the event that caused it.
                     NAP if count == 1 && host.take_nap() => Awaited::Time(0),
                     span => Awaited::Time(now.monotonic.saturating_add(span)),
                 }
             }
-            (1, 0) => Awaited::Input,
+            (ON_READ, STDIN) => Awaited::Input,
             _ => Awaited::Nothing,
         };
         all.push((host.get(at, 8)?, tag as u8, awaited));
@@ -208,6 +239,7 @@ async fn poll(host: &mut Host<'_>, [subscriptions, events, count, result, ..]: A
         Awaited::Input => unread > 0,
         Awaited::Nothing => true,
     });
+    // An event has 32 bytes: the user data, an error, the kind, and for input the number of bytes to read.
     for (at, (user_data, tag, awaited)) in (events..).step_by(32).zip(&all) {
         let mut event = [0; 32];
         event[..8].copy_from_slice(&user_data.to_le_bytes());

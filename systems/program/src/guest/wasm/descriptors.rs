@@ -116,6 +116,19 @@ fn name_type(entry: &Entry) -> u8 {
     }
 }
 
+/// Carries out one of WASI's `fd_` functions. The arguments after the descriptor are:
+///
+/// | function | second | third | fourth | fifth |
+/// |---|---|---|---|---|
+/// | `fd_read`, `fd_write` | buffers | their number | result | |
+/// | `fd_pread`, `fd_pwrite` | buffers | their number | offset | result |
+/// | `fd_seek` | offset | from the start, here or the end | result | |
+/// | `fd_allocate` | offset | length | | |
+/// | `fd_filestat_set_times` | access time | modification time | flags | |
+/// | other setters | the new value | | | |
+/// | getters | result | | | |
+///
+/// A result is an address in the guest's memory.
 pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
     let [descriptor, second, third, fourth, fifth, ..] = arguments;
     if descriptor < ROOT {
@@ -202,6 +215,7 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
             Ok(())
         }
         "fd_readdir" => list(host, &files, arguments).await,
+        // A directory that is open from the start, with a name of one byte.
         "fd_prestat_get" if descriptor == ROOT => host.put(second, &[0, 0, 0, 0, 1, 0, 0, 0]),
         "fd_prestat_dir_name" if descriptor == ROOT && third > 0 => host.put(second, b"/"),
         "fd_prestat_get" | "fd_prestat_dir_name" => Err(BAD_DESCRIPTOR),
@@ -210,6 +224,7 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
     }
 }
 
+/// Like [`call_on_descriptor`], for standard input (0), output (1) and error (2), which behave like pipes.
 async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
     let [descriptor, second, third, fourth, ..] = arguments;
     match (name, descriptor) {
@@ -273,12 +288,15 @@ async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -
     }
 }
 
+/// Carries out one of WASI's `path_` functions. A path is an address and a length, and starts at the directory
+/// `descriptor`.
 pub(super) async fn call_on_path(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
     let [descriptor, second, third, fourth, fifth, sixth, seventh, flags, result] = arguments;
     if matches!(name, "path_link" | "path_symlink") {
         return Err(NOT_SUPPORTED);
     }
-    let (files, base) = (view_files(host), find_directory(host, descriptor)?);
+    let files = view_files(host);
+    let base = find_directory(host, descriptor)?;
     // These have flags for the lookup before their path.
     let path = match name {
         "path_open" | "path_filestat_get" | "path_filestat_set_times" => host.get_path(third, fourth)?,
@@ -290,11 +308,12 @@ pub(super) async fn call_on_path(host: &mut Host<'_>, name: &str, arguments: Arg
             let free = (ROOT + 1..DESCRIPTORS_MAX)
                 .find(|it| !open.contains_key(it))
                 .ok_or(TOO_MANY_FILES)?;
+            let open_flags = fifth;
             let opening = Opening {
-                creates: fifth & 1 != 0,
-                needs_directory: fifth & 2 != 0,
-                is_exclusive: fifth & 4 != 0,
-                truncates: fifth & 8 != 0,
+                creates: open_flags & 1 != 0,
+                needs_directory: open_flags & 2 != 0,
+                is_exclusive: open_flags & 4 != 0,
+                truncates: open_flags & 8 != 0,
             };
             let rights = sixth;
             let entry = paths::open(&files, base, &path, opening).await?;
@@ -319,7 +338,8 @@ pub(super) async fn call_on_path(host: &mut Host<'_>, name: &str, arguments: Arg
         "path_remove_directory" => Ok(paths::remove_directory(&files, base, &path).await?),
         "path_unlink_file" => Ok(paths::remove_file(&files, base, &path).await?),
         "path_rename" => {
-            let (other_base, other) = (find_directory(host, fourth)?, host.get_path(fifth, sixth)?);
+            let other_base = find_directory(host, fourth)?;
+            let other = host.get_path(fifth, sixth)?;
             Ok(paths::rename(&files, base, &path, other_base, &other).await?)
         }
         "path_filestat_set_times" => {
@@ -340,8 +360,9 @@ fn list_buffers(host: &mut Host<'_>, at: u64, count: u64) -> Result<Vec<(u64, u6
     if count > 1_024 {
         return Err(INVALID);
     }
-    let read = |number| Ok((host.get(at + 8 * number, 4)?, host.get(at + 8 * number + 4, 4)?));
-    (0..count).map(read).collect()
+    (0..count)
+        .map(|number| Ok((host.get(at + 8 * number, 4)?, host.get(at + 8 * number + 4, 4)?)))
+        .collect()
 }
 
 /// Collects the bytes of a write. Buffers may overlap, so one that is too large is cut short.
@@ -354,6 +375,7 @@ fn gather(host: &mut Host<'_>, at: u64, count: u64) -> Result<Vec<u8>, Failed> {
     Ok(bytes)
 }
 
+/// Copies `bytes` into the guest's buffers, filling one after the other.
 fn scatter(host: &mut Host<'_>, buffers: &[(u64, u64)], mut bytes: &[u8]) -> Result<(), Failed> {
     for (at, len) in buffers {
         let (part, rest) = bytes.split_at(bytes.len().min(*len as usize));
@@ -369,6 +391,7 @@ fn describe_descriptor(host: &mut Host<'_>, at: u64, kind: u8, flags: u16, right
     host.put(at, stat.map(u64::to_le_bytes).as_flattened())
 }
 
+/// Writes an entry's `filestat` to the address `at`.
 async fn describe_entry(host: &mut Host<'_>, files: &Files, entry: &Entry, at: u64) -> Result<(), Failed> {
     let stat = Stat {
         device: 0,
@@ -406,6 +429,7 @@ async fn list(host: &mut Host<'_>, files: &Files, arguments: Arguments) -> Resul
     let mut bytes = Vec::new();
     for (next, name, entry) in files.list(find_directory(host, descriptor)?).await {
         if next > cookie {
+            // A `dirent`: where to go on, the inode, and the name's length and the type in one word. The name follows.
             let sizes = u64::from(name_type(&entry)) << 32 | name.len() as u64;
             bytes.extend([next, files.inode(&entry), sizes].map(u64::to_le_bytes).as_flattened());
             bytes.extend(name.as_bytes());

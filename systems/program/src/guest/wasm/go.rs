@@ -95,6 +95,7 @@ struct Outline<'a> {
 }
 
 impl<'a> Outline<'a> {
+    /// Finds a module's functions, their names, and whether it has Go's runtime.
     fn read(module: &'a [u8]) -> Result<Self, BinaryReaderError> {
         let mut outline = Self::default();
         let mut previous_end = 0;
@@ -141,6 +142,8 @@ impl<'a> Outline<'a> {
         Ok(())
     }
 
+    /// Returns the new body of function number `index`: one that returns at once, one that first announces its use of a
+    /// socket, or the same.
     fn edit(&self, index: usize, body: &FunctionBody<'_>) -> Result<Vec<u8>, BinaryReaderError> {
         let name = self.names.get(&index).copied().unwrap_or_default();
         let start = body.get_binary_reader_for_operators()?.original_position() - body.range().start;

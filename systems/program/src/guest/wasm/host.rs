@@ -188,6 +188,7 @@ impl Host<'_> {
         Stack::new(&WasmBacktrace::capture(&self.0))
     }
 
+    /// Remembers where the user's code is, in case the fuel then runs out where the stack does not show that.
     fn sample_stack(&mut self) {
         if self.state().busy_stack.is_none() && self.state().samples < SAMPLES_MAX {
             self.state().samples += 1;
@@ -253,7 +254,8 @@ impl Host<'_> {
         let state = self.state();
         let is_taken = state.is_go && state.descriptors.is_stdin_nonblocking && state.naps < 2;
         if is_taken {
-            (state.naps, state.last_read) = (state.naps + 1, state.last_read + NAP);
+            state.naps += 1;
+            state.last_read += NAP;
         }
         is_taken
     }

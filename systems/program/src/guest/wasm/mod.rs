@@ -78,6 +78,7 @@ pub(crate) struct Module {
 }
 
 impl Module {
+    /// Compiles and links a module. The error says why it is no WASI command, and how to build one.
     pub(crate) fn compile(bytes: &[u8], arguments: &[String]) -> Result<Self, String> {
         let engine = ENGINE.as_ref()?;
         let unfit = |what: String| format!("{}; build it for WASI preview 1: {BUILD}", plain::line(&what));
@@ -124,6 +125,7 @@ impl Module {
     }
 }
 
+/// Instantiates a module and runs its `_start`. The future is pending whenever the guest waits.
 async fn execute(linked: InstancePre<State>, state: State) -> Ending {
     let work = state.limits.work;
     let mut store = Store::new(linked.module().engine(), state);
@@ -141,6 +143,7 @@ async fn execute(linked: InstancePre<State>, state: State) -> Ending {
     }
 }
 
+/// Says why the guest has stopped with `error`, and where. An ending that one of its calls has set comes first.
 fn describe(error: &Error, state: &mut State) -> Ending {
     if let Some(ending) = state.ending.take() {
         return ending;
@@ -191,7 +194,9 @@ impl Guest for Instance {
 
     fn begin_event(&mut self, clocks: Clocks) {
         let mut port = self.port();
-        (port.clocks, port.is_fresh, port.written) = (clocks, true, 0);
+        port.clocks = clocks;
+        port.is_fresh = true;
+        port.written = 0;
     }
 
     fn run(&mut self, output: &mut Output) -> Stop {

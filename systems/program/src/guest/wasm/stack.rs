@@ -54,6 +54,7 @@ impl Stack {
     }
 }
 
+/// Returns the name of a Rust or Go function as its source spells it.
 fn demangle(symbol: &str) -> String {
     if let Ok(name) = rustc_demangle::try_demangle(symbol) {
         return format!("{name:#}");
@@ -67,6 +68,7 @@ fn demangle(symbol: &str) -> String {
     symbol.to_owned()
 }
 
+/// Returns whether a function is outside the standard libraries of Rust and Go.
 fn is_own(name: &str) -> bool {
     if let Some((path, _)) = name.split_once("::") {
         // A method of a trait begins like `<&T as core::fmt::Debug>`.

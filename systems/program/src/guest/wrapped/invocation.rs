@@ -39,6 +39,7 @@ pub(super) enum Language {
 }
 
 impl Language {
+    /// Recognises an interpreter by its file name, with any version, such as `/usr/bin/python3.12`.
     fn of_interpreter(word: &str) -> Option<Self> {
         match file_name(word).trim_end_matches(|it: char| it.is_ascii_digit() || it == '.') {
             "python" => Some(Self::Python),
@@ -75,6 +76,8 @@ impl Invocation {
         by_script.or_else(|| Self::divide(command))
     }
 
+    /// Divides a command after the interpreter's options: `uv run python -u node.py 3` before `node.py`. Returns `None`
+    /// if it starts neither Python nor Node.js, or names nothing to run.
     fn divide(words: &[String]) -> Option<Self> {
         let mut place = 0;
         if LAUNCHERS.contains(&file_name(words.first()?)) {

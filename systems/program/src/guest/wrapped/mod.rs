@@ -35,6 +35,7 @@ pub(crate) struct Program {
 }
 
 impl Program {
+    /// Prepares a node for its boots. For Python, that starts the fork server.
     fn open(invocation: Invocation, output: &mut Output) -> Result<Arc<Self>, Ending> {
         let mut server = None;
         if invocation.language == Language::Python {
@@ -70,6 +71,7 @@ impl Program {
         }
     }
 
+    /// Returns a process for a boot: a fork for Python, and an idle or a new one for JavaScript.
     fn take_child(&self) -> io::Result<Child> {
         if let Some(server) = &self.server {
             return ForkServer::fork(server);
@@ -90,6 +92,7 @@ struct ForkServer {
 }
 
 impl ForkServer {
+    /// Has the server fork. The new process first sends its ID.
     fn fork(server: &Mutex<Self>) -> io::Result<Child> {
         // The lock keeps the two connections together.
         let server = server.lock().unwrap_or_else(PoisonError::into_inner);
@@ -126,6 +129,7 @@ pub(crate) struct Wrapped {
 }
 
 impl Wrapped {
+    /// Gives the wrapper one line, and waits for its report. A child whose step fails is dropped, and so never reused.
     fn step(&mut self, line: &str, output: &mut Output) -> Result<(), Ending> {
         count_step(&mut self.steps)?;
         let child = self.child.take().map_or_else(|| self.program.take_child(), Ok);

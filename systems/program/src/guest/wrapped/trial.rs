@@ -30,6 +30,8 @@ pub(crate) enum Finding {
     Refused(String),
 }
 
+/// Boots the node three times: without input, to see that it waits for some; with the first line of lock-step, to see
+/// whether it speaks that; and with `init`, to see that it can be simulated.
 pub(crate) fn examine(invocation: Invocation) -> Finding {
     let mut output = Output::default();
     let program = match Program::open(invocation, &mut output) {
@@ -76,6 +78,7 @@ fn try_line(program: &Arc<Program>, line: &str, output: &mut Output) -> Option<E
     None
 }
 
+/// Says how a trial has ended. After an exit, the end of the node's standard error follows.
 fn explain(ending: Ending, output: &Output) -> String {
     match ending {
         Ending::Exit(what) => {

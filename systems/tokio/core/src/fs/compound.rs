@@ -72,6 +72,7 @@ pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     detach(remove_tree(path.as_ref().to_owned())).await
 }
 
+/// Removes the files of each directory from the top down, and then the directories from the bottom up.
 async fn remove_tree(top: PathBuf) -> io::Result<()> {
     let mut directories = vec![top.clone()];
     directories.extend(remove_files_in(&top).await?);
@@ -118,6 +119,7 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     detach(create_ancestors(path.as_ref().to_owned())).await
 }
 
+/// Creates each directory on the way to `path`, from the root on, unless it exists.
 async fn create_ancestors(path: PathBuf) -> io::Result<()> {
     let ancestors: Vec<&Path> = path.ancestors().filter(|it| !it.as_os_str().is_empty()).collect();
     for directory in ancestors.into_iter().rev() {

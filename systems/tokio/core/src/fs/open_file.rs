@@ -92,6 +92,7 @@ impl OpenFile {
         }
     }
 
+    /// Returns a second handle that shares this one's position, as `try_clone` does.
     pub fn duplicate(&self) -> Self {
         self.order_write();
         let mut clone = Self::new(self.machine.clone(), self.entry.clone(), &self.path, self.access);
@@ -126,6 +127,7 @@ impl OpenFile {
             .submit(|files| async move { Ok(Metadata::measure(&files, &entry).await) })
     }
 
+    /// Starts a read, or goes on with one whose future was dropped, and hands its bytes to `buffer`.
     pub fn poll_read(&mut self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         self.order_write();
         self.seeking = None;
@@ -156,6 +158,7 @@ impl OpenFile {
         Poll::Ready(Ok(()))
     }
 
+    /// Queues a read of up to `room` bytes at the cursor. The seed may cut it short.
     fn start_read(&self, room: usize) -> Result<Ticket<Vec<u8>>, Failure> {
         let file = match &self.entry {
             Entry::Directory(_) => return Err(FileError::IsDirectory.into()),
@@ -182,6 +185,7 @@ impl OpenFile {
         !self.machine.has_first_edition_files()
     }
 
+    /// Waits for the previous write, then queues this one and reports it as done. The seed may cut it short.
     pub fn poll_write(&mut self, context: &mut Context<'_>, slices: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
         ready!(self.poll_flush(context))?;
         let slices_max = if self.is_write_vectored() { slices.len() } else { 1 };
@@ -202,6 +206,7 @@ impl OpenFile {
         Poll::Ready(Ok(len))
     }
 
+    /// Queues a write whose result the next write or flush collects.
     fn start_write(&mut self, bytes: Vec<u8>) {
         let file = self.find_writable();
         let appends = self.access.appends;
@@ -227,6 +232,7 @@ impl OpenFile {
         self.writing = Some((ticket, write));
     }
 
+    /// Waits for the write that is under way, and returns its error.
     pub fn poll_flush(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.order_write();
         self.seeking = None;
@@ -238,6 +244,7 @@ impl OpenFile {
         Poll::Ready(result)
     }
 
+    /// Queues a seek. Like Tokio, it refuses while a write is under way for which nobody has waited.
     pub fn start_seek(&mut self, to: SeekFrom) -> io::Result<()> {
         if let Some((_, write)) = &self.writing
             && !write.is_awaited.load(Relaxed)
@@ -264,6 +271,7 @@ impl OpenFile {
         Ok(())
     }
 
+    /// Waits for the seek that is under way, if any, and returns the position.
     pub fn poll_seek(&mut self, context: &mut Context<'_>) -> Poll<io::Result<u64>> {
         self.order_write();
         let Some(seeking) = &mut self.seeking else {

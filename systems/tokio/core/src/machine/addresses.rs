@@ -46,6 +46,7 @@ impl Directory {
         )
     }
 
+    /// Resolves `localhost`, then a test's names, then the program's own, and last the names `n0`, `n1` and so on.
     pub fn look_up(&self, name: &str) -> Option<IpAddr> {
         if name == "localhost" {
             return Some(Ipv4Addr::LOCALHOST.into());

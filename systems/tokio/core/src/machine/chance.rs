@@ -7,8 +7,12 @@ use simulator::{Ratio, Stream, Topic};
 
 /// Draws where to cut something short, or `None` to leave it whole.
 pub fn draw_cut(rate: Ratio, stream: &mut Stream) -> Option<Cut> {
-    let draw = |stream: &mut Stream| stream.chance(rate).then(|| Cut(stream.range(0, u32::MAX.into())));
-    (!rate.is_zero()).then(|| stream.on(Topic::Frame, draw)).flatten()
+    if rate.is_zero() {
+        return None;
+    }
+    stream.on(Topic::Frame, |stream| {
+        stream.chance(rate).then(|| Cut(stream.range(0, u32::MAX.into())))
+    })
 }
 
 pub fn draw_break(rate: Ratio, stream: &mut Stream) -> bool {

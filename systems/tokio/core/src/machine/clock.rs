@@ -38,11 +38,11 @@ pub struct Clock {
     /// When the machine last did or got something.
     active_at: u64,
     /// Whether an unannounced timer has had an effect, on any machine of this kind.
-    is_surprised: Arc<AtomicBool>,
+    has_hidden_timers: Arc<AtomicBool>,
 }
 
 impl Clock {
-    pub fn new(origin: Instant, local: u64, is_surprised: Arc<AtomicBool>) -> Self {
+    pub fn new(origin: Instant, local: u64, has_hidden_timers: Arc<AtomicBool>) -> Self {
         Self {
             origin,
             now: 0,
@@ -50,7 +50,7 @@ impl Clock {
             announced: BTreeSet::new(),
             intervals: 0,
             active_at: 0,
-            is_surprised,
+            has_hidden_timers,
         }
     }
 
@@ -68,6 +68,7 @@ impl Clock {
         EPOCH + Duration::from_nanos(self.local) + self.origin.elapsed() - Duration::from_nanos(self.now)
     }
 
+    /// Notes that a timer is due at `deadline` and, if it has a `period`, again and again after that.
     pub fn announce(&mut self, deadline: Instant, period: Option<Duration>) {
         let to_nanos = |span: Duration| u64::try_from(span.as_nanos()).ok().filter(|span| *span < HORIZON);
         let Some(at) = to_nanos(deadline.saturating_duration_since(self.origin)) else {
@@ -88,9 +89,11 @@ impl Clock {
 
     /// Forgets the announced deadlines that have passed, and returns whether there were any.
     pub fn pass_deadlines(&mut self) -> bool {
-        let (tick, mut has_passed) = (self.now - self.now % TICK, false);
+        let tick = self.now - self.now % TICK;
+        let mut has_passed = false;
         while let Some((at, period)) = self.announced.first().copied().filter(|(at, _)| *at <= tick) {
             self.announced.pop_first();
+            // An interval comes back at its first deadline that is still ahead. Any other timer has the period 0.
             if let Some(missed) = (tick - at).checked_div(period) {
                 self.announced.insert((at + (missed + 1) * period, period));
             }
@@ -103,17 +106,17 @@ impl Clock {
         self.active_at = self.now;
     }
 
-    pub fn is_surprised(&self) -> bool {
-        self.is_surprised.load(Relaxed)
+    pub fn has_hidden_timers(&self) -> bool {
+        self.has_hidden_timers.load(Relaxed)
     }
 
-    pub fn note_surprise(&self) {
-        self.is_surprised.store(true, Relaxed);
+    pub fn note_hidden_timer(&self) {
+        self.has_hidden_timers.store(true, Relaxed);
     }
 
     /// Returns when the runtime must next run, if nothing arrives.
     pub fn plan(&self) -> Option<u64> {
-        let quiet_since = if self.is_surprised() { self.active_at } else { 0 };
+        let quiet_since = if self.has_hidden_timers() { self.active_at } else { 0 };
         let pause = ((self.now - quiet_since) / QUIET_PER_POLL).max(TICK);
         let poll = (self.now + pause) / TICK * TICK;
         let announced = self.announced.first().map(|(at, _)| at.next_multiple_of(TICK));

@@ -138,6 +138,7 @@ impl Connection {
         !self.incoming.is_empty()
     }
 
+    /// Ends the connection with an error: drops what was to be sent, and wakes the tasks that wait.
     pub fn fail(&mut self, error: ErrorKind) {
         self.has_failed = true;
         self.error = Some(error);
@@ -268,6 +269,7 @@ impl Connection {
 
 /// The network's side.
 impl Connection {
+    /// Returns the written bytes from `offset` on, as many as fit into a packet.
     fn cut_segment(&self, offset: u64, is_repeated: bool) -> Segment {
         let end = self.measure_written().min(offset + PACKET_BYTES_MAX);
         let (front, back) = self.outgoing.as_slices();
@@ -294,6 +296,7 @@ impl Connection {
         if self.has_failed || self.sent >= self.measure_written() + u64::from(self.is_shut) {
             return None;
         }
+        // What has arrived is never sent again.
         let arrived = self.measure_arrived().min(self.measure_written());
         self.outgoing.drain(..(arrived - self.kept) as usize);
         self.kept = arrived;
@@ -342,6 +345,7 @@ impl Connection {
         self.has_failed || !is_waiting && (self.is_dropped || self.writers.0.is_empty())
     }
 
+    /// Begins to wait for all that was sent so far, and returns when to look again.
     pub fn begin_retry(&mut self, now: u64, pause: u64) -> Retry {
         *self.retry.insert(Retry {
             at: now + pause,
@@ -378,6 +382,7 @@ impl Connection {
         }
         let before = self.incoming.len();
         self.append(&segment);
+        // It may have closed the gap before segments that came early.
         while let Some(next) = self.ahead.first_entry() {
             if next.key().0 > self.link.intakes[self.end].received.load(Relaxed) {
                 break;
@@ -387,9 +392,11 @@ impl Connection {
         }
         let new = self.incoming.len() - before;
         match cut {
+            // Bytes stay in order, so new ones wait behind those that are held.
             _ if self.held > 0 => self.held += new,
             Some(cut) if cut.keep(new) < new => {
-                (self.held, self.held_until) = (new - cut.keep(new), Some(now + cut.delay()));
+                self.held = new - cut.keep(new);
+                self.held_until = Some(now + cut.delay());
             }
             _ => {}
         }
@@ -399,6 +406,7 @@ impl Connection {
         true
     }
 
+    /// Adds those bytes of a segment that have not arrived before. It must not begin after a gap.
     fn append(&mut self, segment: &Segment) {
         let received = self.ours().received.load(Relaxed);
         if segment.end() > received {
@@ -415,7 +423,8 @@ impl Connection {
 
     /// Makes the bytes that were held back readable.
     pub fn release(&mut self) {
-        (self.held, self.held_until) = (0, None);
+        self.held = 0;
+        self.held_until = None;
         self.readers.wake();
     }
 }

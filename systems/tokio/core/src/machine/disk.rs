@@ -79,6 +79,7 @@ impl Machine {
         self.queue(Kind::Ordinary, work)
     }
 
+    /// Queues a file operation, which runs even if its ticket is dropped. On a client the ticket yields an error.
     pub(crate) fn queue<T: Send + 'static, F: Future<Output = Result<T, Failure>> + Send + 'static>(
         &self,
         kind: Kind,
@@ -141,6 +142,7 @@ fn decide_lateness<P: Process>(jobs: &mut VecDeque<Job>, index: usize, ctx: &mut
     passes > 0
 }
 
+/// Draws how many operations may pass a write: 0 if it is not late.
 fn draw_passes(stream: &mut Stream) -> u64 {
     if stream.chance(LATE) {
         stream.range(1, PASSES_MAX)
@@ -149,7 +151,7 @@ fn draw_passes(stream: &mut Stream) -> u64 {
     }
 }
 
-struct Begun {
+struct RunningJob {
     is_sync: bool,
     device: Device,
     work: Work,
@@ -160,8 +162,8 @@ pub struct Disk {
     names: Arc<Mutex<Names>>,
     pub controller: Controller,
     /// The operations that wait for a sync.
-    waiting: Vec<Begun>,
-    has_news: bool,
+    waiting: Vec<RunningJob>,
+    has_sync_ended: bool,
 }
 
 impl Disk {
@@ -170,19 +172,21 @@ impl Disk {
             names,
             controller: Controller::default(),
             waiting: Vec::new(),
-            has_news: false,
+            has_sync_ended: false,
         }
     }
 
     pub fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>) {
-        self.waiting.iter().for_each(|job| job.device.complete(token, result));
-        self.has_news = true;
+        for job in &self.waiting {
+            job.device.complete(token, result);
+        }
+        self.has_sync_ended = true;
     }
 
     /// Works until every operation is over or waits, and returns whether any is over.
     pub fn serve<P: Process>(&mut self, machine: &Machine, ctx: &mut Context<'_, P>) -> bool {
         let mut has_finished = false;
-        if std::mem::take(&mut self.has_news) {
+        if std::mem::take(&mut self.has_sync_ended) {
             for job in std::mem::take(&mut self.waiting) {
                 has_finished |= self.advance(job, ctx);
             }
@@ -192,7 +196,7 @@ impl Disk {
                 break;
             };
             let files = Files::new(&self.names, SCRATCH[0]).at(ctx.now());
-            let job = Begun {
+            let job = RunningJob {
                 is_sync: matches!(job.kind, Kind::Sync),
                 device: files.device.clone(),
                 work: (job.begin)(files),
@@ -203,7 +207,7 @@ impl Disk {
     }
 
     /// Works on an operation, and returns whether it is over. Otherwise it joins those that wait.
-    fn advance<P: Process>(&mut self, mut job: Begun, ctx: &mut Context<'_, P>) -> bool {
+    fn advance<P: Process>(&mut self, mut job: RunningJob, ctx: &mut Context<'_, P>) -> bool {
         let mut context = task::Context::from_waker(Waker::noop());
         while !ctx.has_lost_power() {
             if job.work.as_mut().poll(&mut context).is_ready() {

@@ -136,6 +136,7 @@ impl<F: Future> Future for Delayable<F> {
 }
 
 impl Task {
+    /// Decides before a poll whether the task is held, or whether the machine's next delay may hit it in this poll.
     fn begin_turn(&mut self, machine: &Machine, context: &mut Context<'_>) -> Turn {
         let mut state = machine.lock();
         if state.clock.now < self.held_until {
@@ -154,10 +155,12 @@ impl Task {
             self.hold(machine, delay, context);
             return Turn::Skipped;
         }
+        // With only `steps` operations left, Tokio makes the task yield at the one after them.
         spend_budget(BUDGET - delay.steps, context);
         Turn::Limited(delay)
     }
 
+    /// Holds the task if it has used up the budget that it was left with. Otherwise passes the delay on.
     fn end_turn(&mut self, machine: &Machine, delay: Delay, is_pending: bool, context: &mut Context<'_>) {
         let unused = spend_budget(delay.steps, context);
         if unused == 0 && is_pending {
@@ -170,6 +173,7 @@ impl Task {
         }
     }
 
+    /// Keeps the task from running for the length of `delay`. The machine then wakes it.
     fn hold(&mut self, machine: &Machine, delay: Delay, context: &Context<'_>) {
         let mut state = machine.lock();
         self.held_until = state.clock.now + delay.length;

@@ -149,6 +149,7 @@ impl Payload for Packet {
         self.find_description().map_or(KINDS[self.classify()], |it| it.kind)
     }
 
+    /// Adds the packet to the run's digest: its kind, its connection or ports, and its bytes.
     fn stamp(&self, stamp: &mut Stamp<'_>) {
         let place = match &self.body {
             Body::Tcp {
@@ -191,14 +192,12 @@ impl Serialize for Packet {
                 match signal {
                     Signal::Connect | Signal::Refuse => fields["port"] = link.addresses[1].port().into(),
                     Signal::Data(segment) => {
-                        let flags = [
-                            ("resent", segment.is_repeated),
-                            ("closes", segment.is_last && !segment.bytes.is_empty()),
-                        ];
-                        flags
-                            .iter()
-                            .filter(|flag| flag.1)
-                            .for_each(|(name, _)| fields[name] = true.into());
+                        if segment.is_repeated {
+                            fields["resent"] = true.into();
+                        }
+                        if segment.is_last && !segment.bytes.is_empty() {
+                            fields["closes"] = true.into();
+                        }
                     }
                     _ => {}
                 }
@@ -208,6 +207,7 @@ impl Serialize for Packet {
     }
 }
 
+/// Returns the first bytes for a trace: as text if they are text, and otherwise in hexadecimal.
 fn show_bytes(bytes: &[u8]) -> Value {
     let is_text = |text: &&str| !text.contains(|letter: char| letter.is_control() && !letter.is_whitespace());
     let mut fields = match str::from_utf8(bytes).ok().filter(is_text) {

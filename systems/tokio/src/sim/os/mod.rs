@@ -161,6 +161,7 @@ impl Kernel for Os {
         }
     }
 
+    /// Serves a thread that would sleep. It is the idle runtime, a blocking thread, or a task that blocks the runtime.
     fn wait(&self, futex: Option<&Futex<'_>>, timeout: Option<Duration>) -> Waited {
         let deadline = timeout.map(|timeout| self.time.after(timeout));
         if self.parking.end_park(deadline) || timeout == Some(Duration::ZERO) {
@@ -185,6 +186,7 @@ impl Kernel for Os {
         found
     }
 
+    /// Records the address to which a real socket pretends to be bound, or forgets it.
     fn set_address(&self, socket: i32, address: Option<SocketAddr>) {
         let Some(mut address) = address else {
             lock(&self.addresses).remove(&socket);
@@ -210,6 +212,7 @@ impl Kernel for Os {
     }
 }
 
+/// Says why a call would leave the simulation, and what to use in its place.
 fn advise(escape: Escape<'_>) -> String {
     let patch = if cfg!(feature = "patched") {
         ""

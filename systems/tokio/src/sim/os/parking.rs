@@ -24,6 +24,7 @@ pub(super) struct Parking {
 }
 
 impl Parking {
+    /// Has the runtime say when it parks, so that its wait can be told from a task's.
     pub(super) fn attach(self: &Arc<Self>, builder: &mut Builder) {
         let parking = Arc::clone(self);
         builder.on_thread_park(move || parking.is_parking.store(true, Relaxed));

@@ -71,6 +71,7 @@ impl Thread {
         self.changed.notify_all();
     }
 
+    /// Blocks until the thread has been given its turn (`true`), or has given it back (`false`).
     fn wait_until_running_is(&self, wanted: bool) -> MutexGuard<'_, ThreadState> {
         let waited = self.changed.wait_while(lock(&self.state), |state| {
             matches!(state, ThreadState::Running) != wanted

@@ -58,6 +58,7 @@ impl ProcessTime {
         self.now().saturating_add(length).min(HORIZON)
     }
 
+    /// Reads a clock. Only code that spins on it sees it move within an event.
     pub(super) fn read(&self, clock: Clock) -> Duration {
         let readings = self.readings.load(Relaxed) + 1;
         self.readings.store(readings, Relaxed);

@@ -64,7 +64,7 @@ pub(crate) struct Start {
     pub timer_events: u32,
     /// The paths on its disk, if it has one.
     pub file_names: Option<Arc<Mutex<Names>>>,
-    pub is_surprised: Arc<AtomicBool>,
+    pub has_hidden_timers: Arc<AtomicBool>,
 }
 
 /// The tasks of one process. Dropping it drops them wherever they wait, as a crash does.
@@ -92,6 +92,7 @@ pub(crate) struct Runtime {
 }
 
 impl Runtime {
+    /// Builds a runtime of one thread, whose time, randomness and blocking threads come from a simulated [`Os`].
     pub(crate) fn new(mut start: Start) -> Self {
         let seed = start.random.next_u64();
         let os = Os::new(seed, start.local, start.wiring.directory, start.file_names);
@@ -117,7 +118,7 @@ impl Runtime {
             tokio.spawn_local(super::os::keep_a_timer());
         }
         let state = State {
-            clock: Clock::new(origin, start.local, start.is_surprised),
+            clock: Clock::new(origin, start.local, start.has_hidden_timers),
             random: start.random,
             cuts: Cuts::new(start.wiring.partial),
             late_tasks: LateTasks::default(),
@@ -170,6 +171,7 @@ impl Runtime {
         is_needed.then(|| (now + now / self.uptime_per_look + 1).next_multiple_of(TICK))
     }
 
+    /// Returns whether a task was woken while its runtime was not running, as by a channel from another machine.
     fn is_woken_from_outside(&self) -> bool {
         self.paused.is_none()
             && self
@@ -184,6 +186,9 @@ impl Runtime {
     }
 
     /// Lets time pass until the simulator's clock reads `local`. Returns whether that has left anything to do.
+    ///
+    /// A poll is no event: it draws nothing and leaves no trace. Most timers wake a task that only sleeps again, and
+    /// then need none. If this returns `true`, the simulator makes an event and calls [`run`](Self::run).
     pub(crate) fn poll(&mut self, local: u64) -> bool {
         let mut state = self.machine.lock();
         state.clock.follow(local);
@@ -200,6 +205,7 @@ impl Runtime {
             self.timer_events -= 1;
             return true;
         }
+        // One of Tokio's timers is due. Run the tasks, and ask for an event only if they have had an effect.
         let is_announced = state.clock.is_due();
         drop(state);
         self.os.time.set(now, local);
@@ -207,7 +213,7 @@ impl Runtime {
         self.take_panic();
         let state = self.machine.lock();
         if state.has_effects() && !is_announced {
-            state.clock.note_surprise();
+            state.clock.note_hidden_timer();
         }
         self.is_polled = state.has_effects() || self.panic.is_some();
         self.is_polled
@@ -230,16 +236,18 @@ impl Runtime {
         let is_polled = std::mem::take(&mut self.is_polled);
         if self.busy_until.is_some() {
             self.receive_while_busy(now, packet, owner);
-        } else if !is_polled || self.parts(now).flush(owner) {
+        } else if !is_polled || self.turn_at(now).flush(owner) {
+            // The first turn delivers the packet, and each later one carries out what the tasks have done.
             let mut arrival = Some(packet);
-            self.drive(now, |parts| match arrival.take() {
+            self.drive(now, |turn| match arrival.take() {
                 Some(packet) => {
-                    parts.deliver(packet, owner);
+                    turn.deliver(packet, owner);
                     true
                 }
-                None => parts.flush(owner),
+                None => turn.flush(owner),
             });
         } else if self.paused.is_some() {
+            // The tasks have run in the poll, and their effects have woken none. Only the next look is left to plan.
             self.planned = self.machine.lock().clock.plan();
         }
         self.take_panic();
@@ -286,8 +294,8 @@ impl Runtime {
         }
     }
 
-    fn parts(&self, now: u64) -> Parts<'_> {
-        Parts {
+    fn turn_at(&self, now: u64) -> Turn<'_> {
+        Turn {
             machine: &self.machine,
             os: &self.os,
             delays: self.delays,
@@ -296,9 +304,9 @@ impl Runtime {
     }
 
     /// Calls `turn` before the tasks run, and each time that they all wait, until it has woken none.
-    fn drive(&mut self, now: u64, mut turn: impl FnMut(&Parts<'_>) -> bool) {
+    fn drive(&mut self, now: u64, mut turn: impl FnMut(&Turn<'_>) -> bool) {
         let Some(tokio) = &self.tokio else { return };
-        let parts = Parts {
+        let state = Turn {
             machine: &self.machine,
             os: &self.os,
             delays: self.delays,
@@ -306,7 +314,7 @@ impl Runtime {
         };
         let _entered = self.machine.enter();
         // A turn is the harness's code, which may write a real trace.
-        let mut turn_outside = || self.os.leave(|| turn(&parts));
+        let mut turn_outside = || self.os.leave(|| turn(&state));
         self.planned = self.os.enter(|| match &mut self.paused {
             Some(paused) => paused.drive(tokio, &self.machine, self.planned, &mut turn_outside),
             None => tokio.block_on(async {
@@ -319,6 +327,7 @@ impl Runtime {
                 }
             }),
         });
+        // A task has blocked its thread, so the process is busy until the world's time has caught up.
         if self.os.time.is_ahead_of(now) {
             self.busy_until = Some(self.os.time.now());
         }
@@ -360,15 +369,15 @@ impl Drop for Runtime {
     }
 }
 
-/// What the harness works on while the tasks wait.
-struct Parts<'a> {
+/// The harness's turn: what it works on while all tasks wait.
+struct Turn<'a> {
     machine: &'a Machine,
     os: &'a Os,
     delays: Delays,
     now: u64,
 }
 
-impl Parts<'_> {
+impl Turn<'_> {
     /// Wakes the tasks that the event is for.
     fn deliver(&self, packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
         let state = &mut *self.machine.lock();
@@ -417,6 +426,7 @@ impl Parts<'_> {
     }
 }
 
+/// Stands in for a task's panic that the engine's hook has not seen. Its place is where the task was spawned.
 fn describe_unseen(TaskPanic { task, message }: TaskPanic) -> Swallowed {
     let place = match task {
         TaskName::Main => None,

@@ -28,12 +28,14 @@ impl Idle {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Waits until the runtime has parked, which takes the waker.
     async fn wait(&self) {
         let mut has_asked = false;
         poll_fn(|context| match &mut *self.waker() {
             None if has_asked => Poll::Ready(()),
             waker => {
-                (*waker, has_asked) = (Some(context.waker().clone()), true);
+                *waker = Some(context.waker().clone());
+                has_asked = true;
                 Poll::Pending
             }
         })
@@ -46,13 +48,20 @@ impl PausedDriver {
         let idle = Arc::<Idle>::default();
         let parked = Arc::clone(&idle);
         builder.start_paused(true);
-        builder.on_thread_park(move || parked.waker().take().into_iter().for_each(Waker::wake));
+        builder.on_thread_park(move || {
+            if let Some(waker) = parked.waker().take() {
+                waker.wake();
+            }
+        });
         // Tokio asks for the name before it starts the thread, which therefore never touches the real machine.
         builder.thread_name_fn(|| panic!("{NO_THREADS}"));
         Self { idle, reached: 0 }
     }
 
-    /// See `Runtime::drive`. `planned` is when the runtime was to run next, and the result is its new value.
+    /// Moves Tokio's clock to the machine's, and runs the tasks until all wait and `turn` wakes none.
+    ///
+    /// `turn` is the harness's work between the tasks, and returns whether it may have woken one. `planned` is when the
+    /// runtime was to run next, and the result is its new value.
     pub(super) fn drive(
         &mut self,
         tokio: &LocalRuntime,
@@ -64,24 +73,31 @@ impl PausedDriver {
         let now = state.clock.now;
         let tick = now - now % TICK;
         let planned = planned.unwrap_or(u64::MAX);
-        let is_watching = state.clock.is_surprised() || now >= planned && !state.clock.is_due();
+        // A hidden timer is one that only Tokio knows, such as a dependency's. They count once one has had an effect,
+        // and in a poll that no announced timer explains, since that is made to find them.
+        let expects_hidden_timers = state.clock.has_hidden_timers() || now >= planned && !state.clock.is_due();
         let origin = state.clock.origin;
         drop(state);
-        // Tokio walks through the timers that it alone knows. But a process that was paused, or whose clock has leapt,
-        // finds them all overdue at once.
-        let walks = is_watching && tick > self.reached + TICK && now < planned.saturating_add(TICK);
-        if !walks {
+
+        // 1. Move the clock. While the runtime sleeps, a paused clock stops at each hidden timer in turn, so tasks see
+        //    them fire on time. But a process that was paused, or whose clock has jumped, comes later than planned.
+        //    It finds them all overdue at once, as a real one would.
+        let fires_timers_in_order =
+            expects_hidden_timers && tick > self.reached + TICK && now < planned.saturating_add(TICK);
+        if !fires_timers_in_order {
             let _entered = tokio.enter();
-            leap(now - self.reached);
+            advance_clock(now - self.reached);
         }
         tokio.block_on(async {
-            if walks {
+            if fires_timers_in_order {
                 sleep_until(origin + Duration::from_nanos(tick)).await;
-                leap(now - tick);
+                advance_clock(now - tick);
             }
+            // 2. Let the harness deliver what has arrived.
             turn();
-            // Tokio looks at its timers once all tasks wait. If that may have woken some, they must run too.
-            let mut may_be_due = is_watching && tick > self.reached || now >= planned;
+            // 3. Run the tasks and the harness in turns. Tokio looks at its timers only once all tasks wait. If that
+            //    may have woken some, they run once more before the harness does.
+            let mut may_be_due = expects_hidden_timers && tick > self.reached || now >= planned;
             loop {
                 self.idle.wait().await;
                 let is_due = machine.lock().clock.pass_deadlines();
@@ -96,7 +112,7 @@ impl PausedDriver {
 }
 
 /// Advances the clock of the current runtime. Tokio does that at the first poll, and would then only yield.
-fn leap(nanoseconds: u64) {
+fn advance_clock(nanoseconds: u64) {
     if nanoseconds > 0 {
         _ = pin!(advance(Duration::from_nanos(nanoseconds))).poll(&mut Context::from_waker(Waker::noop()));
     }

@@ -54,6 +54,8 @@ enum End {
     Waits(String),
 }
 
+/// Makes the run in a child process, and in another if that one waits for ever. A child that dies gives a failure.
+///
 /// Returns `None` if the run cannot begin. The caller then gets the error by trying it itself.
 pub(super) fn execute(job: &Job<'_>, steering: &mut Steering<'_>) -> Option<(RunReport, Vec<Deviation>)> {
     let mut listener = Listener {
@@ -98,6 +100,7 @@ struct Fork {
     output: Output,
 }
 
+/// Forks a child, in which one thread does the `work` of the run while another reports its progress.
 fn start(job: &Job<'_>, steering: &Steering<'_>, is_last_fork: bool) -> io::Result<Fork> {
     // If another run's child inherited this one's end of the socket, the parent would not see it close.
     static FORKING: Mutex<()> = Mutex::new(());
@@ -156,6 +159,7 @@ fn send(message: &Message) {
     }
 }
 
+/// Tells the parent, if this is a child, that the run's thread waits for something that will not happen.
 pub(super) fn report_endless_wait() {
     if let Some(parent) = PARENT.get() {
         // Looking up names is slow, and only the last fork's are shown.
@@ -229,6 +233,7 @@ impl Listener<'_, '_> {
                 }
                 Message::Event { seq, kind, json } => {
                     events += 1;
+                    // A later fork repeats the events that the sink has from an earlier one.
                     if events > self.events
                         && let Some(sink) = &mut self.steering.sink
                     {
@@ -248,6 +253,7 @@ impl Listener<'_, '_> {
     }
 }
 
+/// Returns the result of a run whose thread has waited for ever in each fork.
 fn describe_wait(callers: String) -> Failure {
     let message = "a task blocks its thread for ever. If it takes a lock that it already holds, that is a real \
                    deadlock. If it waits for another task, as for a lock of `std` that is held across an await, a \
@@ -260,6 +266,7 @@ fn describe_wait(callers: String) -> Failure {
     }
 }
 
+/// Returns the failure of a run whose process has ended without a report.
 fn describe_death(status: ExitStatus, last_words: &str) -> Failure {
     const SIGABRT: i32 = 6;
     const SIGKILL: i32 = 9;

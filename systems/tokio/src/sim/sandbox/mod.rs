@@ -125,9 +125,11 @@ fn execute_here(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
     (job.run)(steering)
 }
 
+/// Makes the run on a new thread. The calling thread shows its progress to the watchdog meanwhile.
 #[expect(clippy::disallowed_methods, reason = "the run still has one thread")]
 fn execute_on_thread(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
     let started = &OnceLock::new();
+    // Nothing is ever sent. The channel closes when the thread ends, and unlike a join it has a timeout.
     let (alive, ended) = channel::<()>();
     std::thread::scope(|scope| {
         let builder = std::thread::Builder::new()

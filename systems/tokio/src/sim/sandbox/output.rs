@@ -81,6 +81,7 @@ impl Output {
     }
 }
 
+/// Returns what this child has printed since the last call.
 fn read_new() -> String {
     let Some((output, position)) = &mut *lock(&TRACED) else {
         return String::new();

@@ -64,6 +64,7 @@ impl SentReport {
         }
     }
 
+    /// Rebuilds the report in the parent. What the parent knows from `job`, or can count, was not sent.
     pub(super) fn into_report(self, job: &Job<'_>) -> (RunReport, Vec<Deviation>) {
         if let (Some(failure), Some(backtrace)) = (&self.failure, self.backtrace) {
             add_backtrace(failure, backtrace);

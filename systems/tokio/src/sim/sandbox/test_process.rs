@@ -25,6 +25,7 @@ thread_local! {
     static HAS_PARENT_ENDED: Cell<bool> = const { Cell::new(false) };
 }
 
+/// Returns the result of `simulation` from the test's child process. Outside a test it just calls it.
 pub(super) fn run(simulation: &dyn Fn() -> TestResult) -> TestResult {
     let Some((program, test)) = find_test() else {
         return simulation();
@@ -51,6 +52,7 @@ fn find_test() -> Option<(PathBuf, String)> {
     Some((program, test))
 }
 
+/// Runs a simulation, prints its result for the parent, and waits until the parent wants the next.
 fn run_as_child(simulation: &dyn Fn() -> TestResult) -> TestResult {
     if HAS_PARENT_ENDED.get() {
         // The test has caught the unwinding below.
@@ -89,6 +91,7 @@ struct TestProcess {
 }
 
 impl TestProcess {
+    /// Starts the test program again for this one test, with both its outputs in one pipe.
     fn start(program: &Path, test: &str) -> io::Result<Self> {
         squall_libc::fix_addresses();
         let (output, writer) = io::pipe()?;
@@ -103,6 +106,7 @@ impl TestProcess {
         Ok(Self { process, output })
     }
 
+    /// Passes on what the child prints until its next result. Returns `None` if it passes without one.
     fn read_result(&mut self) -> io::Result<Option<TestResult>> {
         // What the test prints outside a simulation, the parent has printed itself.
         let mut outside = String::new();

@@ -151,6 +151,7 @@ impl Script {
         *endpoint
     }
 
+    /// Asks the simulator to crash a host's machine and to boot it again at once, unless that is under way.
     #[track_caller]
     fn reboot(&self, host: &str) -> NodeId {
         let Some(node) = self.find(host).node() else {
@@ -176,6 +177,7 @@ impl Script {
         lock(&self.state).cuts.contains(&(from, to))
     }
 
+    /// Runs a host's program after a boot, unless the test has stopped it.
     pub(super) async fn run_host(&self, node: NodeId) {
         if lock(&self.state).stopped.contains(&node) {
             tell("stays-down", "its program stays down until the test restarts it");
@@ -184,6 +186,7 @@ impl Script {
         }
     }
 
+    /// Runs a client's program, and records how it ends.
     pub(crate) async fn run_client(self: Arc<Self>, client: ClientId) {
         match (self.plan.sim.clients[client.index()].start)().await {
             Ok(()) => {
@@ -194,6 +197,7 @@ impl Script {
         }
     }
 
+    /// Makes the error of a host or a client the run's failure, if it is the first.
     fn fail(&self, endpoint: Endpoint, error: &Error) {
         let name = self.plan.name_of(endpoint);
         let words = format!("returns the error \"{}\"", format_error(&**error));

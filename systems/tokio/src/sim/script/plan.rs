@@ -32,6 +32,7 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
+    /// Checks a test's sizes and names, and gives each host and client its endpoint.
     pub(super) fn new(mut sim: Sim) -> Result<&'static Self, String> {
         if sim.hosts.is_empty() && sim.faults.is_empty() {
             // A world needs a node.
@@ -74,6 +75,7 @@ impl Plan {
         found.map_or("", |(name, _)| name)
     }
 
+    /// Runs the test: its saved capsules, and then its seeds. Returns the first failure as text.
     pub(super) fn check(&'static self) -> Result<(), String> {
         let known = system::register(self, Some(self)).info().known;
         let calm = self.describe(&known, None)?;
@@ -161,6 +163,7 @@ impl Plan {
     }
 }
 
+/// Runs one seed. If it fails, shrinks and saves it.
 fn run_seed(check: &Check, seed: u64) -> Result<(), String> {
     let Err(mut failure) = check.seed(seed) else {
         return Ok(());

@@ -30,6 +30,7 @@ pub(super) fn explain(capsule: &Path) -> String {
     tell(plan, capsule).unwrap_or_else(|error| format!("warning: no story of {}: {error}\n", capsule.display()))
 }
 
+/// Replays the capsule at `path` with a trace, writes its page, and returns its story.
 fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
     let capsule = Capsule::parse("the capsule", &std::fs::read_to_string(path)?)?;
     let report = capsule.run(RunOptions {
@@ -60,6 +61,7 @@ fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
     Ok(format!("\nHow it happened\n{story}\n{page}\n"))
 }
 
+/// Writes the page of a trace into the folder `stories` beside its capsule.
 fn write_page(capsule: &Path, trace: &Trace) -> Result<PathBuf, Box<dyn Error>> {
     let folder = capsule.with_file_name("stories");
     atomic_file::create_folder(&folder)?;

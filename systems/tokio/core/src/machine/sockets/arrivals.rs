@@ -25,6 +25,7 @@ impl Sockets {
                 .is_some_and(|it| it.is_unanswered && !it.is_dropped)
     }
 
+    /// Hands a packet to its connection or UDP socket.
     pub fn receive(&mut self, from: Endpoint, packet: Packet, now: u64, port: &mut impl Port) {
         let (link, end, signal) = match packet.body {
             Body::Tcp { link, to, signal } => (link, to, signal),
@@ -41,12 +42,14 @@ impl Sockets {
         };
         let was_connecting = connection.is_connecting;
         match signal {
+            // The peer asks again, so it has not got the first answer yet.
             Signal::Connect => return self.signal(key, Signal::Accept),
             Signal::Refuse if was_connecting => return connection.fail(ErrorKind::ConnectionRefused),
             Signal::Reset => return connection.receive_reset(),
             // The answer to an earlier try, which has been overtaken.
             Signal::Refuse | Signal::Accept => {}
             Signal::Window => connection.writers.wake(),
+            // Nobody will read these new bytes, and the peer must learn that.
             Signal::Data(segment)
                 if connection.is_dropped
                     && segment.offset + segment.bytes.len() as u64 > link.intakes[end].received.load(Relaxed) =>
@@ -55,7 +58,8 @@ impl Sockets {
                 return self.signal(key, Signal::Reset);
             }
             Signal::Data(segment) => {
-                let (len, held_until) = (segment.bytes.len(), connection.held_until);
+                let len = segment.bytes.len();
+                let held_until = connection.held_until;
                 let cut = (len > 1)
                     .then(|| draw_cut(self.wiring.partial, port.stream()))
                     .flatten();
@@ -70,6 +74,7 @@ impl Sockets {
                 }
             }
         }
+        // Data shows as well as `Accept` does that the peer has accepted.
         if was_connecting {
             connection.is_connecting = false;
             connection.writers.wake();
@@ -78,10 +83,12 @@ impl Sockets {
 
     /// Answers a packet for a connection that this machine does not have, or no longer has.
     fn receive_stray(&mut self, from: Endpoint, Stray { link, end, signal }: Stray, port: &mut impl Port) {
-        let (intake, address) = (&link.intakes[end], link.addresses[1]);
+        let intake = &link.intakes[end];
+        let address = link.addresses[1];
         let signal = match signal {
             Signal::Reset | Signal::Refuse => return,
             Signal::Connect if !link.is_accepted.load(Relaxed) => match self.listeners.find_receiver(address) {
+                // A full backlog ignores the request, and the peer tries again.
                 Some(listener) if listener.queue.len() >= listener.capacity => return,
                 Some(listener) => {
                     link.is_accepted.store(true, Relaxed);

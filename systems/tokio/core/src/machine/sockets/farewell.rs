@@ -25,6 +25,7 @@ pub struct Farewell {
 }
 
 impl Sockets {
+    /// Returns what each peer is to be sent if the process ends now.
     pub fn list_farewells(&self) -> Vec<Farewell> {
         let open = self
             .connections

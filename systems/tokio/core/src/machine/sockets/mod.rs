@@ -77,6 +77,7 @@ impl Sockets {
         }
     }
 
+    /// Returns the next ephemeral port to which no socket is bound.
     fn pick_port(&mut self) -> io::Result<u16> {
         for _ in EPHEMERAL {
             self.last_port = self.last_port.wrapping_add(1).max(*EPHEMERAL.start());
@@ -180,7 +181,9 @@ impl Sockets {
 
     pub fn signal(&mut self, key: Key, signal: Signal) {
         let Connection { link, peer, .. } = self.get(key);
-        let (peer, link, to) = (*peer, Arc::clone(link), 1 - key.1);
+        let peer = *peer;
+        let link = Arc::clone(link);
+        let to = 1 - key.1;
         self.outbox.push_back((peer, Body::Tcp { link, to, signal }));
     }
 
@@ -203,6 +206,7 @@ impl Sockets {
         }
     }
 
+    /// Frees a listener's port, and resets the connections that it has not accepted.
     pub fn stop_listening(&mut self, address: SocketAddr) {
         for (key, _) in self.listeners.remove(address).queue {
             self.signal(key, Signal::Reset);
@@ -217,6 +221,7 @@ impl Sockets {
         !self.touched.is_empty() || !self.outbox.is_empty()
     }
 
+    /// Forgets a connection that the program has dropped, once nothing of it is on its way.
     fn remove_if_over(&mut self, key: Key) {
         // One that was touched may still have something to send.
         let is_over = |it: &&Connection| it.is_dropped && it.is_settled() && !self.touched.contains(&key);
@@ -244,13 +249,16 @@ impl Sockets {
             }
             self.remove_if_over(key);
         }
+        // The list is empty now, and keeps its memory for the next flush.
         self.touched = touched;
-        let (mut has_delivered, describe) = (false, self.wiring.describe);
+        let mut has_delivered = false;
+        let describe = self.wiring.describe;
         while let Some((to, body)) = self.outbox.pop_front() {
             has_delivered |= to == self.wiring.me;
-            match to == self.wiring.me {
-                true => self.receive(to, Packet { body, describe }, now, port),
-                false => port.send(to, Packet { body, describe }),
+            if to == self.wiring.me {
+                self.receive(to, Packet { body, describe }, now, port);
+            } else {
+                port.send(to, Packet { body, describe });
             }
         }
         self.prune();

@@ -38,6 +38,7 @@ impl<T> Table<T> {
         self.0.iter().map(|(_, socket)| socket)
     }
 
+    /// Fails if a socket has the same port at an address that overlaps, as `0.0.0.0` does with any other.
     pub fn check_free(&self, address: SocketAddr) -> io::Result<()> {
         let mut bound = self.list(address.port());
         if bound.any(|other| covers(other.ip(), address.ip()) || covers(address.ip(), other.ip())) {
@@ -155,6 +156,7 @@ impl Mailbox {
         self.peer.is_none_or(|peer| peer == from)
     }
 
+    /// Queues a datagram, or drops it if the queue is full.
     pub fn deliver(&mut self, datagram: Datagram) {
         if self.queue.len() < QUEUE_MAX {
             self.queue.push_back(datagram);

@@ -50,6 +50,7 @@ impl Sockets {
         }
     }
 
+    /// Handles the timers that are due: makes held bytes readable, and sends again what has not arrived.
     pub fn expire(&mut self, now: u64, port: &mut impl Port) {
         while self.is_due(now) {
             let Some((at, key)) = self.timers.pop_first() else {
@@ -65,6 +66,8 @@ impl Sockets {
         }
     }
 
+    /// Looks at a connection that waits for something to arrive. If that is still missing, breaks the connection, or
+    /// sends it again with twice the pause, or just sets the next look.
     fn retry(&mut self, key: Key, mut retry: Retry, now: u64, port: &mut impl Port) {
         let Wiring {
             retry: first,
@@ -116,6 +119,7 @@ impl Sockets {
         self.timers.insert((retry.at, key));
     }
 
+    /// Returns how long a connection may go without progress before it times out.
     fn choose_patience(&mut self, key: Key) -> Duration {
         if self.wiring.is_first_edition {
             return PATIENCE;

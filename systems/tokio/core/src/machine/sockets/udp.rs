@@ -11,6 +11,7 @@ use std::net::SocketAddr;
 const DATAGRAM_BYTES_MAX: usize = 65_507;
 
 impl Sockets {
+    /// Binds a UDP socket, and returns its address.
     pub fn open_mailbox(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
         let address = self.complete(address)?;
         self.mailboxes.check_free(address)?;
@@ -27,6 +28,7 @@ impl Sockets {
         self.mailboxes.remove(address);
     }
 
+    /// Gives the UDP socket at `address` its only peer.
     pub fn connect_mailbox(&mut self, address: SocketAddr, peer: SocketAddr) {
         let peer = specify(peer);
         let source = if peer.ip().is_loopback() {
@@ -62,6 +64,7 @@ impl Sockets {
         Ok(())
     }
 
+    /// Hands a datagram to its socket, or answers that the port is unreachable.
     pub(super) fn receive_datagram(&mut self, sender: Endpoint, to: SocketAddr, datagram: Datagram) {
         let from = datagram.0;
         if let Some(mailbox) = self.mailboxes.find_receiver(to).filter(|it| it.admits(from)) {

@@ -60,6 +60,7 @@ impl Stream {
             .map(|_| Ok(()))
     }
 
+    /// Returns the readiness that `interest` asks for, or makes the task wait for it.
     fn poll_flags(&self, context: &Context<'_>, interest: Interest) -> Poll<Ready> {
         let state = &mut *self.machine.lock();
         let flags = state.sockets.get(self.key).readiness(interest) & select_flags(interest);
@@ -158,6 +159,7 @@ impl Stream {
         }
     }
 
+    /// Writes as much of `pieces` as there is room for, unless the seed cuts the write shorter.
     fn write(&self, state: &mut State, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
         let mut lengths = pieces.iter().map(|piece| piece.len());
         let offered = if state.sockets.wiring.is_first_edition {
