@@ -57,12 +57,17 @@ pub fn render_story(explanation: &Explanation, reported: &Reported, header: &Tra
     let _ = writeln!(text, "\n{DIM}How it happened{DIM:#}");
     if explanation.story_left_out > 0 {
         let steps = counted(explanation.story_left_out as u64, "more step");
+        // A step takes about three lines, so this is always well above the length that was asked for.
+        let lines = (explanation.story.len() * 8).next_multiple_of(300).min(10_000);
         let _ = writeln!(
             text,
-            "  (left out: {steps} that may matter; `explain --lines 300` tells more)"
+            "  (left out: {steps} that may matter; `explain --lines {lines}` tells more)"
         );
     }
     text += &sentences(&explanation.story, layout);
+    if let Some(hint) = reported.hint {
+        text += &indented(&hanging(&format!("hint: {hint}"), layout.width - 2), 2);
+    }
     let whose = match (explanation.columns.nodes.len(), explanation.nodes.len()) {
         (shown, all) if shown < all => format!("{shown} of the {all} nodes"),
         _ => "each node".to_owned(),

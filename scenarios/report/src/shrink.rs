@@ -26,6 +26,9 @@ pub struct ShrinkSummary {
     before: Size,
     /// The size of the shrunk run.
     after: Size,
+    /// If the cluster does not recover, the simulated milliseconds from the end of the faults to the verdict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    stall_ms: Option<u64>,
     /// Whether the shrinker ran out of candidates.
     finished: bool,
     /// Wall time, in milliseconds.
@@ -56,6 +59,9 @@ impl ShrinkSummary {
             let command = format_command("shrink", &self.capsule.display().to_string());
             format!("\n        stopped before it was done; continue with: {command}")
         };
+        let stall = self
+            .stall_ms
+            .map_or_else(String::new, |ms| format!("\n        {}", describe_stall(ms)));
         let counts = |of: fn(&Size) -> u64, noun| format!("{} → {}", grouped(of(before)), counted(of(after), noun));
         // The operations that follow the faults are the same in every run, and are not counted.
         let closing = if after.operations == 0 && before.operations > 0 {
@@ -64,7 +70,7 @@ impl ShrinkSummary {
             ""
         };
         format!(
-            "{}, {}, {}{closing} in {}.{} s\n        {}{stopped}",
+            "{}, {}, {}{closing} in {}.{} s{stall}\n        {}{stopped}",
             counts(|size| size.events, "event"),
             counts(|size| size.faults as u64, "fault"),
             counts(|size| size.operations as u64, "operation"),
@@ -99,6 +105,7 @@ impl ShrinkSummary {
             // The capsule's own replay of the seed may take an event more or less than the seed's run did.
             before: shrunk.capsule.origin.size,
             after,
+            stall_ms: measure_stall(kept.as_ref().unwrap_or(&shrunk.capsule)),
             finished: shrunk.finished,
             wall_ms: u64::try_from(shrunk.elapsed.as_millis()).unwrap_or(u64::MAX),
             replay: replay_line(&path),
@@ -128,6 +135,19 @@ fn set_aside(path: &Path, next: &Capsule) -> Result<(), FileError> {
     })
 }
 
+fn measure_stall(capsule: &Capsule) -> Option<u64> {
+    let is_stall = capsule.signature()?.split('/').next() == Some(squall_base::names::RECOVERS);
+    is_stall.then(|| capsule.outcome.end.saturating_sub(capsule.scenario.time.chaos_ns) / 1_000_000)
+}
+
+fn describe_stall(ms: u64) -> String {
+    format!(
+        "the events include {}.{} s of waiting for a recovery, which is not shortened",
+        ms / 1000,
+        ms % 1000 / 100
+    )
+}
+
 fn replay_line(capsule: &Path) -> String {
     format_command("replay", &capsule.display().to_string())
 }
@@ -145,6 +165,9 @@ pub struct ShrinkResult<'a> {
     before: Size,
     /// The size of the shrunk run.
     after: Size,
+    /// If the cluster does not recover, the simulated milliseconds from the end of the faults to the verdict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    stall_ms: Option<u64>,
     /// Runs tried.
     attempts: u64,
     /// Whether the shrinker ran out of candidates.
@@ -177,6 +200,7 @@ impl<'a> ShrinkResult<'a> {
             signature: shrunk.capsule.signature().unwrap_or_default(),
             before: shrunk.before,
             after: shrunk.after,
+            stall_ms: measure_stall(&shrunk.capsule),
             attempts: shrunk.attempts,
             finished: shrunk.finished,
             interrupted: interrupted && !shrunk.finished,
@@ -221,11 +245,15 @@ impl<'a> ShrinkResult<'a> {
             table.row(std::iter::once(name.to_owned()).chain(numbers.map(grouped)));
         }
         text += &table.text();
+        if let Some(ms) = self.stall_ms {
+            let _ = writeln!(text, "{}", describe_stall(ms));
+        }
         let confirmed = match self.confirmed {
             true => "confirmed by two more runs",
             false => "not run again, so a replay may call its digest stale",
         };
         let end = match (self.finished, self.interrupted) {
+            (true, _) if self.stall_ms.is_some() => "nothing more was gained",
             (true, _) => "nothing left to try",
             (false, true) => "interrupted: this is the smallest so far",
             (false, false) => "stopped",

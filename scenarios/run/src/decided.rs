@@ -136,12 +136,30 @@ pub struct DecidedAgrees {
 #[derive(Clone, Debug)]
 struct Decision {
     node: NodeId,
+    event: u64,
     hash: u64,
     /// Its last entry, or `None` if the node has it only in a snapshot.
     last: Option<Entry>,
 }
 
 impl Decision {
+    fn describe(&self, index: u64) -> String {
+        match &self.last {
+            Some(entry) => format!("{} decides {entry} at index {index}", self.node),
+            None => format!("{} installs a snapshot up to index {index}", self.node),
+        }
+    }
+
+    /// Returns a hint if the entry can only be shown as bytes.
+    fn suggest_names(&self) -> &'static str {
+        match &self.last {
+            Some(entry @ Entry::Bytes { .. }) if entry.to_string().starts_with("0x") => {
+                " (`Decided::push_named` would put entries into words)"
+            }
+            _ => "",
+        }
+    }
+
     /// Returns the violation of deciding this after `first`. Both have `len` entries.
     #[cold]
     fn contradict(&self, first: &Self, len: u64) -> Broken {
@@ -161,7 +179,10 @@ impl Decision {
                 format!("{node} installs a snapshot up to index {index} that differs from what {other} decided")
             }
         };
-        let broken = Broken::new("another-entry", message).of(node);
+        let broken = Broken::new("another-entry", message)
+            .of(node)
+            .witness(first.event, first.describe(index))
+            .witness(self.event, self.describe(index) + self.suggest_names());
         if first.node == node {
             broken
         } else {
@@ -177,17 +198,22 @@ impl DecidedAgrees {
     pub const ABOUT: &'static str = "all nodes decide the same entry at each index, and no decision is undone";
 
     /// Compares what `node` has decided since it was last compared with what was decided first.
-    fn compare(&mut self, node: NodeId, decided: &Decided) -> Result<(), Broken> {
+    fn compare(&mut self, node: NodeId, decided: &Decided, event: u64) -> Result<(), Broken> {
         let now = decided.len();
         let compared = self.compared.entry(node).or_default();
         if now < *compared {
             let message = format!("{node} had decided {compared} entries, but has undone those from index {now} on");
-            return Err(Broken::new("moved-back", message).of(node));
+            let broken = Broken::new("moved-back", message).of(node);
+            return Err(match self.first.get(&(now + 1)) {
+                Some(undone) => broken.witness(undone.event, undone.describe(now)),
+                None => broken,
+            });
         }
         let from = (*compared).max(decided.start);
         for (len, hash) in (from..).zip(&decided.chain[(from - decided.start) as usize..]) {
             let decision = || Decision {
                 node,
+                event,
                 hash: *hash,
                 last: decided.last_of(len).cloned(),
             };
@@ -209,7 +235,7 @@ impl<P: Process + AsRef<Decided>> Property<P> for DecidedAgrees {
         if moment.has_restarted() {
             self.compared.remove(&node);
         }
-        self.compare(node, process.as_ref())
+        self.compare(node, process.as_ref(), moment.event())
     }
 }
 
@@ -235,8 +261,16 @@ mod tests {
         let disagree = |second: &Decided| {
             let (mut first, mut property) = (Decided::default(), DecidedAgrees::default());
             first.push(b"x = 1");
-            property.compare(NodeId(1), &first).unwrap();
-            let broken = property.compare(NodeId(3), second).unwrap_err();
+            property.compare(NodeId(1), &first, 5).unwrap();
+            let broken = property.compare(NodeId(3), second, 9).unwrap_err();
+            let [earlier, later] = &broken.witnesses[..] else {
+                panic!("{broken:?}")
+            };
+            assert_eq!((earlier.seq, &*earlier.about), (5, "n1 decides \"x = 1\" at index 0"));
+            assert_eq!(
+                (later.seq, later.about.contains("push_named")),
+                (9, later.about.contains("0x"))
+            );
             assert_eq!(broken.nodes, [NodeId(3), NodeId(1)]);
             broken.message
         };

@@ -28,6 +28,8 @@ const DETAILS: [Detail; 5] = [
 
 /// The most characters of a string.
 const STRING_MAX: usize = 40;
+/// The most characters of a string of several words, which may be a whole message.
+const WORDS_MAX: usize = 90;
 
 /// Describes a value in about `most` characters, with brackets around it if it has parts.
 pub(crate) fn describe(value: &Value, most: usize) -> String {
@@ -160,6 +162,9 @@ fn render_string(text: &str) -> String {
     if let Some(message) = render_http(text) {
         return message;
     }
+    if text.split_whitespace().nth(2).is_some() || text.ends_with('\n') {
+        return render_words(text);
+    }
     let is_word =
         text.starts_with(char::is_alphabetic) && text.chars().all(|c| c.is_alphanumeric() || "-_".contains(c));
     let mut head: String = text.chars().take(STRING_MAX).collect();
@@ -174,6 +179,17 @@ fn render_string(text: &str) -> String {
     } else {
         format!("\"{head}\"")
     }
+}
+
+/// Quotes a text of several words. A long one loses its middle, since messages tend to begin alike and end in data.
+fn render_words(text: &str) -> String {
+    let letters: Vec<char> = text.replace("\r\n", " ").trim_end().chars().collect();
+    if letters.len() <= WORDS_MAX {
+        return format!("\"{}\"", String::from_iter(letters));
+    }
+    let head = String::from_iter(&letters[..WORDS_MAX / 3]);
+    let tail = String::from_iter(&letters[letters.len() - WORDS_MAX * 2 / 3..]);
+    format!("\"{head}…{tail}\"")
 }
 
 /// Shows a message of HTTP/1 without its headers, which would leave no room for its body.
@@ -230,6 +246,33 @@ fn abridge<T>(items: &[T], most: usize, render: impl Fn(&T) -> String) -> String
         _ => items.iter().map(render).collect(),
     };
     parts.join(", ")
+}
+
+/// Returns whether a string holds `text` with its numbers whole: `c2.7` is not in `c2.71`, nor `104` in `1104`.
+fn is_within(text: &str, string: &str) -> bool {
+    string
+        .match_indices(text)
+        .any(|(at, _)| !splits_number(&string[..at], text) && !splits_number(text, &string[at + text.len()..]))
+}
+
+fn splits_number(left: &str, right: &str) -> bool {
+    left.ends_with(char::is_numeric) && right.starts_with(char::is_numeric)
+}
+
+/// Returns whether a value holds `text` anywhere.
+pub(crate) fn has_text(value: &Value, text: &str) -> bool {
+    match value {
+        Value::String(string) => is_within(text, string),
+        Value::Number(number) => number.as_i64().is_some_and(|number| text.parse() == Ok(number)),
+        // A list of numbers may be an encoded command.
+        Value::Array(items) => {
+            let bytes: Option<Vec<u8>> = items.iter().map(|item| item.as_u64()?.try_into().ok()).collect();
+            bytes.is_some_and(|bytes| is_within(text, &String::from_utf8_lossy(&bytes)))
+                || items.iter().any(|item| has_text(item, text))
+        }
+        Value::Object(fields) => fields.values().any(|inner| has_text(inner, text)),
+        _ => false,
+    }
 }
 
 #[cfg(test)]

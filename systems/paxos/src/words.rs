@@ -27,7 +27,8 @@ pub(super) const SOMETIMES: [Sometimes; 3] = [
 /// The value chosen in each slot, and each learner's progress.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Agreement {
-    chosen: BTreeMap<Slot, (NodeId, Value)>,
+    /// With the node that learned it first, and the event in which it did.
+    chosen: BTreeMap<Slot, (NodeId, u64, Value)>,
     next: BTreeMap<NodeId, Slot>,
 }
 
@@ -46,10 +47,16 @@ impl Property<Node> for Agreement {
             let Some(value) = node.chosen().get(&slot) else {
                 continue;
             };
-            let (first, chosen) = self.chosen.entry(slot).or_insert_with(|| (id, value.clone()));
+            let (first, event, chosen) = self
+                .chosen
+                .entry(slot)
+                .or_insert_with(|| (id, moment.event(), value.clone()));
             if chosen != value {
                 let message = format!("{id} learns {value} in slot {slot}, but {first} learned {chosen}");
-                return Err(Broken::new("two-values", message).of(id).of(*first));
+                return Err(Broken::new("two-values", message)
+                    .of(id)
+                    .of(*first)
+                    .witness(*event, format!("{first} learns {chosen} in slot {slot}")));
             }
         }
         Ok(())

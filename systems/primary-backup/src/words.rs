@@ -51,9 +51,20 @@ pub(super) const SOMETIMES: [Sometimes; 3] = [
     },
 ];
 
-/// For each view that has served: its primary, its starting position, and the last position it answered.
+/// What each view that has served has done.
 #[derive(Clone, Debug, Default)]
-pub(super) struct AnsweredIsKept(BTreeMap<ViewNumber, (NodeId, Position, Position)>);
+pub(super) struct AnsweredIsKept(BTreeMap<ViewNumber, Served>);
+
+#[derive(Clone, Copy, Debug)]
+struct Served {
+    primary: NodeId,
+    /// The view's starting position, and the event in which it began.
+    began: Position,
+    began_in: u64,
+    /// The last position that it answered, and the event in which it did.
+    answered: Position,
+    answered_in: u64,
+}
 
 impl AnsweredIsKept {
     pub(super) const ABOUT: &str =
@@ -69,24 +80,34 @@ impl Property<Node> for AnsweredIsKept {
             return Ok(());
         };
         let before = self.0.get(&view).copied();
-        let began = before.map_or(position, |(_, began, _)| began);
-        if before == Some((id, began, answered)) {
+        if before.is_some_and(|before| before.primary == id && before.answered == answered) {
             return Ok(());
         }
-        self.0.insert(view, (id, began, answered));
-        if let Some((earlier, (other, _, most))) = self.0.range(..view).find(|(_, (_, _, most))| *most > began) {
-            let message = format!(
-                "{id} begins view {view} with {began} operations, but {other} has answered {most} in view {earlier}"
-            );
-            return Err(Broken::new("lost", message).of(id).of(*other));
+        let began = before.map_or(position, |before| before.began);
+        let served = Served {
+            primary: id,
+            began,
+            began_in: before.map_or(moment.event(), |before| before.began_in),
+            answered,
+            answered_in: moment.event(),
+        };
+        self.0.insert(view, served);
+        if let Some((earlier, its)) = self.0.range(..view).find(|(_, its)| its.answered > began) {
+            let deed = format!("{} has answered {} in view {earlier}", its.primary, its.answered);
+            let message = format!("{id} begins view {view} with {began} operations, but {deed}");
+            return Err(Broken::new("lost", message)
+                .of(id)
+                .of(its.primary)
+                .witness(its.answered_in, deed));
         }
         // An operation in flight when a later view began may still be answered, provided that view includes it.
-        if let Some((later, (other, began, _))) = self.0.range(view + 1..).find(|(_, (_, began, _))| *began < answered)
-        {
-            let message = format!(
-                "{id} answers operation {answered} in view {view}, but {other} began view {later} with {began}"
-            );
-            return Err(Broken::new("two-views", message).of(id).of(*other));
+        if let Some((later, its)) = self.0.range(view + 1..).find(|(_, its)| its.began < answered) {
+            let deed = format!("{} began view {later} with {}", its.primary, its.began);
+            let message = format!("{id} answers operation {answered} in view {view}, but {deed}");
+            return Err(Broken::new("two-views", message)
+                .of(id)
+                .of(its.primary)
+                .witness(its.began_in, deed));
         }
         Ok(())
     }

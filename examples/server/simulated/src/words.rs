@@ -86,7 +86,7 @@ impl From<&Status> for State {
 
 /// The leader of each term.
 #[derive(Clone, Default)]
-pub(crate) struct OneLeader(BTreeMap<u64, NodeId>);
+pub(crate) struct OneLeader(BTreeMap<u64, (NodeId, u64)>);
 
 impl Property<Node> for OneLeader {
     fn judge(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
@@ -99,11 +99,12 @@ impl Property<Node> for OneLeader {
         else {
             return Ok(());
         };
-        match *self.0.entry(*term).or_insert(id) {
-            first if first == id => Ok(()),
-            first => Err(Broken::new("two", format!("{id} leads term {term}, as {first} did"))
+        match *self.0.entry(*term).or_insert((id, moment.event())) {
+            (first, _) if first == id => Ok(()),
+            (first, event) => Err(Broken::new("two", format!("{id} leads term {term}, as {first} did"))
                 .of(id)
-                .of(first)),
+                .of(first)
+                .witness(event, format!("{first} begins to lead term {term}"))),
         }
     }
 }

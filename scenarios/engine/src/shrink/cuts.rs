@@ -101,14 +101,22 @@ pub(super) const OPENING: &[(&str, Cuts)] = &[
     ("remixes", Cuts::Remixes),
 ];
 
-/// The passes that come first for a system with a workload of its own, whose runs may take a thousand times as long as
-/// others. They keep the capsule's decisions and try no long shots, so that they pay within dozens of attempts.
+/// The passes that come first for a stall, and for a system with a workload of its own, whose runs may take a
+/// thousand times as long as others.
+/// They keep the capsule's decisions and try no long shots, so that they pay within dozens of attempts.
 pub(super) const DIRECT: &[(&str, Cuts)] = &[
     ("time", each(shorter, 0)),
     ("clients", each(fewer_clients, 0)),
     ("operations", direct_list(operations, without_operations)),
     ("faults", direct_list(faults, without_faults)),
     ("nodes", each(fewer_nodes, 0)),
+];
+
+/// The passes that make a stall cheaper to run. Clients that retry without end cause most of its events.
+pub(super) const QUIET: &[(&str, Cuts)] = &[
+    ("quiet", Cuts::Leaps(quieter)),
+    ("clients", Cuts::Leaps(one_client)),
+    ("decisions", each(fewer_topics, 0)),
 ];
 
 const fn direct_list(items: fn(&Capsule) -> usize, without: fn(&Capsule, usize, usize) -> Vec<Capsule>) -> Cuts {
@@ -223,6 +231,12 @@ fn to_supported_size(mut capsule: Capsule) -> Option<Capsule> {
         return None;
     }
     Some(capsule)
+}
+
+/// Removes all clients but one.
+fn one_client(capsule: &Capsule) -> Vec<Capsule> {
+    let fewer = std::iter::successors(without_client(capsule, 0), |fewer| without_client(fewer, 0));
+    Vec::from_iter(fewer.last())
 }
 
 /// Removes one client, trying the idlest first.

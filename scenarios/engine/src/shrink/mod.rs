@@ -20,6 +20,10 @@
 //! smaller, and is not run again if it was rejected. A successful one is recorded anew from its actual run, which drops
 //! unreached operations and faults with no target.
 //!
+//! A stall needs another order, because most of its events only wait for the deadline, and their number varies by more
+//! than a fault or an operation costs. So what comes before the stall is removed first, even if the stall then gets a
+//! little busier, and the search ends once it stops gaining. No result has more events than the given run.
+//!
 //! No edit may cause a failure by itself. So a candidate's decisions are only proposed: losses and long delays that an
 //! edit has moved past the end of the faults are left out. No node is removed if a majority of the rest could lose its
 //! data. An edit may also change the members, so a run skips any given permanent loss that the cluster cannot do
@@ -113,7 +117,7 @@ pub struct Shrunk {
     pub after: Size,
     /// The number of candidates tried.
     pub attempts: u64,
-    /// Whether the search ran to completion.
+    /// Whether the search ran to completion, or to where it gained no more.
     pub finished: bool,
     /// Wall time.
     pub elapsed: Duration,
@@ -197,6 +201,7 @@ pub fn shrink(
     let pool = Pool {
         jury: Arc::new(Jury {
             signature: signature.clone(),
+            events_max: now.size().events,
             rejected: Default::default(),
         }),
         options,
@@ -208,6 +213,11 @@ pub fn shrink(
     trim_fault_phase(&mut now);
     let mut search = Shrinker {
         pool,
+        last_gain: Gain {
+            cost: cost(&now.size()),
+            attempts: 0,
+        },
+        is_lenient: false,
         current: now,
         before,
         attempts: 0,
@@ -217,7 +227,9 @@ pub fn shrink(
         remixes: 0,
     };
     search.run_opening(cuts::LARGE);
-    if has_own_workload {
+    if search.pool.jury.is_stall() {
+        search.run_before_stall();
+    } else if has_own_workload {
         search.run_direct();
     } else if is_pressed {
         search.run_opening(cuts::OPENING);
@@ -296,8 +308,21 @@ struct Shrinker<'a> {
     effort: Effort,
     /// The number of remixes made so far, so that each round tries new ones.
     remixes: u64,
+    /// Whether a candidate may cost somewhat more than the current capsule.
+    is_lenient: bool,
+    last_gain: Gain,
 }
 
+/// The state of the search when the cost last fell by a twentieth.
+struct Gain {
+    cost: u64,
+    attempts: u64,
+}
+
+/// The search in a stall ends if attempts with so many events in all have gained nothing.
+const FUTILE_EVENTS: u64 = 1_000_000;
+/// However long the stall is, it gets this many attempts to gain something.
+const FUTILE_ATTEMPTS_LEAST: u64 = 40;
 /// A time limit that allows fewer runs of the given capsule than this is too short for the usual order of passes.
 const PRESSED_RUNS: u32 = 100;
 /// The most runs that confirm a result, besides the two that seal it.
@@ -323,7 +348,7 @@ impl Shrinker<'_> {
         loop {
             let before = self.cost();
             let next = match self.run_round() {
-                _ if self.is_over() => return false,
+                _ if self.is_over() => return self.count_hopeful_attempts() == 0,
                 true => self.effort.next(before, self.cost()),
                 false => Some(Effort::Coarse),
             };
@@ -339,6 +364,35 @@ impl Shrinker<'_> {
             before = self.cost();
             self.run_opening(cuts::DIRECT);
         }
+    }
+
+    /// Removes what comes before a stall.
+    fn run_before_stall(&mut self) {
+        self.run_opening(cuts::QUIET);
+        self.is_lenient = true;
+        for pass in cuts::DIRECT {
+            self.run_opening(std::slice::from_ref(pass));
+            // These passes gain by removing things, even if the cost does not show it.
+            self.note_gain();
+        }
+        self.is_lenient = false;
+        self.run_opening(cuts::QUIET);
+    }
+
+    fn note_gain(&mut self) {
+        self.last_gain = Gain {
+            cost: self.cost(),
+            attempts: self.attempts,
+        };
+    }
+
+    /// Returns how many more attempts may be made in vain. Only a stall, whose attempts stay long, has a limit.
+    fn count_hopeful_attempts(&self) -> u64 {
+        if !self.pool.jury.is_stall() {
+            return u64::MAX;
+        }
+        let allowed = (FUTILE_EVENTS / self.current.size().events.max(1)).max(FUTILE_ATTEMPTS_LEAST);
+        allowed.saturating_sub(self.attempts - self.last_gain.attempts)
     }
 
     /// Runs some passes once, before the usual rounds.
@@ -368,7 +422,7 @@ impl Shrinker<'_> {
     }
 
     fn is_over(&self) -> bool {
-        self.pool.is_over() || self.attempts >= self.pool.options.attempts
+        self.pool.is_over() || self.left() == 0
     }
 
     fn run_pass(&mut self, cuts: Cuts) {
@@ -504,6 +558,7 @@ impl Shrinker<'_> {
         for seed in 1..=fresh {
             variants.extend(capsules.iter().map(|capsule| Variant::fresh(capsule, seed)));
         }
+        let slack = if self.is_lenient { self.cost() / 4 } else { slack };
         let found = self.pool.first(&variants, self.cost() + slack, self.left());
         self.accept(found).map(|index| marks[index % marks.len()])
     }
@@ -515,13 +570,16 @@ impl Shrinker<'_> {
             self.current = capsule;
             index
         });
+        if self.cost() < self.last_gain.cost / 20 * 19 {
+            self.note_gain();
+        }
         self.report_progress();
         taken
     }
 
     /// Returns the number of attempts remaining.
     fn left(&self) -> u64 {
-        self.pool.options.attempts - self.attempts
+        (self.pool.options.attempts - self.attempts).min(self.count_hopeful_attempts())
     }
 
     fn report_progress(&mut self) {

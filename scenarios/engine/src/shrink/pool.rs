@@ -126,6 +126,8 @@ pub(super) struct Pool<'a> {
 /// Decides which candidates are acceptable. The threads share it, and may outlive the search.
 pub(super) struct Jury {
     pub signature: String,
+    /// The events of the given run. Fewer faults do not make up for a longer one.
+    pub events_max: u64,
     /// The fingerprints of rejected candidates, each with a cost that it did not beat. Rounds repeat many of them.
     pub rejected: Mutex<BTreeMap<u128, u64>>,
 }
@@ -222,6 +224,11 @@ impl Pool<'_> {
 }
 
 impl Jury {
+    /// Returns whether the failure is that the cluster does not recover.
+    pub(super) fn is_stall(&self) -> bool {
+        self.signature.split('/').next() == Some(squall_base::names::RECOVERS)
+    }
+
     fn rejected(&self) -> MutexGuard<'_, BTreeMap<u128, u64>> {
         self.rejected.lock().expect("nothing panics under this lock")
     }
@@ -260,12 +267,13 @@ impl Jury {
     }
 
     fn tried(&self, variant: &Variant, than: u64) -> Option<Capsule> {
-        if !self.may_fail(variant, than) {
+        // A candidate that recovers ends soon anyway, and one that stalls is too long to run twice.
+        if !self.is_stall() && !self.may_fail(variant, than) {
             return None;
         }
         let capsule = evaluate(variant, Some(cost::limit(&variant.capsule, than))).ok()?;
         let counts = capsule.signature() == Some(&*self.signature) && cost(&capsule.size()) < than;
-        (counts && reads_back(&capsule)).then_some(capsule)
+        (counts && capsule.size().events <= self.events_max && reads_back(&capsule)).then_some(capsule)
     }
 }
 

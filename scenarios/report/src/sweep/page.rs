@@ -121,7 +121,7 @@ impl SweepResult {
         if all.iter().flatten().all(|runs| *runs == 0) {
             return String::new();
         }
-        let mut page = "<h2>Recovery after the faults</h2>\n<p class=\"soft\">Runs by the number of election timeouts needed to reach each \
+        let mut page = "<h2>Recovery after the faults</h2>\n<p class=\"soft\">Runs by the number of timeouts (<code>cluster.election</code>) needed to reach each \
                         milestone.</p>\n<div class=\"charts\">"
             .to_owned();
         for (milestone, runs) in Milestone::ALL.into_iter().zip(all) {
@@ -305,7 +305,7 @@ fn chart(runs: &Recoveries) -> String {
     const HEIGHT: u64 = 60;
     let most = runs.iter().copied().max().unwrap_or(0).max(1);
     let mut svg = format!(
-        "<svg viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"runs by election timeouts\">",
+        "<svg viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"runs by timeouts\">",
         runs.len() * WIDTH,
         HEIGHT + 16
     );

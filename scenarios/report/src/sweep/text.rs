@@ -220,7 +220,7 @@ impl SweepResult {
             .iter()
             .max_by_key(|row| row.slowest_recovery.last())
             .filter(|row| row.slowest_recovery.last() > 0)?;
-        let took = counted(slowest.slowest_recovery.last(), "election timeout");
+        let took = counted(slowest.slowest_recovery.last(), "timeout");
         Some(format!("{}, where a run took {took} to recover", slowest.name))
     }
 

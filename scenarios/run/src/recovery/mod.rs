@@ -121,7 +121,15 @@ pub fn why_not<S: System>(
             Duration(deadline.0)
         )
     } else {
-        format!("`{milestone}` missed: {waited} ({timeouts} election timeouts) after the faults ended, {reason}")
+        // Only a system that says who leads is known to have elections.
+        let mut statuses = survivors.up().filter_map(|(_, process)| system.status(process));
+        let elects = !system.log_properties().is_empty() || statuses.any(|status| status.is_primary.is_some());
+        let in_timeouts = if elects {
+            format!(" ({timeouts} election timeouts)")
+        } else {
+            String::new()
+        };
+        format!("`{milestone}` missed: {waited}{in_timeouts} after the faults ended, {reason}")
     };
     let failure = Failure::new(
         FailureKind::Liveness,

@@ -23,19 +23,26 @@ const STEPS_MAX: u64 = 2_000_000;
 pub(super) struct Judgement<'s> {
     model: Model,
     seen: &'s ClientHistory,
+    /// The number of clients.
+    clients: u16,
     /// The workload's operations fit its model, so a mismatch is the fault of an answer.
     report: Result<Report, ModelMismatch>,
 }
 
 impl<'s> Judgement<'s> {
     /// Checks the client history against `model`.
-    pub(crate) fn of(model: Model, seen: &'s ClientHistory) -> Self {
+    pub(crate) fn of(model: Model, seen: &'s ClientHistory, clients: u16) -> Self {
         let options = Options {
             steps_max: STEPS_MAX,
             ..Options::default()
         };
         let report = history::judge(model, seen, &options);
-        Self { model, seen, report }
+        Self {
+            model,
+            seen,
+            clients,
+            report,
+        }
     }
 
     /// Returns the failure, unless the history is linearizable.
@@ -78,7 +85,7 @@ impl<'s> Judgement<'s> {
             event: self.seen.end(stuck),
             time: self.seen.history.operation(stuck).returned,
             operations: self.calls(std::iter::once(stuck).chain(others)),
-            details: refusal.text(UNWRAPPED),
+            details: name_clients(&refusal.text(UNWRAPPED), self.clients),
             ..Failure::new(FailureKind::Safety, LINEARIZABLE, self.model.name(), message)
         }
     }
@@ -118,8 +125,8 @@ impl<'s> Judgement<'s> {
                 stuck: Some(self.seen.call(refusal.stuck.id)),
                 core: lines(&refusal.core),
                 context: lines(&refusal.context),
-                sentence: refusal.sentence.clone(),
-                details: refusal.text(UNWRAPPED),
+                sentence: name_clients(&refusal.sentence, self.clients),
+                details: name_clients(&refusal.text(UNWRAPPED), self.clients),
                 ..told
             },
             Verdict::Unknown(unfinished) => HistoryChecked {
@@ -135,6 +142,27 @@ impl<'s> Judgement<'s> {
     }
 }
 
+/// Gives the clients in a checker's text the names that they have in stories. In a history, a client's number rises by
+/// the number of `clients` after each timeout, so with four of them `client 9` is `c1`.
+pub(super) fn name_clients(text: &str, clients: u16) -> String {
+    const WORD: &str = "client ";
+    let mut parts = text.split(WORD);
+    let mut named = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        // In a table the number is padded.
+        let part_from_number = part.trim_start_matches(' ');
+        let rest = part_from_number.trim_start_matches(|digit: char| digit.is_ascii_digit());
+        let number = part_from_number[..part_from_number.len() - rest.len()].parse::<u32>();
+        // Text in quotes is a value, and stays as it is.
+        let is_quoted = named.lines().last().unwrap_or_default().matches('"').count() % 2 == 1;
+        match number {
+            Ok(number) if !is_quoted => named += &format!("c{}{rest}", number % u32::from(clients.max(1))),
+            _ => named += &format!("{WORD}{part}"),
+        }
+    }
+    named
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -142,6 +170,15 @@ mod tests {
     use crate::workloads::client::OperationRecord;
     use crate::workloads::history::EffectIndexes;
     use simulator::Time;
+
+    #[test]
+    fn a_client_keeps_its_name_after_a_timeout() {
+        let text = "  client  9  read \"client 7\"\n  client 12  write, by a client that waits";
+        assert_eq!(
+            name_clients(text, 4),
+            "  c1  read \"client 7\"\n  c0  write, by a client that waits"
+        );
+    }
 
     #[test]
     fn an_answer_of_the_wrong_kind_is_the_fault_of_the_system() {
@@ -156,7 +193,7 @@ mod tests {
             applied: None,
         };
         let seen = history::history(vec![&read], &EffectIndexes::default());
-        let failure = Judgement::of(Model::Kv, &seen).failure().unwrap();
+        let failure = Judgement::of(Model::Kv, &seen, 1).failure().unwrap();
         assert_eq!(
             (&*failure.signature, failure.event),
             ("linearizable/unfit-answer", Some(8))

@@ -233,6 +233,8 @@ struct Run<'a, S: System> {
     draw: Parameters,
     properties: Properties,
     own_properties: Vec<NamedProperty<S::Process>>,
+    /// The events that a violated custom property has named.
+    witnesses: Vec<crate::system::property::Witness>,
     watcher: Watcher,
     triggers: Triggers<'a>,
     /// Present if a fault waits for a cue.
@@ -325,6 +327,7 @@ impl<S: System> Run<'_, S> {
             scenario: self.scenario,
             draw: self.draw,
             properties: self.properties.clone(),
+            witnesses: Vec::new(),
             own_properties: self
                 .own_properties
                 .iter()

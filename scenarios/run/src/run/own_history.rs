@@ -1,5 +1,6 @@
 //! Has a system's [own workload](crate::system::own_workload) record and judge what its clients saw.
 
+use super::judgement::name_clients;
 use super::{Checked, Run};
 use crate::system::System;
 use crate::system::hooks::HostHooks;
@@ -71,7 +72,9 @@ impl<S: System> Run<'_, S> {
     /// Has the workload judge the history that [`record_own`](Self::record_own) returned.
     pub(super) fn judge_own(&self, own: &dyn OwnWorkload, seen: &ClientHistory) -> Option<Box<Failure>> {
         let records = self.list_operations(own);
-        own.judge(&records.iter().collect::<Vec<_>>(), &seen.history)
-            .map(Box::new)
+        let mut failure = own.judge(&records.iter().collect::<Vec<_>>(), &seen.history)?;
+        failure.message = name_clients(&failure.message, self.draw.clients);
+        failure.details = name_clients(&failure.details, self.draw.clients);
+        Some(Box::new(failure))
     }
 }

@@ -86,6 +86,7 @@ pub(super) fn prepare<'a, S: System>(
     let own = own.filter(|property| is_listed(scenario, property.name));
     Ok(Run {
         system,
+        witnesses: Vec::new(),
         own_properties: own.map(|property| (property.name, property.judge(&cluster))).collect(),
         world,
         scenario,

@@ -7,14 +7,16 @@ use super::prepare::is_listed;
 use super::{Checked, DigestMark, LINEARIZABLE, MUST_NOT_HAPPEN, Run};
 use crate::panics;
 use crate::situations::Connectivity;
+use crate::system::property::Witness;
 use crate::system::{Broken, Moment, NodeStatus, PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use crate::workloads::history::{self, ClientHistory};
 use checker::properties::{At, Observation, Violation};
+use serde::{Deserialize, Serialize};
 use simulator::pulse::Stage;
-use simulator::trace::events::{StatusChanged, Verdict, Violated};
+use simulator::trace::events::{StatusChanged, TypedEvent, Verdict, Violated};
 use simulator::{ClientId, Digest, NodeId, Step, StepKind, Time};
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
@@ -28,6 +30,20 @@ const UP: Observation<'static> = Observation::Booted {
     snapshot: 0,
     entries: &[],
 };
+
+/// The event `violation` with its optional field. Users can write [`Violated`] as a literal, so that cannot grow.
+#[derive(Serialize, Deserialize)]
+struct Witnessed {
+    #[serde(flatten)]
+    violated: Violated,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    witnesses: Vec<Witness>,
+}
+
+impl TypedEvent for Witnessed {
+    const KIND: &'static str = Violated::KIND;
+    const ABOUT: &'static str = Violated::ABOUT;
+}
 
 impl<S: System> Run<'_, S> {
     /// Runs all checks after a step.
@@ -65,6 +81,7 @@ impl<S: System> Run<'_, S> {
             };
             if let Err(broken) = judged {
                 let last = step.map_or_else(|| self.world.last_event(), |step| step.seq);
+                self.witnesses = broken.witnesses.clone();
                 return Err(own_failure(name, *broken, (last, moment.now())));
             }
         }
@@ -203,7 +220,7 @@ impl<S: System> Run<'_, S> {
         };
         std::hint::cold_path();
         let seen = self.seen();
-        let judgement = Judgement::of(self.scenario.workload.model, &seen);
+        let judgement = Judgement::of(self.scenario.workload.model, &seen, self.draw.clients);
         match judgement.failure() {
             None => self.online = online.without_order(),
             Some(failure) if failure.kind == FailureKind::Safety => {
@@ -371,8 +388,14 @@ impl<S: System> Run<'_, S> {
             entries: failure.entries.clone(),
             operations: failure.operations.clone(),
         };
+        // The witnesses are those of a custom property, whose failure a graver one may have replaced.
+        let is_own = self.own_properties.iter().any(|(name, _)| *name == failure.property);
+        let witnessed = || Witnessed {
+            violated: violated(),
+            witnesses: if is_own { self.witnesses.clone() } else { Vec::new() },
+        };
         self.world
-            .tell(at.map(|node| NodeId(node).into()), Some(event), violated);
+            .tell(at.map(|node| NodeId(node).into()), Some(event), witnessed);
     }
 
     pub(super) fn observe_all(&mut self) -> Checked {
@@ -414,7 +437,7 @@ impl<S: System> Run<'_, S> {
         if let Some(failure) = self.find_refusal_with_effect() {
             return Some(failure);
         }
-        let judgement = Judgement::of(self.scenario.workload.model, seen);
+        let judgement = Judgement::of(self.scenario.workload.model, seen, self.draw.clients);
         let judged = judgement.failure();
         if ended.is_some() && judged.as_ref().is_none_or(is_minor) {
             return ended;

@@ -11,7 +11,7 @@ pub mod hooks;
 pub mod own_client;
 #[doc(hidden)]
 pub mod own_workload;
-mod property;
+pub(crate) mod property;
 pub(crate) mod quorums;
 pub(crate) mod shorthands;
 mod steadiness;

@@ -72,6 +72,14 @@ pub struct Broken {
     pub(crate) occurred: Option<(u64, Time)>,
     pub(crate) kind: FailureKind,
     pub(crate) details: String,
+    pub(crate) witnesses: Vec<Witness>,
+}
+
+/// An earlier event that shows a violation, as the trace has it.
+#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Witness {
+    pub seq: u64,
+    pub about: String,
 }
 
 impl Broken {
@@ -85,6 +93,7 @@ impl Broken {
             occurred: None,
             kind: FailureKind::Safety,
             details: String::new(),
+            witnesses: Vec::new(),
         }
     }
 
@@ -99,6 +108,16 @@ impl Broken {
     #[must_use]
     pub fn at<P: Process>(mut self, moment: &Moment<'_, P>) -> Self {
         self.occurred = moment.step.map(|step| (step.seq, moment.now));
+        self
+    }
+
+    /// Names an event that shows the violation, such as the first of two conflicting decisions. The story then tells
+    /// how that event came about too. `event` is from [`Moment::event`], and `about` says what happened in it, as in
+    /// `n1 decides "x"`.
+    #[must_use]
+    pub fn witness(mut self, event: u64, about: impl Into<String>) -> Self {
+        let about = about.into();
+        self.witnesses.push(Witness { seq: event, about });
         self
     }
 
@@ -133,6 +152,11 @@ impl<'a, P: Process> Moment<'a, P> {
     /// Returns the event that just occurred, or `None` before the first event and at the end of the run.
     pub fn step(&self) -> Option<&'a Step> {
         self.step
+    }
+
+    /// Returns the number of the event that just occurred, for [`Broken::witness`]. It is 0 if there is none.
+    pub fn event(&self) -> u64 {
+        self.step.map_or(0, |step| step.seq)
     }
 
     /// Returns the current true time.

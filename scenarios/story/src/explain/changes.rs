@@ -3,10 +3,9 @@
 //! The trace has the changes of each step. Only the first state after a restart comes whole, and it is compared here
 //! with the last one before the crash, because what a node forgets is often the cause of a failure.
 
-use super::suspects::{Suspects, has_text};
 use crate::chronicle::Chronicle;
 use crate::timeline::Row;
-use crate::values;
+use crate::values::{self, has_text};
 use checker::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -92,16 +91,6 @@ impl Change {
         }
     }
 
-    /// Returns whether a number rose or something was added.
-    pub(crate) fn is_forward(&self) -> bool {
-        let reverse = Self {
-            path: String::new(),
-            before: self.after.clone(),
-            after: self.before.clone(),
-        };
-        reverse.is_backward()
-    }
-
     /// Returns the path without its positions and keys, which is the same for all items of a collection.
     pub(crate) fn generalize_path(&self) -> String {
         self.path.split(['[', ']']).step_by(2).collect::<Vec<_>>().join("[]")
@@ -110,14 +99,6 @@ impl Change {
     /// Returns whether the old or the new value holds `text`.
     pub(crate) fn has_text(&self, text: &str) -> bool {
         self.before.iter().chain(&self.after).any(|value| has_text(value, text))
-    }
-
-    /// Returns whether the change is at a suspect key or position, or gives a field its suspect number.
-    pub(crate) fn has_number(&self, suspects: &Suspects) -> bool {
-        let after = self.after.as_ref().and_then(Value::as_u64);
-        suspects.numbers.iter().any(|(name, number)| {
-            self.path.contains(&format!("[{number}]")) || self.path.contains(name.as_str()) && after == Some(*number)
-        })
     }
 }
 
@@ -160,11 +141,6 @@ pub(crate) fn describe_group(changes: &[&Change]) -> String {
         }
         _ => format!("{owner}[{}] {verb}", keys.join(", ")),
     }
-}
-
-/// Formats a path as in `log[3].view`.
-pub(crate) fn format_path(parts: &[String]) -> String {
-    parts.iter().fold(String::new(), |path, part| extend_path(&path, part))
 }
 
 fn extend_path(path: &str, name: &str) -> String {

@@ -67,7 +67,7 @@ pub(crate) fn columns(scene: &Scene<'_>, focus: Option<Row>, told: &[Row], last:
         })
         .filter(|root| {
             scene
-                .units
+                .steps
                 .rows(*root)
                 .any(|row| mark(&timeline.events[row], scene.tells).is_some())
         })
@@ -85,7 +85,7 @@ pub(crate) fn columns(scene: &Scene<'_>, focus: Option<Row>, told: &[Row], last:
         let Some(node) = timeline.lane_of(&timeline.events[row]).filter(|lane| *lane < nodes) else {
             continue;
         };
-        let root = scene.units.root(row);
+        let root = scene.steps.root(row);
         if missing[node] > 0 && mark(&timeline.events[row], scene.tells).is_some() && seen.insert(root) {
             chosen.insert(root);
             missing[node] -= 1;
@@ -236,12 +236,12 @@ fn legend(tells: ReportedState, letters: &Letters, used: &BTreeSet<(String, Stri
 }
 
 /// Returns the steps that changed a node, and the faults.
-pub(crate) fn changes(timeline: &Chronicle, units: &Steps<'_>) -> BTreeSet<Row> {
+pub(crate) fn changes(timeline: &Chronicle, steps: &Steps<'_>) -> BTreeSet<Row> {
     let (events, tells) = (timeline.events.iter().enumerate(), ReportedState::detect(timeline));
     let changing = events.filter(|(_, event)| {
         mark(event, tells).is_some() || matches!(&*event.kind, "cut" | "mend" | "impair-links" | "restore")
     });
-    changing.map(|(row, _)| units.root(row)).collect()
+    changing.map(|(row, _)| steps.root(row)).collect()
 }
 
 fn line(
@@ -253,7 +253,7 @@ fn line(
 ) -> Option<Line> {
     let timeline = scene.timeline;
     let node = timeline.lane_of(&timeline.events[root])?;
-    let rows: Vec<Row> = scene.units.rows(root).collect();
+    let rows: Vec<Row> = scene.steps.rows(root).collect();
     let last = rows.iter().rev().find(|row| timeline.events[**row].kind != "violation");
     let state = scene.state(node, last.copied().unwrap_or(root));
     let stand = letters.of_state(&state);
@@ -272,11 +272,11 @@ fn line(
     let marks = if marks.is_empty() { "*".to_owned() } else { marks };
     // Marks are stored with an empty meaning, which is looked up in `MARKS` later.
     used.extend(marks.chars().map(|mark| (mark.to_string(), String::new())));
-    let sentence = scene.units.sentence(root);
+    let sentence = scene.steps.sentence(root);
     // There is little room beside the columns, and the effect is more informative than the cause.
-    let effects = scene.units.effects(root);
+    let effects = scene.steps.effects(root);
     let text = if effects.is_empty() {
-        scene.units.describe_changes(root).unwrap_or(sentence.text)
+        scene.steps.describe_changes(root).unwrap_or(sentence.text)
     } else {
         listed(&effects)
     };

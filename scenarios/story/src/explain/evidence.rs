@@ -2,10 +2,10 @@
 //! message just before a vote was promised, a vote that was counted twice, or the last message before a silence.
 
 use super::ingredients::Ingredient;
-use super::narrative::Involved;
 use super::past::Past;
 use super::phrases::{MATCH_INDEX, is_message};
 use super::steps::is_from_leader;
+use super::witnesses::Witnesses;
 use super::{Scene, origins, progress, reads};
 use crate::chronicle::Event;
 use crate::timeline::Row;
@@ -42,7 +42,7 @@ impl Evidence {
 }
 
 /// Collects the evidence for each ingredient of a violation.
-pub(crate) fn of_violation(past: Past<'_>, violation: &Involved) -> Evidence {
+pub(crate) fn of_violation(past: Past<'_>, violation: &Witnesses) -> Evidence {
     let named = &violation.nodes;
     let mut found = Evidence::new(decisive(past.scene, past.focus), None);
     let Some(node) = past.node_of(past.focus) else {
@@ -50,7 +50,7 @@ pub(crate) fn of_violation(past: Past<'_>, violation: &Involved) -> Evidence {
     };
     let peer = named.iter().copied().find(|other| *other != node);
     let involved = || std::iter::once(node).chain(peer);
-    for ingredient in &past.scene.units.ingredients {
+    for ingredient in &past.scene.steps.ingredients {
         match ingredient {
             Ingredient::Acks if past.leader() == Some(node) => {
                 let is_relevant = |other: &usize| peer.is_none() || named.contains(other);
@@ -66,7 +66,6 @@ pub(crate) fn of_violation(past: Past<'_>, violation: &Involved) -> Evidence {
                 }
             }
             Ingredient::Disks => {
-                found.events.extend(disk_damage(past));
                 found.add(origins::early_compaction(past, node, &violation.entries));
                 found.add(origins::find_volatile_install(past, node, &violation.entries));
             }
@@ -130,36 +129,12 @@ pub(crate) fn of_recovery(past: Past<'_>, members: &BTreeSet<usize>) -> Evidence
     found
 }
 
-/// Returns each disk's last failed write, and the last damage to what it had reported as durable.
-pub(crate) fn disk_damage(past: Past<'_>) -> impl Iterator<Item = Row> {
-    past.nodes().flat_map(move |node| {
-        let failed = past.latest(node, &["torn", "lost"]).take(1);
-        failed.chain(
-            past.latest(node, &["sync-lies", "rot", "misdirected", "unreadable", "wiped"])
-                .take(1),
-        )
-    })
-}
-
-/// Returns each node's last failed sync, if the node went on after it and crashed later. What it took for durable in
-/// between may be gone, however long ago the sync was.
-pub(crate) fn find_survived_sync_failures(past: Past<'_>) -> impl Iterator<Item = Row> {
-    past.nodes().filter_map(move |node| {
-        let failed = past.latest(node, &["sync-failed"]).next()?;
-        let stopped = past
-            .latest(node, &["crash", "exit"])
-            .take_while(|row| *row > failed)
-            .last()?;
-        (past.event(stopped).kind == "crash").then_some(failed)
-    })
-}
-
 /// Returns the events at which a node's members changed, latest first.
 fn reconfigurations(past: Past<'_>, node: usize) -> impl Iterator<Item = Row> {
     past.scene.lives[node].members.windows(2).rev().filter_map(move |pair| {
         let ((_, old), (row, new)) = (&pair[0], &pair[1]);
         let differs = (&old.voters, &old.outgoing, &old.learners) != (&new.voters, &new.outgoing, &new.learners);
-        let is_restart = past.event(past.scene.units.root(*row)).kind == "restart";
+        let is_restart = past.event(past.scene.steps.root(*row)).kind == "restart";
         (*row <= past.focus && differs && !is_restart).then_some(*row)
     })
 }

@@ -124,30 +124,3 @@ pub(crate) fn of_property(name: &str) -> &'static [Ingredient] {
         _ => &[],
     }
 }
-
-/// Properties for which it matters only that a leader was elected, not how.
-pub(super) const UNRELATED_TO_ELECTIONS: [&str; 14] = [
-    "apply-order",
-    "bounded-catch-up",
-    "check-quorum",
-    "committed-durable",
-    "committed-immutable",
-    "configuration-of-log",
-    "exactly-once",
-    "index-order",
-    "leader-progress",
-    "leads-until-removed",
-    "log-matching",
-    "one-change-at-a-time",
-    "state-determinism",
-    "transfer-holds-writes",
-];
-
-/// Returns whether the story of a property follows the election of its leader. That of a system's own property does
-/// unless its `ingredients` show that it is about something else.
-pub(super) fn needs_elections(name: &str, ingredients: &[Ingredient]) -> bool {
-    if of_property(name).is_empty() {
-        return ingredients.is_empty() || ingredients.contains(&Ingredient::Votes);
-    }
-    !UNRELATED_TO_ELECTIONS.contains(&name)
-}

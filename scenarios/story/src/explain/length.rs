@@ -1,8 +1,10 @@
-//! Keeps a story to its length. `narrative` gives each step a weight, and here the lightest are left out.
+//! Keeps a story to its length: it has the steps of the best ranks that fit.
 
-use super::narrative::Narrative;
+use super::past::Past;
+use super::selection::{Rank, Selection};
 use super::sentences::Sentence;
-use super::{Row, Scene};
+use super::telling::Telling;
+use crate::timeline::Row;
 use checker::sort;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -11,65 +13,53 @@ use std::collections::BTreeSet;
 pub const LINES: usize = 60;
 
 /// The characters that such a line has for a sentence, beside its time, number and place, less what wrapping wastes.
-const ROOM: usize = 60;
-/// After this many steps that did not fit, no smaller one is looked for.
-const MISSES_MAX: usize = 3;
+const ROOM: usize = 66;
 
-/// Why a step is in a story, the strongest reason first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Weight {
-    /// It is the explained step, or the end of the faults. It is never left out.
-    Anchor,
-    /// It moves a value at fault, decides the verdict, or directly leads to the explained step.
-    Key,
-    /// It is a fault, makes a leader, serves an operation at fault, or repeats without progress.
-    Setting,
-    /// Its shape suggests a mistake.
-    Clue,
-    /// It says how a node involved got where it is.
-    Context,
+/// A story, and the steps that it tells.
+#[derive(Default)]
+pub(crate) struct Story {
+    pub roots: Vec<Row>,
+    pub sentences: Vec<Sentence>,
+    /// The number of steps that may matter and did not fit.
+    pub left_out: usize,
 }
 
 /// Returns the steps whose changes of state get only one line. In a story that is longer than usual, there are none.
-pub(crate) fn list_terse(told: &Narrative, lines: usize) -> BTreeSet<Row> {
-    let lesser = told
-        .steps
+pub(crate) fn list_terse(selection: &Selection, lines: usize) -> BTreeSet<Row> {
+    let lesser = selection
+        .ranks
         .iter()
-        .filter(|(_, weight)| **weight > Weight::Key && lines <= LINES);
+        .filter(|(_, rank)| **rank > Rank::EVIDENCE && lines <= LINES);
     lesser.map(|(root, _)| *root).collect()
 }
 
-/// Returns the steps that fit in `lines`, in order. Of equal weights the later step stays.
-pub(crate) fn fit(scene: &Scene<'_>, told: &Narrative, focus: Row, lines: usize) -> Vec<Row> {
-    let mut ranked: Vec<Row> = told.steps.keys().copied().collect();
-    sort::by_any_key(&mut ranked, |root| (told.steps[root], Reverse(*root)));
-    let (mut kept, mut used, mut misses) = (BTreeSet::new(), 0, 0);
-    let mut syncs = Vec::new();
-    for root in ranked {
-        let is_anchor = told.steps[&root] == Weight::Anchor;
-        if let Some(write) = scene.units.written(root).filter(|_| !is_anchor) {
-            syncs.push((root, write));
-            continue;
-        }
-        if misses == MISSES_MAX {
-            continue;
-        }
-        let needed: usize = scene.story(told, &[root], focus).iter().map(count_lines).sum();
-        if is_anchor || used + needed <= lines {
-            used += needed;
-            kept.insert(root);
+/// Tells as many steps as fit in `lines`. Of equal ranks the later step stays.
+pub(crate) fn fit(past: Past<'_>, selection: &Selection, lines: usize) -> Story {
+    let ranks = &selection.ranks;
+    let mut ranked: Vec<Row> = ranks.keys().copied().collect();
+    sort::by_any_key(&mut ranked, |root| (ranks[root], Reverse(*root)));
+    if lines <= LINES {
+        ranked.retain(|root| ranks[root] < Rank::ROUTINE);
+    }
+    let telling = Telling::new(past, selection);
+    // The length of a sentence depends on which other steps are told, so whole stories are tried, by bisection.
+    let mut fitting = ranked.partition_point(|root| ranks[root] == Rank::ANCHOR);
+    let mut too_many = ranked.len().min(lines.saturating_mul(2)) + 1;
+    while fitting + 1 < too_many {
+        let count = fitting.midpoint(too_many);
+        if telling.tell(&ranked[..count]).iter().map(count_lines).sum::<usize>() <= lines {
+            fitting = count;
         } else {
-            misses += 1;
+            too_many = count;
         }
     }
-    // A sync that does nothing else is a few words in the sentence of its write, or a line of its own.
-    for (root, write) in syncs {
-        if kept.contains(&write) || misses == 0 && used < lines {
-            used += usize::from(!kept.contains(&write));
-            kept.insert(root);
-        }
+    let mut roots = ranked[..fitting].to_vec();
+    roots.sort_unstable();
+    Story {
+        sentences: telling.tell(&roots),
+        left_out: ranked.len() - fitting,
+        roots,
     }
-    kept.into_iter().collect()
 }
 
 fn count_lines(sentence: &Sentence) -> usize {

@@ -1,18 +1,19 @@
 //! Explains a failure in prose: which nodes violated which property, how it happened, and what each node did last.
 //!
-//! This module builds the [`Explanation`] of a trace. `steps` groups related events and follows causes between the
-//! groups, `phrases` and `sentences` describe them, `narrative` selects context beyond the causal chain, `trails`
-//! follows the values at fault, `standstill` finds what repeats without progress, `length` keeps what fits, `folded`
-//! counts what repeats, and `columns` shows each node's last events side by side. All of them read a chronicle, so
-//! the explanation agrees with the page and the exports. `ingredients` says what each property adds to its explanation,
-//! and `reported` what the system's own events, state and log records add.
+//! This module builds the [`Explanation`] of a trace, in these stages:
 //!
-//! `clues`, `suspects` and `origins` find the steps that led to the failure, and `own_clues` and `changes` those that a
-//! system's own events and state point to. A property's ingredients add columns to the `table` of nodes and `evidence`
-//! to the story, and `remarks` words what stands below that table.
+//! 1. `steps` groups the events into steps, and `past` answers questions about them.
+//! 2. `witnesses` finds the steps that contradict each other.
+//! 3. `narrative` ranks them and their past (`causes`, by `novelty`), the faults (`disturbances`), the way of the values
+//!    at fault (`trails`), and what repeats in a stall (`standstill`).
+//! 4. `length` keeps what fits, and `telling`, `sentences`, `phrases` and `reported` put it into words.
+//! 5. `table`, `remarks` and `columns` show the nodes.
+//!
+//! None of that knows a protocol. If the nodes report a replicated log, the `ingredients` of the violated property add
+//! `evidence` in Raft's terms.
 
+mod causes;
 mod changes;
-mod clues;
 mod columns;
 mod disturbances;
 mod elections;
@@ -21,8 +22,8 @@ mod folded;
 mod ingredients;
 mod length;
 mod narrative;
+mod novelty;
 mod origins;
-mod own_clues;
 mod past;
 mod phrases;
 mod progress;
@@ -30,14 +31,16 @@ mod reads;
 mod remarks;
 mod render;
 mod reported;
+mod selection;
 mod sentences;
 mod standstill;
 mod steps;
-mod suspects;
 mod table;
+mod telling;
 #[cfg(test)]
 mod tests;
 mod trails;
+mod witnesses;
 
 pub use changes::Change;
 pub use columns::{Columns, Line};
@@ -50,6 +53,7 @@ pub use render::render_sentences;
 pub use reported::{Reported, ReportedEvent, ReportedStep, collect_reported};
 pub use sentences::Sentence;
 pub use table::IngredientColumn;
+pub use witnesses::Witness;
 
 use crate::chronicle::{Chronicle, Event};
 use crate::timeline::life::Life;
@@ -63,7 +67,7 @@ use serde_json::Value;
 use simulator::trace::events::Violated;
 use squall_base::names;
 use steps::Steps;
-use suspects::Suspects;
+use witnesses::Witnesses;
 
 /// The most nodes that an explanation tells of one by one.
 #[doc(hidden)]
@@ -210,31 +214,36 @@ pub fn explain_within(
     timeline.chronicle.explain_within(question, lines)
 }
 
-/// Returns the explanation, and the sentences that point to its most important steps.
-fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Explanation, Vec<String>), NoSuchEvent> {
+/// Returns the explanation, and what the system itself reports.
+fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Explanation, Reported), NoSuchEvent> {
     let timeline = scene.timeline;
     let focus = match question.at {
         // Include the event's immediate effects.
-        Some(seq) => Some(scene.units.end(scene.row_of(seq)?)),
+        Some(seq) => Some(scene.steps.end(scene.row_of(seq)?)),
         None => scene.focus(),
     };
-    scene.units.suspects = focus.map(|row| Suspects::of(scene.past(row))).unwrap_or_default();
     let (header, footer) = (&timeline.header, &timeline.footer);
     // A trace that is truncated after the violation still shows the verdict.
     let verdict = match &scene.violated {
         Some(violated) if footer.is_missing() => format!("{}/{}", violated.property, violated.rule),
         _ => footer.verdict.clone(),
     };
-    let told = match focus {
+    let mut told = selection::Selection::default();
+    let mut story = length::Story::default();
+    let mut witnesses = Vec::new();
+    if let Some(focus) = focus {
+        let found = Witnesses::find(scene.past(focus));
+        witnesses = found.list(scene.past(focus));
+        scene.steps.values_at_fault = trails::list_values(scene.past(focus), &found);
         // When a cluster fails to recover, the last event is no more to blame than any other.
-        Some(row) if question.at.is_none() && is_liveness(&verdict) => narrative::select_for_recovery(scene, row),
-        Some(row) => narrative::select(scene, row),
-        None => narrative::Narrative::default(),
-    };
-    scene.units.terse = length::list_terse(&told, lines);
-    let kept = focus
-        .map(|row| length::fit(scene, &told, row, lines))
-        .unwrap_or_default();
+        told = if question.at.is_none() && is_liveness(&verdict) {
+            narrative::select_for_stall(scene.past(focus), &found)
+        } else {
+            narrative::select(scene.past(focus), &found)
+        };
+        scene.steps.terse = length::list_terse(&told, lines);
+        story = length::fit(scene.past(focus), &told, lines);
+    }
     let short = |text: &str| phrases::plain(text);
     let explanation = Explanation {
         schema: "squall-explain/1",
@@ -248,7 +257,7 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
         violation: scene.violated.clone(),
         operations: scene.contradiction(),
         bug: scene.bug(),
-        moment: focus.map(|row| scene.units.sentence(scene.units.root(row))),
+        moment: focus.map(|row| scene.steps.sentence(scene.steps.root(row))),
         tells: scene.tells,
         remarks: focus.map(|row| remarks::remarks(scene, row, &told)).unwrap_or_default(),
         ingredients: focus.map(|row| table::columns(scene.past(row))).unwrap_or_default(),
@@ -257,14 +266,17 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
             .filter(|_| told.has_cause)
             .map(|row| scene.chain(row, false).0)
             .unwrap_or_default(),
-        columns: columns::columns(scene, focus, &kept, question.last),
-        story: match focus {
-            Some(focus) => scene.story(&told, &kept, focus),
-            None => Vec::new(),
-        },
-        story_left_out: told.steps.len() - kept.len(),
+        columns: columns::columns(scene, focus, &story.roots, question.last),
+        story: story.sentences,
+        story_left_out: story.left_out,
     };
-    Ok((explanation, told.leads))
+    let reported = Reported {
+        leads: told.leads,
+        witnesses,
+        hint: reported::suggest_reports(timeline).filter(|_| !scene.tells.log),
+        ..reported::collect(&scene.steps, &explanation)
+    };
+    Ok((explanation, reported))
 }
 
 /// Returns an event's causal chain, first cause first, and whether earlier causes were omitted.
@@ -294,13 +306,7 @@ impl Chronicle {
 
     /// Like [`explain_within`].
     pub fn explain_within(&self, question: Question, lines: usize) -> Result<(Explanation, Reported), NoSuchEvent> {
-        let mut scene = Scene::new(self);
-        let (explanation, leads) = tell(&mut scene, question, lines)?;
-        let reported = Reported {
-            leads,
-            ..reported::collect(&scene.units, &explanation)
-        };
-        Ok((explanation, reported))
+        tell(&mut Scene::new(self), question, lines)
     }
 
     /// Like [`why`].
@@ -317,14 +323,14 @@ impl Chronicle {
 
     /// Like [`between`].
     pub fn between(&self, after: u64, until: u64) -> Vec<Sentence> {
-        let units = Steps::new(self);
+        let steps = Steps::new(self);
         let inside = |row: &Row| (after.saturating_add(1)..=until).contains(&self.events[*row].t);
-        let mut told: Vec<Row> = columns::changes(self, &units).into_iter().filter(inside).collect();
+        let mut told: Vec<Row> = columns::changes(self, &steps).into_iter().filter(inside).collect();
         if told.is_empty() {
-            let begins = |row: &Row| self.events[*row].place().is_some() && units.root(*row) == *row;
+            let begins = |row: &Row| self.events[*row].place().is_some() && steps.root(*row) == *row;
             told = (0..self.events.len()).filter(begins).filter(inside).collect();
         }
-        units.sentences(&told)
+        steps.sentences(&told)
     }
 }
 
@@ -387,7 +393,7 @@ fn printable(text: &str) -> String {
 #[derive(Debug)]
 pub(crate) struct Scene<'t> {
     timeline: &'t Chronicle,
-    units: Steps<'t>,
+    steps: Steps<'t>,
     lives: Vec<Life>,
     tells: ReportedState,
     operations: Operations,
@@ -406,7 +412,7 @@ impl<'t> Scene<'t> {
     fn new(timeline: &'t Chronicle) -> Self {
         Self {
             timeline,
-            units: Steps::new(timeline),
+            steps: Steps::new(timeline),
             lives: state::list_lives(timeline),
             tells: ReportedState::detect(timeline),
             operations: operations::list_operations(timeline),
@@ -473,30 +479,6 @@ impl<'t> Scene<'t> {
         })
     }
 
-    /// Renders a story as sentences. A panic is attributed to the last event, which the node was handling.
-    fn story(&self, told: &narrative::Narrative, kept: &[Row], focus: Row) -> Vec<Sentence> {
-        let mut sentences = self.units.story(kept, focus);
-        for &root in kept {
-            let seq = self.timeline.events[root].seq;
-            let notes = progress::step_down(self.past(focus), root).into_iter();
-            if let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq) {
-                let notes = notes.chain(told.notes.get(&root).cloned());
-                notes.for_each(|note| sentence.add_note(&format!("; {note}")));
-            }
-        }
-        let is_end = kept.last() == Some(&self.units.root(focus));
-        let is_last = Some(focus) == self.focus() && self.timeline.events[focus].place().is_some();
-        if let Some(last) = sentences
-            .last_mut()
-            .filter(|_| is_last && is_end && self.timeline.footer.verdict.starts_with("panic/"))
-        {
-            last.add_note(", and panics");
-        }
-        let telling = kept.iter().filter(|root| told.steps[root] <= length::Weight::Clue);
-        let telling: Vec<u64> = telling.map(|root| self.timeline.events[*root].seq).collect();
-        folded::fold_sentences(&sentences, &telling)
-    }
-
     fn past(&self, focus: Row) -> Past<'_> {
         Past { scene: self, focus }
     }
@@ -544,7 +526,7 @@ impl<'t> Scene<'t> {
     }
 
     fn chain(&self, row: Row, whole: bool) -> (Vec<Sentence>, bool) {
-        let (roots, more) = self.units.chain(row, whole);
-        (self.units.sentences(&roots), more)
+        let (roots, more) = self.steps.chain(row, whole);
+        (self.steps.sentences(&roots), more)
     }
 }

@@ -38,7 +38,7 @@ pub(crate) fn trace_states(past: Past<'_>, nodes: &[usize]) -> Vec<Evidence> {
 /// Follows the snapshot from which a node last restored its state, if it did.
 fn trace_snapshot(past: Past<'_>, node: usize) -> Option<Evidence> {
     let row = past.since_start(node, &["install", "recovered"]).next()?;
-    let (event, step) = (past.event(row), past.scene.units.root(row));
+    let (event, step) = (past.event(row), past.scene.steps.root(row));
     let (index, holder, how) = match event.read::<Recovered>() {
         Some(recovered) => (recovered.snapshot.index, Some(node), "read from its disk"),
         None => (event.fields.number("index")?, past.peer_of(step), "installed"),
@@ -47,7 +47,7 @@ fn trace_snapshot(past: Past<'_>, node: usize) -> Option<Evidence> {
     let taken = holder.and_then(|holder| {
         let mut snapshots = past.until(row).latest(holder, &["snapshot"]);
         let taken = snapshots.find(|row| past.event(*row).fields.number("index") == Some(index))?;
-        Some((holder, past.scene.units.root(taken)))
+        Some((holder, past.scene.steps.root(taken)))
     });
     let maker = taken.map_or_else(String::new, |(holder, taken)| {
         format!("; {} took it in #{}", past.name(holder), past.event(taken).seq)
@@ -69,7 +69,7 @@ fn trace_snapshot(past: Past<'_>, node: usize) -> Option<Evidence> {
 fn compare_restored(past: Past<'_>, taken: Row, restored: Row) -> Option<String> {
     const DIFFERENCES_MAX: usize = 3;
     let read = |root: Row| {
-        let (node, end) = (past.node_of(root)?, past.scene.units.end(root));
+        let (node, end) = (past.node_of(root)?, past.scene.steps.end(root));
         Some((
             past.until(end).state(node).applied,
             past.scene.timeline.state_at(node, end)?,
@@ -102,10 +102,10 @@ pub(crate) fn find_volatile_install(past: Past<'_>, node: usize, entries: &BTree
         .fields
         .number("index")
         .filter(|index| entries.first().is_some_and(|entry| entry <= index))?;
-    let root = past.scene.units.root(row);
+    let root = past.scene.steps.root(row);
     let syncs = past
         .scene
-        .units
+        .steps
         .members(root)
         .filter(|row| past.event(*row).kind == "sync-start")
         .count();
@@ -154,14 +154,14 @@ pub(crate) fn early_compaction(past: Past<'_>, node: usize, entries: &BTreeSet<u
             entries.first().is_some_and(|entry| Some(*entry) <= index) || other == node && Some(*row) < crashed
         };
         let row = past.latest(other, &["compact"]).find(matters)?;
-        is_compacted_early(&past.scene.units, row).then_some((other, row))
+        is_compacted_early(&past.scene.steps, row).then_some((other, row))
     };
     let (other, row) = std::iter::once(node).chain(past.nodes()).find_map(of)?;
     let remark = format!(
         "{} discarded its entries up to {} in #{}, without waiting for a sync of the snapshot that replaces them",
         past.name(other),
         past.event(row).fields.number("index")?,
-        past.event(past.scene.units.root(row)).seq
+        past.event(past.scene.steps.root(row)).seq
     );
     Some(Evidence::new([row], Some(remark)))
 }

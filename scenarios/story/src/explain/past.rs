@@ -25,17 +25,22 @@ impl<'s> Past<'s> {
 
     /// Returns whether the failure has this ingredient.
     pub(crate) fn is_about(self, ingredient: Ingredient) -> bool {
-        self.scene.units.ingredients.contains(&ingredient)
+        self.scene.steps.ingredients.contains(&ingredient)
     }
 
     /// Returns whether the explained step is the one at which the run failed.
     pub(crate) fn is_failure(self) -> bool {
-        let root = |row| self.scene.units.root(row);
+        let root = |row| self.scene.steps.root(row);
         self.scene.timeline.failed() && self.scene.focus().map(root) == Some(root(self.focus))
     }
 
     pub(crate) fn event(self, row: Row) -> &'s Event {
         &self.scene.timeline.events[row]
+    }
+
+    /// Returns the first event of each step, in order.
+    pub(crate) fn roots(self) -> impl DoubleEndedIterator<Item = Row> {
+        (0..=self.focus).filter(move |row| self.scene.steps.root(*row) == *row)
     }
 
     pub(crate) fn nodes(self) -> Range<usize> {
@@ -64,18 +69,26 @@ impl<'s> Past<'s> {
 
     /// Returns the explained step or, if that is a response's arrival, the step that sent the response.
     pub(crate) fn deciding_step(self) -> Row {
-        let (units, root) = (&self.scene.units, self.scene.units.root(self.focus));
+        let (steps, root) = (&self.scene.steps, self.scene.steps.root(self.focus));
         let sent = self
             .scene
             .timeline
             .cause(root)
             .filter(|_| self.event(root).kind == "response");
-        sent.map_or(root, |sent| units.root(sent))
+        sent.map_or(root, |sent| steps.root(sent))
     }
 
     /// Returns the kind of an event's message.
     pub(crate) fn name_kind(self, row: Row) -> String {
-        super::phrases::plain(&self.event(row).fields.text("type").unwrap_or_default())
+        super::phrases::name_type(self.event(row))
+    }
+
+    /// Returns whether an event's message is a packet that TCP has sent again.
+    pub(crate) fn is_resent(self, row: Row) -> bool {
+        self.event(row)
+            .fields
+            .value("message")
+            .is_some_and(|message| message["resent"] == true)
     }
 
     /// Returns the lane at the other end of a message.
@@ -145,13 +158,13 @@ impl<'s> Past<'s> {
                     .scene
                     .timeline
                     .cause(*row)
-                    .is_some_and(|sent| self.scene.units.root(sent) == root)
+                    .is_some_and(|sent| self.scene.steps.root(sent) == root)
         })
     }
 
     /// Returns the node of the explained step if it led when the step began, else the leader with the highest term.
     pub(crate) fn leader(self) -> Option<usize> {
-        let before = self.until(self.scene.units.root(self.focus));
+        let before = self.until(self.scene.steps.root(self.focus));
         let own = self.node_of(self.focus).filter(|node| before.state(*node).leads());
         let leaders = self.nodes().filter(|node| self.state(*node).leads());
         own.or_else(|| leaders.max_by_key(|node| self.state(*node).term))

@@ -18,7 +18,7 @@ pub(crate) fn campaign(past: Past<'_>) -> Option<Evidence> {
     let campaign_of = |node: usize| {
         let sends = past.since_start(node, &["send"]);
         let requests = sends.filter(|row| is_message(past.event(*row), &["pre-vote", "request-vote"]));
-        let mut roots = requests.map(|row| past.scene.units.root(row));
+        let mut roots = requests.map(|row| past.scene.steps.root(row));
         // The last campaign may still be under way.
         let last = roots.next()?;
         let root = roots.find(|root| *root != last).unwrap_or(last);
@@ -112,7 +112,7 @@ pub(crate) fn unanswered(past: Past<'_>, members: &BTreeSet<usize>) -> Option<Ev
 
 /// Describes a node's last message to a peer before the explained step, and whether the peer has been heard since.
 pub(crate) fn last_contact(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
-    let root = past.scene.units.root(past.focus);
+    let root = past.scene.steps.root(past.focus);
     // If the step handles a message, its own sentence says how the exchange stands.
     (past.event(root).kind == "timer").then_some(())?;
     let mut sends = past.until(root).since_start(node, &["send"]);
@@ -123,7 +123,7 @@ pub(crate) fn last_contact(past: Past<'_>, node: usize, peer: usize) -> Option<E
         Some(row) => format!("and heard from it {} (#{})", past.ago(row), past.event(row).seq),
         None => "and has not heard from it since".to_owned(),
     };
-    let step = past.event(past.scene.units.root(sent)).seq;
+    let step = past.event(past.scene.steps.root(sent)).seq;
     let remark = format!(
         "before this step, {name} last sent {other} a message {} (#{step}), {since}",
         past.ago(sent)
@@ -134,8 +134,8 @@ pub(crate) fn last_contact(past: Past<'_>, node: usize, peer: usize) -> Option<E
 /// Reports the latest messages of a node to a peer, before the explained step, that have not arrived.
 pub(crate) fn find_missing(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
     const SEARCHED_MAX: usize = 8;
-    let (units, timeline) = (&past.scene.units, past.scene.timeline);
-    let sends = past.until(units.root(past.focus)).since_start(node, &["send"]);
+    let (steps, timeline) = (&past.scene.steps, past.scene.timeline);
+    let sends = past.until(steps.root(past.focus)).since_start(node, &["send"]);
     let mut sends: Vec<Row> = sends
         .filter(|row| past.peer_of(*row) == Some(peer))
         .take(SEARCHED_MAX)
@@ -146,7 +146,7 @@ pub(crate) fn find_missing(past: Past<'_>, node: usize, peer: usize) -> Option<E
     sends.retain(|row| !arrived.contains(row));
     let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for &row in sends.iter().rev() {
-        let step = format!("#{}", past.event(units.root(row)).seq);
+        let step = format!("#{}", past.event(steps.root(row)).seq);
         kinds.entry(past.name_kind(row)).or_default().push(step);
     }
     let kinds: Vec<String> = kinds
@@ -182,7 +182,7 @@ pub(crate) fn uncommitted_term(past: Past<'_>, node: usize) -> Option<Evidence> 
 /// Describes the circumstances if a leader steps down in this step without entering a later term.
 pub(crate) fn step_down(past: Past<'_>, root: Row) -> Option<String> {
     let node = past.node_of(root)?;
-    let (before, after) = (past.until(root), past.until(past.scene.units.end(root)));
+    let (before, after) = (past.until(root), past.until(past.scene.steps.end(root)));
     let (was, is) = (before.state(node), after.state(node));
     if is.stand != DisplayStatus::Role(TracedRole::Follower) || is.term != was.term {
         return None;

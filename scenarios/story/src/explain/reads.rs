@@ -31,7 +31,7 @@ fn is_request(past: Past<'_>, row: Row) -> bool {
 /// Finds the reply on which a node got its lease, and the start of the round that the reply echoes.
 pub(crate) fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
     let (row, until) = lease(past, node)?;
-    let reply = past.scene.units.root(row);
+    let reply = past.scene.steps.root(row);
     let round = carried(past.event(reply), ROUND)?;
     let start = round_start(past.until(reply), node, round)?;
     let mut remark = format!(
@@ -51,13 +51,13 @@ pub(crate) fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
 
 /// Describes what a node sent and received between a read's arrival and its answer in the explained step.
 pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
-    let units = &past.scene.units;
+    let steps = &past.scene.steps;
     let has_value = |row: Row| {
         let message = past.event(row).fields.value("message").unwrap_or_default();
         is_message(past.event(row), &["value"]) || message.pointer("/reply/value").is_some()
     };
     let is_answer = |row: &Row| past.is_answer(*row) && has_value(*row);
-    let answer = units.members(units.root(past.focus)).find(is_answer)?;
+    let answer = steps.members(steps.root(past.focus)).find(is_answer)?;
     let id = |row| (past.peer_of(row), carried(past.event(row), "/sequence"));
     let asked = past
         .since_start(node, &["request"])
@@ -83,7 +83,7 @@ pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
     } else {
         listed(&heard)
     };
-    let when = match units.root(answer) == asked {
+    let when = match steps.root(answer) == asked {
         true => "as soon as".to_owned(),
         false => format!("{} after", past.age(asked)),
     };

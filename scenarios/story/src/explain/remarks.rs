@@ -3,8 +3,8 @@
 use super::elections::elections;
 use super::folded::{abridge, fold_remarks};
 use super::ingredients::Ingredient;
-use super::narrative::Narrative;
 use super::phrases::{self, span};
+use super::selection::Selection;
 use super::steps::{Steps, listed};
 use super::{Row, Scene};
 use crate::chronicle::Chronicle;
@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 const WORDS_MAX: usize = 64;
 
 /// Returns notable facts about the cluster at an event.
-pub(crate) fn remarks(scene: &Scene<'_>, focus: Row, told: &Narrative) -> Vec<String> {
+pub(crate) fn remarks(scene: &Scene<'_>, focus: Row, told: &Selection) -> Vec<String> {
     let timeline = scene.timeline;
     let name = |node: usize| timeline.lanes[node].to_string();
     let mut remarks = Vec::new();
@@ -64,7 +64,7 @@ pub(crate) fn remarks(scene: &Scene<'_>, focus: Row, told: &Narrative) -> Vec<St
     remarks.extend(configurations(scene, focus, &name));
     remarks.extend(told.remarks.iter().cloned());
     remarks.extend(differing(scene, focus, &name));
-    if let Some(answer) = served(timeline, &scene.units, focus).filter(|_| told.has_cause) {
+    if let Some(answer) = served(timeline, &scene.steps, focus).filter(|_| told.has_cause) {
         remarks.push(answer);
     }
     if is_first_schema {
@@ -190,10 +190,10 @@ fn differing(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String) -> 
 }
 
 /// If the explained event is a response, says which node sent it.
-fn served(timeline: &Chronicle, units: &Steps<'_>, focus: Row) -> Option<String> {
-    let root = &timeline.events[units.root(focus)];
+fn served(timeline: &Chronicle, steps: &Steps<'_>, focus: Row) -> Option<String> {
+    let root = &timeline.events[steps.root(focus)];
     (root.kind == "response").then_some(())?;
-    let sent = timeline.cause(units.root(focus))?;
+    let sent = timeline.cause(steps.root(focus))?;
     let server = &timeline.events[sent];
     let from = server.place()?;
     Some(format!(

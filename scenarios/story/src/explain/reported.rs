@@ -1,9 +1,10 @@
 //! What a system says of its own nodes: its events, the changes of its state and its log records. This module puts
-//! them into a step's sentence, and collects them as data. `own_clues` selects steps by them.
+//! them into a step's sentence, and collects them as data.
 
 use super::changes::{Change, describe_group, read_changes};
 use super::steps::Steps;
 use super::table::IngredientColumn;
+use super::witnesses::Witness;
 use super::{Explanation, phrases};
 use crate::chronicle::Chronicle;
 use crate::timeline::{Row, Timeline};
@@ -33,6 +34,11 @@ pub struct Reported {
     /// Sentences that point to the steps that matter most, such as those by which a value at fault travelled. Only
     /// [`explain_within`](super::explain_within) finds them.
     pub leads: Vec<String>,
+    /// The steps that show the failure, from which the story is traced back. Like `leads`, they may be missing.
+    pub witnesses: Vec<Witness>,
+    /// What the system could report to get a better story.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hint: Option<&'static str>,
     /// The state that the system shows at the explained moment: one column per field, with a short text per node.
     pub state: Vec<IngredientColumn>,
     /// The steps of the story in which the system reports anything.
@@ -70,11 +76,11 @@ pub fn collect_reported(timeline: &Timeline<'_>, explanation: &Explanation) -> R
 }
 
 /// Like [`collect_reported`].
-pub(super) fn collect(units: &Steps<'_>, explanation: &Explanation) -> Reported {
-    let timeline = units.timeline;
+pub(super) fn collect(steps: &Steps<'_>, explanation: &Explanation) -> Reported {
+    let timeline = steps.timeline;
     let row_of = |seq: u64| timeline.events.iter().position(|event| event.seq == seq);
     let report = |root: Row| {
-        let events = units.rows(root).filter_map(|row| timeline.events[row].to_own());
+        let events = steps.rows(root).filter_map(|row| timeline.events[row].to_own());
         let events = events.map(|own| ReportedEvent {
             name: own.name,
             fields: own.fields,
@@ -91,6 +97,8 @@ pub(super) fn collect(units: &Steps<'_>, explanation: &Explanation) -> Reported 
     let moment = explanation.moment.as_ref().and_then(|moment| row_of(moment.seq));
     Reported {
         leads: Vec::new(),
+        witnesses: Vec::new(),
+        hint: None,
         state: moment.map_or_else(Vec::new, |root| tabulate(timeline, root)),
         steps: steps.filter(|step| !is_silent(step)).collect(),
     }
@@ -166,7 +174,44 @@ fn is_chatter(record: &LogRecord) -> bool {
     record.level >= LogLevel::Debug && TRANSPORTS.contains(&package)
 }
 
+/// Returns whether a record only prints a message, as in `Sent {"type": "read"}`. The step's sentence has that already.
+fn is_echo(record: &LogRecord) -> bool {
+    const WORDS_MAX: usize = 2;
+    let Some((before, rest)) = record.text.split_once('{') else {
+        return false;
+    };
+    let (message, after) = rest.rsplit_once('}').unwrap_or((rest, ""));
+    // Times and the names of nodes have digits, and are no words.
+    let words = before.split_whitespace().chain(after.split_whitespace());
+    let words = words.filter(|word| word.contains(char::is_alphabetic) && !word.contains(char::is_numeric));
+    record.level >= LogLevel::Info && message.contains("type") && words.count() <= WORDS_MAX
+}
+
+/// Says how a failing system that shows nothing of its state could get a better story.
+pub(super) fn suggest_reports(timeline: &Chronicle) -> Option<&'static str> {
+    let scenario = timeline.header.run.as_ref()?.get("toml")?.as_str()?;
+    if !timeline.failed() || timeline.events.iter().any(|event| event.state_update().is_some()) {
+        return None;
+    }
+    // A program has no adapter, and can only log.
+    if scenario.lines().any(|line| line == "name = \"program\"") {
+        let is_silent = timeline
+            .events
+            .iter()
+            .all(|event| event.log_records().iter().all(is_echo));
+        return is_silent.then_some("a step would also show what its node writes to standard error");
+    }
+    Some("with `inspect` in the adapter, each step would also show what it changed in its node")
+}
+
 impl Steps<'_> {
+    /// Returns the records of a step that say more than its messages do.
+    pub(crate) fn list_telling_records(&self, root: Row) -> Vec<LogRecord> {
+        let mut records = self.timeline.events[root].log_records();
+        records.retain(|record| !is_chatter(record) && !is_echo(record));
+        records
+    }
+
     /// Returns the end of a step's sentence: what it changed in the node's state, and what it logged.
     pub(crate) fn describe_reported(&self, root: Row) -> String {
         let [state, log] = LEADS;
@@ -176,8 +221,7 @@ impl Steps<'_> {
             let since = if is_restart { "since before it stopped, " } else { "" };
             text += &format!("{state}{since}{changes}");
         }
-        let records = self.timeline.events[root].log_records();
-        let records = records.iter().filter(|record| !is_chatter(record)).map(|record| {
+        let records = self.list_telling_records(root).into_iter().map(|record| {
             // A program's standard error has no levels.
             let text = record.to_string();
             (
@@ -197,15 +241,10 @@ impl Steps<'_> {
     pub(crate) fn describe_changes(&self, root: Row) -> Option<String> {
         let changes = read_changes(self.timeline, root);
         let rank = |change: &Change| {
-            let has_text = self.suspects.texts.iter().any(|text| change.has_text(text));
+            let has_text = self.values_at_fault.iter().any(|text| change.has_text(text));
             // A field at the top, such as a view or a commit number, sums up what lies deeper.
             let depth = change.path.matches(['.', '[']).count();
-            (
-                !has_text,
-                !change.has_number(&self.suspects),
-                depth,
-                !change.is_backward(),
-            )
+            (!has_text, depth, !change.is_backward())
         };
         let mut groups: Vec<Vec<&Change>> = Vec::new();
         for change in &changes.list {

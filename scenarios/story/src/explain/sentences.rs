@@ -8,12 +8,13 @@ use super::reported::LEADS;
 use super::steps::{Steps, is_from_leader, listed};
 use crate::chronicle::Event;
 use crate::timeline::Row;
+use crate::values::has_text;
 use serde::Serialize;
 use serde_json::Value;
 use simulator::trace::events::{Install, Recovered};
 use squall_base::ranges::ranged;
 use squall_base::text::{counted, grouped};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A description of one step.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -54,13 +55,21 @@ fn find_reported(text: &str) -> Option<usize> {
 
 /// How much a sentence says of the messages that its step sent to other nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Telling {
+enum Detail {
     /// Only acknowledgements, and only if they matter.
     Acks,
     /// The kind of each message.
     Kinds,
     /// Each message with its content.
     Contents,
+}
+
+/// What a sentence knows of the story around it. A sentence that stands alone has none.
+pub(crate) struct StoryContext<'c> {
+    /// The sends whose arrival is told, with their content.
+    pub described: BTreeSet<Row>,
+    /// The sends that were lost.
+    pub lost: &'c BTreeSet<Row>,
 }
 
 impl Steps<'_> {
@@ -83,9 +92,22 @@ impl Steps<'_> {
 
     /// Describes a step in one sentence.
     pub(crate) fn sentence(&self, root: Row) -> Sentence {
+        self.describe(root, None)
+    }
+
+    fn describe(&self, root: Row, story: Option<&StoryContext<'_>>) -> Sentence {
         let event = &self.timeline.events[root];
         let mut text = phrases::trigger(self.timeline, root, &self.ingredients);
-        if let Some(more) = self.since(root) {
+        // In a story, only an unusual latency is worth its words.
+        let is_punctual = matches!(&*event.kind, "deliver" | "request" | "response" | "drop") && !self.is_late(root);
+        text += &self.mention_hidden_values(root, &text);
+        if let Some(asked) = self
+            .timeline
+            .cause(root)
+            .filter(|_| story.is_some() && event.kind == "sync")
+        {
+            text = format!("its sync of #{} completes", self.timeline.events[self.root(asked)].seq);
+        } else if let Some(more) = self.since(root).filter(|_| story.is_none() || !is_punctual) {
             text += &more;
         }
         let mut effects = self.effects(root);
@@ -94,13 +116,14 @@ impl Steps<'_> {
         let is_unexplained = effects.len() <= own.count();
         let is_verdict = |row: &Row| self.timeline.events[*row].kind == "violation";
         let verdict = self.members(root).find(is_verdict).and_then(|_| effects.pop());
-        let telling = match (&verdict, is_unexplained) {
-            (Some(_), _) => Telling::Contents,
-            (None, true) if self.ingredients.contains(&Ingredient::Exchange) => Telling::Contents,
-            (None, true) => Telling::Kinds,
-            (None, false) => Telling::Acks,
+        let detail = match (&verdict, is_unexplained) {
+            (Some(_), _) => Detail::Contents,
+            _ if story.is_some() && !self.has_log => Detail::Contents,
+            (None, true) if self.ingredients.contains(&Ingredient::Exchange) => Detail::Contents,
+            (None, true) => Detail::Kinds,
+            (None, false) => Detail::Acks,
         };
-        effects.extend(self.sent(root, telling));
+        effects.extend(self.sent(root, detail, story));
         // A timer that fails by doing nothing would otherwise seem to lack its description.
         if effects.is_empty() && verdict.is_some() && event.kind == "timer" && event.node.is_some() {
             effects.push("sends nothing".to_owned());
@@ -109,8 +132,12 @@ impl Steps<'_> {
         if effects.is_empty() && event.client.is_some() {
             text = self.asks_again(root).unwrap_or(text);
         }
-        // Client operations always start on a timer, so the timer is not worth mentioning.
-        let begins = event.client.is_some() && event.kind == "timer" && !effects.is_empty();
+        // Client operations always start on a timer, so the timer is not worth mentioning. Nor is the one by which
+        // a program's host delivers the reply of a service.
+        let is_reply = self
+            .members(root)
+            .any(|row| phrases::is_reply_of_service(&self.timeline.events[row]));
+        let begins = (event.client.is_some() || is_reply) && event.kind == "timer" && !effects.is_empty();
         let text = match (begins, effects.is_empty()) {
             (true, _) => effects.join(", "),
             (false, true) => text,
@@ -172,35 +199,93 @@ impl Steps<'_> {
     }
 
     /// Describes a step's messages to other nodes, except those that are among its effects.
-    fn sent(&self, root: Row, telling: Telling) -> Vec<String> {
-        let has_acks = telling != Telling::Acks || self.ingredients.contains(&Ingredient::Acks);
+    fn sent(&self, root: Row, detail: Detail, story: Option<&StoryContext<'_>>) -> Vec<String> {
+        let has_acks = detail != Detail::Acks || self.ingredients.contains(&Ingredient::Acks);
         let mut receivers: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        let mut unreached = Vec::new();
+        let spelled = story.map(|story| self.choose_spelled(root, story));
         for row in self.members(root) {
             let event = &self.timeline.events[row];
             if event.kind != "send" || event.node.is_none() || phrases::effect(&event.restore(), &[]).is_some() {
                 continue;
             }
             let text = |field| phrases::plain(&event.fields.text(field).unwrap_or_default());
-            let what = match (carried(event, MATCH_INDEX), telling) {
+            let content = self.describe_content(row);
+            let what = match (carried(event, MATCH_INDEX), detail) {
                 (Some(index), _) if has_acks => format!("acknowledges entry {index}"),
-                (_, Telling::Acks) => continue,
-                (_, Telling::Contents) => {
-                    format!("sends {}", phrases::name_message(&event.restore(), &self.ingredients))
+                (_, Detail::Acks) => continue,
+                (_, Detail::Contents) if spelled.as_ref().is_none_or(|spelled| spelled.contains(&content)) => {
+                    format!("sends {content}")
                 }
-                _ => match text("type").as_str() {
+                _ => match phrases::name_type(event).as_str() {
                     kind @ ("heartbeat" | "message") => format!("sends a {kind}"),
                     kind => format!("sends {kind}"),
                 },
             };
+            if story.is_some_and(|story| story.lost.contains(&row)) {
+                unreached.push((what.clone(), text("to")));
+            }
             let names = receivers.entry(what).or_default();
             if !names.contains(&text("to")) {
                 names.push(text("to"));
             }
         }
-        let clauses = receivers
-            .iter()
-            .map(|(what, names)| format!("{what} to {}", ranged(names).join(" ")));
-        fold_clauses(&clauses.collect::<Vec<_>>())
+        let mut clauses = Vec::new();
+        for (what, names) in &receivers {
+            let lost = names
+                .iter()
+                .filter(|name| unreached.contains(&(what.clone(), (*name).clone())));
+            let fate = match lost.cloned().collect::<Vec<_>>() {
+                lost if lost.is_empty() => String::new(),
+                lost if lost == *names => " (lost)".to_owned(),
+                lost => format!(" (lost for {})", ranged(&lost).join(" ")),
+            };
+            clauses.push(format!("{what} to {}{fate}", ranged(names).join(" ")));
+        }
+        fold_clauses(&clauses)
+    }
+
+    /// Describes the message of a send.
+    fn describe_content(&self, row: Row) -> String {
+        let content = phrases::name_message(&self.timeline.events[row].restore(), &self.ingredients);
+        let hidden = self.mention_hidden_values(row, &content);
+        content + &hidden
+    }
+
+    /// Names the values at fault that an event's message has, and for which its `description` had no room.
+    fn mention_hidden_values(&self, row: Row, description: &str) -> String {
+        let message = self.timeline.events[row].fields.value("message").unwrap_or_default();
+        let mut hidden = self.values_at_fault.clone();
+        hidden.retain(|text| has_text(&message, text) && !description.contains(text));
+        if hidden.is_empty() {
+            return String::new();
+        }
+        phrases::plain(&format!(" (it holds {})", listed(&hidden)))
+    }
+
+    /// Returns the messages of a step that a story spells out: the short ones, and the longest of each type unless
+    /// the story has one of that type at its receiver.
+    fn choose_spelled(&self, root: Row, story: &StoryContext<'_>) -> BTreeSet<String> {
+        const SHORT: usize = 60;
+        let mut by_type: BTreeMap<String, Vec<Row>> = BTreeMap::new();
+        for row in self
+            .members(root)
+            .filter(|row| self.timeline.events[*row].kind == "send")
+        {
+            by_type
+                .entry(phrases::name_type(&self.timeline.events[row]))
+                .or_default()
+                .push(row);
+        }
+        let mut spelled = BTreeSet::new();
+        for sends in by_type.into_values() {
+            let contents: Vec<String> = sends.iter().map(|row| self.describe_content(*row)).collect();
+            if !sends.iter().any(|row| story.described.contains(row)) {
+                spelled.extend(contents.iter().max_by_key(|content| content.len()).cloned());
+            }
+            spelled.extend(contents.into_iter().filter(|content| content.len() <= SHORT));
+        }
+        spelled
     }
 
     /// Says that a compaction did not wait for the disk, if disks matter.
@@ -231,19 +316,10 @@ impl Steps<'_> {
         })
     }
 
-    /// Like [`sentences`](Self::sentences), but also notes writes that a crash loses or that are volatile at `end`.
-    pub(crate) fn story(&self, roots: &[Row], end: Row) -> Vec<Sentence> {
-        let mut told = self.sentences(roots);
-        for &root in roots {
-            let seq = self.timeline.events[root].seq;
-            let unsynced = self.unsynced_write_note(root, end).map(str::to_owned);
-            if let Some(became) = unsynced.or_else(|| self.lost_write_note(root, end))
-                && let Some(sentence) = told.iter_mut().find(|sentence| sentence.seq == seq)
-            {
-                sentence.add_note(&became);
-            }
-        }
-        told
+    /// Says so if a crash loses a step's write, or if that is still volatile at `end`.
+    pub(crate) fn describe_fate_of_write(&self, root: Row, end: Row) -> Option<String> {
+        let unsynced = self.unsynced_write_note(root, end).map(str::to_owned);
+        unsynced.or_else(|| self.lost_write_note(root, end))
     }
 
     /// Names the crash that loses or tears a step's write, if one does by `end`.
@@ -317,13 +393,20 @@ impl Steps<'_> {
     /// Describes steps as sentences. A completed sync with no immediate effect is merged into the sentence of its
     /// write.
     pub(crate) fn sentences(&self, roots: &[Row]) -> Vec<Sentence> {
-        let (mut told, mut places): (Vec<Sentence>, BTreeMap<Row, usize>) = (Vec::new(), BTreeMap::new());
+        self.describe_all(roots, None).into_values().collect()
+    }
+
+    /// Like [`sentences`](Self::sentences), with each sentence under the first event of its step.
+    pub(crate) fn describe_all(&self, roots: &[Row], story: Option<&StoryContext<'_>>) -> BTreeMap<Row, Sentence> {
+        let mut told: BTreeMap<Row, Sentence> = BTreeMap::new();
+        // For each step, the one in whose sentence it is told.
+        let mut places: BTreeMap<Row, Row> = BTreeMap::new();
         let mut notes = BTreeMap::new();
         for &root in roots {
             let written = self.written(root).and_then(|written| places.get(&written));
             if let Some(&place) = written {
                 let event = &self.timeline.events[root];
-                let later = event.t.saturating_sub(told[place].t);
+                let later = event.t.saturating_sub(told[&place].t);
                 let lies = |row: Row| {
                     self.timeline.events[row].kind == "sync-lies"
                         && self.timeline.cause(row) == self.timeline.cause(root)
@@ -338,12 +421,12 @@ impl Steps<'_> {
                 }
                 places.insert(root, place);
             } else {
-                places.insert(root, told.len());
-                told.push(self.sentence(root));
+                places.insert(root, root);
+                told.insert(root, self.describe(root, story));
             }
         }
         for (place, note) in notes {
-            told[place].add_note(&note);
+            told.entry(place).and_modify(|sentence| sentence.add_note(&note));
         }
         told
     }

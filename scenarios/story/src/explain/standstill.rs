@@ -1,17 +1,18 @@
 //! What a cluster that does not recover does instead: the steps that repeat to the end, and the state that has stopped
 //! changing. Nothing here knows what a message or a field means.
 
+use super::causes::is_idle;
 use super::changes::read_changes;
-use super::length::Weight;
-use super::narrative::Narrative;
+use super::novelty::summarize;
 use super::past::Past;
 use super::phrases;
+use super::selection::{Rank, Selection};
 use super::steps::listed;
 use crate::timeline::Row;
 use checker::sort;
 use squall_base::text::grouped;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The least number of times that a step must happen to count as repeating.
 const TIMES_LEAST: usize = 3;
@@ -20,58 +21,72 @@ const CHANGES_LEAST: usize = 5;
 /// The most fields that are named as changing, and as standing still.
 const FIELDS_MAX: usize = 4;
 
-/// Selects the last of each kind of step that has repeated since the faults ended and still does. Returns all the steps
-/// that those stand for.
-pub(crate) fn find(past: Past<'_>, healed: Option<Row>, told: &mut Narrative) -> BTreeSet<Row> {
+/// How much a repeating step falls behind for each other node that is told to do the same.
+const SAME_GAP: u32 = 15;
+
+/// Selects the cycle of the stall: the last of each kind of step that has repeated since the faults ended, and still
+/// does.
+pub(crate) fn select(past: Past<'_>, healed: Option<Row>, selection: &mut Selection) {
     let start = healed.unwrap_or(0);
     let middle = past.event(start).t.midpoint(past.event(past.focus).t);
-    let mut kinds: BTreeMap<(usize, String), Vec<Row>> = BTreeMap::new();
-    for root in (start..=past.focus).filter(|row| past.scene.units.root(*row) == *row) {
-        if let Some(kind) = past.node_of(root).zip(summarize(past, root)) {
-            kinds.entry(kind).or_default().push(root);
+    let mut kinds: BTreeMap<(String, String, Option<usize>), Vec<Row>> = BTreeMap::new();
+    for root in past.roots().filter(|root| *root >= start && !is_idle(past, *root)) {
+        let event = past.event(root);
+        // A client's own events are its calls that fail. All else that it does shows at the nodes.
+        if event.node.is_some() || past.scene.steps.rows(root).any(|row| past.event(row).is_own()) {
+            let sender = past.peer_of(root).filter(|_| event.kind == "deliver");
+            kinds
+                .entry((summarize(past, root), phrases::at(event), sender))
+                .or_default()
+                .push(root);
         }
     }
     let since = healed.map_or("in the run", |_| "since the faults ended");
-    let mut kinds: Vec<(String, Vec<Row>)> = kinds.into_iter().map(|((_, shape), steps)| (shape, steps)).collect();
-    sort::by_any_key(&mut kinds, |(_, steps)| Reverse(steps.len()));
-    let (mut repeated, mut shapes) = (BTreeSet::new(), BTreeSet::new());
-    for (shape, steps) in kinds {
+    let mut kinds: Vec<_> = kinds.iter().collect();
+    // Of the nodes that do the same, the last is told, so that the steps tend to belong to one round.
+    sort::by_any_key(&mut kinds, |(_, steps)| Reverse(steps.last().copied()));
+    let mut told_alike: BTreeMap<&str, u32> = BTreeMap::new();
+    for ((summary, ..), steps) in kinds {
         let last = steps[steps.len() - 1];
         if steps.len() < TIMES_LEAST || past.event(last).t < middle {
             continue;
         }
-        // A second node that does the same as the first adds little.
-        let weight = if shapes.insert(shape) {
-            Weight::Setting
-        } else {
-            Weight::Clue
-        };
-        told.add(past, weight, [last]);
-        let times = grouped(steps.len() as u64);
-        told.notes.insert(last, format!("{times} such steps {since}"));
-        repeated.extend(steps);
+        for repeated in &steps[1..] {
+            if let Some(rank) = selection.ranks.get_mut(repeated).filter(|rank| **rank > Rank::EVIDENCE) {
+                *rank = Rank::ROUTINE;
+            }
+        }
+        let alike = told_alike.entry(summary).or_default();
+        selection.add(past, Rank::EVIDENCE.plus(*alike * SAME_GAP), [last]);
+        *alike += 1;
+        selection
+            .notes
+            .insert(last, format!("{} such steps {since}", grouped(steps.len() as u64)));
     }
-    compare_fields(past, middle, told);
-    repeated
+    compare_fields(past, middle, selection);
+    find_silent_nodes(past, middle, selection);
 }
 
-/// Summarizes a step without its numbers. Returns `None` for a lost message, and for a timer or sync with no effect.
-fn summarize(past: Past<'_>, root: Row) -> Option<String> {
-    let event = past.event(root);
-    let describe = |row: Row| {
-        let event = past.event(row);
-        let is_telling = event.is_own() || matches!(&*event.kind, "send" | "role" | "stand" | "crash" | "install");
-        is_telling.then(|| format!("{} {}", event.kind, past.name_kind(row)))
-    };
-    let effects: BTreeSet<String> = past.scene.units.members(root).filter_map(describe).collect();
-    let is_arrival = matches!(&*event.kind, "deliver" | "request");
-    let sender = past.peer_of(root).filter(|_| event.kind == "deliver");
-    (is_arrival || !effects.is_empty() || event.kind == "crash")
-        .then(|| format!("{} {} {sender:?} {effects:?}", event.kind, past.name_kind(root)))
+/// Names the running nodes that used to send to their peers, and have not done so since the time `middle`.
+fn find_silent_nodes(past: Past<'_>, middle: u64, selection: &mut Selection) {
+    let mut silences = Vec::new();
+    for node in past.nodes().filter(|node| past.state(*node).is_up()) {
+        let last = past.latest(node, &["send"]).find(|row| !past.is_answer(*row));
+        if let Some(last) = last.filter(|row| past.event(*row).t < middle) {
+            let step = past.event(past.scene.steps.root(last)).seq;
+            silences.push(format!("{} for {} (#{step})", past.name(node), past.age(last)));
+        }
+    }
+    if !silences.is_empty() {
+        let silences = listed(&super::folded::abridge(silences, "nodes"));
+        selection
+            .leads
+            .push(format!("no message to a peer has come from {silences}"));
+    }
 }
 
 /// Says which fields at the top of the nodes' state have not changed since the time `middle`, and which have.
-fn compare_fields(past: Past<'_>, middle: u64, told: &mut Narrative) {
+fn compare_fields(past: Past<'_>, middle: u64, told: &mut Selection) {
     // For each field, how often it changed and the last step that changed it.
     let mut fields: BTreeMap<String, (usize, Row)> = BTreeMap::new();
     // The last step of which the trace lacks some changes.
@@ -113,8 +128,7 @@ fn compare_fields(past: Past<'_>, middle: u64, told: &mut Narrative) {
         .push(format!("no step of any node has changed {}", listed(&names)));
     let mut steps = still.iter().map(|(_, (_, last))| *last);
     // The field that used to change most often is the likeliest measure of progress.
-    told.add(past, Weight::Setting, steps.next());
-    told.add(past, Weight::Context, steps);
+    told.add(past, Rank::EVIDENCE, steps.next());
     let mut names: Vec<String> = moving
         .iter()
         .take(FIELDS_MAX)

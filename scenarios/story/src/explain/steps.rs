@@ -3,14 +3,16 @@
 //! into words.
 
 use super::ingredients::{self, Ingredient};
-use super::suspects::Suspects;
 use crate::chronicle::{Chronicle, Event, narrow};
 use crate::timeline::Row;
+use crate::timeline::state::ReportedState;
 use squall_base::ranges::ranged;
 use std::collections::BTreeSet;
 
 /// The maximum length of a causal chain.
 const HOPS_MAX: usize = 60;
+/// The nanoseconds by which even a fast link may vary without a message being late.
+const JITTER: u64 = 4_000_000;
 
 /// The events of a trace, grouped into steps.
 #[derive(Debug)]
@@ -24,7 +26,11 @@ pub(crate) struct Steps<'t> {
     /// What the failure is about, which decides how much detail sentences have.
     pub ingredients: Vec<Ingredient>,
     /// The values at fault, which decide which changes of state a sentence keeps.
-    pub suspects: Suspects,
+    pub values_at_fault: Vec<String>,
+    /// The median nanoseconds that a message takes between nodes, and between a node and a client.
+    usual_latencies: [u64; 2],
+    /// Whether the nodes report a replicated log, which says more than the content of their messages.
+    pub has_log: bool,
     /// The steps that are only context, of whose changes of state a sentence keeps fewer.
     pub terse: BTreeSet<Row>,
 }
@@ -62,8 +68,10 @@ impl<'t> Steps<'t> {
             roots,
             next,
             ingredients: ingredients::of_failure(timeline),
-            suspects: Suspects::default(),
+            values_at_fault: Vec::new(),
+            usual_latencies: ["deliver", "request"].map(|kind| find_median_latency(timeline, kind)),
             terse: BTreeSet::new(),
+            has_log: ReportedState::detect(timeline).log,
         }
     }
 
@@ -129,6 +137,12 @@ impl<'t> Steps<'t> {
         }
     }
 
+    /// Returns whether an arrival took much longer than most of its kind.
+    pub(crate) fn is_late(&self, row: Row) -> bool {
+        let usual = self.usual_latencies[usize::from(self.timeline.events[row].kind != "deliver")];
+        measure_latency(self.timeline, row) > Some(usual.saturating_mul(2).saturating_add(JITTER))
+    }
+
     /// Returns whether this step is a client retry.
     pub(crate) fn is_attempt(&self, root: Row) -> bool {
         let event = &self.timeline.events[root];
@@ -160,10 +174,26 @@ impl<'t> Steps<'t> {
     pub(crate) fn written(&self, root: Row) -> Option<Row> {
         let is_done = self.timeline.events[root].kind == "sync"
             && self.effects(root).is_empty()
+            // The reports of a replicated log make its messages predictable. Elsewhere they are all that shows.
+            && (self.has_log || self.members(root).all(|row| self.timeline.events[row].kind != "send"))
             && self.describe_reported(root).is_empty();
         let cause = self.timeline.cause(root).filter(|_| is_done)?;
         Some(self.root(cause))
     }
+}
+
+fn measure_latency(timeline: &Chronicle, arrival: Row) -> Option<u64> {
+    Some(timeline.events[arrival].t - timeline.events[timeline.cause(arrival)?].t)
+}
+
+fn find_median_latency(timeline: &Chronicle, kind: &str) -> u64 {
+    let arrivals = (0..timeline.events.len()).filter(|row| timeline.events[*row].kind == kind);
+    let mut latencies: Vec<u64> = arrivals.filter_map(|row| measure_latency(timeline, row)).collect();
+    latencies.sort_unstable();
+    latencies
+        .get(latencies.len().saturating_sub(1) / 2)
+        .copied()
+        .unwrap_or(0)
 }
 
 /// Returns whether the event delivers a message that only leaders send.

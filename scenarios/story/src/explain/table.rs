@@ -89,14 +89,14 @@ pub(crate) fn membership(past: Past<'_>, node: usize) -> &'static str {
 /// Lists the changes that a node made in the steps whose syncs it has not yet seen complete.
 fn awaiting_sync(past: Past<'_>, node: usize) -> Option<String> {
     const SHOWN_MAX: usize = 3;
-    let (timeline, units) = (past.scene.timeline, &past.scene.units);
+    let (timeline, steps) = (past.scene.timeline, &past.scene.steps);
     let ended = past.since_start(node, &["sync", "sync-fails"]).next();
     let settled = ended.and_then(|row| timeline.cause(row));
     let starts = past.since_start(node, &["sync-start"]);
     let starts = starts.take_while(|row| Some(*row) > settled);
-    let mut roots: Vec<_> = starts.map(|row| units.root(row)).collect();
+    let mut roots: Vec<_> = starts.map(|row| steps.root(row)).collect();
     roots.dedup();
-    let rows = roots.iter().rev().flat_map(|root| units.members(*root));
+    let rows = roots.iter().rev().flat_map(|root| steps.members(*root));
     let mut changes: Vec<String> = rows
         .filter(|row| *row <= past.focus)
         .filter_map(|row| {

@@ -332,13 +332,6 @@ fn column<'e>(told: &'e Explanation, name: &str) -> Vec<&'e str> {
 }
 
 #[test]
-fn stories_know_by_name_only_the_properties_that_any_system_can_have() {
-    for name in ingredients::UNRELATED_TO_ELECTIONS {
-        assert!(PROPERTIES.iter().any(|property| property.name == name), "{name}");
-    }
-}
-
-#[test]
 fn every_property_has_ingredients() {
     for property in PROPERTIES {
         assert!(!ingredients::of_property(property.name).is_empty(), "{}", property.name);

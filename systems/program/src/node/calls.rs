@@ -20,8 +20,12 @@ pub(super) struct Calls {
 
 enum Call {
     Request(Request),
-    /// A whole line for the guest.
-    Reply(String),
+    Reply {
+        /// A whole line for the guest.
+        line: String,
+        /// What the service really held, if it answered from an old state.
+        newer: Option<Value>,
+    },
 }
 
 struct Request {
@@ -75,12 +79,8 @@ impl Node {
         while let Some(due) = self.calls.under_way.first_entry().filter(|call| call.key().0 <= now) {
             match due.remove() {
                 Call::Request(request) => self.serve(&request, 1, ctx)?,
-                Call::Reply(line) => {
-                    ctx.trace("reply", || {
-                        Envelope::parse(&line)
-                            .map(|it| show_exchange("from", &it.src, it.body()))
-                            .unwrap_or_default()
-                    });
+                Call::Reply { line, newer } => {
+                    ctx.trace("reply", || show_reply(&line, newer));
                     self.push(&line);
                 }
             }
@@ -96,13 +96,14 @@ impl Node {
             .shared()
             .services
             .handle(service, ctx.id(), body, &mut self.random);
+        let newer = self.config.shared().services.find_newer(service, body, &reply);
         let line = numbers::restore(&write_reply(service, source, body["msg_id"].clone(), reply));
         self.count_traffic(line.len(), 0)?;
         // A node may pass a client's request on as it is.
         if parse_name(source, 'c', self.config.clients).is_some() {
             return self.route(line.as_bytes(), ctx);
         }
-        self.dispatch(Call::Reply(line), trips);
+        self.dispatch(Call::Reply { line, newer }, trips);
         Ok(())
     }
 
@@ -115,6 +116,15 @@ impl Node {
             .under_way
             .insert((self.clocks.monotonic + delay, self.calls.count), call);
     }
+}
+
+fn show_reply(line: &str, newer: Option<Value>) -> Value {
+    let shown = Envelope::parse(line).map(|it| show_exchange("from", &it.src, it.body()));
+    let mut shown = shown.unwrap_or_default();
+    if let Some(newer) = newer {
+        shown["holds"] = newer;
+    }
+    shown
 }
 
 /// Returns a request or a reply for the trace: the service in `field`, and the body without its numbers.

@@ -49,6 +49,22 @@ impl Services {
         }
     }
 
+    /// If `reply` came from an old state of a store, returns the newest value of the request's key.
+    pub(super) fn find_newer(&self, name: &str, request: &Value, reply: &Value) -> Option<Value> {
+        let key = request["key"].to_string();
+        let newest = match name {
+            "seq-kv" => self.sequential.latest.get(&key)?,
+            "lww-kv" => {
+                let versions = self.replicas.iter().filter_map(|replica| replica.versions.get(&key));
+                &versions.max_by_key(|(time, _)| *time)?.1
+            }
+            _ => return None,
+        };
+        // A request that has written would now be judged against its own value.
+        let has_written = reply["type"] == "cas_ok";
+        (!has_written && decide(request, Some(newest)).0 != *reply).then(|| newest.clone())
+    }
+
     /// Lets one replica learn from another, and then any of them answer.
     fn handle_on_replica(&mut self, key: String, request: &Value, random: &mut Stream) -> Value {
         let [from, to, serving] = [(); 3].map(|()| random.below(REPLICAS as u64) as usize);

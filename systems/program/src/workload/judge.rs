@@ -79,12 +79,12 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
     let last = shown_by
         .first()
         .and_then(|record| Some((record.end?, record.returned.as_ref()?.0)));
-    let message = name_clients(&plain::line(&finding.message), records);
+    let message = plain::line(&finding.message).into_owned();
     Some(Failure {
         event: last.map(|(event, _)| event),
         time: last.map(|(_, time)| time.0),
         operations: shown_by.iter().map(|record| record.event).collect(),
-        details: name_clients(&plain::block(&finding.details), records),
+        details: plain::block(&finding.details).into_owned(),
         ..Failure::new(finding.kind, service.name(), finding.rule, message)
     })
 }
@@ -106,22 +106,6 @@ fn judge_eventual(service: Service, records: &[&OperationRecord], history: &Hist
         finding.shown_by.extend(earlier);
     }
     Some(finding)
-}
-
-/// Gives clients the names that they have in stories. In a history, a client has a new number after each timeout.
-fn name_clients(text: &str, records: &[&OperationRecord]) -> String {
-    const WORD: &str = "client ";
-    let mut parts = text.split(WORD);
-    let mut named = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let rest = part.trim_start_matches(|digit: char| digit.is_ascii_digit());
-        let process = part[..part.len() - rest.len()].parse().ok();
-        named += &match records.iter().find(|record| Some(record.process) == process) {
-            Some(record) => format!("c{}{rest}", record.command.0),
-            None => format!("{WORD}{part}"),
-        };
-    }
-    named
 }
 
 fn show(value: &Value) -> String {

@@ -1,7 +1,7 @@
 //! Describes messages: those of Raft by the fields that matter to the failure, and any other by its content.
 
 use super::{indices, number, operation, plain, text};
-use crate::chronicle::Chronicle;
+use crate::chronicle::{Chronicle, Event};
 use crate::explain::ingredients::Ingredient;
 use crate::timeline::{Row, operations};
 use crate::values;
@@ -9,7 +9,10 @@ use serde_json::Value;
 use simulator::TraceEvent;
 
 /// The maximum length of a message's content, in characters.
-const CONTENT_MAX: usize = 120;
+const CONTENT_MAX: usize = 150;
+
+/// The fields by which Maelstrom pairs a reply with its request. A story has the order of events instead.
+pub(crate) const SERIALS: [&str; 2] = ["msg_id", "in_reply_to"];
 
 /// Describes the result of an operation.
 pub(super) fn reply(reply: Option<&Value>) -> String {
@@ -121,7 +124,11 @@ fn describe_message(event: &TraceEvent, about: &[Ingredient]) -> String {
     let body = message.and_then(|message| message.get("body"));
     // For other protocols, only the message's JSON is available.
     if body.is_none() || message.and_then(|message| message.get("term")).is_none() {
-        return plain(&foreign(text(event, "type"), message));
+        let content = strip_routing(event, message.unwrap_or(&Value::Null));
+        return plain(&match open_envelope(&content) {
+            Some((variant, fields)) => foreign(&variant, Some(&fields)),
+            None => foreign(text(event, "type"), Some(&content)),
+        });
     }
     let field = |name: &str| body.and_then(|body| body.get(name));
     let (sort, term) = (
@@ -145,6 +152,50 @@ fn describe_message(event: &TraceEvent, about: &[Ingredient]) -> String {
     match details(sort, body.unwrap_or(&Value::Null), about).join(", ") {
         details if details.is_empty() => plain(&words),
         details => plain(&format!("{words} ({details})")),
+    }
+}
+
+/// Returns a message without the fields that only route it, since its sentence names both ends.
+fn strip_routing(event: &TraceEvent, message: &Value) -> Value {
+    let Value::Object(mut fields) = message.clone() else {
+        return message.clone();
+    };
+    // A compare-and-set has the fields `from` and `to` as well, but also a key.
+    let repeats_ends = ["from", "to"]
+        .iter()
+        .all(|end| format!("n{}", message[end]) == text(event, end));
+    if repeats_ends && !fields.contains_key("key") {
+        fields.remove("from");
+        fields.remove("to");
+    }
+    fields.retain(|name, _| !SERIALS.contains(&name.as_str()));
+    Value::Object(fields)
+}
+
+/// If a message is an envelope around a variant, as in `{term: 1, message: Vote {index: 2}}`, returns the name of the
+/// variant and the fields of both.
+fn open_envelope(message: &Value) -> Option<(String, Value)> {
+    let holder = ["message", "msg", "body"]
+        .into_iter()
+        .find(|name| message.get(name).is_some())?;
+    let wrapper = message[holder].as_object().filter(|wrapper| wrapper.len() == 1)?;
+    let (variant, inner) = wrapper.iter().find(|(name, _)| name.starts_with(char::is_uppercase))?;
+    let mut fields = message.as_object()?.clone();
+    fields.remove(holder);
+    match inner.as_object() {
+        Some(inner) if inner.keys().all(|name| !fields.contains_key(name)) => fields.extend(inner.clone()),
+        _ => _ = fields.insert(holder.to_owned(), inner.clone()),
+    }
+    Some((variant.clone(), Value::Object(fields)))
+}
+
+/// Returns the type of an event's message, or nothing if it has none.
+pub(crate) fn name_type(event: &Event) -> String {
+    let fields = event.fields.unpack();
+    let opened = fields.value("message").and_then(|message| open_envelope(&message));
+    match opened {
+        Some((variant, _)) => plain(&variant),
+        None => plain(&fields.text("type").unwrap_or_default()),
     }
 }
 

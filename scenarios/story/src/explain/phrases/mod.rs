@@ -5,9 +5,11 @@
 mod cache;
 mod faults;
 mod messages;
+mod services;
 
 pub(crate) use faults::rate;
-pub(crate) use messages::name_message;
+pub(crate) use messages::{SERIALS, name_message, name_type};
+pub(crate) use services::is_reply_of_service;
 
 use super::ingredients::Ingredient;
 use crate::chronicle::{Chronicle, Event};
@@ -349,6 +351,9 @@ pub(crate) fn members(members: &ActiveMembers) -> String {
 fn report(name: &str, fields: Map<String, Value>) -> String {
     if let Some(Value::String(words)) = fields.get(squall_base::names::DISTURBANCE) {
         return words.clone();
+    }
+    if let Some(words) = services::describe(name, &fields) {
+        return words;
     }
     // That is how the trace keeps a value that is no struct.
     let bare = fields.get("value").filter(|_| fields.len() == 1).cloned();

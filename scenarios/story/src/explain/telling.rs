@@ -1,0 +1,147 @@
+//! Turns chosen steps into a story, which says each thing once: a step that several nodes take alike is one sentence,
+//! and the repetitions of a step are a count.
+
+use super::folded::fold_sentences;
+use super::novelty::summarize;
+use super::past::Past;
+use super::progress;
+use super::selection::{Rank, Selection};
+use super::sentences::{Sentence, StoryContext};
+use super::steps::listed;
+use crate::timeline::Row;
+use squall_base::text::grouped;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The least number of repetitions that are worth a count.
+const REPEATS_LEAST: usize = 5;
+
+/// What is needed to tell any part of a selection.
+pub(crate) struct Telling<'s> {
+    past: Past<'s>,
+    selection: &'s Selection,
+    /// The sends of which no copy has arrived, and one was lost.
+    lost: BTreeSet<Row>,
+    /// For each step, the next one of its node that has the same sender, trigger and reaction.
+    repetitions: BTreeMap<Row, Row>,
+    /// The syncs that do nothing but make a step's write durable, by that step.
+    syncs: BTreeMap<Row, Row>,
+}
+
+impl<'s> Telling<'s> {
+    pub(crate) fn new(past: Past<'s>, selection: &'s Selection) -> Self {
+        let Past { scene, focus } = past;
+        let mut lost = BTreeSet::new();
+        let mut arrived = BTreeSet::new();
+        let mut syncs = BTreeMap::new();
+        for row in 0..=focus {
+            let cause = scene.timeline.cause(row);
+            let Some(cause) = cause.filter(|cause| selection.ranks.contains_key(&scene.steps.root(*cause))) else {
+                continue;
+            };
+            match &*past.event(row).kind {
+                "drop" => _ = lost.insert(cause),
+                "deliver" => _ = arrived.insert(cause),
+                "sync" => syncs.extend(scene.steps.written(row).map(|write| (write, row))),
+                _ => {}
+            }
+        }
+        let mut latest = BTreeMap::new();
+        let mut repetitions = BTreeMap::new();
+        for &root in selection.ranks.keys() {
+            let Some(lane) = scene.timeline.lane_of(past.event(root)) else {
+                continue;
+            };
+            if let Some(before) = latest.insert((lane, past.peer_of(root), summarize(past, root)), root) {
+                repetitions.insert(before, root);
+            }
+        }
+        Self {
+            past,
+            selection,
+            lost: &lost - &arrived,
+            repetitions,
+            syncs,
+        }
+    }
+
+    /// Tells these steps, which may come in any order.
+    pub(crate) fn tell(&self, roots: &[Row]) -> Vec<Sentence> {
+        let Past { scene, focus } = self.past;
+        let syncs = roots.iter().filter_map(|root| self.syncs.get(root));
+        let told: BTreeSet<Row> = roots.iter().chain(syncs).copied().collect();
+        let context = StoryContext {
+            described: told.iter().filter_map(|root| scene.timeline.cause(*root)).collect(),
+            lost: &self.lost,
+        };
+        let sentences = scene
+            .steps
+            .describe_all(&Vec::from_iter(told.iter().copied()), Some(&context));
+        let mut story = Vec::new();
+        let mut essential = Vec::new();
+        for (root, mut sentence) in self.join_twins(sentences) {
+            if let Some(fate) = scene.steps.describe_fate_of_write(root, focus) {
+                sentence.add_note(&fate);
+            }
+            let note = self.selection.notes.get(&root).cloned();
+            let note = note.or_else(|| self.count_repetitions(root, &told));
+            for note in progress::step_down(self.past, root).into_iter().chain(note) {
+                sentence.add_note(&format!("; {note}"));
+            }
+            // A panic is no event. It happened in the last step, which the node was handling.
+            if root == scene.steps.root(focus)
+                && self.past.is_failure()
+                && self.past.event(root).place().is_some()
+                && scene.timeline.footer.verdict.starts_with("panic/")
+            {
+                sentence.add_note(", and panics");
+            }
+            if self.selection.ranks.get(&root) <= Some(&Rank::EVIDENCE) {
+                essential.push(sentence.seq);
+            }
+            story.push(sentence);
+        }
+        fold_sentences(&story, &essential)
+    }
+
+    /// Joins the sentences of nodes that get the same broadcast and do the same with it.
+    fn join_twins(&self, sentences: BTreeMap<Row, Sentence>) -> BTreeMap<Row, Sentence> {
+        let scene = self.past.scene;
+        let mut joined: BTreeMap<Row, Sentence> = BTreeMap::new();
+        let mut firsts = BTreeMap::new();
+        let mut twins: BTreeMap<Row, Vec<String>> = BTreeMap::new();
+        for (root, sentence) in sentences {
+            let is_witness = self.selection.ranks.get(&root) <= Some(&Rank::WITNESS);
+            if self.past.event(root).kind == "deliver"
+                && !is_witness
+                && let Some(sent) = scene.timeline.cause(root)
+            {
+                let fate = scene.steps.describe_fate_of_write(root, self.past.focus);
+                let first = *firsts
+                    .entry((scene.steps.root(sent), sentence.text.clone(), fate))
+                    .or_insert(root);
+                if self.past.node_of(first) != self.past.node_of(root) {
+                    twins
+                        .entry(first)
+                        .or_default()
+                        .push(format!("{} (#{})", sentence.place, sentence.seq));
+                    continue;
+                }
+            }
+            joined.insert(root, sentence);
+        }
+        for (first, names) in twins {
+            let note = format!("; likewise {}", listed(&super::folded::abridge(names, "nodes")));
+            joined.entry(first).and_modify(|sentence| sentence.add_note(&note));
+        }
+        joined
+    }
+
+    /// Counts the repetitions of a step up to the next one that is told.
+    fn count_repetitions(&self, root: Row, told: &BTreeSet<Row>) -> Option<String> {
+        let later = std::iter::successors(self.repetitions.get(&root), |before| self.repetitions.get(before));
+        let count = later.take_while(|later| !told.contains(later)).count();
+        // Far from the witnesses of a long trace, steps are not in the selection, and so were not counted.
+        let bound = if self.selection.has_gaps { "at least " } else { "" };
+        (count >= REPEATS_LEAST).then(|| format!("{bound}{} similar steps follow", grouped(count as u64)))
+    }
+}
