@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `chronicle` | a trace in time order, with its lanes and causes, packed into little memory |
 //! | `timeline` | a trace read as messages, states and logs of nodes, fault intervals, and operations with their linearization points |
+//! | `values` | messages, states and operations of any shape, in words |
 //! | `explain` | a failure in prose |
 //! | `view` | the page |
 //! | `export` | the formats of other tools, from the same timeline |

@@ -146,7 +146,7 @@ impl<'a, S: System> Forked<'a> for PausedRun<'a, S> {
         if failure.is_some() || !judge || !is_listed(scenario, LINEARIZABLE) {
             return failure;
         }
-        let failure = Judgement::of(scenario.workload.model, &run.seen()).failure();
+        let failure = Judgement::of(scenario.workload.model, &run.seen(), run.draw.clients).failure();
         failure.map(Box::new)
     }
 }

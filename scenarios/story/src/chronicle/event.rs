@@ -3,8 +3,8 @@
 //! Its number, time and cause are integers. Its place and kind are a [`Label`] that it shares with others. The rest of
 //! its line is compressed in `texts`, and nothing that is parsed from it is kept.
 
+use super::basics::place;
 use super::texts::{Stream, TextId, Texts, TextsWriter};
-use crate::timeline::place;
 use serde_json::{Map, Value};
 use simulator::trace::events::TypedEvent;
 use simulator::trace::{LogRecord, OwnEvent, StateUpdate};

@@ -4,14 +4,16 @@
 //! is left of its line. A [`Timeline`](crate::timeline::Timeline) is the same for programs that hold a whole [`Trace`].
 //! Traces are untrusted: numbers may be absurd, causes may be missing, and strings may contain anything.
 
+pub(crate) mod basics;
 mod event;
+mod first_schema;
 #[cfg(test)]
 mod tests;
 mod texts;
 
 pub(crate) use event::Event;
 
-use crate::timeline::{self, Row, first_schema};
+use basics::Row;
 use event::Packer;
 use simulator::trace::events::Violated;
 use simulator::trace::format::{Trace, TraceFooter, TraceHeader};
@@ -181,13 +183,7 @@ impl Chronicle {
 
     /// Returns the lane at the other end of a message: the receiver of a send, or the sender of an arrival or drop.
     pub(crate) fn peer_of(&self, event: &Event) -> Option<usize> {
-        self.lane(
-            event
-                .fields
-                .text(timeline::name_peer_field(&event.kind)?)?
-                .parse()
-                .ok()?,
-        )
+        self.lane(event.fields.text(basics::name_peer_field(&event.kind)?)?.parse().ok()?)
     }
 
     /// Returns the number of node lanes, which come first.
@@ -218,7 +214,7 @@ impl Chronicle {
 
     /// Returns a sentence saying where the trace ends, if it is truncated.
     pub fn cut_short(&self) -> Option<String> {
-        timeline::cut_short(&self.footer, self.events.last().map(|event| event.seq))
+        basics::cut_short(&self.footer, self.events.last().map(|event| event.seq))
     }
 
     /// Returns the violation that the run recorded.

@@ -1,18 +1,15 @@
-//! Evidence for a verdict outside the causal chain. A decisive event need not have caused anything: the leader's
-//! message just before a vote was promised, a vote that was counted twice, or the last message before a silence.
+//! What the reports of a replicated log say about a violated property: remarks in Raft's terms, and the steps that
+//! they cite.
 
 use super::ingredients::Ingredient;
 use super::past::Past;
-use super::phrases::{MATCH_INDEX, is_message};
+use super::phrases::MATCH_INDEX;
 use super::steps::is_from_leader;
 use super::witnesses::Witnesses;
-use super::{Scene, origins, progress, reads};
-use crate::chronicle::Event;
+use super::{origins, progress, reads};
 use crate::timeline::Row;
 use std::collections::BTreeSet;
 
-/// The maximum number of votes reported.
-const VOTES_MAX: usize = 8;
 /// The number of recent messages reported between two nodes.
 const EXCHANGE_MAX: usize = 6;
 
@@ -44,7 +41,7 @@ impl Evidence {
 /// Collects the evidence for each ingredient of a violation.
 pub(crate) fn of_violation(past: Past<'_>, violation: &Witnesses) -> Evidence {
     let named = &violation.nodes;
-    let mut found = Evidence::new(decisive(past.scene, past.focus), None);
+    let mut found = Evidence::default();
     let Some(node) = past.node_of(past.focus) else {
         return found;
     };
@@ -65,32 +62,28 @@ pub(crate) fn of_violation(past: Past<'_>, violation: &Witnesses) -> Evidence {
                     found.add(origins::trace_states(past, &involved().collect::<Vec<_>>()));
                 }
             }
-            Ingredient::Disks => {
-                found.add(origins::early_compaction(past, node, &violation.entries));
-                found.add(origins::find_volatile_install(past, node, &violation.entries));
+            Ingredient::Silence => {
+                let mut arrivals = past.since_start(node, &["deliver"]);
+                found
+                    .events
+                    .extend(arrivals.find(|row| is_from_leader(past.event(*row))));
             }
             Ingredient::Exchange => {
                 let messages = peer.into_iter().flat_map(|peer| past.exchange(node, peer));
                 found.events.extend(messages.take(EXCHANGE_MAX));
-                found.add(peer.and_then(|peer| progress::last_contact(past, node, peer)));
-                found.add(peer.and_then(|peer| progress::find_missing(past, node, peer)));
             }
             Ingredient::Leases => found.add(involved().filter_map(|node| reads::lease_basis(past, node))),
             Ingredient::Members => found.events.extend(reconfigurations(past, node).take(2)),
             Ingredient::Reads => {
                 // If the step answers no read, the failure is about one that is waiting.
                 let waiting = || progress::unanswered(past, &BTreeSet::from([node]));
-                let read = reads::confirmation(past, node).or_else(waiting);
-                let asked = read.iter().flat_map(|read| &read.events).min().copied();
-                found.add(read);
-                found.add(asked.and_then(|asked| reads::find_early_arrival(past, node, asked)));
-                found.add(past.nodes().filter_map(|peer| reads::premature_reply(past, node, peer)));
+                found.add(reads::confirmation(past, node).or_else(waiting));
             }
             Ingredient::Votes => {
                 found.events.extend(past.latest(node, &["vote"]).take(2));
                 found.events.extend(past.latest(node, &["role"]).take(2));
             }
-            Ingredient::Acks | Ingredient::Logs | Ingredient::Silence => {}
+            Ingredient::Acks | Ingredient::Logs | Ingredient::Disks => {}
         }
     }
     // A leader may neither change the members nor serve reads before it has committed an entry of its own term.
@@ -121,10 +114,7 @@ pub(crate) fn of_recovery(past: Past<'_>, members: &BTreeSet<usize>) -> Evidence
             }
             found.add(progress::laggard(past, leader, members));
         }
-        None => {
-            found.add(progress::campaign(past));
-            found.add(members.iter().filter_map(|node| progress::stale_redirect(past, *node)));
-        }
+        None => found.add(members.iter().filter_map(|node| progress::stale_redirect(past, *node))),
     }
     found
 }
@@ -137,49 +127,4 @@ fn reconfigurations(past: Past<'_>, node: usize) -> impl Iterator<Item = Row> {
         let is_restart = past.event(past.scene.steps.root(*row)).kind == "restart";
         (*row <= past.focus && differs && !is_restart).then_some(*row)
     })
-}
-
-/// Returns the events that decide the verdict of one particular property.
-fn decisive(scene: &Scene<'_>, focus: Row) -> Vec<Row> {
-    let events = &scene.timeline.events[..focus];
-    let Some(violated) = &scene.violated else {
-        return Vec::new();
-    };
-    let node = scene.timeline.events[focus].node;
-    let last = |fits: &dyn Fn(&Event) -> bool| events.iter().rposition(fits);
-    match &*violated.property {
-        "no-disruption" => last(&|event| event.node == node && is_from_leader(event))
-            .into_iter()
-            .collect(),
-        "transfer-holds-writes" | "transfer-when-caught-up" => {
-            let is_order = |event: &Event| event.kind == "request" && is_message(event, &["transfer"]);
-            last(&|event| event.node == node && is_order(event))
-                .into_iter()
-                .collect()
-        }
-        "heartbeat-pause" => {
-            let others = violated
-                .nodes
-                .iter()
-                .filter(|other| Some(**other) != node.map(u64::from));
-            let heard = |other: &u64| last(&|event| event.node.map(u64::from) == Some(*other) && is_from_leader(event));
-            others.filter_map(heard).collect()
-        }
-        "elected-by-quorum" => {
-            let stands =
-                |event: &Event| event.kind == "role" && event.fields.text("role").as_deref() == Some("candidate");
-            let stood = last(&|event| event.node == node && stands(event));
-            let since = stood.unwrap_or(focus);
-            let is_vote = |row: &Row| events[*row].node == node && is_granted_vote(&events[*row]);
-            let votes = (since..focus).filter(is_vote).take(VOTES_MAX);
-            stood.into_iter().chain(votes).collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-/// Returns whether the event delivers a granted vote to a candidate.
-fn is_granted_vote(event: &Event) -> bool {
-    let granted = || event.fields.get("message")?["body"]["granted"].as_bool();
-    event.kind == "deliver" && event.fields.text("type").as_deref() == Some("vote-reply") && granted() == Some(true)
 }

@@ -36,24 +36,12 @@ fn round(shapes: &[String], least: usize) -> Option<(usize, usize)> {
 
 /// Folds the cycles in a list of sentences. The last sentence always stays.
 pub fn fold_repeats(sentences: &[Sentence]) -> Vec<Sentence> {
-    fold_sentences(sentences, &[])
-}
-
-/// Like [`fold_repeats`], but the sentences with these event numbers are folded only with their exact repetitions.
-pub(crate) fn fold_sentences(sentences: &[Sentence], telling: &[u64]) -> Vec<Sentence> {
     let Some((last, sentences)) = sentences.split_last() else {
         return Vec::new();
     };
     let key = |one: &Sentence, mask| format!("{} {}", one.place, blur(&one.text, mask));
     let same: Vec<String> = sentences.iter().map(|one| key(one, Mask::Times)).collect();
-    let mask = |one: &Sentence| {
-        if telling.contains(&one.seq) {
-            Mask::Times
-        } else {
-            Mask::Numbers
-        }
-    };
-    let alike: Vec<String> = sentences.iter().map(|one| key(one, mask(one))).collect();
+    let alike: Vec<String> = sentences.iter().map(|one| key(one, Mask::Numbers)).collect();
     let (mut told, mut at) = (Vec::new(), 0);
     while at < sentences.len() {
         let exact = round(&same[at..], TIMES_LEAST);
@@ -167,7 +155,7 @@ fn blur(text: &str, mask: Mask) -> String {
 mod tests {
     use super::*;
 
-    fn folded(texts: impl Iterator<Item = String>, telling: &[u64]) -> Vec<String> {
+    fn folded(texts: impl Iterator<Item = String>) -> Vec<String> {
         let sentence = |(seq, text)| Sentence {
             seq,
             t: seq * 1_000_000_000,
@@ -175,10 +163,7 @@ mod tests {
             text,
         };
         let sentences: Vec<Sentence> = (0..).zip(texts.chain(["fails".to_owned()])).map(sentence).collect();
-        fold_sentences(&sentences, telling)
-            .into_iter()
-            .map(|one| one.text)
-            .collect()
+        fold_repeats(&sentences).into_iter().map(|one| one.text).collect()
     }
 
     #[test]
@@ -190,7 +175,7 @@ mod tests {
             ]
         };
         assert_eq!(
-            folded((1..=40).flat_map(cycle), &[]),
+            folded((1..=40).flat_map(cycle)),
             [
                 "asks n1 (attempt 1)",
                 "is refused, sent 1.5 ms earlier; these 2 steps happen 40 times, the last at 79.000000000 s",
@@ -200,16 +185,11 @@ mod tests {
     }
 
     #[test]
-    fn of_steps_with_changing_numbers_the_first_the_last_and_the_telling_ones_stay() {
+    fn of_steps_with_changing_numbers_the_first_and_the_last_stay() {
         let appends = || (0..9).map(|n| format!("appends entry {n}"));
         let first = "appends entry 0; this happens 9 times with changing numbers, the last at 8.000000000 s";
-        assert_eq!(folded(appends(), &[]), [first, "appends entry 8", "fails"]);
-        assert!(folded(appends(), &[6]).contains(&"appends entry 6".to_owned()));
-        assert_eq!(
-            folded((0..9).map(|n| format!("asks n{n}")), &[]).len(),
-            10,
-            "other nodes"
-        );
+        assert_eq!(folded(appends()), [first, "appends entry 8", "fails"]);
+        assert_eq!(folded((0..9).map(|n| format!("asks n{n}"))).len(), 10, "other nodes");
     }
 
     #[test]

@@ -11,7 +11,6 @@ use super::steps::{Steps, listed};
 use crate::timeline::Row;
 use checker::sort;
 use simulator::trace::events::Recovered;
-use std::collections::BTreeSet;
 
 /// Says where the state machines of these nodes got their state, unless they all applied every entry themselves.
 pub(crate) fn trace_states(past: Past<'_>, nodes: &[usize]) -> Vec<Evidence> {
@@ -93,36 +92,6 @@ fn compare_restored(past: Past<'_>, taken: Row, restored: Row) -> Option<String>
     ))
 }
 
-/// Reports a node that has replaced one of these entries with another node's snapshot, and has completed no sync since.
-pub(crate) fn find_volatile_install(past: Past<'_>, node: usize, entries: &BTreeSet<u64>) -> Option<Evidence> {
-    let row = past.since_start(node, &["install", "sync"]).next();
-    let row = row.filter(|row| past.event(*row).kind == "install")?;
-    let index = past
-        .event(row)
-        .fields
-        .number("index")
-        .filter(|index| entries.first().is_some_and(|entry| entry <= index))?;
-    let root = past.scene.steps.root(row);
-    let syncs = past
-        .scene
-        .steps
-        .members(root)
-        .filter(|row| past.event(*row).kind == "sync-start")
-        .count();
-    // A step that asks for no sync may follow the one that stored the snapshot.
-    let parts = match syncs {
-        0 => return None,
-        1 => String::new(),
-        _ => format!("; it writes that in {syncs} parts with a sync each, so a crash may keep only the first"),
-    };
-    let remark = format!(
-        "{} replaces its log up to entry {index} in #{} with a snapshot that is not durable yet{parts}",
-        past.name(node),
-        past.event(root).seq
-    );
-    Some(Evidence::new([row], Some(remark)))
-}
-
 /// Returns whether this event is a compaction, and the node has completed no sync since it took its latest snapshot.
 pub(crate) fn is_compacted_early(steps: &Steps<'_>, row: Row) -> bool {
     let events = &steps.timeline.events;
@@ -142,26 +111,4 @@ pub(crate) fn is_compacted_early(steps: &Steps<'_>, row: Row) -> bool {
         earlier.next().and_then(|event| event.fields.number("index")) < index
     };
     marks.next().is_some_and(|event| event.kind == "snapshot") && is_needed(compaction.fields.number("index"))
-}
-
-/// Finds the last compaction that did not wait for its snapshot and that covers one of these entries, or that the
-/// node's last crash followed. That of `node` comes first, but a peer's shows what the same code does.
-pub(crate) fn early_compaction(past: Past<'_>, node: usize, entries: &BTreeSet<u64>) -> Option<Evidence> {
-    let crashed = past.latest(node, &["crash"]).next();
-    let of = |other: usize| {
-        let matters = |row: &Row| {
-            let index = past.event(*row).fields.number("index");
-            entries.first().is_some_and(|entry| Some(*entry) <= index) || other == node && Some(*row) < crashed
-        };
-        let row = past.latest(other, &["compact"]).find(matters)?;
-        is_compacted_early(&past.scene.steps, row).then_some((other, row))
-    };
-    let (other, row) = std::iter::once(node).chain(past.nodes()).find_map(of)?;
-    let remark = format!(
-        "{} discarded its entries up to {} in #{}, without waiting for a sync of the snapshot that replaces them",
-        past.name(other),
-        past.event(row).fields.number("index")?,
-        past.event(past.scene.steps.root(row)).seq
-    );
-    Some(Evidence::new([row], Some(remark)))
 }

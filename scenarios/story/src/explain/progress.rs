@@ -1,5 +1,5 @@
-//! Where a cluster is stuck: a campaign that fails, a member that stays behind, a request that is never answered, or a
-//! leader that is silent, has committed nothing yet or gives up.
+//! Where a cluster is stuck: a member that stays behind, a request that is never answered, or a leader that has
+//! committed nothing yet or gives up.
 
 use super::elections;
 use super::evidence::Evidence;
@@ -12,21 +12,6 @@ use crate::timeline::Row;
 use crate::timeline::state::DisplayStatus;
 use simulator::trace::events::TracedRole;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Follows a late campaign of the campaigner with the best log: its requests, and the replies to them.
-pub(crate) fn campaign(past: Past<'_>) -> Option<Evidence> {
-    let campaign_of = |node: usize| {
-        let sends = past.since_start(node, &["send"]);
-        let requests = sends.filter(|row| is_message(past.event(*row), &["pre-vote", "request-vote"]));
-        let mut roots = requests.map(|row| past.scene.steps.root(row));
-        // The last campaign may still be under way.
-        let last = roots.next()?;
-        let root = roots.find(|root| *root != last).unwrap_or(last);
-        Some((elections::last(past.scene, node, past.focus), root))
-    };
-    let (_, root) = past.nodes().filter_map(campaign_of).max()?;
-    Some(Evidence::new(round_trips(past, root), None))
-}
 
 /// Returns a step, the fate of the messages it sent, and the fate of the immediate replies.
 fn round_trips(past: Past<'_>, root: Row) -> impl Iterator<Item = Row> {
@@ -108,58 +93,6 @@ pub(crate) fn unanswered(past: Past<'_>, members: &BTreeSet<usize>) -> Option<Ev
     let (name, seq, age) = (past.name(node), past.event(row).seq, past.age(row));
     let remark = format!("{name} has not answered request #{seq}, which arrived {age} ago");
     Some(Evidence::new(round_trips(past, row), Some(remark)))
-}
-
-/// Describes a node's last message to a peer before the explained step, and whether the peer has been heard since.
-pub(crate) fn last_contact(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
-    let root = past.scene.steps.root(past.focus);
-    // If the step handles a message, its own sentence says how the exchange stands.
-    (past.event(root).kind == "timer").then_some(())?;
-    let mut sends = past.until(root).since_start(node, &["send"]);
-    let sent = sends.find(|row| past.peer_of(*row) == Some(peer))?;
-    let heard = past.received(node, peer).next().filter(|row| *row > sent);
-    let (name, other) = (past.name(node), past.name(peer));
-    let since = match heard {
-        Some(row) => format!("and heard from it {} (#{})", past.ago(row), past.event(row).seq),
-        None => "and has not heard from it since".to_owned(),
-    };
-    let step = past.event(past.scene.steps.root(sent)).seq;
-    let remark = format!(
-        "before this step, {name} last sent {other} a message {} (#{step}), {since}",
-        past.ago(sent)
-    );
-    Some(Evidence::new(heard.into_iter().chain([sent]), Some(remark)))
-}
-
-/// Reports the latest messages of a node to a peer, before the explained step, that have not arrived.
-pub(crate) fn find_missing(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
-    const SEARCHED_MAX: usize = 8;
-    let (steps, timeline) = (&past.scene.steps, past.scene.timeline);
-    let sends = past.until(steps.root(past.focus)).since_start(node, &["send"]);
-    let mut sends: Vec<Row> = sends
-        .filter(|row| past.peer_of(*row) == Some(peer))
-        .take(SEARCHED_MAX)
-        .collect();
-    let first = *sends.last()?;
-    let arrivals = past.latest(peer, &["deliver"]).take_while(|row| *row > first);
-    let arrived: BTreeSet<Row> = arrivals.filter_map(|row| timeline.cause(row)).collect();
-    sends.retain(|row| !arrived.contains(row));
-    let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for &row in sends.iter().rev() {
-        let step = format!("#{}", past.event(steps.root(row)).seq);
-        kinds.entry(past.name_kind(row)).or_default().push(step);
-    }
-    let kinds: Vec<String> = kinds
-        .iter()
-        .map(|(kind, steps)| format!("{kind} ({})", steps.join(", ")))
-        .collect();
-    kinds.first()?;
-    let (name, other) = (past.name(node), past.name(peer));
-    let remark = format!(
-        "of {name}'s latest messages to {other}, these have not arrived: {}",
-        listed(&kinds)
-    );
-    Some(Evidence::new(sends.pop(), Some(remark)))
 }
 
 /// Reports a leader that has committed none of the entries of its own term.

@@ -94,39 +94,3 @@ pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
     );
     Some(Evidence::new([asked], Some(remark)))
 }
-
-/// Reports a request that reached a leader before it had committed an entry of its own term, which it has done since.
-pub(crate) fn find_early_arrival(past: Past<'_>, node: usize, asked: Row) -> Option<Evidence> {
-    let then = past.until(asked);
-    super::progress::uncommitted_term(then, node)?;
-    super::progress::uncommitted_term(past, node).is_none().then_some(())?;
-    let remark = format!(
-        "when request #{} arrived, {} had committed nothing in its own term: its commit index was {}",
-        past.event(asked).seq,
-        past.name(node),
-        then.state(node).commit
-    );
-    Some(Evidence::new([], Some(remark)))
-}
-
-/// Checks whether the highest round that a peer has echoed in this term is one that the node had not sent by then.
-pub(crate) fn premature_reply(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
-    let term = past.state(node).term;
-    let replies = past.received(node, peer).filter(|row| {
-        let event = past.event(*row);
-        is_message(event, &["append-accepted", "append-rejected"]) && carried(event, "/term") == Some(term)
-    });
-    let rounds = replies.filter_map(|row| Some((carried(past.event(row), ROUND)?, row)));
-    let (round, reply) = rounds.max_by_key(|(round, _)| *round)?;
-    if round == 0 || round_start(past.until(reply), node, round).is_some() {
-        return None;
-    }
-    let remark = format!(
-        "{}'s reply #{} echoes round {round}, which {} had not sent in term {term}",
-        past.name(peer),
-        past.event(reply).seq,
-        past.name(node)
-    );
-    let events = past.scene.timeline.cause(reply).into_iter().chain([reply]);
-    Some(Evidence::new(events, Some(remark)))
-}

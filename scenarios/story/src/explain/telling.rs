@@ -1,7 +1,7 @@
 //! Turns chosen steps into a story, which says each thing once: a step that several nodes take alike is one sentence,
 //! and the repetitions of a step are a count.
 
-use super::folded::fold_sentences;
+use super::folded::abridge;
 use super::novelty::summarize;
 use super::past::Past;
 use super::progress;
@@ -21,7 +21,7 @@ pub(crate) struct Telling<'s> {
     selection: &'s Selection,
     /// The sends of which no copy has arrived, and one was lost.
     lost: BTreeSet<Row>,
-    /// For each step, the next one of its node that has the same sender, trigger and reaction.
+    /// For each step, the one before it at its node that has the same sender, trigger and reaction.
     repetitions: BTreeMap<Row, Row>,
     /// The syncs that do nothing but make a step's write durable, by that step.
     syncs: BTreeMap<Row, Row>,
@@ -52,7 +52,7 @@ impl<'s> Telling<'s> {
                 continue;
             };
             if let Some(before) = latest.insert((lane, past.peer_of(root), summarize(past, root)), root) {
-                repetitions.insert(before, root);
+                repetitions.insert(root, before);
             }
         }
         Self {
@@ -77,13 +77,14 @@ impl<'s> Telling<'s> {
             .steps
             .describe_all(&Vec::from_iter(told.iter().copied()), Some(&context));
         let mut story = Vec::new();
-        let mut essential = Vec::new();
         for (root, mut sentence) in self.join_twins(sentences) {
             if let Some(fate) = scene.steps.describe_fate_of_write(root, focus) {
                 sentence.add_note(&fate);
             }
             let note = self.selection.notes.get(&root).cloned();
-            let note = note.or_else(|| self.count_repetitions(root, &told));
+            // The steps that matter most only look like their predecessors.
+            let is_essential = self.selection.ranks.get(&root) <= Some(&Rank::EVIDENCE);
+            let note = note.or_else(|| self.count_repetitions(root, &told).filter(|_| !is_essential));
             for note in progress::step_down(self.past, root).into_iter().chain(note) {
                 sentence.add_note(&format!("; {note}"));
             }
@@ -95,12 +96,9 @@ impl<'s> Telling<'s> {
             {
                 sentence.add_note(", and panics");
             }
-            if self.selection.ranks.get(&root) <= Some(&Rank::EVIDENCE) {
-                essential.push(sentence.seq);
-            }
             story.push(sentence);
         }
-        fold_sentences(&story, &essential)
+        story
     }
 
     /// Joins the sentences of nodes that get the same broadcast and do the same with it.
@@ -130,18 +128,18 @@ impl<'s> Telling<'s> {
             joined.insert(root, sentence);
         }
         for (first, names) in twins {
-            let note = format!("; likewise {}", listed(&super::folded::abridge(names, "nodes")));
+            let note = format!("; likewise {}", listed(&abridge(names, "nodes")));
             joined.entry(first).and_modify(|sentence| sentence.add_note(&note));
         }
         joined
     }
 
-    /// Counts the repetitions of a step up to the next one that is told.
+    /// Counts the steps like this one that were left out since the last that is told.
     fn count_repetitions(&self, root: Row, told: &BTreeSet<Row>) -> Option<String> {
-        let later = std::iter::successors(self.repetitions.get(&root), |before| self.repetitions.get(before));
-        let count = later.take_while(|later| !told.contains(later)).count();
+        let earlier = std::iter::successors(self.repetitions.get(&root), |later| self.repetitions.get(later));
+        let count = earlier.take_while(|earlier| !told.contains(earlier)).count();
         // Far from the witnesses of a long trace, steps are not in the selection, and so were not counted.
         let bound = if self.selection.has_gaps { "at least " } else { "" };
-        (count >= REPEATS_LEAST).then(|| format!("{bound}{} similar steps follow", grouped(count as u64)))
+        (count >= REPEATS_LEAST).then(|| format!("after {bound}{} similar steps", grouped(count as u64)))
     }
 }

@@ -1,6 +1,7 @@
 mod causes;
 mod length;
 mod own;
+mod witnesses;
 mod wording;
 
 use super::*;
@@ -341,7 +342,6 @@ fn every_property_has_ingredients() {
 #[test]
 fn the_decisive_fact_is_in_the_remarks_or_the_story() {
     for (scenario, bug, property, fact) in [
-        ("old-messages", "E13", "read-freshness", " had not sent in term "),
         ("gusts", "L2", "read-freshness", "it sent no heartbeat"),
         (
             "lease-wide-drift",

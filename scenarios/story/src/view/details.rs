@@ -4,8 +4,9 @@
 //! demand. An arrival omits the fields that it shares with its send.
 
 use super::contents::shortened;
+use crate::chronicle::basics::name_peer_field;
 use crate::chronicle::{Chronicle, narrow};
-use crate::timeline::{Row, name_peer_field, seconds};
+use crate::timeline::{Row, seconds};
 use simulator::Fields;
 use std::borrow::Cow;
 use std::collections::BTreeMap;

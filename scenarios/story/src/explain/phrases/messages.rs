@@ -3,8 +3,8 @@
 use super::{indices, number, operation, plain, text};
 use crate::chronicle::{Chronicle, Event};
 use crate::explain::ingredients::Ingredient;
-use crate::timeline::{Row, operations};
-use crate::values;
+use crate::timeline::Row;
+use crate::values::{self, operations};
 use serde_json::Value;
 use simulator::TraceEvent;
 

@@ -13,9 +13,9 @@ pub(crate) use services::is_reply_of_service;
 
 use super::ingredients::Ingredient;
 use crate::chronicle::{Chronicle, Event};
+use crate::timeline::Row;
 use crate::timeline::state::ActiveMembers;
-use crate::timeline::{Row, operations};
-use crate::values;
+use crate::values::{self, operations};
 use checker::sort;
 use messages::{answer, reply, request};
 use serde_json::{Map, Value};

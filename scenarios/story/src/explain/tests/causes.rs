@@ -5,17 +5,12 @@ use super::*;
 #[test]
 fn the_story_leads_to_what_the_node_did_wrong() {
     for (scenario, bug, property, facts) in [
-        (
-            "calm",
-            "F3",
-            "contract",
-            &["sends a heartbeat of term", "and heard from it"][..],
-        ),
+        ("calm", "F3", "contract", &["sends a heartbeat of term"][..]),
         (
             "clogged-links",
             "E10",
             "contract",
-            &["received an identical pre-vote-reply from"],
+            &["receives a granted pre-vote-reply"],
         ),
         (
             "tight-limits",
@@ -27,13 +22,13 @@ fn the_story_leads_to_what_the_node_did_wrong() {
             "leader-isolation",
             "R15",
             "bounded-catch-up",
-            &["on getting the reply to that, sends it again"],
+            &["receives append-rejected"],
         ),
         (
             "stale-node",
             "S10",
             "committed-immutable",
-            &["without waiting for a sync of the snapshot"],
+            &["without waiting for a sync"],
         ),
         (
             "stale-node",
@@ -45,7 +40,7 @@ fn the_story_leads_to_what_the_node_did_wrong() {
                 "differs from the one at the snapshot in #",
             ],
         ),
-        ("calm", "L1", "contract", &["had committed nothing in its own term"]),
+        ("calm", "L1", "contract", &["becomes leader of term"]),
     ] {
         let told = first_failure(scenario, bug, property);
         let text = told.remarks.join("\n") + &story(&told);
@@ -93,20 +88,4 @@ fn the_other_replies_of_a_quorum_and_a_write_that_a_crash_undid_are_told() {
         story.contains("n1 its timer expires; the crash #3 loses what it wrote here"),
         "{story}"
     );
-    assert!(!story.contains("ping"), "{story}");
-}
-
-#[test]
-fn the_messages_that_a_peer_never_got_are_named() {
-    let lines = [
-        r#"{"seq":1,"t":1,"node":0,"kind":"role","role":"leader","term":1}"#,
-        r#"{"seq":2,"t":2,"node":0,"kind":"send","from":"n0","to":"n1","type":"append"}"#,
-        r#"{"seq":3,"t":3,"node":0,"kind":"send","from":"n0","to":"n1","type":"ping"}"#,
-        r#"{"seq":4,"t":4,"node":1,"kind":"deliver","cause":3,"from":"n0","to":"n1","type":"ping"}"#,
-        r#"{"seq":5,"t":5,"node":0,"kind":"timer"}"#,
-        r#"{"seq":6,"t":5,"node":0,"kind":"violation","cause":5,"property":"nothing-under-way","rule":"bytes","message":"","event":5,"at":5,"nodes":[0,1],"entries":[],"operations":[]}"#,
-    ];
-    let remarks = explained(&written(&lines, "nothing-under-way/bytes")).remarks;
-    let missing = "of n0's latest messages to n1, these have not arrived: append (#2)";
-    assert!(remarks.iter().any(|remark| remark == missing), "{remarks:?}");
 }

@@ -50,7 +50,6 @@ fn the_step_that_lost_the_value_is_told_with_its_event_and_its_changes() {
         assert!(story.contains(step), "{step}{story}");
     }
     assert!(told.story.len() < 10 && !story.contains("snapshot"), "{story}");
-    assert_eq!(told.remarks, ["n0's op fell from 3 to 2 in #5"]);
 }
 
 #[test]

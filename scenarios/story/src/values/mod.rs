@@ -4,6 +4,8 @@
 //! "c1.4")`. A value that is too long loses the middle of its lists and its innermost parts first, so that every field
 //! at the top is still named.
 
+pub(crate) mod operations;
+
 use checker::sort;
 use serde_json::{Map, Value};
 use squall_base::text::counted;
@@ -106,8 +108,8 @@ fn render(value: &Value, detail: Detail) -> String {
         Value::Array(items) => format!("[{}]", render_items(items, inner)),
         Value::Object(fields) if fields.is_empty() => "empty".to_owned(),
         Value::Object(fields) if count_partial(fields).is_some() => render_partial(fields, inner),
-        Value::Object(fields) if is_operation(fields) => crate::timeline::operations::asked(value),
-        Value::Object(_) if is_reply(value) => crate::timeline::operations::answered(value),
+        Value::Object(fields) if is_operation(fields) => operations::asked(value),
+        Value::Object(_) if is_reply(value) => operations::answered(value),
         // The name of a variant needs no brackets, and is worth keeping at any depth.
         Value::Object(fields)
             if fields.len() == 1 && fields.keys().all(|name| name.starts_with(char::is_uppercase)) =>
