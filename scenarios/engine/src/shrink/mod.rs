@@ -319,8 +319,10 @@ struct Gain {
     attempts: u64,
 }
 
-/// The search in a stall ends if attempts with so many events in all have gained nothing.
-const FUTILE_EVENTS: u64 = 1_000_000;
+/// The events from which a stall is long. A shorter one is cheap enough for the whole search.
+const LONG_STALL: u64 = 3_000;
+/// The search in a long stall ends if attempts with so many events in all have gained nothing.
+const FUTILE_EVENTS: u64 = 500_000;
 /// However long the stall is, it gets this many attempts to gain something.
 const FUTILE_ATTEMPTS_LEAST: u64 = 40;
 /// A time limit that allows fewer runs of the given capsule than this is too short for the usual order of passes.
@@ -379,6 +381,10 @@ impl Shrinker<'_> {
         self.run_opening(cuts::QUIET);
     }
 
+    fn is_long_stall(&self) -> bool {
+        self.pool.jury.is_stall() && self.current.size().events >= LONG_STALL
+    }
+
     fn note_gain(&mut self) {
         self.last_gain = Gain {
             cost: self.cost(),
@@ -386,9 +392,9 @@ impl Shrinker<'_> {
         };
     }
 
-    /// Returns how many more attempts may be made in vain. Only a stall, whose attempts stay long, has a limit.
+    /// Returns how many more attempts may be made in vain. Only a long stall has a limit.
     fn count_hopeful_attempts(&self) -> u64 {
-        if !self.pool.jury.is_stall() {
+        if !self.is_long_stall() {
             return u64::MAX;
         }
         let allowed = (FUTILE_EVENTS / self.current.size().events.max(1)).max(FUTILE_ATTEMPTS_LEAST);
@@ -441,6 +447,8 @@ impl Shrinker<'_> {
             Cuts::Leaps(candidates) => self.try_leaps(candidates),
             Cuts::Fresh => self.reroll(),
             Cuts::Excerpts => self.try_excerpts(),
+            // Remixes need hundreds of attempts, and would leave none for the other passes.
+            Cuts::Remixes if self.is_long_stall() => {}
             Cuts::Remixes => self.try_remixes(),
         }
     }
