@@ -7,6 +7,7 @@
 use super::novelty::{self, Trait};
 use super::past::Past;
 use super::selection::{Rank, Selection};
+use super::takeovers;
 use crate::timeline::Row;
 use checker::sort;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,8 +28,10 @@ const HOP: u32 = 12;
 const DISTANCE_WEIGHT: u32 = 4;
 const COUNT_WEIGHT: u32 = 2;
 const REPETITION_WEIGHT: u32 = 5;
-/// How much a dull step falls behind.
+/// How much a step falls behind if nothing visible comes of it.
 const DULL: u32 = 7;
+/// How much a step falls behind if it serves a client. The operations that matter are witnesses.
+const FOR_CLIENTS: u32 = 8;
 /// How much all steps of a replicated log fall behind. Its witnesses and evidence leave less to be guessed.
 const REPORTED: u32 = 15;
 /// The most steps that are told for a trait that many have.
@@ -63,6 +66,16 @@ pub(crate) fn select(past: Past<'_>, origins: &BTreeSet<Row>, selection: &mut Se
         let remoteness = weigh(1 + distances[place] / RARE_DISTANCE, DISTANCE_WEIGHT);
         selection.add(past, rank.plus(remoteness), [root]);
     }
+    if !past.scene.tells.log {
+        for (later, root) in (0..).zip(takeovers::find(past, &roots).into_iter().rev()) {
+            let rank = if root < opening {
+                Rank::CAUSE.plus(HOP)
+            } else {
+                Rank::FAULT
+            };
+            selection.add(past, rank.plus(later * HOP), [root]);
+        }
+    }
     // From the last step back, so that a step has its final rank when it passes that on.
     for &root in roots.iter().rev() {
         if selection.ranks[&root] < Rank::ROUTINE {
@@ -75,8 +88,11 @@ pub(crate) fn select(past: Past<'_>, origins: &BTreeSet<Row>, selection: &mut Se
 fn rank_by_novelty(past: Past<'_>, root: Row, rarest: Trait, ordinal: u32) -> Rank {
     let is_repetition = ordinal > ALIKE_MAX && rarest.count > 2 * RARE;
     let mut rank = if is_repetition { Rank::ROUTINE } else { Rank::CAUSE };
-    if is_dull(past, root) {
+    if !has_effect(past, root) {
         rank = rank.plus(DULL);
+    }
+    if is_for_clients(past, root) {
+        rank = rank.plus(FOR_CLIENTS);
     }
     if past.scene.tells.log {
         rank = rank.plus(REPORTED);
@@ -175,9 +191,10 @@ fn find_sequel(past: Past<'_>, root: Row) -> Option<Row> {
         .find(|row| past.scene.timeline.cause(*row) == Some(asked))
 }
 
-/// Returns whether nothing visible comes of a step, or it is a request. The requests that matter are witnesses.
-fn is_dull(past: Past<'_>, root: Row) -> bool {
-    past.event(root).kind == "request" || !has_effect(past, root)
+/// Returns whether a step takes a client's request, from the client or from a node that passes it on, or answers one.
+fn is_for_clients(past: Past<'_>, root: Row) -> bool {
+    let is_passed_on = find_sender(past, root).is_some_and(|sender| past.event(sender).kind == "request");
+    past.event(root).kind == "request" || is_passed_on || past.scene.steps.members(root).any(|row| past.is_answer(row))
 }
 
 pub(crate) fn has_effect(past: Past<'_>, root: Row) -> bool {
@@ -251,6 +268,10 @@ fn note_first_reply(past: Past<'_>, root: Row) -> Option<String> {
     let steps = &past.scene.steps;
     // A replicated log reports its votes and acknowledgements itself.
     if steps.has_log || steps.members(root).next().is_none() {
+        return None;
+    }
+    // Of three nodes, a node and any one of its peers are a majority.
+    if past.nodes().len() == 3 && past.peer_of(root) != past.node_of(root) {
         return None;
     }
     let request = find_request(past, root)?;

@@ -11,7 +11,7 @@ use crate::timeline::{Row, faults};
 use squall_base::names::DISTURBANCE;
 
 /// How much a fault ranks behind the next later one, and the same for a decision.
-const FAULT_GAP: u32 = 3;
+const FAULT_GAP: u32 = 2;
 const DECISION_GAP: u32 = 5;
 /// Up to this many decisions of a sort are all told.
 const FEW: usize = 4;
@@ -25,7 +25,8 @@ pub(super) fn select(past: Past<'_>, selection: &mut Selection) {
     let begun = bands.iter().rev().filter(|band| band.row <= past.focus);
     for (later, band) in (0..RANKED_MAX).zip(begun) {
         let rank = Rank::FAULT.plus(later * FAULT_GAP);
-        selection.add(past, rank, band.end.into_iter().chain([band.row]));
+        selection.add(past, rank, [band.row]);
+        selection.add(past, rank.plus(1), band.end);
         selection.add(past, rank, list_lost_writes(past, band.row));
     }
     let rows = (0..=past.scene.steps.end(past.focus)).rev();
@@ -38,7 +39,7 @@ pub(super) fn select(past: Past<'_>, selection: &mut Selection) {
         for (later, &row) in (1..).zip(&latest) {
             // If few are left, shrinking has removed the others.
             let rank = if latest.len() <= FEW {
-                Rank::EVIDENCE
+                Rank::CAUSE
             } else {
                 Rank::EVIDENCE.plus(later * DECISION_GAP)
             };

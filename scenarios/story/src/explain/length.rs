@@ -57,7 +57,7 @@ pub(crate) fn fit(past: Past<'_>, selection: &Selection, lines: usize) -> Story 
     roots.sort_unstable();
     Story {
         sentences: telling.tell(&roots),
-        left_out: ranked.len() - fitting,
+        left_out: ranked[fitting..].partition_point(|root| ranks[root] < Rank::ROUTINE),
         roots,
     }
 }

@@ -64,7 +64,11 @@ fn begin(past: Past<'_>, witnesses: &Witnesses) -> Selection {
     selection.add(past, Rank::WITNESS, witnesses.steps.keys().copied());
     selection.add(past, Rank::EVIDENCE, witnesses.requests.iter().copied());
     // The failing step ends the story anyway, and needs no pointer if it is the only witness.
-    if witnesses.steps.keys().any(|root| *root != past.deciding_step()) {
+    if witnesses
+        .steps
+        .keys()
+        .any(|root| *root != past.scene.steps.root(past.focus))
+    {
         for witness in witnesses.list(past) {
             selection.leads.push(format!("#{}: {}", witness.seq, witness.about));
         }

@@ -3,18 +3,17 @@
 use super::folded::fold_clauses;
 use super::ingredients::Ingredient;
 use super::origins;
-use super::phrases::{self, MATCH_INDEX, carried};
+use super::phrases;
 use super::reported::LEADS;
+use super::sends::{Detail, StoryContext};
 use super::steps::{Steps, is_from_leader, listed};
 use crate::chronicle::Event;
 use crate::timeline::Row;
-use crate::values::has_text;
 use serde::Serialize;
 use serde_json::Value;
 use simulator::trace::events::{Install, Recovered};
-use squall_base::ranges::ranged;
 use squall_base::text::{counted, grouped};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// A description of one step.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -53,25 +52,6 @@ fn find_reported(text: &str) -> Option<usize> {
     LEADS.iter().filter_map(|lead| text.find(lead)).min()
 }
 
-/// How much a sentence says of the messages that its step sent to other nodes.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Detail {
-    /// Only acknowledgements, and only if they matter.
-    Acks,
-    /// The kind of each message.
-    Kinds,
-    /// Each message with its content.
-    Contents,
-}
-
-/// What a sentence knows of the story around it. A sentence that stands alone has none.
-pub(crate) struct StoryContext<'c> {
-    /// The sends whose arrival is told, with their content.
-    pub described: BTreeSet<Row>,
-    /// The sends that were lost.
-    pub lost: &'c BTreeSet<Row>,
-}
-
 impl Steps<'_> {
     /// Describes the effects of a step.
     pub(crate) fn effects(&self, root: Row) -> Vec<String> {
@@ -106,7 +86,12 @@ impl Steps<'_> {
             .cause(root)
             .filter(|_| story.is_some() && event.kind == "sync")
         {
-            text = format!("its sync of #{} completes", self.timeline.events[self.root(asked)].seq);
+            // A sync may have begun on the end of another, which has no sentence of its own.
+            let writers = std::iter::successors(Some(self.root(asked)), |step| self.written(*step));
+            text = format!(
+                "its sync of #{} completes",
+                self.timeline.events[writers.last().unwrap_or(asked)].seq
+            );
         } else if let Some(more) = self.since(root).filter(|_| story.is_none() || !is_punctual) {
             text += &more;
         }
@@ -123,7 +108,7 @@ impl Steps<'_> {
             (None, true) => Detail::Kinds,
             (None, false) => Detail::Acks,
         };
-        effects.extend(self.sent(root, detail, story));
+        effects.extend(self.describe_sends(root, detail, story));
         // A timer that fails by doing nothing would otherwise seem to lack its description.
         if effects.is_empty() && verdict.is_some() && event.kind == "timer" && event.node.is_some() {
             effects.push("sends nothing".to_owned());
@@ -196,96 +181,6 @@ impl Steps<'_> {
                 grouped(sum("survived"))
             ),
         })
-    }
-
-    /// Describes a step's messages to other nodes, except those that are among its effects.
-    fn sent(&self, root: Row, detail: Detail, story: Option<&StoryContext<'_>>) -> Vec<String> {
-        let has_acks = detail != Detail::Acks || self.ingredients.contains(&Ingredient::Acks);
-        let mut receivers: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        let mut unreached = Vec::new();
-        let spelled = story.map(|story| self.choose_spelled(root, story));
-        for row in self.members(root) {
-            let event = &self.timeline.events[row];
-            if event.kind != "send" || event.node.is_none() || phrases::effect(&event.restore(), &[]).is_some() {
-                continue;
-            }
-            let text = |field| phrases::plain(&event.fields.text(field).unwrap_or_default());
-            let content = self.describe_content(row);
-            let what = match (carried(event, MATCH_INDEX), detail) {
-                (Some(index), _) if has_acks => format!("acknowledges entry {index}"),
-                (_, Detail::Acks) => continue,
-                (_, Detail::Contents) if spelled.as_ref().is_none_or(|spelled| spelled.contains(&content)) => {
-                    format!("sends {content}")
-                }
-                _ => match phrases::name_type(event).as_str() {
-                    kind @ ("heartbeat" | "message") => format!("sends a {kind}"),
-                    kind => format!("sends {kind}"),
-                },
-            };
-            if story.is_some_and(|story| story.lost.contains(&row)) {
-                unreached.push((what.clone(), text("to")));
-            }
-            let names = receivers.entry(what).or_default();
-            if !names.contains(&text("to")) {
-                names.push(text("to"));
-            }
-        }
-        let mut clauses = Vec::new();
-        for (what, names) in &receivers {
-            let lost = names
-                .iter()
-                .filter(|name| unreached.contains(&(what.clone(), (*name).clone())));
-            let fate = match lost.cloned().collect::<Vec<_>>() {
-                lost if lost.is_empty() => String::new(),
-                lost if lost == *names => " (lost)".to_owned(),
-                lost => format!(" (lost for {})", ranged(&lost).join(" ")),
-            };
-            clauses.push(format!("{what} to {}{fate}", ranged(names).join(" ")));
-        }
-        fold_clauses(&clauses)
-    }
-
-    /// Describes the message of a send.
-    fn describe_content(&self, row: Row) -> String {
-        let content = phrases::name_message(&self.timeline.events[row].restore(), &self.ingredients);
-        let hidden = self.mention_hidden_values(row, &content);
-        content + &hidden
-    }
-
-    /// Names the values at fault that an event's message has, and for which its `description` had no room.
-    fn mention_hidden_values(&self, row: Row, description: &str) -> String {
-        let message = self.timeline.events[row].fields.value("message").unwrap_or_default();
-        let mut hidden = self.values_at_fault.clone();
-        hidden.retain(|text| has_text(&message, text) && !description.contains(text));
-        if hidden.is_empty() {
-            return String::new();
-        }
-        phrases::plain(&format!(" (it holds {})", listed(&hidden)))
-    }
-
-    /// Returns the messages of a step that a story spells out: the short ones, and the longest of each type unless
-    /// the story has one of that type at its receiver.
-    fn choose_spelled(&self, root: Row, story: &StoryContext<'_>) -> BTreeSet<String> {
-        const SHORT: usize = 60;
-        let mut by_type: BTreeMap<String, Vec<Row>> = BTreeMap::new();
-        for row in self
-            .members(root)
-            .filter(|row| self.timeline.events[*row].kind == "send")
-        {
-            by_type
-                .entry(phrases::name_type(&self.timeline.events[row]))
-                .or_default()
-                .push(row);
-        }
-        let mut spelled = BTreeSet::new();
-        for sends in by_type.into_values() {
-            let contents: Vec<String> = sends.iter().map(|row| self.describe_content(*row)).collect();
-            if !sends.iter().any(|row| story.described.contains(row)) {
-                spelled.extend(contents.iter().max_by_key(|content| content.len()).cloned());
-            }
-            spelled.extend(contents.into_iter().filter(|content| content.len() <= SHORT));
-        }
-        spelled
     }
 
     /// Says that a compaction did not wait for the disk, if disks matter.

@@ -10,7 +10,7 @@ use super::selection::{Rank, Selection};
 use super::steps::listed;
 use crate::timeline::Row;
 use checker::sort;
-use squall_base::text::grouped;
+use squall_base::text::{counted, grouped};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -74,7 +74,13 @@ fn find_silent_nodes(past: Past<'_>, middle: u64, selection: &mut Selection) {
         let last = past.latest(node, &["send"]).find(|row| !past.is_answer(*row));
         if let Some(last) = last.filter(|row| past.event(*row).t < middle) {
             let step = past.event(past.scene.steps.root(last)).seq;
-            silences.push(format!("{} for {} (#{step})", past.name(node), past.age(last)));
+            let timers = past.latest(node, &["timer"]).take_while(|row| *row > last).count();
+            let timers = counted(timers as u64, "timer");
+            silences.push(format!(
+                "{} for {} (#{step}, {timers} ago)",
+                past.name(node),
+                past.age(last)
+            ));
         }
     }
     if !silences.is_empty() {

@@ -6,7 +6,8 @@ use super::novelty::summarize;
 use super::past::Past;
 use super::progress;
 use super::selection::{Rank, Selection};
-use super::sentences::{Sentence, StoryContext};
+use super::sends::StoryContext;
+use super::sentences::Sentence;
 use super::steps::listed;
 use crate::timeline::Row;
 use squall_base::text::grouped;
@@ -48,7 +49,7 @@ impl<'s> Telling<'s> {
         let mut latest = BTreeMap::new();
         let mut repetitions = BTreeMap::new();
         for &root in selection.ranks.keys() {
-            let Some(lane) = scene.timeline.lane_of(past.event(root)) else {
+            let Some(lane) = past.node_of(root) else {
                 continue;
             };
             if let Some(before) = latest.insert((lane, past.peer_of(root), summarize(past, root)), root) {

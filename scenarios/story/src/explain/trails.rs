@@ -22,6 +22,9 @@ const SEARCHED_MAX: usize = 500;
 
 /// Returns the values at fault: those that clients wrote and that the witnesses have.
 pub(crate) fn list_values(past: Past<'_>, witnesses: &Witnesses) -> Vec<String> {
+    if !past.is_failure() {
+        return Vec::new();
+    }
     let involved = witnesses::list_operations(past);
     let mut values: Vec<String> = involved.iter().filter_map(|one| read_written(past, one.call)).collect();
     let mut contents: Vec<Value> = involved.iter().map(|one| one.answer.as_str().into()).collect();
@@ -41,10 +44,13 @@ pub(crate) fn list_values(past: Past<'_>, witnesses: &Witnesses) -> Vec<String> 
         .iter()
         .rev()
         .filter(|one| one.call <= past.focus);
-    for text in begun.take(SEARCHED_MAX).filter_map(|one| read_written(past, one.call)) {
-        if !values.contains(&text) && contents.iter().any(|content| has_text(content, &text)) {
-            values.push(text);
-        }
+    let written = begun.take(SEARCHED_MAX).filter_map(|one| read_written(past, one.call));
+    let seen: BTreeSet<String> = written
+        .filter(|text| !values.contains(text) && contents.iter().any(|content| has_text(content, text)))
+        .collect();
+    // A read of a whole set has many values, and is wrong for the one that it lacks.
+    if seen.len() < VALUES_MAX {
+        values.extend(seen);
     }
     values.truncate(VALUES_MAX);
     values
@@ -68,10 +74,11 @@ pub(crate) fn select(past: Past<'_>, nodes: &BTreeSet<usize>, selection: &mut Se
     let mut selected = Vec::new();
     for text in &past.scene.steps.values_at_fault {
         let Trail { moves, reached } = follow(past, text, nodes, selection);
-        // In a long trail, the origin and the nodes involved matter most.
+        // In a long trail, the requests and the nodes involved matter most.
         let origin = moves.keys().next().copied();
-        let (near, far): (Vec<Row>, Vec<Row>) = (moves.keys().skip(1).rev())
-            .partition(|root| past.node_of(**root).is_some_and(|node| nodes.contains(&node)));
+        let (near, far): (Vec<Row>, Vec<Row>) = (moves.keys().skip(1).rev()).partition(|root| {
+            past.event(**root).kind == "request" || past.node_of(**root).is_some_and(|node| nodes.contains(&node))
+        });
         let told: BTreeSet<Row> = origin
             .into_iter()
             .chain(near)
@@ -89,17 +96,19 @@ pub(crate) fn select(past: Past<'_>, nodes: &BTreeSet<usize>, selection: &mut Se
         let strangers: Vec<String> = nodes.difference(&reached).map(|node| past.name(*node)).collect();
         if !strangers.is_empty() {
             parts.push(format!(
-                "the trace never shows it at {}",
+                "until the failure, the trace does not show it at {}",
                 ranged(&strangers).join(" or ")
             ));
         }
         selection
             .leads
             .push(format!("value {}: {}", phrases::plain(text), parts.join("; ")));
-        // A value that was only read may be old, and its way is then far from the failure.
-        if selected.is_empty() || told.last() >= selected.first() {
-            selected.extend(told.into_iter().filter(|root| !far.contains(root)));
-        }
+        // What the other values did before the first came in is far from the failure.
+        let since = selected.first().copied();
+        selected.extend(
+            told.into_iter()
+                .filter(|root| Some(*root) > since && !far.contains(root)),
+        );
     }
     selection.add(past, Rank::EVIDENCE, selected.iter().copied());
     selected
@@ -116,7 +125,13 @@ struct Trail {
 fn follow(past: Past<'_>, text: &str, nodes: &BTreeSet<usize>, selection: &Selection) -> Trail {
     let mut trail = Trail::default();
     let mut holders = BTreeSet::new();
-    for root in past.roots().filter(|root| past.event(*root).kind != "drop") {
+    // Before it is written, a compare-and-set may expect the value by chance.
+    let mut calls = past.scene.operations.list.iter().map(|one| one.call);
+    let written = calls.find(|call| read_written(past, *call).as_deref() == Some(text));
+    for root in past
+        .roots()
+        .filter(|root| Some(*root) > written && past.event(*root).kind != "drop")
+    {
         let Some(node) = past.node_of(root) else { continue };
         let event = past.event(root);
         let is_heard = event

@@ -16,6 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const WITNESSES_MAX: usize = 6;
 /// The most log entries that are followed, and the most clients that wait in vain.
 const FOLLOWED_MAX: usize = 2;
+/// The most steps between a request and its answer.
+const SEQUELS_MAX: usize = 3;
 
 /// A step that shows a failure, such as one of two conflicting decisions.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -32,7 +34,7 @@ pub struct Witness {
 pub(crate) struct Witnesses {
     /// The first event of each witnessing step, and what it shows.
     pub steps: BTreeMap<Row, String>,
-    /// The arrivals of the requests that those steps answer.
+    /// The arrivals of the requests that those steps answer, and the work on them.
     pub requests: Vec<Row>,
     /// The invocations of those requests.
     pub calls: Vec<Row>,
@@ -121,7 +123,14 @@ impl Witnesses {
         self.add(past, sent, &about);
         let mut requests = past.until(sent).latest(server, &["request"]);
         let request = requests.find(|row| past.peer_of(*row) == Some(operation.lane) && !past.is_resent(*row));
-        self.requests.extend(request);
+        // In between, the node may go on with the request after a delay, or on the reply of a service.
+        let timers = past
+            .until(sent)
+            .latest(server, &["timer"])
+            .take_while(|row| Some(*row) > request.or(Some(sent)));
+        let sequels = timers.filter(|root| past.scene.steps.members(*root).any(|row| past.event(row).is_own()));
+        self.requests
+            .extend(request.into_iter().chain(sequels.take(SEQUELS_MAX)));
     }
 
     /// Adds the steps in which the named nodes appended or removed an entry, and the one that first committed it.
@@ -163,8 +172,11 @@ pub(crate) fn list_operations(past: Past<'_>) -> Vec<&TracedOperation> {
     let scene = past.scene;
     let all = scene.operations.list.iter();
     if super::is_liveness(&scene.timeline.footer.verdict) {
-        let waiting = all.filter(|one| one.outcome == OperationStatus::Open);
-        return waiting.take(FOLLOWED_MAX).collect();
+        // A client that is refused each time may be between two operations when the run ends.
+        let waiting = all.clone().filter(|one| one.outcome == OperationStatus::Open);
+        let is_unserved = scene.timeline.footer.verdict.ends_with("not-served") && waiting.clone().next().is_none();
+        let last = scene.operations.list.last().filter(|_| is_unserved);
+        return waiting.chain(last).take(FOLLOWED_MAX).collect();
     }
     let named = scene.violated.as_ref().map_or(&[][..], |violated| &violated.operations);
     let involved = all.filter(|one| one.part != RefusalRole::None || named.contains(&past.event(one.call).seq));

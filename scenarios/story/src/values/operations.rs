@@ -15,7 +15,7 @@ fn abbreviate(value: &Value) -> String {
         return format!("{:?} ({length}", format!("{head}…"));
     }
     if value.is_object() || value.is_array() || value.is_null() {
-        return super::describe(value, 2 * SHOWN);
+        return super::describe(value, 3 * SHOWN);
     }
     let text = value
         .as_str()

@@ -53,6 +53,7 @@ pub(super) fn request(timeline: &Chronicle, row: Row, about: &[Ingredient]) -> S
     }
     match invoked().map(|invoked| operation(&invoked.restore())) {
         Some(asked) if content.is_empty() => asked,
+        Some(asked) if asked.starts_with(text(event, "type")) => content,
         Some(asked) => format!("{asked}, as {content}"),
         None => content,
     }

@@ -115,7 +115,7 @@ fn a_written_value_is_followed_to_where_it_is_lost() {
     script.fail(&Value::Null);
     script.events.last_mut().unwrap()["operations"] = json!([call]);
     let (told, reported) = script.tell(LINES);
-    let trail = "value 104: n0 gets it from c0 (#2); the trace never shows it at n1";
+    let trail = "value 104: n0 gets it from c0 (#2); until the failure, the trace does not show it at n1";
     assert_eq!(reported.leads.last().unwrap(), trail);
     assert!(
         story(&told).contains("sends copy (all [104]) to n1 (lost)"),
