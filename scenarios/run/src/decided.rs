@@ -263,7 +263,7 @@ mod tests {
             first.push(b"x = 1");
             property.compare(NodeId(1), &first, 5).unwrap();
             let broken = property.compare(NodeId(3), second, 9).unwrap_err();
-            let [earlier, later] = &broken.witnesses[..] else {
+            let [earlier, later] = &broken.evidence.witnesses[..] else {
                 panic!("{broken:?}")
             };
             assert_eq!((earlier.seq, &*earlier.about), (5, "n1 decides \"x = 1\" at index 0"));

@@ -81,7 +81,7 @@ impl<S: System> Run<'_, S> {
             };
             if let Err(broken) = judged {
                 let last = step.map_or_else(|| self.world.last_event(), |step| step.seq);
-                self.witnesses = broken.witnesses.clone();
+                self.witnesses = broken.evidence.witnesses.clone();
                 return Err(own_failure(name, *broken, (last, moment.now())));
             }
         }
@@ -483,7 +483,7 @@ fn own_failure(property: &str, broken: Broken, noticed: (u64, Time)) -> Box<Fail
         time: Some(time.0),
         node: nodes.first().copied(),
         nodes,
-        details: broken.details,
+        details: broken.evidence.details,
         ..Failure::new(broken.kind, property, broken.rule, broken.message)
     })
 }

@@ -71,8 +71,15 @@ pub struct Broken {
     /// The event and its time, if the violation is reported later than it occurred.
     pub(crate) occurred: Option<(u64, Time)>,
     pub(crate) kind: FailureKind,
-    pub(crate) details: String,
-    pub(crate) witnesses: Vec<Witness>,
+    /// Boxed, because Clippy warns of each function that returns a larger error, in users' crates too.
+    pub(crate) evidence: Box<Evidence>,
+}
+
+/// What a violation has beyond its message.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Evidence {
+    pub details: String,
+    pub witnesses: Vec<Witness>,
 }
 
 /// An earlier event that shows a violation, as the trace has it.
@@ -92,16 +99,17 @@ impl Broken {
             nodes: Vec::new(),
             occurred: None,
             kind: FailureKind::Safety,
-            details: String::new(),
-            witnesses: Vec::new(),
+            evidence: Box::default(),
         }
     }
 
     /// Makes this a failure of another kind than safety, with further lines of `details`.
     #[doc(hidden)]
     #[must_use]
-    pub fn reported_as(self, kind: FailureKind, details: String) -> Self {
-        Self { kind, details, ..self }
+    pub fn reported_as(mut self, kind: FailureKind, details: String) -> Self {
+        self.kind = kind;
+        self.evidence.details = details;
+        self
     }
 
     /// Dates the violation to `moment`, for a property that reports it later.
@@ -117,7 +125,7 @@ impl Broken {
     #[must_use]
     pub fn witness(mut self, event: u64, about: impl Into<String>) -> Self {
         let about = about.into();
-        self.witnesses.push(Witness { seq: event, about });
+        self.evidence.witnesses.push(Witness { seq: event, about });
         self
     }
 

@@ -17,10 +17,13 @@
 //!
 //!    `keys/key.rs` has the other types. A field that is no `Option` needs `.added_later()`, and 0 or `false` as its
 //!    default. Reading, writing, `--set`, lists of values, errors, the schema and `squall list settings` all follow.
+//!    Add a key that every kind has to `UNLISTED` too, or the errors that list a kind's keys change.
 //! 3. Give the key its effect in `scenarios/run/src/nemesis`, which has each fault's extras from `Scenario::extras`.
-//!    Draw no random number unless the key is given, or the seeds of existing scenarios become other runs.
+//!    Draw no random number unless the key is given, or the seeds of existing scenarios become other runs. Timed
+//!    faults start in `Planner::fault`, and triggered ones in `Triggers::react`. Faults that a search adds have no
+//!    extras. If the key changes when a fault fires, also look at `check_start` and the callers of `When::is_late`.
 //! 4. Tell the generator of random scenarios which values to try, in `tools/generators/src/alarms/rules.rs`. Then run
-//!    the tests with `SNAPSHOTS=overwrite`, which updates `docs/reference/settings.md`.
+//!    the tests with `SNAPSHOTS=overwrite`, which updates `docs/reference/settings.md`, and add to the changelog.
 
 mod extras;
 mod fields;
