@@ -14,6 +14,7 @@
 //   strings, and `operation/store` a state machine for all of them, with sessions.
 // - `records` is a file of checksummed records, and `timers` multiplexes a node's single timer. `logbook` reports log
 //   activity once for both properties and trace, and `decided` checks agreement for logs that are not Raft's.
+// - `encoding` turns values into bytes, for `records` and `kit`.
 // - `situations` is coverage beyond faults, with the landmarks that a search sees.
 // - `kit` has the parts of a driver for a consensus library, and its usual mistakes as planted bugs.
 pub mod decided;

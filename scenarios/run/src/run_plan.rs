@@ -3,7 +3,6 @@
 
 use crate::system::System;
 use crate::workloads::WorldOf;
-use crate::workloads::client::Client;
 use crate::workloads::tasks::Tasks;
 use serde::{Deserialize, Serialize};
 use simulator::{Decisions, FaultAction, PlannedFault, Target, Time};
@@ -63,31 +62,37 @@ impl RunPlan {
     ///
     /// `damageable` and `flips` keep their defaults: they are fixed before the run, and the world does not know them.
     pub fn of<S: System>(world: &WorldOf<S>, struck: Option<usize>) -> Self {
-        let is_no_healing = |action: &FaultAction| *action != FaultAction::Heal;
-        let applied = world.applied();
-        let (faults, losses) = applied.split_at(struck.unwrap_or(applied.len()));
-        // If a node panics during healing, the run is still in its first phase.
-        let faults = faults.iter().filter(|applied| is_no_healing(&applied.fault.action));
-        let fault = |applied: &simulator::Applied| ScheduledFault {
-            at: applied.fault.at,
-            after: applied.after,
-            action: applied.fault.action.clone(),
-        };
-        let actors = || world.clients().map(|client| world.client(client));
-        let losses = losses.iter().map(|applied| applied.fault.action.clone());
+        let mut plan = Self::default();
+        for (index, applied) in world.applied().iter().enumerate() {
+            let action = applied.fault.action.clone();
+            // Every run heals by itself. If a node panics during that, the run is still in its first phase.
+            if action == FaultAction::Heal {
+                continue;
+            }
+            if struck.is_none_or(|struck| index < struck) {
+                plan.faults.push(ScheduledFault {
+                    at: applied.fault.at,
+                    after: applied.after,
+                    action,
+                });
+            } else {
+                plan.losses.push(action);
+            }
+        }
         // Scripted commands are already in the scenario.
-        let orders = actors().find_map(|actor| actor.operator().map(crate::workloads::operator::RandomOperator::tasks));
+        for id in world.clients() {
+            let actor = world.client(id);
+            if let Some(client) = actor.client() {
+                plan.clients.push(client.tasks());
+            } else if let Some(operator) = actor.operator() {
+                plan.orders.get_or_insert_with(|| operator.tasks());
+            }
+        }
         let mut decisions = world.decisions();
         // The clients' tasks already capture the workload decisions.
         decisions.retain(|subject, _, _| subject.topic != simulator::Topic::Work);
-        Self {
-            faults: faults.map(fault).collect(),
-            losses: losses.filter(is_no_healing).collect(),
-            clients: actors().filter_map(|actor| actor.client()).map(Client::tasks).collect(),
-            orders,
-            decisions: Arc::new(decisions),
-            ..Self::default()
-        }
+        plan.decisions = Arc::new(decisions);
+        plan
     }
 
     /// Returns the faults that fire before any other event at their instant.

@@ -140,6 +140,7 @@ pub fn network(scenario: &Scenario) -> NetworkConfig {
 /// The number of old messages that the network keeps if a fault replays them.
 const MEMORY: u32 = 256;
 
+/// Translates the scenario's links. They remember old messages only if a fault replays some.
 fn links(scenario: &Scenario) -> LinkConfig {
     let from = &scenario.network.links;
     let replays = |fault: &Fault| matches!(fault.kind, FaultKind::ReplayOld { .. });

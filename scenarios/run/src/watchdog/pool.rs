@@ -267,6 +267,7 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> WorkerPool<'a, J, T> {
         pool
     }
 
+    /// Starts one more thread, which does the pool's work until that returns.
     fn spawn_worker(&mut self) -> std::io::Result<()> {
         let number = self.spawned;
         let work = Arc::clone(&self.work);
@@ -287,6 +288,7 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> WorkerPool<'a, J, T> {
                 sender,
                 results: PhantomData,
             };
+            // Its progress is a thread-local, so only the thread itself can hand it over.
             lock(&worker.state).progress = Some(Progress::join_pool());
             work(&worker);
         })?;

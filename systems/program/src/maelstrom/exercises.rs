@@ -182,6 +182,7 @@ pub(crate) fn find_workload(name: &str) -> Option<&'static str> {
 }
 
 impl Test {
+    /// Returns the text of the test's scenario.
     fn to_toml(&self) -> String {
         let Self {
             name,

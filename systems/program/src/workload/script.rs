@@ -310,6 +310,7 @@ impl Script {
 }
 
 impl OwnScript for Script {
+    /// Draws a request of the workload. For sets and counters, reads are mixed in.
     fn draw(&mut self, stream: &mut Stream) -> Operation {
         if self.paced.is_some() && self.service.is_counter() {
             return to_operation(&paced::draw_of_counter(self.service, stream));

@@ -32,6 +32,7 @@ pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
         return Ok(ReadDir(Either::Real(tokio::fs::read_dir(path).await?)));
     };
     let base = path.as_ref().to_owned();
+    // The whole directory is read in one operation, so the iteration sees no later change.
     let ticket = machine.clone().submit(|files| async move {
         let Entry::Directory(directory) = paths::find(&files, &super::to_text(&base)).await? else {
             return Err(FileError::NoDirectory.into());

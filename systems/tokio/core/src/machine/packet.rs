@@ -178,6 +178,7 @@ impl Payload for Packet {
 }
 
 impl Serialize for Packet {
+    /// Shows a packet in a trace: the service's description or else the bytes, and its connection or port.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = match self.find_description().map(|it| it.fields) {
             Some(fields @ Value::Object(_)) => fields,
