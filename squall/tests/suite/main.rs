@@ -11,6 +11,7 @@ mod fault_keys;
 mod faults;
 mod leases;
 mod lives;
+mod modules;
 mod named;
 mod page_cache;
 mod regressions;
