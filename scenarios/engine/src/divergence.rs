@@ -67,11 +67,13 @@ pub fn compare_reports(
     })
 }
 
-/// Says how the two events at the end of `place` differ, and what usually does that.
+/// Says how two events differ, and what usually causes that. They are the last two lines of `place`, as JSON. Returns
+/// `None` if one is missing because its trace has ended.
 fn suggest_cause(place: &str) -> Option<&'static str> {
     let mut events = place.lines().rev().map(|line| serde_json::from_str::<Value>(line).ok());
     let mut one = events.next()??;
     let mut other = events.next()??;
+    // Keys with this prefix are remarks that the harness attaches to an event, and no part of the event itself.
     for event in [&mut one, &mut other] {
         event.as_object_mut()?.retain(|key, _| !key.starts_with("squall:"));
     }
@@ -81,7 +83,7 @@ fn suggest_cause(place: &str) -> Option<&'static str> {
         "\nthings happen in another order; the likely cause is a HashMap, a HashSet or an unseeded order of tasks"
     } else if have_same_characters(&one, &other, |_| true) {
         "\nonly the order within the event differs; the likely cause is iterating over a HashMap or HashSet"
-    // In bytes that are shown as digits, anything looks like a number.
+    // A message that is shown in hexadecimal is left out, since any change in it may look like another number.
     } else if one["message"]["hex"].is_null() && have_same_characters(&one, &other, |letter| !letter.is_ascii_digit()) {
         "\nonly a number differs; the likely cause is the real clock or an unseeded generator"
     } else {

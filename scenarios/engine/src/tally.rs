@@ -57,6 +57,7 @@ pub struct Tally {
 impl Tally {
     /// Tallies one run. The verdict and feature pairs are left unset because they depend on the scenario.
     pub fn of(report: &RunReport) -> Self {
+        // Beside the faults, `exposure` carries named counts. These two show whether a failure needs one cluster size.
         let mut exposure = report.exposure.clone();
         let size = report.draw.all_nodes();
         Counter::Size.add(&mut exposure, &size.to_string(), 1);
@@ -100,8 +101,8 @@ impl Tally {
         for (slowest, other) in self.slowest.iter_mut().zip(other.slowest) {
             *slowest = (*slowest).max(other);
         }
-        for (runs, more) in self.recoveries.iter_mut().zip(&other.recoveries) {
-            for (runs, more) in runs.iter_mut().zip(more) {
+        for (histogram, other_histogram) in self.recoveries.iter_mut().zip(&other.recoveries) {
+            for (runs, more) in histogram.iter_mut().zip(other_histogram) {
                 *runs += more;
             }
         }

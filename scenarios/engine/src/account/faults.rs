@@ -39,10 +39,11 @@ pub fn list_unapplied_faults(tally: &Tally) -> Vec<&'static str> {
             unapplied.push(kind);
         }
     }
-    // The journal of an older release has none of the named counts, and so does not tell what became of requests.
-    let counted: u64 = Counter::Size.list(&tally.exposure).map(|(_, runs)| runs).sum();
+    // Results stored by an older release lack the named counts, both of requests and of sizes. So a zero for requests
+    // can be trusted only if every run has counted its size.
+    let runs_with_counts: u64 = Counter::Size.list(&tally.exposure).map(|(_, runs)| runs).sum();
     for (kind, name) in OF_REQUESTS {
-        if counted == tally.runs && tally.exposure.count_named(name) == 0 {
+        if runs_with_counts == tally.runs && tally.exposure.count_named(name) == 0 {
             unapplied.push(kind);
         }
     }

@@ -113,6 +113,7 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
     for operation in &operations {
         let runs = Counter::Planned.get(&total.exposure, &operation.kind);
         let mismatches = Counter::Mismatched.get(&total.exposure, &operation.kind);
+        // A mismatch is a compare-and-set that was answered but changed nothing. Other kinds have none.
         let was_tried_enough = match mismatches {
             0 => runs >= RUNS_ENOUGH || is_beyond_chance(operation, &operations),
             _ => mismatches >= MISMATCHES_ENOUGH,
@@ -127,6 +128,7 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
         }
     }
     // A Tokio service whose only checks are its own assertions has checked nothing if it never got to them.
+    // `MidScript` counts, for each node, the runs that ended that way.
     let mut waiting = Counter::MidScript.list(&total.exposure);
     if let Some((node, runs)) = waiting.find(|(_, runs)| *runs == total.runs) {
         let message = format!(
@@ -176,6 +178,7 @@ fn describe_operation(operation: &OperationCount, mismatches: u64, runs: u64, sc
          `run --trace FILE` records the answers. If the system is slow, raise `workload.timeout` or `time.chaos`",
         grouped(*tried)
     );
+    // How to leave a kind out depends on what draws the operations: the system's own workload, or `workload.mix`.
     if let Some(workload) = squall_run::run::find_own_workload(scenario) {
         if let Some(setting) = workload.find_setting_without(kind) {
             message += &format!(". If it has no such operation, add `--set {setting}`");

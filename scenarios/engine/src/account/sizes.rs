@@ -6,12 +6,13 @@ use squall_base::counts::{counted, grouped};
 use squall_run::run::activity::Counter;
 use squall_scenario::scenario::Scenario;
 
-/// The failures that other sizes would have had at the same rate, from which on their absence means something.
+/// That other sizes never failed means something only if, at the same rate, they would have failed this often.
 const FAILURES_EXPECTED: u128 = 5;
 /// Fewer failures than this say little about their rate.
 const FAILURES_MIN: u64 = 3;
 
-/// Says that all runs with this signature had one size, if that stands out. `scenario` is that of the first of them.
+/// Returns a note if all runs that failed with this signature (a failure's name) had one number of nodes, and that
+/// stands out. `scenario` is that of the first such run, and `tallies` has the totals of each scenario.
 pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) -> Option<String> {
     // Scenarios in which it never fails may lack the faults that it needs, so their sizes prove nothing.
     let mut counts = Exposure::default();
@@ -33,8 +34,8 @@ pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) ->
     let stands_out =
         failed >= FAILURES_MIN && u128::from(failed) * u128::from(others) >= FAILURES_EXPECTED * u128::from(runs);
 
-    // A sweep usually stops at its first failure. That one is worth a word if Squall chose a size which many systems
-    // were never meant for, and with which this one has not passed yet.
+    // A sweep usually stops at its first failure, too soon for that test. Still mention the size if the system may not
+    // be meant for it: a scenario written for any system chose it, it is not the usual 3 or 5, and it never passed.
     let all_runs: u64 = tallies
         .iter()
         .map(|tally| Counter::Size.get(&tally.exposure, &size.to_string()))

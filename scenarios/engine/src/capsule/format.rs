@@ -1,4 +1,7 @@
 //! The capsule file format: strictly parsed JSON with a schema. Errors give the location and a remedy.
+//!
+//! A capsule stores one run so that it replays without a seed. It has a scenario with every choice fixed, and a run
+//! plan (`course` in the file): the faults, the operations, and the small random decisions such as each latency.
 
 use super::{Capsule, FAULTS_MAX, Origin, Recorded, RunPlan};
 use crate::system::{self, UnknownBug};
@@ -108,6 +111,8 @@ impl Capsule {
         let file: File = serde_json::from_str(text)?;
         let name = format!("{source}, in the text of `scenario`");
         let mut scenario = scenario::parse(&name, &file.scenario, &[], &system::default().known)?;
+        // An edition is a setting that selects a version of some behaviour. A capsule that does not name one is older
+        // than that setting, and so needs the first version.
         scenario.imply_first_editions(&file.scenario);
         check_fixed(&scenario)?;
         check_run_plan(&file.run_plan, &scenario)?;
@@ -169,6 +174,7 @@ fn check_fixed(scenario: &Scenario) -> Result<(), CapsuleError> {
 
 /// Checks that the run plan refers only to things that exist in the scenario.
 fn check_run_plan(run_plan: &RunPlan, scenario: &Scenario) -> Result<(), CapsuleError> {
+    // The scenario has no choices left, so every seed gives the same parameters.
     let draw = Parameters::new(scenario, 0);
     let nodes = draw.all_nodes();
     let clients = draw.clients;
@@ -189,12 +195,7 @@ fn check_run_plan(run_plan: &RunPlan, scenario: &Scenario) -> Result<(), Capsule
         })?;
     }
 
-    fn reject(place: &str, what: String) -> Result<(), CapsuleError> {
-        Err(CapsuleError::RunPlan {
-            place: place.to_owned(),
-            what,
-        })
-    }
+    // Losses are the faults that keep nodes away for good, after all other faults have ended.
     for (index, loss) in run_plan.losses.iter().enumerate() {
         loss.check(nodes, actors).map_err(|error| CapsuleError::Fault {
             list: "losses",
@@ -221,6 +222,7 @@ fn check_run_plan(run_plan: &RunPlan, scenario: &Scenario) -> Result<(), Capsule
             return reject(&format!("orders.tasks[{number}]"), what);
         }
     }
+    // Flips are the settings that an upgrade toggles, one node at a time.
     let has_leases = scenario.log_rules().lease;
     if has_leases && run_plan.flips.is_some_and(|flips| flips.has(Flip::CheckQuorum)) {
         let what = "`check-quorum` is flipped on some voters, but `cluster.lease` depends on it: remove one of the two";
@@ -230,6 +232,14 @@ fn check_run_plan(run_plan: &RunPlan, scenario: &Scenario) -> Result<(), Capsule
         return reject("decisions", format!("at most {DECISIONS_MAX}"));
     }
     Ok(())
+}
+
+/// Returns the error for the value at `place` in the run plan.
+fn reject(place: &str, what: String) -> Result<(), CapsuleError> {
+    Err(CapsuleError::RunPlan {
+        place: place.to_owned(),
+        what,
+    })
 }
 
 /// Returns whether the random operator could issue this command in a cluster of `nodes`.
@@ -268,7 +278,7 @@ fn operation_error(operation: &Operation, model: Model, keys: u16) -> Option<Str
 }
 
 fn belongs_to(call: &Call, model: Model) -> bool {
-    let of = match call {
+    let model_of_call = match call {
         Call::Counter(_) => Model::Counter,
         Call::Set(_) => Model::Set,
         Call::Queue(_) => Model::Queue,
@@ -281,7 +291,7 @@ fn belongs_to(call: &Call, model: Model) -> bool {
         Call::Lock(_) => Model::Lock,
         Call::Order(_) => Model::Orders,
     };
-    of == model
+    model_of_call == model
 }
 
 /// Returns the format's JSON Schema (draft 2020-12). It describes only the kind of each action and operation; the
@@ -291,7 +301,9 @@ fn belongs_to(call: &Call, model: Model) -> bool {
 pub fn json_schema() -> Value {
     let count = json!({ "type": "integer", "minimum": 0 });
     let topics: Vec<&str> = Topic::ALL.iter().map(|(name, _)| *name).collect();
+    // A decision's key is its topic, and perhaps the node, client or link that it is about, as in `delay n0>n1`.
     let topics = format!("^({})( [nc][0-9]+(>[nc][0-9]+)?)?$", topics.join("|"));
+    // An object that has only these properties, and must have all but the `optional` ones.
     let object = |properties: Value, optional: &[&str]| {
         let keys = properties.as_object().into_iter().flat_map(|keys| keys.keys());
         let required: Vec<&String> = keys.filter(|key| !optional.contains(&key.as_str())).collect();

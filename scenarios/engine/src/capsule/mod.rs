@@ -2,7 +2,8 @@
 //! seed. It also holds the outcome, so a replay can tell whether the run is unchanged, no longer fails, or has
 //! diverged.
 //!
-//! The inputs are a scenario with every choice resolved, the run plan and the decisions. The plan also holds what is
+//! The inputs are a scenario with every choice resolved, and the run plan. That lists the faults, the operations and
+//! the decisions, which are the small random choices such as each message's latency. The plan also holds what is
 //! fixed before the run: which disks may be damaged, and which settings upgrades flip. Triggers and targets are
 //! resolved: each fault records its time, its position among that instant's events, and its node. `Capsule::of_seed`
 //! runs the capsule and fails if it ends differently from the seed; a test compares the two event by event.
@@ -240,6 +241,8 @@ impl Capsule {
                 now: shown(&again),
             });
         }
+        // Later replays are compared with this replay, which may differ from the seed's run by an event. Sealing
+        // checks that it repeats exactly, and adds the digests taken along the way.
         capsule.outcome = Recorded::of(&again);
         capsule.seal().map_err(CaptureError::NoRunPlan)?;
         Ok(capsule)

@@ -1,5 +1,5 @@
-//! Renders a capsule as an editable scenario or as a Rust test. Text from the capsule is escaped in comments, which a
-//! control character would end or make invalid.
+//! Renders a capsule, which is one run stored as data, as an editable scenario or as a Rust test. Text from the capsule
+//! is escaped in comments, which a control character would end or make invalid.
 
 use super::{Capsule, ends_a_fault};
 use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Target, Time};
@@ -59,10 +59,10 @@ fn reproducing_seed(capsule: &Capsule, text: &str) -> Option<u64> {
     (0..SEEDS).find(|seed| super::signature(&guarded(&scenario, *seed, options)) == capsule.signature())
 }
 
-/// Renders the scenario and its faults as TOML.
+/// Renders the scenario and its faults as TOML. An action that ends a fault shows only in that fault's duration.
 fn sections(capsule: &Capsule) -> String {
     let mut text = capsule.scenario.to_toml();
-    let chaos = capsule.scenario.time.chaos_ns;
+    let faults_end_ns = capsule.scenario.time.chaos_ns;
     for fault in capsule
         .run_plan
         .faults
@@ -70,7 +70,8 @@ fn sections(capsule: &Capsule) -> String {
         .filter(|fault| !ends_a_fault(&fault.action))
     {
         let lasts = || fault_duration(capsule, &fault.action, fault.at);
-        match section(&fault.action, lasts).filter(|_| fault.at.0 < chaos) {
+        // An action becomes a comment if no `[[fault]]` can express it, or if one would be too late to fire.
+        match section(&fault.action, lasts).filter(|_| fault.at.0 < faults_end_ns) {
             Some(section) => {
                 let _ = write!(text, "\n[[fault]]\n{section}at = \"{}\"\n", Duration(fault.at.0));
             }
@@ -166,7 +167,7 @@ fn impairment(by: &Impairment) -> String {
     format!("loss = \"{loss}\"\nlatency = \"{min}..{max}\"\nbandwidth = \"{bandwidth}\"\n")
 }
 
-/// Returns the duration of a fault that is ended by a separate action.
+/// Returns the duration of a fault that is ended by a separate action, or else by the end of the fault phase.
 fn fault_duration(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration {
     let ends = |other: &FaultAction| match (action, other) {
         (FaultAction::Isolate { id, .. }, FaultAction::Mend { id: ended })

@@ -1,4 +1,4 @@
-//! Replays a capsule and compares the result with the recorded outcome.
+//! Replays a capsule, which is a run stored as data, and compares the result with the recorded outcome.
 //!
 //! A mark is a truncated digest of the run so far, taken at regular event counts. Two runs of the same plan are
 //! identical up to their last common mark.
@@ -107,7 +107,7 @@ impl Capsule {
         self.outcome = Recorded {
             marks: Marks {
                 every,
-                digests: text(&one),
+                digests: format_marks(&one),
             },
             ..Recorded::of(&one)
         };
@@ -116,7 +116,7 @@ impl Capsule {
 }
 
 /// The marks of a run as text.
-fn text(report: &RunReport) -> String {
+fn format_marks(report: &RunReport) -> String {
     let marks = report.marks.iter().map(|mark| format!("{:0DIGITS$x}", mark.digest));
     marks.collect()
 }
@@ -135,13 +135,15 @@ pub fn compare_recorded(
     let marks = NonZeroU64::new(capsule.outcome.marks.every);
     let report = capsule.run_recorded(RunOptions { marks, ..options }, sink);
     let recorded = &capsule.outcome;
-    let now = Recorded::of(&report);
-    let outcome = match now.verdict {
-        _ if now.ends_like(recorded) => Outcome::Reproduced,
-        Expectation::Pass => Outcome::Gone,
-        Expectation::Fail => Outcome::Another,
+    let replayed = Recorded::of(&report);
+    let outcome = if replayed.ends_like(recorded) {
+        Outcome::Reproduced
+    } else if replayed.verdict == Expectation::Pass {
+        Outcome::Gone
+    } else {
+        Outcome::Another
     };
-    let stale = !is_same_digest(&now.digest, &recorded.digest);
+    let stale = !is_same_digest(&replayed.digest, &recorded.digest);
     let parts = stale.then(|| locate_divergence(recorded, &report)).flatten();
     let first_difference = parts.and_then(|(same, _)| first_after(capsule, &report, same));
     let comparison = Comparison {
@@ -162,29 +164,30 @@ fn locate_divergence(recorded: &Recorded, report: &RunReport) -> Option<(u64, u6
     if *every == 0 {
         return None;
     }
-    let now = text(report);
-    let before = digests.as_bytes();
-    let now = now.as_bytes();
-    let pairs = before.chunks(DIGITS).zip(now.chunks(DIGITS));
-    let same = pairs.take_while(|(before, now)| before == now).count() as u64;
-    let both = before.len().min(now.len()) / DIGITS;
-    // If all the marks that both have are equal, they part somewhere before the end of the longer run.
-    let differs = if same < both as u64 {
-        (same + 1) * every
+    let replayed = format_marks(report);
+    let pairs = digests
+        .as_bytes()
+        .chunks(DIGITS)
+        .zip(replayed.as_bytes().chunks(DIGITS));
+    let equal_marks = pairs.take_while(|(old, new)| old == new).count() as u64;
+    let comparable_marks = digests.len().min(replayed.len()) / DIGITS;
+    let diverged_by = if equal_marks < comparable_marks as u64 {
+        (equal_marks + 1) * every
     } else {
+        // No mark differs, so the runs diverge between the last of them and the end of the longer run.
         recorded.events.max(report.events)
     };
-    Some((same * every, differs))
+    Some((equal_marks * every, diverged_by))
 }
 
-/// Returns the trace line of the event that follows the first `same` events.
+/// Runs the capsule again with a trace, and returns the line of the event that follows the first `same` events.
 fn first_after(capsule: &Capsule, report: &RunReport, same: u64) -> Option<String> {
     let every = capsule.outcome.marks.every;
-    // A trace numbers more events than the digest counts. The last equal mark knows its number there.
-    let mark = same.checked_div(every).filter(|number| *number > 0);
-    let seq = mark.map_or(0, |number| {
-        report.marks.get(number as usize - 1).map_or(0, |mark| mark.seq)
-    });
+    // A trace also numbers sends and writes, so `same` is no position in it. The last equal mark has that position.
+    // If no mark is equal, the search starts at the beginning.
+    let equal_marks = same.checked_div(every).unwrap_or(0) as usize;
+    let last_equal = equal_marks.checked_sub(1).and_then(|index| report.marks.get(index));
+    let seq = last_equal.map_or(0, |mark| mark.seq);
     let found = Arc::new(Mutex::new(None));
     let after = FirstEventAfter {
         seq,

@@ -1,5 +1,5 @@
 //! Runs scenarios as property tests. Seeds come from `proptest`. A failure is shrunk by [`crate::shrink`] and saved as
-//! a capsule, and later test runs replay the saved capsules first.
+//! a capsule, a file from which the run replays without its seed. Later test runs replay the saved capsules first.
 //!
 //! Add `squall` and `proptest` to your dev-dependencies, write a scenario file, and declare the test:
 //!
@@ -119,7 +119,9 @@ impl Check {
             )
         });
         let scenario = scenario::parse(file, &text, &[], &system.known).unwrap_or_else(|error| panic!("{error}"));
-        let of_steadiness = squall_run::run::find_steady_warnings(&scenario, true);
+        // The user chose this scenario, so it deserves a warning if its `expect.steady` has nothing to check.
+        let is_chosen = true;
+        let of_steadiness = squall_run::run::find_steady_warnings(&scenario, is_chosen);
         for warning in scenario::find_warnings(&scenario).into_iter().chain(of_steadiness) {
             // The test harness would hide what `eprintln!` prints in a test that passes.
             let _ = writeln!(std::io::stderr(), "warning: {}", warning.locate(file, &text, &[]));
@@ -127,9 +129,10 @@ impl Check {
         Self::of_scenario(file, scenario).keeping_in(Path::new(root).join("capsules"))
     }
 
-    /// Like [`new`](Self::new), for a scenario that has no file.
+    /// Creates a check of a scenario that has no file. `name` stands for it in messages and capsules.
     #[doc(hidden)]
     pub fn of_scenario(name: &str, scenario: Scenario) -> Self {
+        // An unoptimised build is slow, so say how to change that.
         if let Some(advice) = optimisation::take_advice() {
             let _ = std::io::stderr().write_all(advice.as_bytes());
         }
@@ -230,6 +233,7 @@ impl Check {
     /// # Errors
     /// Returns a description of the first failure, with the command that replays it.
     pub fn kept(&self) -> Result<(), String> {
+        // The folder does not exist until a first failure is saved.
         let Ok(folder) = fs::read_dir(&self.folder) else {
             return Ok(());
         };
@@ -240,6 +244,7 @@ impl Check {
             let shown = path.display();
             let text = fs::read_to_string(&path).map_err(|error| format!("{shown}: cannot be read: {error}"))?;
             let mut capsule = Capsule::parse("the capsule", &text).map_err(|error| format!("{shown}: {error}"))?;
+            // The crate's other scenarios share this folder.
             if capsule.origin.scenario != self.name {
                 continue;
             }
@@ -252,6 +257,7 @@ impl Check {
             let (failure, story) = match ended {
                 Ok(None) => continue,
                 Ok(Some(failure)) => (failure, self.tell_story(&path)),
+                // Telling the story would run the capsule again, and get stuck too.
                 Err(stuck) => (*stuck, String::new()),
             };
             let failure = describe(&failure);
@@ -268,16 +274,19 @@ impl Check {
     /// Returns a description of the failure.
     pub fn seed(&self, seed: u64) -> Result<(), String> {
         let number = self.count_seed();
-        // One run on a new thread shows what differs between threads, and a second there what a run leaves behind.
+        // Repeats run on a new thread, which reveals what differs between threads. The first seed is repeated twice
+        // there, which also reveals state that one run leaves behind for the next.
         let repeats = match number {
             0 => 2,
             _ => usize::from(number < REPEATED_FIRST || number.is_multiple_of(REPEATED_EVERY)),
         };
-        match self.run(seed).and_then(|report| {
+        let outcome = self.run(seed).and_then(|report| {
             self.memory().tally.merge(&Tally::of(&report));
             let failure = expectation::judged(&self.scenario, report.failure.clone());
-            Ok(self.repeat(report, repeats)?.or(failure))
-        }) {
+            let nondeterminism = self.repeat(report, repeats)?;
+            Ok(nondeterminism.or(failure))
+        });
+        match outcome {
             Ok(None) => Ok(()),
             Ok(Some(failure)) => Err(describe(&failure)),
             Err(stuck) => {
@@ -307,7 +316,7 @@ impl Check {
             return Err(format!("inconclusive: {}", texts.join("\n")));
         }
         let mut line = format!("{} of {} passed", counted(tally.runs, "run"), self.name);
-        // So few tries are no finding, but the pass says nothing of such a kind.
+        // A kind that never succeeded and is no omission was tried too seldom to fail the test. Name it anyway.
         for count in account::count_operations(&tally) {
             if count.succeeded == 0 {
                 line += &format!("; unchecked: {}, which never succeeded", count.kind);
@@ -361,17 +370,18 @@ impl Check {
         let name = self.name.clone();
         let scenario = Arc::clone(&self.scenario);
         let bug = self.bug;
-        let capsule = self.watch(&self.describe_seed(seed), move || {
+        let watched = self.watch(&self.describe_seed(seed), move || {
             Capsule::of_seed(&name, &scenario, seed, bug)
         });
-        let shrunk = shrink_until_readable(&capsule.map_err(|stuck| stuck.message)??)?;
-        let name = shrunk.capsule.signature().unwrap_or("failure");
+        let captured = watched.map_err(|stuck| stuck.message)?;
+        let shrunk = shrink_until_readable(&captured?)?;
+        let signature = shrunk.capsule.signature().unwrap_or("failure");
         let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
-        let name: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
-        let path = self.folder.join(name + ".capsule.json");
+        let file_stem: String = signature.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
+        let path = self.folder.join(file_stem + ".capsule.json");
         atomic_file::create_folder(&self.folder)?;
         atomic_file::write(&path, shrunk.capsule.to_json().as_bytes())?;
-        // The capsule's own replay of the seed may take an event more or less than the seed's run did.
+        // Show the size of the seed's own run. `shrunk.before` is that of its replay, which may differ by an event.
         let before = shrunk.capsule.origin.size;
         let after = shrunk.after;
         Ok(format!(
@@ -449,10 +459,10 @@ impl Check {
         what: &str,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Box<Failure>> {
-        let never = AtomicBool::new(false);
+        let never_interrupted = AtomicBool::new(false);
         let options = PoolOptions {
             stuck_after: self.stuck_after,
-            ..PoolOptions::new(&never)
+            ..PoolOptions::new(&never_interrupted)
         };
         let done = watchdog::watch(options, work, |run| {
             let mut memory = self.memory();
@@ -495,6 +505,7 @@ fn shrink_until_readable(capsule: &Capsule) -> Result<Shrunk, ShrinkError> {
             time: Some(time),
             attempts: u64::MAX,
         };
+        // Nothing interrupts a test's shrinking, and nothing shows its progress.
         shrink(capsule, &options, &AtomicBool::new(false), &mut ())
     };
     let first = shrink_for(capsule, SHRINK_TIME)?;

@@ -42,6 +42,8 @@ pub(crate) const BY_CLOCK: Rate = Rate::one_in(2);
 pub(crate) const OTHERWISE: Rate = Rate::one_in(10);
 /// The divisor for the rate of faults on unsynced writes, which need a crash while such writes exist.
 const OF_UNSYNCED: u32 = 20;
+/// A fault that is shorter than this may well meet no message.
+const BRIEF_NS: u64 = 10_000_000;
 /// Upper bounds on the time between two messages and between two syncs while clients are active.
 const BETWEEN_MESSAGES_NS: u64 = 100_000_000;
 const BETWEEN_SYNCS_NS: u64 = 500_000_000;
@@ -49,15 +51,18 @@ const BETWEEN_SYNCS_NS: u64 = 500_000_000;
 /// Returns all coverage goals of a scenario. With `[swarm]`, each seed draws its own faults, so only the goals listed
 /// in `[expect]` apply.
 pub fn due(scenario: &Scenario) -> Vec<RatedGoal> {
-    // The rates of those that are merely switched on count on messages and syncs for each operation of a model.
+    // The rates in `switched_on` assume that each operation causes messages and syncs. That need not hold for a
+    // system that brings its own workload.
     list_goals(scenario, squall_run::run::find_own_workload(scenario).is_none())
 }
 
-/// Like [`due`], with or without the classes that sections other than `[[fault]]` switch on.
+/// Returns the goals that `[expect]` lists and one for each `[[fault]]`. If `has_switched_on` is set, also returns one
+/// for each fault class that another section switches on, such as loss in `[network]`.
 pub(super) fn list_goals(scenario: &Scenario, has_switched_on: bool) -> Vec<RatedGoal> {
     let mut all: Vec<RatedGoal> = Vec::new();
     if scenario.has_late_events() {
-        // The rates of the other goals may count on what never fires.
+        // Some fault or command is due after the fault phase, and never happens. The listed goals may depend on it, so
+        // only those of the remaining faults apply.
         return if scenario.swarm.is_some() {
             all
         } else {
@@ -79,13 +84,17 @@ pub(super) fn list_goals(scenario: &Scenario, has_switched_on: bool) -> Vec<Rate
             all.push(RatedGoal { what, rate });
         }
     }
+    // In a swarm each seed draws its own faults and settings, so no more goals can be derived.
     if scenario.swarm.is_some() {
         return all;
     }
-    for (class, rate) in switched_on(scenario).into_iter().filter(|_| has_switched_on) {
-        let what = Goal::Class(class);
-        if all.iter().all(|due| due.what != what) {
-            all.push(RatedGoal { what, rate });
+    if has_switched_on {
+        for (class, rate) in switched_on(scenario) {
+            let what = Goal::Class(class);
+            // A rate from `[expect]` takes precedence.
+            if all.iter().all(|goal| goal.what != what) {
+                all.push(RatedGoal { what, rate });
+            }
         }
     }
     all.extend(list_fault_goals(scenario));
@@ -107,9 +116,10 @@ fn list_fault_goals(scenario: &Scenario) -> impl Iterator<Item = RatedGoal> {
     })
 }
 
-/// Estimates the fraction of runs in which a fault has an effect, for faults that specify no rate.
+/// Estimates the fraction of runs in which a fault has an effect, for faults that specify no rate. `chaos_ns` is the
+/// length of the fault phase.
 fn rate_of(fault: &Fault, chaos_ns: u64) -> Rate {
-    let is_brief = fault.kind.lasts().is_some_and(|lasts| lasts.max_ns < 10_000_000);
+    let is_brief = fault.kind.lasts().is_some_and(|lasts| lasts.max_ns < BRIEF_NS);
     // These kinds only take effect when some other event occurs.
     let waits = matches!(
         fault.kind,
@@ -122,16 +132,16 @@ fn rate_of(fault: &Fault, chaos_ns: u64) -> Rate {
     // A timed fault is dependable only if it comes round several times, and lasts long enough to meet a message.
     let usual = match fault.when {
         When::Every(pause) if pause.max_ns.saturating_mul(4) <= chaos_ns && !is_brief && !waits => BY_CLOCK,
+        // A trigger with a probability below 100% may get only one chance in a run.
+        When::Reached(trigger) if trigger.probability_ppm < 1_000_000 => {
+            rarer(OTHERWISE, hit_rate(trigger.probability_ppm, 1))
+        }
         When::At { .. } | When::Every(_) | When::Reached(_) => OTHERWISE,
-    };
-    let usual = match fault.when {
-        When::Reached(trigger) if trigger.probability_ppm < 1_000_000 => rarer(usual, each(trigger.probability_ppm, 1)),
-        _ => usual,
     };
     match fault.kind {
         // A link that is only lossy may happen to drop nothing while the fault lasts.
         FaultKind::Impair { by, lasts, .. } if by.latency.max_ns == 0 && by.bandwidth.is_none() => {
-            rarer(usual, each(by.loss_ppm, lasts.min_ns / BETWEEN_MESSAGES_NS))
+            rarer(usual, hit_rate(by.loss_ppm, lasts.min_ns / BETWEEN_MESSAGES_NS))
         }
         _ => usual,
     }
@@ -143,7 +153,7 @@ fn rarer(one: Rate, other: Rate) -> Rate {
 }
 
 /// Converts millionths to a rate, clamped between one in a million and one half.
-fn share(millionths: u64) -> Rate {
+fn rate_of_millionths(millionths: u64) -> Rate {
     let of = millionths.clamp(1, 500_000) as u32;
     if of == 500_000 {
         return BY_CLOCK;
@@ -153,8 +163,8 @@ fn share(millionths: u64) -> Rate {
 
 /// Returns the rate of a fault that hits each of `count` events with probability `ppm`: one half if a run can expect at
 /// least one hit, and proportionally less otherwise.
-fn each(ppm: u32, count: u64) -> Rate {
-    share(u64::from(ppm).saturating_mul(count) / 2)
+fn hit_rate(ppm: u32, count: u64) -> Rate {
+    rate_of_millionths(u64::from(ppm).saturating_mul(count) / 2)
 }
 
 /// Returns the fault classes enabled by sections other than `[[fault]]`, with their rates.
@@ -171,38 +181,42 @@ fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
     // Low estimates of how many messages and syncs a run has. Each is one chance for a fault.
     let messages = scenario.time.chaos_ns / (BETWEEN_MESSAGES_NS + pause);
     let syncs = scenario.time.chaos_ns / (BETWEEN_SYNCS_NS + pause);
-    let unsynced = |ppm: u32| share(u64::from(ppm) / u64::from(OF_UNSYNCED));
+    let unsynced = |ppm: u32| rate_of_millionths(u64::from(ppm) / u64::from(OF_UNSYNCED));
     // Each class, the setting that switches it on, and the share of runs in which it should then fire.
     let ratios = [
-        (FaultClass::Loss, network.loss_ppm, each(network.loss_ppm, messages)),
+        (FaultClass::Loss, network.loss_ppm, hit_rate(network.loss_ppm, messages)),
         (
             FaultClass::Duplicate,
             network.duplicate_ppm,
-            each(network.duplicate_ppm, messages),
+            hit_rate(network.duplicate_ppm, messages),
         ),
         (
             FaultClass::Reorder,
             network.reorder_ppm,
-            each(network.reorder_ppm, messages / 4),
+            hit_rate(network.reorder_ppm, messages / 4),
         ),
         (
             FaultClass::DelayTail,
             network.tail_ppm,
-            each(network.tail_ppm, messages),
+            hit_rate(network.tail_ppm, messages),
         ),
         (
             FaultClass::SlowLink,
             links.slow_ppm,
-            share(u64::from(links.slow_ppm) / 2),
+            rate_of_millionths(u64::from(links.slow_ppm) / 2),
         ),
-        (FaultClass::HugeDelay, links.huge_ppm, each(links.huge_ppm, messages)),
+        (
+            FaultClass::HugeDelay,
+            links.huge_ppm,
+            hit_rate(links.huge_ppm, messages),
+        ),
         (
             FaultClass::Corrupt,
             links.corrupt_ppm,
-            each(links.corrupt_ppm, messages),
+            hit_rate(links.corrupt_ppm, messages),
         ),
-        (FaultClass::SlowSync, disk.slow_ppm, each(disk.slow_ppm, syncs)),
-        (FaultClass::SyncError, disk.error_ppm, each(disk.error_ppm, syncs)),
+        (FaultClass::SlowSync, disk.slow_ppm, hit_rate(disk.slow_ppm, syncs)),
+        (FaultClass::SyncError, disk.error_ppm, hit_rate(disk.error_ppm, syncs)),
         (FaultClass::TornWrite, disk.torn_ppm, unsynced(disk.torn_ppm)),
         (
             FaultClass::ReorderedWrite,
@@ -216,6 +230,7 @@ fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
         .filter(|(_, ppm, _)| *ppm > 0)
         .map(|(class, _, rate)| (class, rate))
         .collect();
+    // These settings have no probability, so they get the default rate of a goal that `[expect]` names.
     let others = [
         (
             FaultClass::FarLatency,

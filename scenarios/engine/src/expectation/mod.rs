@@ -74,10 +74,10 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
         return coverage;
     }
     // What cannot have an effect is a finding after any number of runs.
-    let idle = scenario::idle(scenario);
-    for idle in &idle {
-        let Ineffective { subject, remedy, .. } = idle;
-        let message = format!("scenario `{}`: {idle}; {remedy}", scenario.name);
+    let ineffective = scenario::idle(scenario);
+    for part in &ineffective {
+        let Ineffective { subject, remedy, .. } = part;
+        let message = format!("scenario `{}`: {part}; {remedy}", scenario.name);
         let kind = if Situation::from_name(subject).is_some() {
             UNREACHED
         } else {
@@ -93,14 +93,15 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
             coverage.findings.push(failure);
         }
     }
-    // The rates of a generic scenario assume files, peers, timers and clients, and a correct system may lack any of
-    // them. The sweep's account names the faults that hit nothing.
+    // A generic scenario is written for any system. Its rates assume files, peers, timers and clients, which a correct
+    // system may lack, so they are not enforced. The sweep's summary still names the faults that hit nothing.
     if scenario.is_generic() {
         return coverage;
     }
     for RatedGoal { what, rate } in due(scenario) {
         let name = what.name();
-        if occurred(what, tally) || idle.iter().any(|idle| idle.subject == name) {
+        let is_reported = ineffective.iter().any(|part| part.subject == name);
+        if occurred(what, tally) || is_reported {
             continue;
         }
         let enough = runs_needed(rate);
@@ -167,6 +168,7 @@ fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) 
         Goal::Fault(number) => {
             let kind = scenario.faults[number].kind.name();
             let fault = scenario::numbered("fault", number);
+            // A warning about one of this fault's keys may say why it had no effect.
             let own = format!("fault.{number}.");
             let warning = scenario::find_warnings(scenario)
                 .into_iter()

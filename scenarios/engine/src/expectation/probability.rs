@@ -12,7 +12,7 @@ const ONE: u128 = 1_000_000_000_000_000_000;
 /// one in [`ACCIDENT`]. From that number on, a miss is a finding.
 pub fn runs_needed(rate: Rate) -> u64 {
     let is_enough = |runs: u64| miss_probability(rate, runs) * u128::from(ACCIDENT) < ONE;
-    // The lowest rate, one in a million, needs 14 million runs.
+    // A binary search. Its upper end is above the 14 million runs that the lowest rate, one in a million, needs.
     let mut too_few = 0;
     let mut enough = 1 << 24;
     while enough - too_few > 1 {
@@ -29,10 +29,10 @@ pub fn runs_needed(rate: Rate) -> u64 {
 /// Returns the probability that an event with this rate never occurs in `runs` runs, scaled by [`ONE`] and rounded up.
 fn miss_probability(rate: Rate, runs: u64) -> u128 {
     let times = |one: u128, other: u128| (one * other).div_ceil(ONE);
-    let of = u128::from(rate.of);
+    let hits = u128::from(rate.of);
     let all = u128::from(rate.runs);
     // (1 - rate) to the power of `runs`, by repeated squaring.
-    let mut power = ((all - of) * ONE).div_ceil(all);
+    let mut power = ((all - hits) * ONE).div_ceil(all);
     let mut chance = ONE;
     let mut left = runs;
     while left > 0 {

@@ -72,12 +72,16 @@ const DOMAINS: [(&str, &[&str]); 4] = [
 ///
 /// Tags are derived from the scenario, so they cannot be missing or stale.
 pub fn tags(scenario: &Scenario) -> BTreeSet<&'static str> {
-    let due = list_goals(scenario, true).into_iter().filter_map(|due| match due.what {
+    // Include the fault classes that sections such as `[network]` switch on.
+    let has_switched_on = true;
+    let goals = list_goals(scenario, has_switched_on);
+    let goal_names = goals.into_iter().filter_map(|goal| match goal.what {
         Goal::Class(class) => Some(class.name()),
         Goal::Situation(situation) => Some(situation.name()),
+        // Faults are tagged by their kind, below.
         Goal::Fault(_) => None,
     });
-    let mut tags: BTreeSet<&'static str> = due.collect();
+    let mut tags: BTreeSet<&'static str> = goal_names.collect();
     tags.extend(scenario.faults.iter().map(|fault| fault.kind.name()));
     tags.insert(scenario.workload.model.name());
     tags.extend(orders(scenario));
@@ -92,7 +96,7 @@ pub fn tags(scenario: &Scenario) -> BTreeSet<&'static str> {
     tags
 }
 
-/// Returns the tags for the scenario's operator commands.
+/// Returns the tags for the scenario's operator commands: those that it may draw at random, and those at fixed times.
 fn orders(scenario: &Scenario) -> impl Iterator<Item = &'static str> {
     let mix = scenario.operator.map(|operator| operator.mix);
     let drawn = mix.into_iter().flat_map(|mix| {

@@ -70,7 +70,7 @@ impl TryFrom<PairCounts> for Pairs {
             .iter()
             .all(|names| names.is_sorted_by(|one, next| one < next))
             && counts.pairs.len() == features * counts.width()
-            && counts.triples.len() == triple_index(features, 0, 0);
+            && counts.triples.len() == count_triples(features);
         fits.then_some(Self(counts))
             .ok_or("the counts of pairs do not match their names")
     }
@@ -88,7 +88,7 @@ impl PairCounts {
             runs,
             names,
             pairs: Vec::new(),
-            triples: vec![runs; triple_index(features, 0, 0)],
+            triples: vec![runs; count_triples(features)],
         };
         counts.pairs = vec![runs; features * counts.width()];
         counts
@@ -127,6 +127,7 @@ impl PairCounts {
         // The first columns are the features, in the order of the rows.
         let rows = &columns[..other.names[0].len()];
         let width = self.width();
+        // `chunks` panics at a size of 0, which an empty table would give.
         for (row, counts) in rows.iter().zip(other.pairs.chunks(columns.len().max(1))) {
             for (column, more) in columns.iter().zip(counts) {
                 add(&mut self.pairs[row * width + column], *more);
@@ -218,6 +219,11 @@ impl Pairs {
 /// Returns every `[a, b, c]` with `count > a > b > c`, in the order of [`triple_index`].
 fn triples(count: usize) -> impl Iterator<Item = [usize; 3]> {
     (0..count).flat_map(|a| (0..a).flat_map(move |b| (0..b).map(move |c| [a, b, c])))
+}
+
+/// Returns the number of ways to choose three of `features`.
+fn count_triples(features: usize) -> usize {
+    triple_index(features, 0, 0)
 }
 
 /// Returns the number of triples before `[a, b, c]` (the combinatorial number system).

@@ -1,6 +1,6 @@
 //! Clock faults and baseline clock drift.
 
-use super::{Planner, aim};
+use super::{Planner, translate_target};
 use simulator::{FaultAction, NodeId, Target, Time};
 use squall_scenario::scenario::{FaultKind, OffsetRange, Thaw};
 
@@ -41,7 +41,7 @@ impl Planner<'_> {
                 self.add(
                     at,
                     FaultAction::ClockStep {
-                        target: aim(target),
+                        target: translate_target(target),
                         by,
                     },
                 );
@@ -52,9 +52,9 @@ impl Planner<'_> {
                 lasts,
             } => {
                 let drift = FaultAction::ClockDrift {
-                    target: aim(target),
+                    target: translate_target(target),
                     ppm: self.drift(drift_max_ppm),
-                    lasts: Some(self.span(lasts)),
+                    lasts: Some(self.draw_duration(lasts)),
                 };
                 self.add(at, drift);
             }
@@ -62,9 +62,10 @@ impl Planner<'_> {
                 // Drawn even if `then` decides, so that changing that key shifts no later draw.
                 let leaps = self.stream.below(2) == 0;
                 let freeze = FaultAction::ClockFreeze {
-                    target: aim(target),
-                    lasts: Some(self.span(lasts)),
-                    leap: then == Thaw::Leap || then == Thaw::Any && leaps,
+                    target: translate_target(target),
+                    lasts: Some(self.draw_duration(lasts)),
+                    // Whether the clock jumps ahead when it thaws, to make up for the time that it stood still.
+                    leap: then == Thaw::Leap || (then == Thaw::Any && leaps),
                 };
                 self.add(at, freeze);
             }

@@ -1,6 +1,6 @@
 //! Faults that hold messages back: clogged nodes, clogged links and holds on selected messages.
 
-use super::{Planner, aim};
+use super::{Planner, translate_target};
 use simulator::{Endpoint, FaultAction, HoldFilter, NodeId, OneWay, Time};
 use squall_scenario::scenario::{DurationRange, Side, Target};
 
@@ -15,18 +15,18 @@ impl Planner<'_> {
         with_clients: bool,
         chosen: HoldFilter,
     ) {
-        let id = self.cut_id();
+        let id = self.new_cut_id();
         self.add(
             at,
             FaultAction::HoldAround {
                 id,
-                target: aim(target),
+                target: translate_target(target),
                 one_way: one_way(side),
                 with_clients,
                 chosen,
             },
         );
-        let until = at + self.span(lasts);
+        let until = at + self.draw_duration(lasts);
         self.add_end(until, FaultAction::Release { id });
     }
 
@@ -39,7 +39,7 @@ impl Planner<'_> {
         let from = self.stream.below(nodes);
         // Any node but `from`, with one draw.
         let to = (from + 1 + self.stream.below(nodes - 1)) % nodes;
-        let id = self.cut_id();
+        let id = self.new_cut_id();
         self.add(
             at,
             FaultAction::Hold {
@@ -50,7 +50,7 @@ impl Planner<'_> {
                 chosen: HoldFilter::default(),
             },
         );
-        let until = at + self.span(lasts);
+        let until = at + self.draw_duration(lasts);
         self.add_end(until, FaultAction::Release { id });
     }
 
@@ -67,7 +67,7 @@ impl Planner<'_> {
             if at >= end {
                 break;
             }
-            let id = self.cut_id();
+            let id = self.new_cut_id();
             let target = simulator::Target::Node(NodeId(node));
             self.add(
                 at,
@@ -80,13 +80,13 @@ impl Planner<'_> {
                 },
             );
             clogged.push(id);
-            at += self.span(gap);
+            at += self.draw_duration(gap);
         }
-        at += self.span(lasts);
+        at += self.draw_duration(lasts);
         self.stream.shuffle(&mut clogged);
         for id in clogged {
             self.add_end(at, FaultAction::Release { id });
-            at += self.span(gap);
+            at += self.draw_duration(gap);
         }
     }
 }

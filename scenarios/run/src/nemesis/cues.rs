@@ -1,4 +1,6 @@
 //! Detects the [`Cue`]s of a run, from what the engine sees of any system. `trigger` decides what follows from them.
+//!
+//! A cue is an event that a fault can wait for, such as a restart or a message of some kind.
 
 use simulator::{CutId, Departure, NodeId};
 use squall_scenario::scenario::{Cue, Kinds};
@@ -74,6 +76,7 @@ impl CueWatcher {
         });
         self.counts[place].1 += 1;
         self.total += 1;
+        // A cue may ask for any message, for this kind by name, or for any rare kind.
         let rare = (self.counts[place].1 * RARE <= self.total).then_some(Kinds::Rare);
         for kinds in [Kinds::Any, Kinds::Named(kind)].into_iter().chain(rare) {
             self.signal(Cue::Sent(kinds), from, Some(kind));

@@ -31,6 +31,7 @@ pub enum EffectEvidence {
 impl EffectEvidence {
     /// Returns the evidence required for `action`.
     pub fn of(action: &FaultAction) -> Self {
+        // `Class` has room for two, which only a crash at a disk operation needs. The others repeat their one class.
         let class = |class| Self::Class([class, class]);
         match action {
             FaultAction::Cut { id, .. }
@@ -53,6 +54,7 @@ impl EffectEvidence {
                 DiskFault::Stall { .. } => class(FaultClass::DiskStall),
                 DiskFault::Lie { .. } => class(FaultClass::LyingSync),
                 DiskFault::Misdirect => class(FaultClass::MisdirectedWrite),
+                // These damage stored data, and so need no later operation to hit.
                 DiskFault::Rot | DiskFault::RotTail | DiskFault::Unreadable => Self::AtOnce,
             },
             _ => Self::AtOnce,

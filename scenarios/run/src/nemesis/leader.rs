@@ -39,6 +39,7 @@ impl LeaderGuess {
         if reports_leading {
             self.leader = Some(node);
         } else if self.has_reports || step.kind == StepKind::Crashed {
+            // This node is known not to lead: it would have reported so, or it is down.
             self.leader.take_if(|leader| *leader == node);
             self.answered[node.index()] = None;
         } else {
@@ -69,6 +70,7 @@ impl LeaderGuess {
     /// Takes `node` for the leader if it broadcasts, and a majority has answered its previous broadcast.
     fn note_sending(&mut self, node: NodeId, mut recipients: Vec<NodeId>) {
         recipients.retain(|peer| *peer != node);
+        // Several messages to one peer are no broadcast.
         let is_broadcast = recipients.iter().any(|peer| *peer != recipients[0]) && recipients.len() > self.quorum;
         if !is_broadcast {
             return;

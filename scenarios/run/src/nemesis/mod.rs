@@ -105,11 +105,12 @@ impl Planner<'_> {
         min.wrapping_add_unsigned(self.stream.range(0, max.abs_diff(min)))
     }
 
-    fn span(&mut self, range: DurationRange) -> Duration {
+    fn draw_duration(&mut self, range: DurationRange) -> Duration {
         Duration(self.stream.range(range.min_ns, range.max_ns))
     }
 
-    /// Returns the number of the stream of the fault at `index`, which is past the scenario's for a branch's fault.
+    /// Returns the number of the random stream of the fault at `index`: the one that it names, or else its index.
+    /// Faults that are added during a run are numbered after the scenario's, and name none.
     fn find_stream(&self, index: usize) -> u64 {
         let stream = self.extras.get(index).and_then(|extras| extras.stream);
         stream.map_or(index as u64, u64::from)
@@ -125,13 +126,14 @@ impl Planner<'_> {
     /// Plans every injection of one fault.
     fn fault(&mut self, fault: &Fault, end: Time) {
         match fault.when {
+            // The fault phase is over by then.
             When::At { ns } if Time(ns) >= end => {}
             When::At { ns } => self.plan_injection(Time(ns), &fault.kind, end),
             When::Every(pause) => {
-                let mut at = Time(0) + self.span(pause);
+                let mut at = Time(0) + self.draw_duration(pause);
                 while at < end {
                     self.plan_injection(at, &fault.kind, end);
-                    at += self.span(pause);
+                    at += self.draw_duration(pause);
                 }
             }
             // The time is only known during the run; see `trigger`.
@@ -172,7 +174,7 @@ impl Planner<'_> {
 }
 
 /// Translates a scenario's target into the simulator's, which picks the node when the fault fires.
-fn aim(target: Target) -> simulator::Target {
+fn translate_target(target: Target) -> simulator::Target {
     match target {
         Target::Leader => simulator::Target::Primary,
         Target::Backup => simulator::Target::RandomBackup,

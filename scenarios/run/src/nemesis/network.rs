@@ -1,12 +1,12 @@
 //! Network faults: partitions, isolated nodes and one-way links.
 
 use super::shape::Topology;
-use super::{Planner, aim};
+use super::{Planner, translate_target};
 use simulator::{ClientId, CutId, Endpoint, FaultAction, HoldFilter, NodeId, OneWay, Time};
 use squall_scenario::scenario::{Direction, DurationRange, FaultKind, NamedLinks, Split, Target};
 
 impl Planner<'_> {
-    /// Plans one injection of a network fault.
+    /// Plans one injection of a network fault at the time `at`. The fault phase lasts until `end`.
     pub(super) fn network(&mut self, at: Time, kind: &FaultKind, end: Time) {
         match *kind {
             FaultKind::Partition { lasts, split, clients } => self.partition(at, lasts, split, clients),
@@ -31,7 +31,8 @@ impl Planner<'_> {
                     Direction::Any if !inwards => OneWay::Out,
                     Direction::In | Direction::Any => OneWay::In,
                 };
-                self.isolate(at, lasts, target, one_way, clients, 0);
+                let peers_kept = 0;
+                self.isolate(at, lasts, target, one_way, clients, peers_kept);
             }
             FaultKind::Impair { links, by, lasts } => self.impair(at, lasts, &links, &by),
             FaultKind::Clog {
@@ -57,7 +58,8 @@ impl Planner<'_> {
                     count: Some(count),
                     reversed,
                 };
-                self.hold(at, lasts, target, side, false, chosen);
+                let with_clients = false;
+                self.hold(at, lasts, target, side, with_clients, chosen);
             }
             FaultKind::ReplayOld { messages } => self.add(at, FaultAction::Replay { count: messages }),
             _ => unreachable!("nemesis: {} is not a network fault", kind.name()),
@@ -72,13 +74,14 @@ impl Planner<'_> {
         }
         let mut order: Vec<u16> = (0..nodes).collect();
         self.stream.shuffle(&mut order);
-        let size = match split {
+        let first_group_size = match split {
             Split::Random => self.stream.range(1, u64::from(nodes) - 1),
             Split::Minority => self.stream.range(1, (u64::from(nodes - 1) / 2).max(1)),
-            // The other splits have fixed sizes.
+            // The other splits have fixed sizes, and ignore this one.
             _ => 0,
         };
-        let Topology { apart, sides } = Topology::new(split, &order, size as usize);
+        // `apart` has the pairs of groups to separate, and `sides` the groups that a client can join.
+        let Topology { apart, sides } = Topology::new(split, &order, first_group_size as usize);
         let mut cuts: Vec<_> = apart
             .iter()
             .map(|(one, other)| (endpoints(one), endpoints(other)))
@@ -90,7 +93,7 @@ impl Planner<'_> {
                 cuts.push((vec![Endpoint::Client(ClientId(client))], endpoints(&lost)));
             }
         }
-        let until = at + self.span(lasts);
+        let until = at + self.draw_duration(lasts);
         for (from, to) in cuts {
             self.cut(at, until, from, to);
         }
@@ -101,7 +104,7 @@ impl Planner<'_> {
         let clients = self.draw_subset(self.draw.clients);
         let nodes = self.draw_subset(self.draw.all_nodes());
         let clients = clients.into_iter().map(|client| Endpoint::Client(ClientId(client)));
-        let until = at + self.span(lasts);
+        let until = at + self.draw_duration(lasts);
         self.cut(at, until, clients.collect(), endpoints(&nodes));
     }
 
@@ -115,9 +118,9 @@ impl Planner<'_> {
 
     /// Cuts each link separately, so that shrinking can drop some of the cuts. They all heal together.
     fn cut_links(&mut self, at: Time, lasts: DurationRange, links: &NamedLinks) {
-        let until = at + self.span(lasts);
+        let until = at + self.draw_duration(lasts);
         for (from, to, one_way) in links.links() {
-            let id = self.cut_id();
+            let id = self.new_cut_id();
             self.add(
                 at,
                 FaultAction::Cut {
@@ -133,7 +136,7 @@ impl Planner<'_> {
 
     /// Cuts all links between two groups, in both directions, from `at` to `until`.
     fn cut(&mut self, at: Time, until: Time, from: Vec<Endpoint>, to: Vec<Endpoint>) {
-        let id = self.cut_id();
+        let id = self.new_cut_id();
         self.add(
             at,
             FaultAction::Cut {
@@ -156,12 +159,12 @@ impl Planner<'_> {
         with_clients: bool,
         keeps: u32,
     ) {
-        let id = self.cut_id();
+        let id = self.new_cut_id();
         self.add(
             at,
             FaultAction::Isolate {
                 id,
-                target: aim(target),
+                target: translate_target(target),
                 one_way,
                 with_clients,
                 keeps: u16::try_from(keeps).expect("bounded by the scenario format"),
@@ -171,11 +174,11 @@ impl Planner<'_> {
     }
 
     pub(super) fn mend(&mut self, at: Time, lasts: DurationRange, id: CutId) {
-        let until = at + self.span(lasts);
+        let until = at + self.draw_duration(lasts);
         self.add_end(until, FaultAction::Mend { id });
     }
 
-    pub(super) fn cut_id(&mut self) -> CutId {
+    pub(super) fn new_cut_id(&mut self) -> CutId {
         self.next_cut += 1;
         CutId(self.next_cut)
     }

@@ -1,29 +1,29 @@
 //! Process faults: crashes of all kinds, pauses, rolling restarts, power loss, disk wipes and upgrades.
 
-use super::{Planner, aim};
+use super::{Planner, translate_target};
 use simulator::{FaultAction, NodeId, Ratio, Target, Time};
 use squall_scenario::scenario::{DurationRange, FaultKind, Identity};
 
 impl Planner<'_> {
-    /// Plans one injection of a process fault.
+    /// Plans one injection of a process fault at the time `at`. The fault phase lasts until `end`.
     pub(super) fn process(&mut self, at: Time, kind: &FaultKind, end: Time) {
         match *kind {
             FaultKind::Crash { target, lasts, .. } => {
-                let restart_after = Some(self.span(lasts));
+                let restart_after = Some(self.draw_duration(lasts));
                 self.add(
                     at,
                     FaultAction::Crash {
-                        target: aim(target),
+                        target: translate_target(target),
                         restart_after,
                     },
                 );
             }
             FaultKind::Pause { target, lasts } => {
-                let resume_after = Some(self.span(lasts));
+                let resume_after = Some(self.draw_duration(lasts));
                 self.add(
                     at,
                     FaultAction::Pause {
-                        target: aim(target),
+                        target: translate_target(target),
                         resume_after,
                     },
                 );
@@ -31,7 +31,7 @@ impl Planner<'_> {
             FaultKind::RollingRestart { lasts, gap } => self.rolling_restart(at, lasts, gap, end),
             FaultKind::PowerLoss { lasts } => {
                 for node in 0..self.draw.all_nodes() {
-                    let restart_after = Some(self.span(lasts));
+                    let restart_after = Some(self.draw_duration(lasts));
                     self.add(
                         at,
                         FaultAction::Crash {
@@ -47,15 +47,17 @@ impl Planner<'_> {
                 within,
                 middle_ppm,
             } => {
+                // The crash lets `skip` disk operations pass. If it comes in the middle of the next, `part` millionths
+                // of that one take effect.
                 let skip = self.stream.below(within.into()) as u32;
                 let is_middle = self.stream.chance(Ratio::from_ppm(middle_ppm));
                 // Stay below 100%, so that the write is really truncated.
                 let part = self.stream.range(1, u64::from(Ratio::ONE.ppm()) - 1) as u32;
                 let crash = FaultAction::CrashAtDisk {
-                    target: aim(target),
+                    target: translate_target(target),
                     skip,
                     part: if is_middle { part } else { 0 },
-                    restart_after: Some(self.span(lasts)),
+                    restart_after: Some(self.draw_duration(lasts)),
                 };
                 self.add(at, crash);
             }
@@ -65,9 +67,9 @@ impl Planner<'_> {
                 up,
                 times,
             } => {
-                let down = self.span(lasts);
-                let up = self.span(up);
-                let target = aim(target);
+                let down = self.draw_duration(lasts);
+                let up = self.draw_duration(up);
+                let target = translate_target(target);
                 self.add(
                     at,
                     FaultAction::CrashLoop {
@@ -86,8 +88,8 @@ impl Planner<'_> {
 
     /// Wipes the disk of a node within the damage budget.
     fn wipe(&mut self, at: Time, lasts: DurationRange, identity: Identity) {
-        let after = self.span(lasts);
-        let Some(victim) = self.victim() else { return };
+        let after = self.draw_duration(lasts);
+        let Some(victim) = self.choose_victim() else { return };
         let wipe = FaultAction::Wipe {
             target: Target::Node(victim),
             after,
@@ -102,7 +104,7 @@ impl Planner<'_> {
         let version = self.version;
         let mut at = at;
         for node in (0..self.draw.all_nodes()).map(NodeId) {
-            let down = self.span(lasts);
+            let down = self.draw_duration(lasts);
             if at < end {
                 let upgrade = FaultAction::Upgrade {
                     target: Target::Node(node),
@@ -112,7 +114,7 @@ impl Planner<'_> {
                 self.add(at, upgrade);
             }
             at += down;
-            at += self.span(gap);
+            at += self.draw_duration(gap);
         }
     }
 
@@ -120,7 +122,7 @@ impl Planner<'_> {
     pub(super) fn rolling_restart(&mut self, at: Time, lasts: DurationRange, gap: DurationRange, end: Time) {
         let mut at = at;
         for node in (0..self.draw.all_nodes()).map(NodeId) {
-            let down = self.span(lasts);
+            let down = self.draw_duration(lasts);
             if at < end {
                 self.add(
                     at,
@@ -131,7 +133,7 @@ impl Planner<'_> {
                 );
             }
             at += down;
-            at += self.span(gap);
+            at += self.draw_duration(gap);
         }
     }
 }

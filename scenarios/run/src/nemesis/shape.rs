@@ -58,7 +58,8 @@ impl Topology {
     fn ring(order: &[u16]) -> Self {
         let mut apart = Vec::new();
         for (index, node) in order.iter().enumerate() {
-            // Each pair is listed once, at its earlier node.
+            // Each pair is listed once, at its earlier node. The cut skips the next node, which is a neighbour, and
+            // for the first node also the last.
             let end = if index == 0 { order.len() - 1 } else { order.len() };
             if index + 2 < end {
                 apart.push((vec![*node], order[index + 2..end].to_vec()));
@@ -70,7 +71,7 @@ impl Topology {
         }
     }
 
-    /// The first node in the order is the bridge.
+    /// Splits all nodes but the first into two halves. The first is the bridge, and keeps its links to both.
     fn bridge(order: &[u16]) -> Self {
         let Some((bridge, rest)) = order.split_first() else {
             return Self::of_groups(Vec::new());

@@ -2,6 +2,9 @@
 //!
 //! This module decides which actions are due and when. The watchers detect situations and cues, and the run's driver
 //! applies the actions. Each trigger draws from its own stream.
+//!
+//! A situation is a state of the cluster, such as a split vote. A cue is an event that shows in any system, such as a
+//! restart or a message of some kind.
 
 use super::until::{ActiveFault, Awaited, end_of};
 use super::{FaultOrigin, Planner, Sign};
@@ -41,10 +44,12 @@ pub struct Triggers<'a> {
     active: Vec<ActiveFault>,
     /// Decides how long faults outlast their `until`.
     linger_stream: Stream,
+    /// When the fault phase ends.
     end: Time,
     /// The pending actions, ordered by time and then by draw order.
     queue: BTreeMap<(Time, u64), PendingAction>,
-    drawn: u64,
+    /// The second part of the next key in `queue`.
+    next_ticket: u64,
 }
 
 /// A fault that waits for a situation or a cue.
@@ -62,25 +67,29 @@ struct Armed {
 
 /// Arms those of `faults` that wait for a situation. They are numbered from `first`.
 fn arm(faults: &[Fault], first: usize, seed: u64, planner: &Planner<'_>) -> Vec<Armed> {
-    let armed = |(fault, of): (usize, &Fault)| {
-        let When::Reached(trigger) = of.when else { return None };
-        Some(Armed {
-            fault,
-            awaited: Awaited::from_name(trigger.situation)?,
-            trigger,
-            kind: of.kind,
-            fired: LiteMap::new(),
-            stream: Stream::new(seed, "trigger", planner.find_stream(fault)),
-        })
-    };
-    (first..).zip(faults).filter_map(armed).collect()
+    let mut armed = Vec::new();
+    for (number, fault) in (first..).zip(faults) {
+        if let When::Reached(trigger) = fault.when
+            && let Some(awaited) = Awaited::from_name(trigger.situation)
+        {
+            armed.push(Armed {
+                fault: number,
+                awaited,
+                trigger,
+                kind: fault.kind,
+                fired: LiteMap::new(),
+                stream: Stream::new(seed, "trigger", planner.find_stream(number)),
+            });
+        }
+    }
+    armed
 }
 
 impl<'a> Triggers<'a> {
     /// Creates the triggers of one run and registers their situations with `watcher`.
     pub fn new(scenario: &Scenario, draw: &'a Parameters, seed: u64, watcher: &mut Watcher) -> Self {
         let mut planner = Planner::new(scenario, draw, seed);
-        // The baseline drift is in the world's own plan already.
+        // A new planner begins with each clock's baseline drift, which the world's own plan already has.
         planner.plan.clear();
         planner.next_cut = FIRST_CUT;
         let armed = arm(&scenario.faults, 0, seed, &planner);
@@ -93,7 +102,7 @@ impl<'a> Triggers<'a> {
             linger_stream: Stream::new(seed, "linger", 0),
             end: Time(scenario.time.chaos_ns),
             queue: BTreeMap::new(),
-            drawn: 0,
+            next_ticket: 0,
         };
         // A timed fault with `until` is queued here and not in the world, so that its end can be moved.
         for (number, fault) in scenario
@@ -145,13 +154,15 @@ impl<'a> Triggers<'a> {
                 situation,
                 after: 0,
             };
-            self.queue.insert((planned.at, self.drawn), pending);
-            self.drawn += 1;
+            self.queue.insert((planned.at, self.next_ticket), pending);
+            self.next_ticket += 1;
         }
     }
 
     /// Draws from `seed` from now on, and replaces the faults of the previous branch with `faults`.
     pub fn branch(&mut self, scenario: &Scenario, seed: u64, faults: &[Fault], watcher: &mut Watcher) {
+        // A branch is a moment at which a search makes the run leave its seed. Its faults are numbered after the
+        // scenario's.
         let first = scenario.faults.len();
         self.armed.retain(|armed| armed.fault < first);
         for armed in &mut self.armed {
@@ -182,6 +193,7 @@ impl<'a> Triggers<'a> {
             };
             ((given.at, number as u64), pending)
         };
+        // With no triggers, nothing that these streams draw is used, so any seed will do.
         Self {
             planner: Planner::new(scenario, draw, 0),
             armed: Vec::new(),
@@ -190,7 +202,7 @@ impl<'a> Triggers<'a> {
             linger_stream: Stream::new(0, "linger", 0),
             end: Time(scenario.time.chaos_ns),
             queue: faults.enumerate().map(pending).collect(),
-            drawn: 0,
+            next_ticket: 0,
         }
     }
 
@@ -224,7 +236,8 @@ impl<'a> Triggers<'a> {
                 (Some(Target::Observed), Some(node)) => armed.kind.aimed(Target::Node(node)),
                 _ => armed.kind,
             };
-            // A hold that names no kind takes that of its cue. It acts on arrival, so it is in time for that message.
+            // A hold keeps messages back. If it names no kind of message, it takes the kind that triggered it. Messages
+            // are held on arrival, so it can still catch that very message.
             if let FaultKind::Hold { message: held, .. } = &mut kind {
                 *held = held.or(message);
             }
@@ -254,12 +267,13 @@ impl<'a> Triggers<'a> {
         }));
     }
 
-    /// Returns the action to apply for `action`. The early end of a clock's only drift returns it to its baseline rate.
+    /// Returns `action` unchanged, unless it ends the only drift of a clock early. That becomes an action which sets
+    /// the clock to its baseline rate for good.
     pub(crate) fn resolve(&self, action: &FaultAction, count_drifts: impl Fn(NodeId) -> usize) -> FaultAction {
         let FaultAction::ClockDrift { target, lasts, .. } = *action else {
             return action.clone();
         };
-        // A plan that is given has no `until`, and its actions are applied as they are.
+        // A drift of zero duration stands for an early end. In a replay `until` is empty, and no action is changed.
         let is_early_end = lasts == Some(simulator::Duration::ZERO) && !self.until.is_empty();
         match target {
             simulator::Target::Node(node) if is_early_end && count_drifts(node) <= 1 => FaultAction::ClockDrift {
@@ -271,8 +285,9 @@ impl<'a> Triggers<'a> {
         }
     }
 
-    /// Ends the active faults that last until `awaited`, now or when they have lingered.
+    /// Ends the active faults that last until `awaited`: now, or after a random delay if they have a `linger`.
     fn end_until(&mut self, now: Time, awaited: Awaited) {
+        // Forget the faults that have already expired on their own.
         self.active.retain(|active| active.over.is_none_or(|over| over > now));
         let ended = self.active.extract_if(.., |active| active.until == awaited);
         for ActiveFault { fault, end, over, .. } in ended {
@@ -280,14 +295,13 @@ impl<'a> Triggers<'a> {
             if let Some(linger) = self.planner.extras[fault].linger {
                 at += simulator::Duration(self.linger_stream.range(linger.min_ns, linger.max_ns));
                 let planned = self.queue.iter().find(|(_, pending)| pending.action == end);
-                // A fault never lingers beyond its `for`: if that ends it first, it keeps that end.
-                if over
-                    .or(planned.map(|((due, _), _)| *due))
-                    .is_some_and(|over| over <= at)
-                {
+                let regular_end = over.or(planned.map(|((due, _), _)| *due));
+                // If the fault's own duration runs out before the delay does, that end stands.
+                if regular_end.is_some_and(|regular_end| regular_end <= at) {
                     continue;
                 }
             }
+            // The early end replaces the planned one.
             self.queue.retain(|_, pending| pending.action != end);
             let pending = PendingAction {
                 action: end,
@@ -296,8 +310,8 @@ impl<'a> Triggers<'a> {
                 situation: awaited.situation(),
                 after: 0,
             };
-            self.queue.insert((at, self.drawn), pending);
-            self.drawn += 1;
+            self.queue.insert((at, self.next_ticket), pending);
+            self.next_ticket += 1;
         }
     }
 

@@ -51,6 +51,7 @@ pub(super) struct ActiveFault {
 pub(super) fn end_of(action: &FaultAction, node: Option<NodeId>, now: Time) -> Option<(FaultAction, Option<Time>)> {
     let by_itself = |lasts| Some(now + lasts);
     Some(match *action {
+        // Faults on links never expire on their own: a separate action in the plan ends them.
         FaultAction::Cut { id, .. } | FaultAction::Isolate { id, .. } => (FaultAction::Mend { id }, None),
         FaultAction::Hold { id, .. } | FaultAction::HoldAround { id, .. } => (FaultAction::Release { id }, None),
         FaultAction::Impair { id, .. } | FaultAction::ImpairAround { id, .. } => (FaultAction::Restore { id }, None),
@@ -64,6 +65,7 @@ pub(super) fn end_of(action: &FaultAction, node: Option<NodeId>, now: Time) -> O
             (FaultAction::ClockThaw { node: node?, leap }, lasts.and_then(by_itself))
         }
         FaultAction::ClockDrift { ppm, lasts, .. } => {
+            // To the simulator, a drift of zero duration ends the latest drift with the same rate.
             let end = FaultAction::ClockDrift {
                 target: Target::Node(node?),
                 ppm,

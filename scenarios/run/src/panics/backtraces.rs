@@ -56,6 +56,7 @@ pub(super) fn capture(place: &str, message: &str) {
 /// Returns the whole backtrace of a failure, if this process has captured it and is to pass it on to its parent. A
 /// forked process inherits the copies that its parent has, so symbols are looked up once for each place.
 pub fn find_new_backtrace(failure: &Failure) -> Option<String> {
+    // Only a panic has a file and a text.
     file_and_text(&failure.signature, &failure.message)?;
     let by_place = BY_PLACE.lock().unwrap_or_else(PoisonError::into_inner);
     let first = by_place.get(failure.rule())?.first()?;
@@ -76,6 +77,7 @@ pub fn add_backtrace(failure: &Failure, backtrace: String) {
 /// is that of the first panic with the same place and message, or else with the same place.
 pub fn find_backtrace(failure: &Failure) -> Option<String> {
     let (_, text) = file_and_text(&failure.signature, &failure.message)?;
+    // The rule of a panic's failure is its `FILE:LINE`.
     let place = failure.rule();
     let backtrace = {
         let by_place = BY_PLACE.lock().unwrap_or_else(PoisonError::into_inner);
@@ -85,6 +87,7 @@ pub fn find_backtrace(failure: &Failure) -> Option<String> {
     };
     let whole = backtrace.to_string();
     let frames = if *STYLE == Style::Full { whole } else { trim(&whole) };
+    // The standard library's frames may have lines even if the user's code was built without them.
     let has_lines = |line: &str| line.trim_start().starts_with("at ") && !line.contains("/library/");
     let hint = if frames.lines().any(has_lines) {
         ""
@@ -122,17 +125,17 @@ struct Frame<'a> {
 }
 
 impl Frame<'_> {
-    /// Returns whether the frame is of the standard library or of Squall, whose sources are under `root`.
+    /// Returns whether the frame is of the standard library, of Tokio, or of Squall, whose sources are under `root`.
     fn is_of_others(&self, root: &Path) -> bool {
-        // With line tables alone, most functions are named without their crate. With no debug information there are
-        // no files.
+        // The file is the better guide: in a build that has only line tables, most names lack their crate. A build
+        // without debug information has no files, and there the name must do.
         let Some(file) = self.file else {
             let name = self.name.trim_start_matches(['<', '&']);
             return name
                 .split_once("::")
                 .is_none_or(|(first, _)| OTHERS_CRATES.contains(&first));
         };
-        let is_std = ["std", "core", "alloc"].map(|name| format!("/library/{name}/src/"));
+        let std_folders = ["std", "core", "alloc"].map(|name| format!("/library/{name}/src/"));
         // A file below the working directory is printed relative to it.
         let path = std::path::absolute(file).unwrap_or_else(|_| file.into());
         let folders = [
@@ -146,7 +149,7 @@ impl Frame<'_> {
             "systems/tokio/core/src",
             "systems/tokio/libc/src",
         ];
-        is_std.iter().any(|part| file.contains(part))
+        std_folders.iter().any(|part| file.contains(part))
             || file.contains("/tokio-1.")
             || folders.iter().any(|folder| path.starts_with(root.join(folder)))
     }
@@ -180,6 +183,7 @@ fn split_frames(backtrace: &str) -> Vec<Frame<'_>> {
 /// Keeps the frames of the code under test and of its libraries. If there are none, the panic is Squall's own, and
 /// only the panic's machinery is left out.
 fn trim(backtrace: &str) -> String {
+    // This crate is `scenarios/run`, two levels below the root of Squall's sources.
     let root = Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
         .nth(2)
@@ -188,6 +192,7 @@ fn trim(backtrace: &str) -> String {
     let is_machinery = |frame: &Frame<'_>| {
         frame.name.contains("__rust_end_short_backtrace") || frame.name.contains("rust_begin_unwind")
     };
+    // The innermost frame comes first, so the code that panicked follows the last frame of the machinery.
     let frames = &frames[frames.iter().rposition(is_machinery).map_or(0, |last| last + 1)..];
     // The frames above the run loop only say how the run was started.
     let inside = frames.iter().take_while(|frame| !frame.is_of_run());

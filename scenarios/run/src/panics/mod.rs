@@ -30,6 +30,7 @@ thread_local! {
     static DEPTH: Cell<u32> = const { Cell::new(0) };
     /// The message and place of its latest panic. Only the hook sees the place.
     static LAST: RefCell<Option<(String, String)>> = const { RefCell::new(None) };
+    /// Where this thread's first panic is kept, if something watches the thread.
     static FIRST: RefCell<Option<FirstPanic>> = const { RefCell::new(None) };
 }
 
@@ -58,7 +59,7 @@ pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
     })
 }
 
-/// Makes the process record the panics that somebody waits for, and print only the others.
+/// Makes the process record a panic inside `caught` or on a thread that a `FirstPanic` watches, and print any other.
 fn install_hook() {
     let printing = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {

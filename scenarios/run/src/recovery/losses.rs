@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 const FIRST_LASTING_CUT: u32 = 1 << 28;
 
 /// Returns faults that permanently crash or isolate nodes that the cluster can do without. Unlike a run, this knows no
-/// scenario, so every node counts as a founder.
+/// scenario, so it cannot tell spare nodes from the cluster's first members, and counts all as members.
 pub fn losses<S: System>(
     system: &S,
     world: &WorldOf<S>,
@@ -69,6 +69,7 @@ impl<'a, S: System> LossChooser<'a, S> {
         let mut stream = Stream::new(seed, "lasting", 0);
         let mut order: Vec<NodeId> = self.world.nodes().collect();
         stream.shuffle(&mut order);
+        // `false` sorts first, so the fallen nodes lead.
         sort::by_any_key(&mut order, |node| !fallen.contains(node));
         let most = stream.range(0, order.len() as u64 - 1) as usize;
         let mut lost: Vec<NodeId> = Vec::new();
@@ -126,6 +127,7 @@ impl<'a, S: System> LossChooser<'a, S> {
     fn can_go_on_without(&self, lost: &[NodeId]) -> bool {
         let world = self.world;
         // An operator command still in flight may take effect after the faults end.
+        // `asked` has the sets of voters that the random operator has requested, `scripted` the fixed commands.
         let mut asked = BTreeSet::new();
         let mut scripted: Vec<Operation> = Vec::new();
         for id in world.clients() {
@@ -141,7 +143,8 @@ impl<'a, S: System> LossChooser<'a, S> {
         let nobody = BTreeSet::new();
         let mut all = Survivors::of(world, &nobody);
         if let Some(quorums) = &self.quorums {
-            // The groups in a system's assumptions hold even if it has a rule of its own.
+            // A system may declare how many nodes of each group it can lose. That limit holds even if it overrides
+            // `can_do_without`.
             if quorums.check_groups(&lost) == Some(false) {
                 return false;
             }

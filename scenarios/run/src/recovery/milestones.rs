@@ -12,9 +12,9 @@ use std::collections::BTreeSet;
 /// A step of recovery. The variants are in report order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Milestone {
-    /// A node of the core is leader.
+    /// A surviving node is leader.
     Elect,
-    /// All members of the core have the leader's state.
+    /// All surviving members have the leader's state.
     Converge,
     /// Each client has been served a fresh operation.
     Serve,
@@ -115,14 +115,17 @@ impl RecoveryProgress {
         allowance: Duration,
         world: &WorldOf<S>,
     ) -> Self {
+        // `Pace` estimates how long elections and operations take at the scenario's latencies. A system may also have
+        // an election timeout of its own, and then the longer estimate counts.
         let pace = Pace::of_scenario(scenario);
         let own_timeout = super::find_own_timeout(system, scenario);
         let own_elections = own_timeout.map_or(0, |timeout| Pace::with_election(scenario, timeout).elections_ns);
         let elections = Duration(pace.elections_ns.max(own_elections));
         let backed_off_attempts = Duration(pace.patience_ns(&scenario.workload).saturating_mul(2));
-        let operations = elections + Duration(pace.operation_ns.saturating_mul(OPERATIONS));
-        let attempt = Duration((scenario.workload.timeout_ns / 4).saturating_mul(2));
-        let patience = operations + attempt;
+        let time_to_serve = elections + Duration(pace.operation_ns.saturating_mul(OPERATIONS));
+        // Before it backs off, a client waits a quarter of its timeout for each node that it tries.
+        let two_attempts = Duration((scenario.workload.timeout_ns / 4).saturating_mul(2));
+        let patience = time_to_serve + two_attempts;
         let last = faults_end + Duration(scenario.time.settle_ns) + allowance;
         // Some faults have effects that outlast them: a clock that was set back, or a queue of messages.
         let begin = faults_end
@@ -131,24 +134,24 @@ impl RecoveryProgress {
             .max(world.backlog_until());
         let deadline = |milestone: Milestone| {
             let bound = u64::from(milestone.bound(scenario)).saturating_mul(scenario.cluster.election.max_ns);
-            let (more, least) = match milestone {
+            let (catch_up, least) = match milestone {
                 Milestone::Elect => (Duration::ZERO, elections),
-                _ => (allowance, operations),
+                _ => (allowance, time_to_serve),
             };
             // The scenario's bound, within `time.settle`, but never less than a correct system needs.
-            (faults_end + Duration(bound) + more).min(last).max(begin + least)
+            (faults_end + Duration(bound) + catch_up).min(last).max(begin + least)
         };
         Self {
             faults_end,
             deadlines: Milestone::ALL.map(deadline),
-            last: last.max(begin + operations),
+            last: last.max(begin + time_to_serve),
             reached: Reached::default(),
             left: RemainingWork::new(system, world),
             next_look: faults_end,
             moved: faults_end,
             patience,
             waiting: patience + backed_off_attempts,
-            ready: begin + operations,
+            ready: begin + time_to_serve,
             attempt_max: Duration(pace.patience_ns(&scenario.workload)),
         }
     }
@@ -161,7 +164,7 @@ impl RecoveryProgress {
     /// Samples the remaining work.
     pub fn sample_remaining_work<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) {
         self.next_look = world.now() + Duration((self.patience.0 / LOOKS).max(1));
-        if self.left.has_moved(system, world, lost) {
+        if self.left.take_sample(system, world, lost) {
             self.moved = world.now();
         }
     }
@@ -214,7 +217,7 @@ impl RecoveryProgress {
         let served = self.note(Milestone::Serve, now, || {
             all_clients::<S>(world, Client::is_being_served)
         }) && self.note(Milestone::Durable, now, || clients_are_served::<S>(world));
-        // Once the cluster has converged, only its state at the end matters.
+        // The time of convergence is recorded already, so the nodes need no other look until the clients are served.
         if !served && self.reached.at(Milestone::Converge).is_some() {
             return false;
         }

@@ -45,6 +45,8 @@ pub fn why_not<S: System>(
     (milestone, faults_end, deadline): (Milestone, Time, Time),
 ) -> Failure {
     let survivors = Survivors::of(world, lost);
+    // An obstacle is the system's own account of why its nodes have not converged. It `is_late` if clients can be
+    // served in spite of it, as when a follower lags.
     let mut obstacle = system.obstacle(&survivors);
     if obstacle.is_none() && !system.is_led(&survivors) {
         obstacle = Some(Obstacle {
@@ -54,42 +56,6 @@ pub fn why_not<S: System>(
         });
     }
 
-    /// Describes the first client that still waits for a result.
-    fn find_waiting_client<S: System>(world: &WorldOf<S>, faults_end: Time) -> Option<Obstacle> {
-        let (client, operation) = world
-            .clients()
-            .find_map(|id| Some((id, world.client(id).client()?.describe_request()?)))?;
-        let actor = world.client(client);
-        if let Some(error) = actor.find_lasting_error() {
-            return Some(not_served(format!("{client}'s calls keep failing with \"{error}\"")));
-        }
-        let sentence = match actor.client()?.recorded().last() {
-            // Only a client that sends each request once records a refusal during recovery.
-            Some(last) if last.is_refused() && last.call >= faults_end => {
-                format!("{client} has still had no result: its last request to {operation} was refused")
-            }
-            _ => format!("{client} still waits for an answer to its request to {operation}"),
-        };
-        Some(not_served(sentence))
-    }
-
-    /// Describes the first client that has operations left, when none has one in flight.
-    fn find_unfinished_client<S: System>(world: &WorldOf<S>) -> Option<Obstacle> {
-        let client = world
-            .clients()
-            .find(|id| world.client(*id).client().is_some_and(|client| !client.has_served()))?;
-        Some(not_served(format!(
-            "{client} has operations left but has not begun the next"
-        )))
-    }
-
-    fn not_served(sentence: String) -> Obstacle {
-        Obstacle {
-            place: "not-served",
-            sentence,
-            is_late: false,
-        }
-    }
     let is_about_clients = matches!(milestone, Milestone::Serve | Milestone::Durable);
     let cause = match obstacle {
         // If there is no leader, or it cannot commit, report that as the cause rather than the waiting client.
@@ -140,6 +106,43 @@ pub fn why_not<S: System>(
     Failure {
         time: Some(deadline.0),
         ..failure
+    }
+}
+
+/// Describes the first client that still waits for a result.
+fn find_waiting_client<S: System>(world: &WorldOf<S>, faults_end: Time) -> Option<Obstacle> {
+    let (client, operation) = world
+        .clients()
+        .find_map(|id| Some((id, world.client(id).client()?.describe_request()?)))?;
+    let actor = world.client(client);
+    if let Some(error) = actor.find_lasting_error() {
+        return Some(not_served(format!("{client}'s calls keep failing with \"{error}\"")));
+    }
+    let sentence = match actor.client()?.recorded().last() {
+        // Only a client that sends each request once records a refusal during recovery.
+        Some(last) if last.is_refused() && last.call >= faults_end => {
+            format!("{client} has still had no result: its last request to {operation} was refused")
+        }
+        _ => format!("{client} still waits for an answer to its request to {operation}"),
+    };
+    Some(not_served(sentence))
+}
+
+/// Describes the first client that has operations left, when none has one in flight.
+fn find_unfinished_client<S: System>(world: &WorldOf<S>) -> Option<Obstacle> {
+    let client = world
+        .clients()
+        .find(|id| world.client(*id).client().is_some_and(|client| !client.has_served()))?;
+    Some(not_served(format!(
+        "{client} has operations left but has not begun the next"
+    )))
+}
+
+fn not_served(sentence: String) -> Obstacle {
+    Obstacle {
+        place: "not-served",
+        sentence,
+        is_late: false,
     }
 }
 

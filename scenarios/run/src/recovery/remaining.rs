@@ -42,19 +42,20 @@ impl RemainingWork {
             clients: Vec::new(),
             behind: u64::MAX,
         };
-        left.has_moved(system, world, &BTreeSet::new());
+        left.take_sample(system, world, &BTreeSet::new());
         left
     }
 
     /// Takes a new sample. Returns whether any measure has improved.
-    pub(crate) fn has_moved<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
-        let mut has_moved = false;
+    pub(crate) fn take_sample<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
+        let mut has_improved = false;
+        // The last index and the commit index of each node that is up.
         let mut ends: Vec<(u64, u64)> = Vec::new();
         for id in world.nodes().filter(|id| !lost.contains(id)) {
             let Some(process) = world.process(id) else { continue };
             let progress = system.progress(process);
             // Only the entries from the fault phase count here, or a leader that appends for ever would progress.
-            let now = NodeSample {
+            let sample = NodeSample {
                 up: true,
                 entries: progress.has.min(self.entries),
                 applied: progress.applied.min(self.entries),
@@ -65,12 +66,12 @@ impl RemainingWork {
             let best = &mut self.nodes[id.index()];
             let better = NodeSample {
                 up: true,
-                entries: best.entries.max(now.entries),
-                applied: best.applied.max(now.applied),
-                committed: best.committed.max(now.committed),
-                snapshot: best.snapshot.max(now.snapshot),
+                entries: best.entries.max(sample.entries),
+                applied: best.applied.max(sample.applied),
+                committed: best.committed.max(sample.committed),
+                snapshot: best.snapshot.max(sample.snapshot),
             };
-            has_moved |= better != *best;
+            has_improved |= better != *best;
             *best = better;
         }
         // For later entries: how many each node lacks of the longest log, and how many it has yet to commit.
@@ -80,19 +81,20 @@ impl RemainingWork {
             .map(|(last, commit)| (longest - last) + longest.saturating_sub(*commit))
             .sum();
         // Unlike the others, this measure is compared with the last sample and not with the best.
-        has_moved |= behind < std::mem::replace(&mut self.behind, behind);
+        has_improved |= behind < std::mem::replace(&mut self.behind, behind);
         let clients = world.clients().filter_map(|client| world.client(client).client());
         for (number, client) in clients.enumerate() {
             let left = client.left_to_serve();
             match self.clients.get_mut(number) {
                 Some(least) if left < *least => {
                     *least = left;
-                    has_moved = true;
+                    has_improved = true;
                 }
                 Some(_) => {}
+                // The first sample has nothing to improve on.
                 None => self.clients.push(left),
             }
         }
-        has_moved
+        has_improved
     }
 }

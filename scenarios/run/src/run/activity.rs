@@ -20,11 +20,11 @@ pub enum Counter {
     Planned,
     /// The operations of a kind that clients began.
     Tried,
-    /// Those of them that got a result, other than the next.
+    /// Those of them that got a result, except the ones that count as `Mismatched`.
     Succeeded,
     /// The compare-and-sets that changed nothing. They are answered, but say nothing of the swap.
     Mismatched,
-    /// The runs that ended while a node was in the middle of its script.
+    /// The runs that ended while a node was in the middle of its script: test code that holds the run's only checks.
     MidScript,
     /// The runs with a number of nodes.
     Size,
@@ -66,6 +66,7 @@ impl<S: System> Run<'_, S> {
     /// Returns the run's faults together with its other counts.
     pub(super) fn count_activity(&self) -> Exposure {
         let mut operations = Operations::default();
+        // `workload.mix` does not apply to a system that draws its own operations, or has no clients.
         if self.own_workload.is_none() && self.system.shape().has_clients() {
             operations.plan(self.scenario);
         }
@@ -137,6 +138,7 @@ impl Operations {
             match record.returned {
                 Some((_, Reply::Swapped { swapped })) if !swapped || changes_nothing => kind.mismatched += 1,
                 Some(_) if !record.is_refused() => kind.succeeded += 1,
+                // It was refused or never answered, and so counts only as tried.
                 _ => {}
             }
         }

@@ -21,13 +21,15 @@ pub(super) fn register<S: System>(system: &'static S) {
 }
 
 impl<S: System> Run<'_, S> {
-    /// Adds the losses of the disk model and the broken assumptions to a failure. Its kind and signature stay, because
-    /// it may be a bug all the same.
+    /// Adds notes to a failure on what else may explain it: unsynced data that disks lost, and breaches, which are
+    /// faults or settings beyond what the system says it tolerates. The failure's kind and signature stay, because it
+    /// may be a bug all the same.
     pub(super) fn add_breaches(&self, failure: &mut Failure) {
         // A panic is recognised again by its message, so that must stay as it is.
         let text = match failure.kind {
             FailureKind::Safety | FailureKind::Liveness => &mut failure.message,
             FailureKind::Panic => &mut failure.details,
+            // No fault could excuse these.
             FailureKind::Inconclusive | FailureKind::Harness | FailureKind::NonDeterminism => return,
         };
         for note in self.describe_disk_losses() {
@@ -39,11 +41,13 @@ impl<S: System> Run<'_, S> {
         let assumptions = Assumptions::find(self.scenario, &self.draw);
         let mut breaches = match self.run_plan {
             None => assumptions.find_breaches(self.scenario, &self.draw),
+            // A replay has its faults in its plan, not in its scenario.
             Some(run_plan) => {
                 let fired = run_plan.faults.iter().filter(|fault| fault.at <= self.world.now());
                 assumptions.find_breaches_by(fired.map(|fault| &fault.action), self.scenario, &self.draw)
             }
         };
+        // A fault that had no effect in this run explains nothing.
         breaches.retain(|breach| breach.shows_in(self.world.exposure()));
         let mut said = Vec::new();
         for warning in breaches.iter().map(|breach| breach.warning().to_string()) {

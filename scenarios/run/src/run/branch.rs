@@ -20,7 +20,8 @@ pub struct Branch {
     pub faults: Vec<Fault>,
 }
 
-/// Runs the trunk once and each future on a copy. Returns `None` if the trunk fails or the nodes cannot be copied.
+/// Takes the shared branches of `trunk` once, and then each of `futures` on its own copy of that run. The futures must
+/// all begin at one moment. Returns `None` if the shared part fails or the nodes cannot be copied.
 pub(super) fn run_on_copies<S: System>(
     system: &'static S,
     inputs: &RunInputs<'_>,
@@ -52,7 +53,7 @@ impl<S: System> Run<'_, S> {
         self.triggers
             .branch(self.scenario, branch.seed, &branch.faults, &mut self.watcher);
         // The faults are no longer just the scenario's, so the report cannot say which of those had an effect.
-        self.struck = None;
+        self.fault_effects = None;
         Ok(())
     }
 

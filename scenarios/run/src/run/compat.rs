@@ -19,7 +19,7 @@ pub fn run(scenario: &Scenario, seed: u64, options: RunOptions) -> RunReport {
     RunRequest::new(scenario, seed, options).execute()
 }
 
-/// Like [`run`], but the result also depends on `steering`.
+/// Runs one seed as [`run`] does, with the branches, the trace sink and the probe of `steering`.
 pub fn run_steered(scenario: &Scenario, seed: u64, options: RunOptions, steering: Steering<'_>) -> RunReport {
     let mut request = RunRequest::new(scenario, seed, options);
     request.steering = steering;

@@ -1,4 +1,5 @@
-//! Shows each step of the fault phase to the watcher of cues, and hands what it finds to the triggers.
+//! Looks for cues in each step of the fault phase. A cue is something that a fault can wait for in any system, such as
+//! a restart. Each occurrence, called a sign, goes to `triggers`, which holds the waiting faults.
 
 use super::Run;
 use crate::system::System;
@@ -30,6 +31,7 @@ impl<S: System> Run<'_, S> {
             leads |= guess.leader() == step.node;
         }
         let Some(cues) = &mut self.cues else { return };
+        // A hold is a fault that keeps messages back. The first message that it catches is a cue.
         cues.find_catches(|id| self.world.is_effective(id));
         match (step.kind, step.node) {
             (StepKind::Restarted, Some(node)) => cues.note_restart(node, self.world.broken_promises(node)),
@@ -38,7 +40,8 @@ impl<S: System> Run<'_, S> {
             _ => {}
         }
         if let Some(node) = step.node {
-            // A system reports its term in its status or in its observations. The other is 0.
+            // A system reports its term, or epoch, either in its status or in its log observations. The source that
+            // it does not use gives 0, so the larger of the two is the term.
             let epoch = self.statuses[node.index()].map_or(0, |status| status.epoch);
             cues.note_standing(node, leads, epoch.max(self.watcher.term_of(node.index())));
         }

@@ -1,4 +1,6 @@
 //! The scripted events of a run that did not happen once and at their time, each with the reason.
+//!
+//! A scripted event is a fault or an operator's command to which the scenario gives a fixed time.
 
 use super::Run;
 use crate::nemesis::{EffectEvidence, FaultOrigin};
@@ -54,12 +56,16 @@ impl<S: System> Run<'_, S> {
 
     /// Returns the deviation of the scenario's fault number `index`, if the world has refused to apply it.
     fn find_skips(&self, index: usize) -> Option<Deviation> {
-        let planned = self.origins.iter().enumerate();
-        let planned = planned.filter(|(_, origin)| origin.is_some_and(|origin| origin.fault == index));
-        let reasons: Vec<SkipReason> = planned.filter_map(|(place, _)| self.world.why_skipped(place)).collect();
-        // The world knows of skipped actions in its plan, and `struck` of those that were triggered.
+        // One fault may become several actions in the world's plan. `origins` names the fault of each action.
+        let mut reasons: Vec<SkipReason> = Vec::new();
+        for (action_index, origin) in self.origins.iter().enumerate() {
+            if origin.is_some_and(|origin| origin.fault == index) {
+                reasons.extend(self.world.why_skipped(action_index));
+            }
+        }
+        // Actions that were triggered during the run are not in that plan, and `fault_effects` has their skips.
         let of_plan = reasons.first().map(|reason| (reasons.len(), *reason));
-        let (count, reason) = of_plan.or_else(|| self.struck.as_ref()?.skips_of(index))?;
+        let (count, reason) = of_plan.or_else(|| self.fault_effects.as_ref()?.skips_of(index))?;
         let fault = &self.scenario.faults[index];
         let kind = fault.kind.name();
         let event = match (fault.when, fault.kind, reason) {
@@ -76,14 +82,17 @@ impl<S: System> Run<'_, S> {
             }
         }
         let why = whys.join(", or ");
+        // These kinds have one action for each node, so `count` is a number of nodes.
         let hits_each = matches!(
             fault.kind,
             FaultKind::PowerLoss { .. } | FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. }
         );
-        let extent = match count {
-            _ if hits_each => format!(" on {count} of the nodes"),
-            1 => String::new(),
-            _ => format!(" {count} times"),
+        let extent = if hits_each {
+            format!(" on {count} of the nodes")
+        } else if count == 1 {
+            String::new()
+        } else {
+            format!(" {count} times")
         };
         Some(Deviation {
             path: format!("fault.{index}"),
@@ -110,18 +119,20 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Returns the deviation of a scripted fault that began, and that the end of the fault phase left undone.
+    /// Returns the deviation of the scripted fault number `index` if, by the end of the fault phase, it had not reached
+    /// all its nodes or had hit nothing.
     fn find_shortfall(&self, index: usize) -> Option<Deviation> {
         let fault = &self.scenario.faults[index];
         let When::At { ns } = fault.when else { return None };
         let origins = self.origins.iter().flatten();
         let planned: Vec<&FaultOrigin> = origins.filter(|origin| origin.fault == index).collect();
-        // A run that ended sooner had no time for it.
+        // If the run ended during its fault phase, the fault might still have taken effect.
         if planned.is_empty() || self.world.now() < self.faults_end {
             return None;
         }
         let nodes = usize::from(self.draw.all_nodes());
         let had_no_effect = |origin: &&FaultOrigin| match origin.shows_as {
+            // Applying such an action is its effect.
             EffectEvidence::AtOnce => false,
             EffectEvidence::Link(id) => !self.world.is_effective(id),
             EffectEvidence::Class(classes) => classes.iter().all(|class| self.world.exposure().count(*class) == 0),
@@ -133,6 +144,7 @@ impl<S: System> Run<'_, S> {
                     planned.len()
                 )
             }
+            // One action with an effect is enough. The arms below explain why there was none.
             _ if !planned.iter().all(had_no_effect) => return None,
             FaultKind::CrashAtDisk { .. } => {
                 "never fired: its node made too few disk operations before `time.chaos` ended; lower `within`"

@@ -34,6 +34,7 @@ impl<S: System> Run<'_, S> {
             if total > 0
                 && let Some(situation) = Situation::of_disk(effect)
             {
+                // The world keeps only totals. Those beyond the watcher's count are new, and so belong to this step.
                 for _ in self.watcher.situations().count(situation)..total {
                     self.watcher.reached(situation, node.index());
                 }
@@ -50,6 +51,7 @@ impl<S: System> Run<'_, S> {
                 .filter(|node| self.world.count_disk_effect(*node, effect) > 0);
             let names: Vec<String> = hit.map(|node| node.to_string()).collect();
             let mut names = squall_base::ranges::ranged(&names);
+            // A loss that hit no node gets no note.
             let last = names.pop()?;
             Some(if names.is_empty() {
                 format!("In this run, {last} {what}")

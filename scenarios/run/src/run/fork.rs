@@ -62,8 +62,8 @@ impl<'a> Fork<'a> {
         )
     }
 
-    /// Creates a run that follows a capsule's run plan, paused before its first event. `draw` holds the scenario's
-    /// parameters, with the damageable nodes taken from the plan.
+    /// Creates a run that replays the faults, operations and random decisions in `run_plan`, paused before its first
+    /// event. `draw` holds the scenario's parameters, with the damageable nodes taken from the plan.
     ///
     /// # Errors
     /// Fails like [`new`](Self::new), and also if the plan does not match the scenario.
@@ -79,6 +79,7 @@ impl<'a> Fork<'a> {
         let inputs = RunInputs {
             run_plan: Some(run_plan),
             chance: DecisionSource::Given(Arc::clone(&run_plan.decisions)),
+            // The plan takes the place of the seed, so any will do.
             ..RunInputs::new(scenario, draw, 0, options)
         };
         let run = runner(scenario)
@@ -146,7 +147,7 @@ impl<'a, S: System> Forked<'a> for PausedRun<'a, S> {
         if failure.is_some() || !judge || !is_listed(scenario, LINEARIZABLE) {
             return failure;
         }
-        let failure = Judgement::of(scenario.workload.model, &run.seen(), run.draw.clients).failure();
+        let failure = Judgement::of(scenario.workload.model, &run.collect_history(), run.draw.clients).failure();
         failure.map(Box::new)
     }
 }

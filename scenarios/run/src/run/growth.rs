@@ -19,7 +19,7 @@ impl<S: System> Run<'_, S> {
         if !self.scenario.strictness().is_growth_bounded {
             return Ok(());
         }
-        // A clock that was set back holds up its node's timers.
+        // A clock that was set back holds up its node's timers, so the wait begins once all clocks have caught up.
         let behind = self
             .world
             .nodes()
@@ -31,7 +31,7 @@ impl<S: System> Run<'_, S> {
                     self.world.halted().map_or(excess, |halt| Failure::halted(&halt)),
                 ));
             };
-            self.stepped(&step)?;
+            self.check_step(&step)?;
         }
         Ok(())
     }

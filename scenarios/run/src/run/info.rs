@@ -63,9 +63,11 @@ fn list_scenarios<S: System>(system: &S) -> impl Iterator<Item = (&'static str, 
 }
 
 impl Info {
-    /// Asks a system for its metadata, and fits the built-in scenarios to its shape.
+    /// Asks a system for its metadata, and fits the built-in scenarios to its shape: the cluster sizes that it
+    /// supports, and whether it survives restarts and has clients. A scenario that cannot be fitted is left out.
     pub(super) fn of<S: System>(system: &S) -> Self {
         let mut situations = system.situations();
+        // `sometimes` has the situations that the system defines itself.
         situations.extend(system.sometimes().iter().copied().map(Situation::declare));
         let own_properties: Vec<(&'static str, &'static str)> = system
             .properties()
@@ -87,12 +89,15 @@ impl Info {
         let mut properties = log_properties.clone();
         properties.extend(own_properties.iter().map(|(name, _)| *name));
         properties.extend([crate::verdict::LINEARIZABLE, crate::verdict::RECOVERS]);
-        // A scenario may name what disks do even if the system's own list of situations leaves that out.
+        // A scenario may name the situations that disks cause, even if the system does not list them.
         let of_disk = simulator::DiskEffect::ALL
             .iter()
             .copied()
             .filter_map(Situation::of_disk);
         let of_disk = of_disk.filter(|situation| !situations.contains(situation));
+        let per_node_settings = settings.iter().filter(|setting| !setting.is_cluster_wide());
+        let mut node_keys = vec!["nodes"];
+        node_keys.extend(per_node_settings.map(|setting| setting.name));
         let known = KnownNames {
             system: system.name(),
             systems: |name| registry::find(name).ok().map(|info| info.known),
@@ -104,16 +109,7 @@ impl Info {
             message_kinds: system.message_kinds(),
             settings,
             system_keys: leak(std::iter::once("name").chain(keys(settings, false)).collect()),
-            node_keys: leak(
-                std::iter::once("nodes")
-                    .chain(
-                        settings
-                            .iter()
-                            .filter(|setting| !setting.is_cluster_wide())
-                            .map(|setting| setting.name),
-                    )
-                    .collect(),
-            ),
+            node_keys: leak(node_keys),
             cluster_keys: leak(CLUSTER_KEYS.into_iter().chain(keys(settings, true)).collect()),
             client_connections: system.has_client_connections(),
         };

@@ -63,6 +63,7 @@ impl<'s> Judgement<'s> {
         }
     }
 
+    /// Returns the failure for an answer of the wrong kind, such as the result of a swap in reply to a read.
     fn blame_answer(&self, mismatch: &ModelMismatch) -> Failure {
         let ModelMismatch { id, described, .. } = mismatch;
         let message = format!(
@@ -77,6 +78,8 @@ impl<'s> Judgement<'s> {
         }
     }
 
+    /// Returns the failure of a history that is not linearizable. It lists the operation at which the search was stuck
+    /// first, and then the others in the conflict.
     fn refused(&self, refusal: &Refusal) -> Failure {
         let message = "what the clients saw has no linearization".to_owned();
         let stuck = refusal.stuck.id;
@@ -93,12 +96,14 @@ impl<'s> Judgement<'s> {
     /// Records the result in the trace.
     pub(crate) fn tell<P: Process, C: ClientOf<P>>(&self, world: &mut World<P, C>) {
         if let Ok(report) = &self.report {
-            world.tell(None, None, || self.told(report));
+            world.tell(None, None, || self.to_event(report));
         }
     }
 
-    fn told(&self, report: &Report) -> HistoryChecked {
+    /// Converts the checker's report to a trace event, which names each operation by the event of its call.
+    fn to_event(&self, report: &Report) -> HistoryChecked {
         let lines = |lines: &[OperationLine]| self.calls(lines.iter().map(|line| line.id));
+        // What all verdicts have in common.
         let told = HistoryChecked {
             model: self.model.name().to_owned(),
             verdict: HistoryVerdict::Linearizable,

@@ -210,7 +210,7 @@ enum Phase {
 #[derive(Clone, Debug)]
 struct Recovering {
     /// The number of faults injected during the fault phase.
-    struck: usize,
+    faults_applied: usize,
     progress: RecoveryProgress,
     /// The nodes that never come back.
     lost: BTreeSet<NodeId>,
@@ -235,7 +235,9 @@ struct Run<'a, S: System> {
     own_properties: Vec<NamedProperty<S::Process>>,
     /// The events that a violated custom property has named.
     witnesses: Vec<crate::system::property::Witness>,
+    /// Detects and counts situations: states of the cluster such as a split vote.
     watcher: Watcher,
+    /// The faults whose start or end depends on what happens in the run.
     triggers: Triggers<'a>,
     /// Present if a fault waits for a cue.
     cues: Option<CueWatcher>,
@@ -251,11 +253,13 @@ struct Run<'a, S: System> {
     /// The scenario fault that produced each planned fault.
     origins: Vec<Option<nemesis::FaultOrigin>>,
     /// The faults that have fired, or `None` if the faults do not come from the scenario.
-    struck: Option<nemesis::FaultEffects>,
+    fault_effects: Option<nemesis::FaultEffects>,
     marks: Vec<DigestMark>,
     mark_every: Option<NonZeroU64>,
+    /// What is left of `RunOptions::limit`.
     allowance: Option<Allowance>,
     effects: EffectIndexes,
+    /// The system's own operations and rules, if it brings some in place of the scenario's model.
     own_workload: Option<Arc<dyn OwnWorkload>>,
     /// The online linearizability check, or `None` if the history is only checked at the end.
     online: Option<Online>,
@@ -282,6 +286,7 @@ impl<S: System> Run<'_, S> {
         if let Some(deviations) = inputs.deviations {
             deviations.set(self.list_deviations());
         }
+        // The violation of a property that the scenario leaves out is no failure.
         let mut failure = ended.err().filter(|failure| is_listed(scenario, &failure.property));
         // An undetected corrupt frame takes precedence, since any other failure follows from it.
         failure = self.undetected_damage().or(failure);
@@ -290,12 +295,15 @@ impl<S: System> Run<'_, S> {
         if let Some(failure) = failure.take_if(|_| is_abandoned) {
             return self.into_report(Some(*failure), History::new());
         }
-        let seen = self.seen();
+        let seen = self.collect_history();
         failure = self.find_gravest(failure, &seen);
+        // A system's own workload may demand more than a correct history, such as availability.
         if failure.is_none() && self.own_workload.is_some() {
             failure = self.grade_own(&seen);
         }
         if let Some(failure) = failure.as_deref_mut() {
+            // Add what may explain the failure: the system's assumptions that the run broke, and the details of the
+            // first node that has any. Then write the failure to the trace.
             self.add_breaches(failure);
             for node in self.world.nodes() {
                 if let Some(process) = self.world.process(node)
@@ -306,11 +314,15 @@ impl<S: System> Run<'_, S> {
             }
             self.tell(failure);
         }
+        // A run plan must have the random decisions, and a run that only draws them has kept none.
         let is_recorded = inputs.options.run_plan && inputs.chance != DecisionSource::Drawn;
         let recorded = is_recorded.then(|| RunPlan {
             damageable: inputs.draw.damageable,
             flips: setup::flips(scenario, inputs.run_plan),
-            ..RunPlan::of::<S>(&self.world, self.phase.recovery().map(|recovery| recovery.struck))
+            ..RunPlan::of::<S>(
+                &self.world,
+                self.phase.recovery().map(|recovery| recovery.faults_applied),
+            )
         });
         let report = self.into_report(failure.map(|failure| *failure), seen.history);
         RunReport {
@@ -342,7 +354,7 @@ impl<S: System> Run<'_, S> {
             run_plan: self.run_plan,
             phase: self.phase.clone(),
             origins: self.origins.clone(),
-            struck: self.struck.clone(),
+            fault_effects: self.fault_effects.clone(),
             marks: self.marks.clone(),
             mark_every: self.mark_every,
             allowance: self.allowance,

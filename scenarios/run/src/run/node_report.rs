@@ -47,6 +47,8 @@ impl Reporter for NodeReport<'_> {
         self.properties.observe_fact(self.at, self.node, fact)
     }
 
+    /// Tells the linearizability check where an operation stands in the system's order. That check reads the order from
+    /// log observations, so this makes up a log entry at index `place`, with zeros for what is not known.
     fn took_effect(&mut self, (session, sequence): (u32, u64), place: u64) {
         let entry = EntryMark {
             index: place,

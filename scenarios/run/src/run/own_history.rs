@@ -1,4 +1,6 @@
 //! Has a system's [own workload](crate::system::own_workload) record and judge what its clients saw.
+//!
+//! Such a workload comes with the system, and takes the place of the scenario's built-in model.
 
 use super::judgement::name_clients;
 use super::{Checked, Run};

@@ -13,13 +13,14 @@ pub(super) fn install() {
     });
 }
 
-/// Runs the scenario `probe`, and returns the times at which it isolated a node, in nanoseconds.
+/// Runs seed 0 of the scenario `probe`, and returns the times at which it isolated a node, in nanoseconds. They are
+/// read from the run plan, which records each fault that fired.
 fn list_isolations(probe: &Scenario) -> Vec<u64> {
     let options = RunOptions {
         run_plan: true,
         ..RunOptions::default()
     };
-    // A system that panics at boot leaves no plan. The run that the probe is for will report that.
+    // A system that panics at boot leaves no plan. That can be ignored here, since the real run will report it.
     let plan = RunRequest::new(probe, 0, options)
         .execute_guarded()
         .run_plan

@@ -17,7 +17,8 @@ impl<S: System> Run<'_, S> {
     /// Runs from the first boot until the cluster has recovered or a check has failed, and takes `branches` on the way.
     pub(super) fn drive(&mut self, branches: &[Branch]) -> Checked {
         self.observe_all()?;
-        // The constant spares other systems the compilation of this branch.
+        // Only systems that poll their timers have test scripts. For all others, the constant removes this branch at
+        // compile time.
         if S::Process::POLLS_TIMER
             && let Some(script) = self.system.host_hooks().test_script(self.world.node_config(NodeId(0)))
         {
@@ -41,7 +42,7 @@ impl<S: System> Run<'_, S> {
         self.recover()
     }
 
-    /// Runs the recovery phase until all milestones are reached or one is missed.
+    /// Runs the recovery phase until all milestones, such as electing a leader, are reached or one misses its deadline.
     fn recover(&mut self) -> Checked {
         loop {
             let (Recovering { progress, .. }, _) = self.recovering();
@@ -49,7 +50,7 @@ impl<S: System> Run<'_, S> {
             let until = deadline.min(progress.next_look());
             let until = self.stop.map_or(until, |stop| stop.min(until));
             if let Some(step) = &self.world.step_until(until) {
-                self.stepped(step)?;
+                self.check_step(step)?;
                 if may_recover(step) && self.has_recovered() {
                     return self.finish();
                 }
@@ -63,15 +64,16 @@ impl<S: System> Run<'_, S> {
                 if self.has_time_left(milestone, deadline) {
                     continue;
                 }
-                // The last obstacle may have cleared in a step after which nobody looks, such as a node's timer.
+                // Check once more: the cluster may have recovered in a kind of step that `may_recover` leaves out.
                 if self.has_recovered() {
                     return self.finish();
                 }
-                // That look may have found this milestone reached, and then the next has a deadline of its own.
+                // That check may have found this milestone reached, and then the next has a deadline of its own.
                 if self.recovering().0.progress.next_deadline() != (milestone, deadline) {
                     continue;
                 }
             }
+            // The deadline has passed, or the simulator has halted and cannot go on.
             let missed = (milestone, self.faults_end, deadline);
             let system = self.system;
             let scenario = self.scenario;
@@ -126,20 +128,23 @@ impl<S: System> Run<'_, S> {
             flips: setup::flips(self.scenario, self.run_plan),
             ..Cluster::new(self.scenario, &self.draw)
         };
-        let nobody = BTreeSet::new();
-        let extra_time = self.system.catch_up(&Survivors::of(&self.world, &nobody), &cluster);
-        let struck = self.world.applied().len();
+        // Lagging nodes get extra time to catch up. No node counts as permanently lost yet.
+        let none_lost = BTreeSet::new();
+        let extra_time = self.system.catch_up(&Survivors::of(&self.world, &none_lost), &cluster);
+        let faults_applied = self.world.applied().len();
         let down_before_healing: Vec<NodeId> = self.world.nodes().filter(|node| !self.world.is_up(*node)).collect();
         // Only triggered faults need to see who sends to whom.
         self.world.watch_departures(false);
         self.world.watch_recipients(false);
         self.world.heal();
+        // A retired node has lost its disk and never restarts.
         let retired = self.world.nodes().filter(|node| self.world.is_retired(*node));
-        // The deadlines depend on the size that this seed drew, not on the list: its capsule must have the same ones.
+        // A scenario may list several cluster sizes. The deadlines must depend only on the one that was drawn, because
+        // a replay of this run knows no other.
         let mut sized = self.scenario.clone();
         self.draw.fix(&mut sized);
         self.phase = Phase::Recovery(Box::new(Recovering {
-            struck,
+            faults_applied,
             progress: RecoveryProgress::new(self.system, &sized, self.faults_end, extra_time, &self.world),
             lost: retired.collect(),
         }));
@@ -156,18 +161,17 @@ impl<S: System> Run<'_, S> {
         }
         // First let the restarts that are due now happen.
         while let Some(step) = self.world.step_until(self.faults_end) {
-            self.stepped(&step)?;
+            self.check_step(&step)?;
         }
         // Also wait for nodes that stopped themselves: a node that is already down cannot be crashed permanently, and
         // its log affects the choice.
-
         while self
             .world
             .nodes()
             .any(|node| !self.world.is_up(node) && !self.world.is_retired(node))
             && let Some(step) = self.world.step_until(self.faults_end + BACK_WITHIN)
         {
-            self.stepped(&step)?;
+            self.check_step(&step)?;
         }
         let assumptions = self.system.assumptions(&Cluster::new(self.scenario, &self.draw));
         let chooser = LossChooser::new(self.system, &self.world, assumptions, self.draw.nodes);
@@ -182,7 +186,7 @@ impl<S: System> Run<'_, S> {
                 _ => None,
             };
             let step = self.world.apply(action);
-            self.stepped(&step)?;
+            self.check_step(&step)?;
             self.recovering().0.lost.extend(node);
         }
         Ok(())
@@ -201,13 +205,15 @@ impl<S: System> Run<'_, S> {
             let next = self.stop.map_or(until, |stop| stop.min(until));
             // Borrowed, because a copy would wait for the stores that have just written the step.
             if let Some(step) = &self.world.step_until(next) {
-                self.stepped(step)?;
+                self.check_step(step)?;
                 self.check_steadiness(step)?;
                 self.look_for_cues(step);
+                // The step may have reached a situation that a fault waits for, or the time of a queued fault.
                 if self.watcher.has_news() || self.triggers.next().is_some_and(|at| at <= step.time) {
                     self.fire_due_faults(self.world.events_of_instant())?;
                 }
             } else if self.world.halted().is_some() || (next < until && self.is_paused()) {
+                // If the pause falls exactly on `until`, the branch below first fires what is due then.
                 return Ok(());
             } else {
                 // No event is left at this instant, so a fault is due however many events it has waited for.
@@ -227,34 +233,38 @@ impl<S: System> Run<'_, S> {
             while let Some((situation, node)) = self.watcher.take() {
                 self.triggers.reached(now, situation, node);
             }
-            let Some(strike) = self.triggers.due(now, events) else {
+            let Some(pending) = self.triggers.due(now, events) else {
                 return Ok(());
             };
-            let when = self.triggers.name_cause(&strike);
-            let fault = strike.fault;
+            let when = self.triggers.name_cause(&pending);
+            let fault = pending.fault;
             self.world
                 .note(None, "trigger", || serde_json::json!({ "fault": fault, "when": when }));
             let action = self
                 .triggers
-                .resolve(&strike.action, |node| self.world.count_drifts(node));
-            let aim = strike.origin.map(|origin| self.scenario.find_aim(origin.fault));
+                .resolve(&pending.action, |node| self.world.count_drifts(node));
+            // The origin is the `[[fault]]` that the action injects. Its aim has details that the action cannot
+            // hold, such as whether a crash cuts the power.
+            let aim = pending.origin.map(|origin| self.scenario.find_aim(origin.fault));
             let step = self.world.apply_aimed(action, aim.unwrap_or_default());
             let was_applied = !matches!(step.kind, StepKind::Skipped { .. });
             if was_applied {
-                self.triggers.applied(now, fault, &strike.action, step.node);
+                self.triggers.applied(now, fault, &pending.action, step.node);
             }
-            if let (Some(struck), Some(origin)) = (&mut self.struck, strike.origin) {
+            // The report says which of the scenario's faults had an effect, and which were skipped.
+            if let (Some(effects), Some(origin)) = (&mut self.fault_effects, pending.origin) {
                 match step.kind {
-                    StepKind::Skipped { reason } => struck.skip(origin, reason),
-                    _ => struck.struck(origin),
+                    StepKind::Skipped { reason } => effects.skip(origin, reason),
+                    _ => effects.struck(origin),
                 }
             }
-            self.stepped(&step)?;
+            self.check_step(&step)?;
             self.look_for_cues(&step);
         }
     }
 
-    /// Runs a host's test until it has its verdict, in place of the two phases.
+    /// Runs a test script in place of the two phases. That is a user's test code, which asks for faults itself and
+    /// decides when the run is over.
     fn follow_script(&mut self, script: &dyn TestScript) -> Checked {
         let mut until = self.faults_end.min(script.deadline());
         loop {
@@ -267,7 +277,7 @@ impl<S: System> Run<'_, S> {
                 None => self.world.step_until(until),
             };
             if let Some(step) = step {
-                self.stepped(&step)?;
+                self.check_step(&step)?;
             } else if let Some(halt) = self.world.halted() {
                 return Err(Box::new(Failure::halted(&halt)));
             } else if until < script.deadline() {
@@ -295,7 +305,7 @@ impl<S: System> Run<'_, S> {
 }
 
 /// Returns whether a step could advance recovery. Nodes converge through messages, syncs and applied entries; clients
-/// finish their share on a timer.
+/// finish their last operations on a timer.
 fn may_recover(step: &Step) -> bool {
     matches!(
         step.kind,

@@ -30,11 +30,13 @@ pub(super) fn prepare<'a, S: System>(
         ref chance,
         ..
     } = *inputs;
+    // A `run_plan` is given when a stored run is replayed. Otherwise the seed draws the plan, and `origins` says which
+    // `[[fault]]` of the scenario each action comes from.
     let (plan, origins): (Vec<_>, Vec<_>) = match run_plan {
         Some(run_plan) => (run_plan.planned().collect(), Vec::new()),
         None => nemesis::attributed(scenario, draw, seed).into_iter().unzip(),
     };
-    // A gated bug waits for its situations, so the nodes boot without it.
+    // A gated bug is enabled only once the run has reached certain situations, so the nodes boot without it.
     let gated = options.bug.filter(|bug| bug.is_gated());
     let bug = options.bug.filter(|_| gated.is_none());
     let world_inputs = WorldInputs {
@@ -45,6 +47,7 @@ pub(super) fn prepare<'a, S: System>(
         trace: options.trace,
         digest: options.digest,
     };
+    // An aim refines a planned action. It says, for example, that a crash also cuts the power.
     let aims = nemesis::find_aims(scenario, &plan, &origins);
     let mut world = setup::world(system, (scenario, draw), plan, world_inputs, sink)?;
     for (index, aim) in aims {
@@ -60,10 +63,12 @@ pub(super) fn prepare<'a, S: System>(
     }
     let triggers = match run_plan {
         None => Triggers::new(scenario, draw, seed, &mut watcher),
+        // A replay has no faults that wait, but must still fire some between two events of one instant.
         Some(run_plan) => Triggers::given(scenario, draw, run_plan.afterwards()),
     };
-    // A plan names the node that each fault has hit, so its run needs no guess.
+    // The leader is guessed only so that faults can target it. A replay's plan already names each fault's node.
     let infers_leader = scenario.strictness().infers_leader && run_plan.is_none();
+    // Cues are events, such as a restart, that faults wait for. The guess is updated only while some cue is wanted.
     let mut wanted = triggers.list_cues();
     if infers_leader {
         wanted.push(Cue::NewLeader);
@@ -102,7 +107,7 @@ pub(super) fn prepare<'a, S: System>(
         phase: Phase::Faults,
         stop: None,
         origins,
-        struck: run_plan.is_none().then(nemesis::FaultEffects::default),
+        fault_effects: run_plan.is_none().then(nemesis::FaultEffects::default),
         marks: Vec::new(),
         mark_every: options.marks,
         allowance: options.limit.map(Allowance::new),
@@ -147,19 +152,19 @@ fn build_log_properties<S: System>(system: &S, cluster: &Cluster<'_>) -> Propert
         .map(String::as_str)
         .filter(|name| PROPERTIES.iter().any(|property| property.name == *name))
         .collect();
-    // A setting that an upgrade flips does not hold on all nodes at all times.
-    let is_sure = |flip| !flips.is_some_and(|flips| flips.has(flip));
+    // An upgrade may flip a setting node by node. The properties can rely only on a setting that it leaves alone.
+    let is_constant = |flip| !flips.is_some_and(|flips| flips.has(flip));
     let rules = scenario.log_rules();
     let timing = Timing {
         election_timeout_min: scenario.cluster.election.min_ns,
         election_timeout_max: scenario.cluster.election.max_ns,
         heartbeat_interval: scenario.cluster.heartbeat_ns,
-        check_quorum: rules.check_quorum && is_sure(Flip::CheckQuorum),
+        check_quorum: rules.check_quorum && is_constant(Flip::CheckQuorum),
     };
     let (index, term) = system.founded_at();
     let all = Properties::new(draw.nodes.into())
         .founded_at(index, term)
-        .pre_vote(rules.pre_vote && is_sure(Flip::PreVote))
+        .pre_vote(rules.pre_vote && is_constant(Flip::PreVote))
         .timing(timing);
     let all = if system.defers_facts() { all.defer_facts() } else { all };
     all.only(&listed).expect("every listed property is one of them")

@@ -62,11 +62,12 @@ pub(super) fn register_without_runner<S: System>(system: &S) -> &'static Info {
     find_or_add(&mut registry, system).info
 }
 
-/// Returns the registration with the system's name. A new one has no runner yet.
+/// Returns the registration with the system's name, which is added if there is none. A new one has no runner yet.
 fn find_or_add<'a, S: System>(registry: &'a mut Vec<Registration>, system: &S) -> &'a mut Registration {
     if let Some(index) = registry.iter().position(|known| known.info.name == system.name()) {
         return &mut registry[index];
     }
+    // Lets the crates below this one ask about properties and bugs by name. Only the first call has an effect.
     names::set_lookup(SystemLookup {
         is_conformance,
         describe_bug,

@@ -65,19 +65,19 @@ pub struct RunReport {
 impl<S: System> Run<'_, S> {
     /// Returns whether each of the scenario's faults had an effect.
     fn take_effective_faults(&mut self) -> Vec<bool> {
-        let Some(mut struck) = self.struck.take() else {
+        let Some(mut effects) = self.fault_effects.take() else {
             return Vec::new();
         };
         // Triggered faults were recorded as they fired. The planned ones were fired by the world, so ask it.
         for (index, origin) in self.origins.iter().enumerate() {
             if let Some(origin) = origin.filter(|_| self.world.has_fired(index)) {
-                struck.struck(origin);
+                effects.struck(origin);
             }
         }
-        struck.of_faults(self.scenario.faults.len(), &self.world)
+        effects.of_faults(self.scenario.faults.len(), &self.world)
     }
 
-    /// Turns a run that has its verdict into its report.
+    /// Turns a run that has its verdict into its report. The callers fill in `resolved` and `run_plan`.
     pub(super) fn into_report(mut self, failure: Option<Failure>, history: History) -> RunReport {
         let effective = self.take_effective_faults();
         let exposure = self.count_activity();

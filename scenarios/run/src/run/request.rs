@@ -29,7 +29,7 @@ pub(super) enum Source<'a> {
     Seed,
     /// The seed draws them from a scenario that the caller has resolved.
     ResolvedSeed,
-    /// They are written down, as in a capsule.
+    /// They are given, as in the replay of a stored run. `chance` supplies the small decisions, such as latencies.
     Plan {
         run_plan: &'a RunPlan,
         chance: &'a DecisionSource,
@@ -54,6 +54,7 @@ impl<'a> RunRequest<'a> {
     /// # Errors
     /// Fails if a plan names nodes or clients that the scenario does not have.
     pub(super) fn try_execute(self) -> Result<RunReport, ConfigError> {
+        // With a `[swarm]`, each seed draws its own faults and settings, which the user's overrides may conflict with.
         let resolved = match self.source {
             Source::Seed => swarm::resolve(self.scenario, self.seed),
             Source::ResolvedSeed | Source::Plan { .. } => Ok(Cow::Borrowed(self.scenario)),
@@ -68,6 +69,7 @@ impl<'a> RunRequest<'a> {
 
         let mut draw = Parameters::new(&scenario, self.seed);
         if let Source::Plan { run_plan, .. } = self.source {
+            // The original seed chose the nodes whose disks may lose data, and the plan has kept that choice.
             draw.damageable = run_plan.damageable;
         }
         let mut inputs = RunInputs::new(&scenario, &draw, self.seed, self.options);
@@ -76,11 +78,13 @@ impl<'a> RunRequest<'a> {
             inputs.run_plan = Some(run_plan);
             inputs.chance = chance.clone();
         } else if self.options.run_plan {
+            // The caller wants this run's plan, which includes the decisions that it draws.
             inputs.chance = DecisionSource::Recorded;
         }
 
         let runner = registry::runner(&scenario);
         let watched = inputs.show_to_watchdog();
+        // Nodes that are ordinary programs have statics, and a sandbox keeps those apart from earlier runs.
         let mut report = match registry::find_sandbox(&scenario) {
             Some(sandbox) => sandbox::execute_in(sandbox, &watched, runner, &inputs, self.steering)?,
             None => runner.execute(&inputs, self.steering)?,
@@ -111,7 +115,7 @@ impl<'a> RunRequest<'a> {
         for future in futures {
             match of_copies.next() {
                 Some(report) if report.failure.is_none() => reports.push(report),
-                // A copy checks the history only at its end, so it may fail later or otherwise than the whole run.
+                // A copy checks the history only at its end, so it may fail later than a full run, or differently.
                 // Such a future is run from the start, as is one that has no copy.
                 _ => {
                     let branches = [self.steering.branches, std::slice::from_ref(future)].concat();

@@ -42,14 +42,15 @@ pub fn screen(scenario: &Scenario, seed: u64, options: RunOptions, conformance: 
 /// Runs a seed with fewer checks. Returns `None` without a run if that is unlikely to save anything.
 fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Conformance) -> Option<RunReport> {
     let resolved = swarm::resolve(scenario, seed).ok()?;
-    // A gated bug may wait for a situation that only a conformance check detects.
+    // Conformance checks pin down how an implementation behaves, beyond what is correct. They must stay if a planted
+    // bug is gated: it is enabled only after certain situations, which perhaps only those checks detect.
     let may_skip = conformance == Conformance::Skipped && options.bug.is_none_or(|bug| !bug.is_gated());
     let is_skipped = |property: &String| may_skip && is_conformance(property);
     let expect = &resolved.expect;
-    let saves = super::prepare::checks_online(&resolved) || expect.properties.iter().any(is_skipped);
+    let saves_work = super::prepare::checks_online(&resolved) || expect.properties.iter().any(is_skipped);
     // A run that fails is made twice, so screening would only slow down those that are likely to.
-    let is_meant_to_fail = expect.verdict != Verdict::Pass || options.bug.is_some() && !may_skip;
-    if !saves || is_meant_to_fail {
+    let is_meant_to_fail = expect.verdict != Verdict::Pass || (options.bug.is_some() && !may_skip);
+    if !saves_work || is_meant_to_fail {
         return None;
     }
     let mut lean = Scenario::clone(&resolved);
@@ -58,7 +59,7 @@ fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Co
     let mut request = RunRequest::new(&lean, seed, options);
     request.source = Source::ResolvedSeed;
     let mut report = request.execute();
-    // The report names the scenario with all its checks.
+    // If the seed drew its own scenario from a `[swarm]`, the report has that one, with all its checks.
     if let Cow::Owned(drawn_by_swarm) = resolved {
         report.resolved = Some(Box::new(drawn_by_swarm));
     }

@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 use simulator::pulse::Stage;
 use simulator::trace::events::{StatusChanged, TypedEvent, Verdict, Violated};
 use simulator::{ClientId, Digest, NodeId, Step, StepKind, Time};
-use std::collections::BTreeMap;
 use std::num::NonZeroU64;
 
 /// The property that compares the states of nodes.
@@ -47,10 +46,11 @@ impl TypedEvent for Witnessed {
 
 impl<S: System> Run<'_, S> {
     /// Runs all checks after a step.
-    pub(super) fn stepped(&mut self, step: &Step) -> Checked {
+    pub(super) fn check_step(&mut self, step: &Step) -> Checked {
         self.begin_checks()?;
-        self.seen_by_checkers(step)?;
+        self.feed_checkers(step)?;
         self.own_properties_hold(Some(step))?;
+        // A gated bug is a planted one that waits for the run to reach certain situations.
         if let Some(bug) = self.gated.filter(|_| !self.watcher.is_waiting()) {
             self.plant(bug);
         }
@@ -82,7 +82,7 @@ impl<S: System> Run<'_, S> {
             if let Err(broken) = judged {
                 let last = step.map_or_else(|| self.world.last_event(), |step| step.seq);
                 self.witnesses = broken.witnesses.clone();
-                return Err(own_failure(name, *broken, (last, moment.now())));
+                return Err(own_failure(name, *broken, last, moment.now()));
             }
         }
         Ok(())
@@ -109,11 +109,14 @@ impl<S: System> Run<'_, S> {
         }))
     }
 
-    fn seen_by_checkers(&mut self, step: &Step) -> Checked {
+    /// Shows a step to the built-in checks: of the clients' history, of the run's limits, and of the replicated log
+    /// (`properties`). Also shows it to `watcher`, which detects situations such as a split vote.
+    fn feed_checkers(&mut self, step: &Step) -> Checked {
         if let Some(probe) = &mut self.probe {
             (probe.0)(&self.world, step);
         }
         self.watcher.at(step.time.0);
+        // A mark is a sample of the digest, taken at regular intervals to find where two runs diverge.
         let is_due = |every: NonZeroU64| self.world.steps() / every > self.marks.len() as u64;
         if self.mark_every.is_some_and(is_due) {
             self.mark(step);
@@ -126,8 +129,8 @@ impl<S: System> Run<'_, S> {
         }
         if let StepKind::Response { client, .. } | StepKind::ClientTimer { client } = step.kind {
             self.check_reply(client, step)?;
-            self.look_at(client);
-            self.judge_clients(step)?;
+            self.feed_online_check(client);
+            self.recheck_suspect_history(step)?;
         }
         self.within_limits(step)?;
         let Some(node) = step.node else { return Ok(()) };
@@ -142,7 +145,7 @@ impl<S: System> Run<'_, S> {
             self.watch_disk(node);
         }
         if step.kind == StepKind::Restarted {
-            self.judge_disk(at, node)?;
+            self.report_disk_damage(at, node)?;
         }
         match step.kind {
             StepKind::Crashed => {
@@ -154,7 +157,9 @@ impl<S: System> Run<'_, S> {
                 return verdict.or_else(|violation| self.violated(&violation));
             }
             StepKind::Restarted => self.restarted(node),
+            // With this setting, a node is told that its disk was wiped only until its first successful sync.
             StepKind::Synced { .. } if self.scenario.strictness().is_wipe_said_once => self.world.forget_wipe(node),
+            // Fails if the node's timer fires over and over while hardly any time passes.
             StepKind::Timer => self.spins[node.index()].count(step)?,
             StepKind::Paused => self.watcher.paused(node.index()),
             StepKind::Resumed => self.watcher.resumed(node.index()),
@@ -170,6 +175,7 @@ impl<S: System> Run<'_, S> {
     fn within_limits(&mut self, step: &Step) -> Checked {
         let timing = &self.scenario.time;
         let steps = self.world.steps();
+        // The allowance is the caller's limit on events and faults together. The other two limits are the scenario's.
         let is_spent = |allowance: &mut Allowance| {
             allowance.charge(self.world.applied());
             allowance.is_spent(steps)
@@ -204,7 +210,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Feeds a client's new invocations and responses to the online check.
-    fn look_at(&mut self, client: ClientId) {
+    fn feed_online_check(&mut self, client: ClientId) {
         if let (Some(online), Some(kv)) = (&mut self.online, self.world.client(client).client()) {
             // With thousands of operations of unknown outcome this takes seconds, and no user's code is stuck.
             self.world.pulse().enter(Stage::Concluding);
@@ -213,19 +219,22 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Runs the full linearizability check once the log order no longer explains the replies.
-    fn judge_clients(&mut self, step: &Step) -> Checked {
+    /// Runs the full linearizability check if the cheap online check has failed. That one first assumes that operations
+    /// take effect in the order of the log, so its failure is only a suspicion.
+    fn recheck_suspect_history(&mut self, step: &Step) -> Checked {
         let Some(online) = self.online.take_if(|online| online.is_broken()) else {
             return Ok(());
         };
         std::hint::cold_path();
-        let seen = self.seen();
+        let seen = self.collect_history();
         let judgement = Judgement::of(self.scenario.workload.model, &seen, self.draw.clients);
         match judgement.failure() {
+            // Another order explains the replies, so go on without that assumption.
             None => self.online = online.without_order(),
             Some(failure) if failure.kind == FailureKind::Safety => {
                 judgement.tell(&mut self.world);
-                let (event, time) = (failure.event.or(Some(step.seq)), failure.time.or(Some(step.time.0)));
+                let event = failure.event.or(Some(step.seq));
+                let time = failure.time.or(Some(step.time.0));
                 return Err(Box::new(Failure { event, time, ..failure }));
             }
             // The check was inconclusive. Retry at the end of the run.
@@ -246,7 +255,7 @@ impl<S: System> Run<'_, S> {
     /// Informs the properties, before they check a boot, if the node's disk violated its guarantees since the previous
     /// boot.
     #[cold]
-    fn judge_disk(&mut self, at: At, node: NodeId) -> Checked {
+    fn report_disk_damage(&mut self, at: At, node: NodeId) -> Checked {
         let broken = self.world.broken_promises(node);
         let before = std::mem::replace(&mut self.broken_promises[node.index()], broken);
         if broken == before {
@@ -256,13 +265,15 @@ impl<S: System> Run<'_, S> {
         verdict.or_else(|violation| self.violated(&violation))
     }
 
+    /// Has a node report what it did in the event `at`, checks that against the log's properties, and traces its
+    /// status and state. A node that is down has nothing to report.
     #[inline(always)]
     fn observe(&mut self, at: At, node: NodeId) -> Checked {
         let clock = *self.world.clock(node);
         let Some(process) = self.world.process_mut(node) else {
             return Ok(());
         };
-        let mut told = NodeReport {
+        let mut report = NodeReport {
             at,
             node: node.0.into(),
             clock: &clock,
@@ -271,7 +282,7 @@ impl<S: System> Run<'_, S> {
             effects: &mut self.effects,
             online: self.online.as_mut(),
         };
-        let verdict = self.system.observe(process, &mut told);
+        let verdict = self.system.observe(process, &mut report);
         let status = self.system.status(process);
         // Trace the status first, so that it precedes any verdict.
         self.trace_status(at, node, status);
@@ -301,12 +312,12 @@ impl<S: System> Run<'_, S> {
         }
         std::hint::cold_path();
         self.statuses[node.index()] = status;
-        let stood = || StatusChanged {
+        let change = || StatusChanged {
             word: status.map(|status| status.word.to_owned()),
             epoch: status.map_or(0, |status| status.epoch),
             primary: status.is_some_and(|status| status.is_primary == Some(true)),
         };
-        self.world.tell(Some(node.into()), Some(at.event), stood);
+        self.world.tell(Some(node.into()), Some(at.event), change);
     }
 
     #[cold]
@@ -326,27 +337,28 @@ impl<S: System> Run<'_, S> {
     fn difference(&self, nodes: &[u32]) -> Option<String> {
         const SHOWN_MAX: usize = 3;
         let &[one, other] = nodes else { return None };
-        let process = |node: u32| self.world.process(NodeId(u16::try_from(node).ok()?));
-        let (first, second) = (process(one)?, process(other)?);
-        if self.system.progress(first).applied != self.system.progress(second).applied {
+        let one_process = self.world.process(NodeId(u16::try_from(one).ok()?))?;
+        let other_process = self.world.process(NodeId(u16::try_from(other).ok()?))?;
+        if self.system.progress(one_process).applied != self.system.progress(other_process).applied {
             return None;
         }
-        let (first, second) = (self.system.state(first), self.system.state(second));
-        let names = checker::sort::distinct(first.keys().chain(second.keys()));
-        let differing: Vec<&String> = names
+        let one_state = self.system.state(one_process);
+        let other_state = self.system.state(other_process);
+        let differing: Vec<&String> = checker::sort::distinct(one_state.keys().chain(other_state.keys()))
             .into_iter()
-            .filter(|name| first.get(*name) != second.get(*name))
+            .filter(|name| one_state.get(*name) != other_state.get(*name))
             .collect();
-        let told = differing.iter().take(SHOWN_MAX).map(|name| {
-            let held = |state: &BTreeMap<String, String>| state.get(*name).map_or("nothing", String::as_str).to_owned();
-            format!("{name} is {} on n{one} and {} on n{other}", held(&first), held(&second))
-        });
-        let told: Vec<String> = told.collect();
+        let mut shown = Vec::new();
+        for &name in differing.iter().take(SHOWN_MAX) {
+            let one_value = one_state.get(name).map_or("nothing", String::as_str);
+            let other_value = other_state.get(name).map_or("nothing", String::as_str);
+            shown.push(format!("{name} is {one_value} on n{one} and {other_value} on n{other}"));
+        }
         let more = match differing.len().saturating_sub(SHOWN_MAX) {
             0 => String::new(),
             more => format!(", and {more} more"),
         };
-        (!told.is_empty()).then(|| format!(" They differ: {}{more}.", told.join("; ")))
+        (!shown.is_empty()).then(|| format!(" They differ: {}{more}.", shown.join("; ")))
     }
 
     /// Returns the event number of a session command's invocation.
@@ -359,43 +371,31 @@ impl<S: System> Run<'_, S> {
 
     /// Records the failure in the trace, with the offending event and the nodes involved if a specific event caused it.
     pub(super) fn tell(&mut self, failure: &Failure) {
-        let Failure {
-            property,
-            message,
-            details,
-            node,
-            ..
-        } = failure;
-        let (property, message) = (property.clone(), message.clone());
         let Some(event) = failure.event else {
-            let details = details.clone();
-            let verdict = || Verdict {
-                property,
-                message,
-                details,
-            };
-            self.world.tell(None, None, verdict);
+            self.world.tell(None, None, || Verdict {
+                property: failure.property.clone(),
+                message: failure.message.clone(),
+                details: failure.details.clone(),
+            });
             return;
         };
-        let at = node.and_then(|node| u16::try_from(node).ok());
-        let violated = || Violated {
-            property,
-            rule: failure.rule().to_owned(),
-            message,
-            event,
-            at: failure.time.unwrap_or_default(),
-            nodes: failure.nodes.iter().map(|node| u64::from(*node)).collect(),
-            entries: failure.entries.clone(),
-            operations: failure.operations.clone(),
-        };
-        // The witnesses are those of a custom property, whose failure a graver one may have replaced.
-        let is_own = self.own_properties.iter().any(|(name, _)| *name == failure.property);
-        let witnessed = || Witnessed {
-            violated: violated(),
-            witnesses: if is_own { self.witnesses.clone() } else { Vec::new() },
-        };
-        self.world
-            .tell(at.map(|node| NodeId(node).into()), Some(event), witnessed);
+        let node = failure.node.and_then(|node| u16::try_from(node).ok()).map(NodeId);
+        // Witnesses are earlier events that a custom property named as evidence. They do not apply if a graver failure
+        // has replaced that property's.
+        let is_custom = self.own_properties.iter().any(|(name, _)| *name == failure.property);
+        self.world.tell(node.map(Into::into), Some(event), || Witnessed {
+            violated: Violated {
+                property: failure.property.clone(),
+                rule: failure.rule().to_owned(),
+                message: failure.message.clone(),
+                event,
+                at: failure.time.unwrap_or_default(),
+                nodes: failure.nodes.iter().map(|node| u64::from(*node)).collect(),
+                entries: failure.entries.clone(),
+                operations: failure.operations.clone(),
+            },
+            witnesses: if is_custom { self.witnesses.clone() } else { Vec::new() },
+        });
     }
 
     pub(super) fn observe_all(&mut self) -> Checked {
@@ -406,6 +406,7 @@ impl<S: System> Run<'_, S> {
         self.world.nodes().try_for_each(|node| self.observe(at, node))
     }
 
+    /// Makes the checks of all properties that need a cluster which has recovered.
     pub(super) fn at_rest(&mut self) -> Checked {
         let at = At {
             event: self.world.last_event(),
@@ -416,22 +417,27 @@ impl<S: System> Run<'_, S> {
         self.own_properties_hold(None)
     }
 
-    /// Returns what to report of a run that has `ended` so, and whose clients have `seen` this. Neither a change in
-    /// behaviour nor a run that was cut short may hide a violation that is still to be reported.
+    /// Returns the failure to report, given the one that `ended` the run, if any, and the clients' history `seen`.
+    ///
+    /// Two kinds of failure are minor and give way to a real violation: an inconclusive end, and a failed conformance
+    /// check, which only shows that the system's behaviour has changed.
     pub(super) fn find_gravest(&mut self, ended: Option<Box<Failure>>, seen: &ClientHistory) -> Option<Box<Failure>> {
         let is_minor = |failure: &Failure| failure.is_conformance() || failure.kind == FailureKind::Inconclusive;
-        if let Some(deferred) = self
-            .properties
-            .deferred()
-            .filter(|_| ended.as_deref().is_none_or(is_minor))
+        // The log's properties may have kept a violation back, to let the run show what harm it does.
+        if let Some(deferred) = self.properties.deferred()
+            && ended.as_deref().is_none_or(is_minor)
         {
             return self.violated(deferred).err();
         }
-        if !ended.as_deref().is_none_or(Failure::is_conformance) {
+        // The history is checked only after a pass or a failed conformance check, not after an inconclusive end.
+        if ended.as_deref().is_some_and(|failure| !failure.is_conformance()) {
             return ended;
-        } else if let Some(own) = self.own_workload.as_deref().filter(|own| !own.follows_model()) {
+        }
+        // A workload that the system brings along judges its own history, unless a built-in model describes it.
+        if let Some(own) = self.own_workload.as_deref().filter(|own| !own.follows_model()) {
             return self.judge_own(own, seen).or(ended);
-        } else if !is_listed(self.scenario, LINEARIZABLE) {
+        }
+        if !is_listed(self.scenario, LINEARIZABLE) {
             return ended;
         }
         if let Some(failure) = self.find_refusal_with_effect() {
@@ -439,6 +445,7 @@ impl<S: System> Run<'_, S> {
         }
         let judgement = Judgement::of(self.scenario.workload.model, seen, self.draw.clients);
         let judged = judgement.failure();
+        // The failed conformance check stands if the history shows nothing worse.
         if ended.is_some() && judged.as_ref().is_none_or(is_minor) {
             return ended;
         }
@@ -455,8 +462,9 @@ impl<S: System> Run<'_, S> {
         })
     }
 
-    /// Builds the combined history of all clients.
-    pub(super) fn seen(&self) -> ClientHistory {
+    /// Builds the combined history of all clients, including the operations still in flight. If no built-in model
+    /// describes the system's own workload, that workload builds it.
+    pub(super) fn collect_history(&self) -> ClientHistory {
         self.begin_long_work();
         if let Some(own) = self.own_workload.as_deref().filter(|own| !own.follows_model()) {
             return self.record_own(own);
@@ -473,11 +481,11 @@ impl<S: System> Run<'_, S> {
     }
 }
 
-/// Converts a violation of a custom property that was noticed at the event `noticed`.
+/// Converts a violation of a custom property that was noticed at this event and time, unless it names earlier ones.
 #[cold]
-fn own_failure(property: &str, broken: Broken, noticed: (u64, Time)) -> Box<Failure> {
+fn own_failure(property: &str, broken: Broken, noticed_in: u64, noticed_at: Time) -> Box<Failure> {
     let nodes: Vec<u32> = broken.nodes.iter().map(|node| node.0.into()).collect();
-    let (event, time) = broken.occurred.unwrap_or(noticed);
+    let (event, time) = broken.occurred.unwrap_or((noticed_in, noticed_at));
     Box::new(Failure {
         event: Some(event),
         time: Some(time.0),

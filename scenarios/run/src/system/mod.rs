@@ -124,6 +124,7 @@ pub trait System: Sized + Send + Sync + 'static {
             key: 0,
             value: Value::default(),
         };
+        // Connections never deliver a request twice, and an idempotent write does no harm if it arrives twice.
         let is_safe = network.client_connections || self.is_idempotent(&write);
         let replays = faults
             .iter()
@@ -322,6 +323,7 @@ pub trait System: Sized + Send + Sync + 'static {
         all: &Survivors<'_, Self::Process>,
         (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
     ) -> bool {
+        // Any attempt will do: the requests below only show which commands the system supports.
         let attempt = Attempt {
             session: 0,
             sequence: 1,
@@ -337,6 +339,7 @@ pub trait System: Sized + Send + Sync + 'static {
             .collect();
         match all.quorums {
             Some(quorums) => quorums.can_lose(lost, &commands),
+            // Outside a run the voters are not known, so a majority of all nodes must remain.
             None => 2 * lost.len() < all.count(),
         }
     }

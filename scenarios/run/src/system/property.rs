@@ -218,12 +218,13 @@ impl<P: Process> OwnProperty<P> {
         Self {
             name,
             about,
-            make: Box::new(move |cluster, is_deferred| match is_deferred {
-                true => Box::new(Deferred {
-                    property: make(cluster),
-                    kept: None,
-                }),
-                false => Box::new(make(cluster)),
+            make: Box::new(move |cluster, is_deferred| {
+                let property = make(cluster);
+                if is_deferred {
+                    Box::new(Deferred { property, kept: None })
+                } else {
+                    Box::new(property)
+                }
             }),
             is_deferred: false,
             is_conformance: false,
@@ -301,9 +302,10 @@ impl<P: Process + 'static> OwnProperty<P> {
     /// Creates an instance for a run.
     pub(crate) fn judge(&self, cluster: &Cluster<'_>) -> Box<dyn Judge<P>> {
         let judge = (self.make)(cluster, self.is_deferred);
-        match self.parts.is_empty() {
-            true => judge,
-            false => Box::new(Watching::new(judge, &self.parts, cluster.nodes())),
+        if self.parts.is_empty() {
+            judge
+        } else {
+            Box::new(Watching::new(judge, &self.parts, cluster.nodes()))
         }
     }
 }
@@ -324,6 +326,7 @@ impl<P: Process, J: Property<P>> Property<P> for Deferred<J> {
         match &mut self.kept {
             None => {
                 if let Err(broken) = Property::judge(&mut self.property, moment) {
+                    // It is reported later, so note when it occurred, unless the property has done that.
                     let dated = if broken.occurred.is_some() {
                         broken
                     } else {
@@ -332,6 +335,7 @@ impl<P: Process, J: Property<P>> Property<P> for Deferred<J> {
                     self.kept = Some((dated, 0));
                 }
             }
+            // It has waited long enough: report it as if the run had ended.
             Some((_, DEFERRED_MAX)) => return Property::at_rest(self, moment),
             Some((_, events)) => *events += 1,
         }

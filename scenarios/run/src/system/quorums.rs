@@ -44,8 +44,10 @@ pub fn keeps_majority(voters: &[u16], commands: &[Operation], is_gone: &dyn Fn(u
         })
 }
 
-/// Each command that adds or removes one voter doubles the possible sets, so only the worst is checked: all that are
-/// gone join, and all others leave.
+/// Returns whether a majority of `voters` is left, whichever of the commands that add or remove one voter take effect.
+///
+/// Each such command doubles the possible sets, so only the worst is checked: every gone node that may join does, and
+/// every live node that may leave or become a learner does.
 fn survives_single_changes(voters: &[u16], commands: &[Operation], is_gone: &dyn Fn(u16) -> bool) -> bool {
     let mut worst = voters.to_vec();
     for command in commands {

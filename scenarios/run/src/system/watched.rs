@@ -68,6 +68,7 @@ fn issue_revision() -> u64 {
         static NEXT: Cell<u64> = const { Cell::new(0) };
     }
     let revision = match NEXT.get() {
+        // This thread has no block yet, or has used it up.
         next if next.is_multiple_of(BLOCK) => NEXT_BLOCK.fetch_add(BLOCK, Relaxed),
         next => next,
     };

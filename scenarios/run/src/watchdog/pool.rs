@@ -1,4 +1,6 @@
 //! Threads that make runs while their caller watches them, and that can be left behind.
+//!
+//! A thread cannot be killed. To leave it behind, or abandon it, is to stop waiting for it and to ignore its result.
 
 use super::Position;
 use super::progress::{Progress, left_behind, lock};
@@ -16,7 +18,7 @@ use std::time::Duration;
 const TICK: Duration = Duration::from_millis(50);
 /// How long the runs under way may go on once time is up.
 const OVERTIME: Duration = Duration::from_secs(1);
-/// The processor time that a thread gets in all before time is up for it, unless that takes `OVERTIME_MAX` longer. A
+/// A thread that has had less processor time than this may go on past the time limit, for up to `OVERTIME_MAX`. A
 /// short limit on an overloaded machine would otherwise end with no run at all.
 const FAIR_SHARE: Duration = OVERTIME;
 const OVERTIME_MAX: Duration = Duration::from_secs(10);
@@ -267,6 +269,7 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> WorkerPool<'a, J, T> {
         pool
     }
 
+    /// Starts one more thread on the pool's work.
     fn spawn_worker(&mut self) -> std::io::Result<()> {
         let number = self.spawned;
         let work = Arc::clone(&self.work);
@@ -287,6 +290,7 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> WorkerPool<'a, J, T> {
                 sender,
                 results: PhantomData,
             };
+            // A thread's progress is a thread-local, so only the new thread can hand it to the pool.
             lock(&worker.state).progress = Some(Progress::join_pool());
             work(&worker);
         })?;
@@ -330,10 +334,12 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> WorkerPool<'a, J, T> {
         std::mem::take(&mut self.unfinished)
     }
 
-    /// Leaves the threads that are not to be waited for any longer. Returns at the first one that is stuck.
+    /// Abandons the threads that are stuck, or are still busy after a stop or the time limit. Returns the job of the
+    /// first stuck one at once. `next_check` then stays due, so that the others are checked next.
     fn check_workers(&mut self, now: Duration) -> Option<Unfinished<J>> {
         let is_stopped = self.abandon_at.is_some_and(|at| now >= at);
         let overtime = now.saturating_sub(self.options.time.unwrap_or(Duration::MAX));
+        // Backwards, so that removing a worker moves none that is still to be checked.
         for index in (0..self.workers.len()).rev() {
             let mut state = lock(&self.workers[index].state);
             // A thread between two jobs stops by itself.
@@ -343,10 +349,11 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> WorkerPool<'a, J, T> {
             // Whether a run in another process is stuck is decided by the thread that waits for it.
             let is_local = state.progress.as_ref().is_some_and(|progress| !progress.is_remote());
             let is_stuck = is_local && position.still >= self.options.stuck_after;
-            // A run that has just begun to stand still gets the moment that tells a pause from a likely loop.
-            let is_clear = position.still.is_zero() || position.is_suspect();
+            // A run that has only just begun to stand still may have paused or may loop. Wait until that shows.
+            let is_undecided = !position.still.is_zero() && !position.is_suspect();
             let is_late = overtime >= OVERTIME && !state.is_starved(overtime);
-            if !(is_stuck || is_stopped || is_late && is_clear) {
+            let must_abandon = is_stuck || is_stopped || (is_late && !is_undecided);
+            if !must_abandon {
                 continue;
             }
             let left = state.abandon(position);
@@ -377,7 +384,7 @@ impl<J: Clone + Send + 'static, T: Send + 'static> Iterator for WorkerPool<'_, J
                 return Some(PoolEvent::Stuck(stuck));
             }
             let message = if self.workers.is_empty() {
-                // A thread that was left may have sent results before.
+                // Abandoned threads may have sent results earlier. The iteration ends when none of those remains.
                 Some(self.receiver.receive(Duration::ZERO)?)
             } else {
                 self.receiver.receive(TICK)
@@ -389,8 +396,10 @@ impl<J: Clone + Send + 'static, T: Send + 'static> Iterator for WorkerPool<'_, J
                     ));
                 }
                 Some(Message::Ended(number)) => {
-                    let index = self.workers.iter().position(|worker| worker.number == number);
-                    if let Some(Err(panic)) = index.map(|index| self.workers.remove(index).thread.join()) {
+                    // An abandoned thread is no longer in the list, and its panic is ignored.
+                    if let Some(index) = self.workers.iter().position(|worker| worker.number == number)
+                        && let Err(panic) = self.workers.remove(index).thread.join()
+                    {
                         std::panic::resume_unwind(panic);
                     }
                 }

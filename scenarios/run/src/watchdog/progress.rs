@@ -35,9 +35,10 @@ struct State {
     remote_cpu: Duration,
     /// The thread or process that makes the run while this thread waits.
     delegate: Option<ThreadHandle>,
-    /// The beat at the last look. Each new run clears it, since two runs may well be seen at equal beats.
+    /// The beat at the last look: the run's latest event, and its stage within that event. Each new run clears it,
+    /// since two runs may well be seen at equal beats.
     seen: Option<Beat>,
-    /// Runs from the second look that finds the same beat.
+    /// Measures how long the run has stood still. It starts at the second look that finds the same beat.
     meter: Option<BusyMeter>,
 }
 
@@ -103,7 +104,8 @@ impl Progress {
                 .get_or_insert_default()
                 .sample(delegate.as_ref().unwrap_or(&self.thread));
         }
-        // Read again: this thread may have waited for a processor while the run went on and used its time well.
+        // Read the beat again. The run may have moved on while the meter was sampled, and the time measured would then
+        // include useful work.
         let beat = self.pulse.read();
         if !state.stands_still_at(beat) {
             state.seen = Some(beat);

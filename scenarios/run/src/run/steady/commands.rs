@@ -1,4 +1,5 @@
-//! Holds a settled leader to the commands of the random operator.
+//! Checks that a leader obeys the operator, a simulated administrator who asks for random leadership transfers and
+//! changes of members. The leader must be settled: undisturbed for an election timeout.
 //!
 //! Only a leader that goes on leading as if it had not been asked is blamed. Any change of leader, or another command,
 //! may be a good reason not to finish, and ends the wait without a verdict.
@@ -59,7 +60,8 @@ impl CommandWatch {
         }
     }
 
-    /// Returns the failure of a command that is overdue when `step` comes. `leads` is about the step's node, after it.
+    /// Returns the failure of a command that is overdue when `step` comes, and otherwise records the step. `leads` is
+    /// whether the step's node leads after it.
     pub(super) fn find_ignored(&mut self, step: &Step, leads: bool, event: CommandEvent<'_>) -> Option<Failure> {
         // Either the leader no longer leads, or another node does.
         let has_leader_changed = step.node.is_some() && leads != (step.node == self.leader);
@@ -67,7 +69,9 @@ impl CommandWatch {
             if latest.is_owed && step.time.0 - latest.arrival.time.0 > self.patience.0 {
                 return Some(latest.describe(self.leader?, self.patience));
             }
-            latest.is_owed &= !has_leader_changed;
+            if has_leader_changed {
+                latest.is_owed = false;
+            }
         }
         if has_leader_changed {
             self.leader = step.node.filter(|_| leads);
@@ -75,7 +79,8 @@ impl CommandWatch {
         }
         match event {
             CommandEvent::Asked { number, command } => self.note(step, leads, number, command),
-            // A transfer may be acknowledged when it begins, so only its effect counts.
+            // This settles only a change of members. A transfer may be acknowledged when it begins, so it stays owed
+            // until the leader changes.
             CommandEvent::Done => {
                 let confirmed = self.latest.take_if(|latest| latest.operation.changes_members())?;
                 self.voters = list_voters(&confirmed.operation);
@@ -90,7 +95,10 @@ impl CommandWatch {
     fn note(&mut self, step: &Step, leads: bool, number: usize, command: &Operation) {
         if let Some(earlier) = self.latest.take_if(|latest| latest.number != number) {
             self.last_disturbed = self.last_disturbed.max(earlier.arrival.time);
-            self.voters.take_if(|_| earlier.operation.changes_members());
+            // That change was never confirmed, so the voters are now unknown.
+            if earlier.operation.changes_members() {
+                self.voters = None;
+            }
         }
         let is_settled = step.time.0 - self.last_disturbed.0 >= self.patience.0;
         self.latest = Some(Command {

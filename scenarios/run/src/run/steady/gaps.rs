@@ -16,21 +16,16 @@ const SEEDS: u64 = 16;
 pub(crate) enum Gap {
     /// The system promises nothing that this kind of scenario checks.
     NoPromise,
+    /// The scenario has operator commands at fixed times, which disturb the service.
     Scripted,
     /// Correct nodes would depose their leaders, and requests would wait for the next.
-    HastyElections {
-        shortest: Duration,
-        needed: Duration,
-    },
+    HastyElections { shortest: Duration, needed: Duration },
     /// The operator would give up before it learns of a change that is confirmed in time.
-    HastyOperator {
-        needed: Duration,
-    },
+    HastyOperator { needed: Duration },
     /// The system has no request for this operation.
     NoRequest(&'static str),
-    NeverIdle {
-        needed: Duration,
-    },
+    /// No client pauses for as long as the system may take to come to rest.
+    NeverIdle { needed: Duration },
 }
 
 /// What a run is held to.
@@ -59,6 +54,7 @@ pub(super) fn find_checked_promises<S: System>(system: &S, cluster: &Cluster<'_>
             changes_members: promised.changes_members,
             ..Steadiness::default()
         };
+        // Sample commands, which are never sent, show whether the system can translate their kind at all.
         let attempt = Attempt {
             session: 0,
             sequence: 1,
@@ -87,7 +83,8 @@ pub(super) fn find_checked_promises<S: System>(system: &S, cluster: &Cluster<'_>
         let unreached = longest.filter(|rest| rest.0 >= scenario.workload.think.max_ns);
         gaps.extend(unreached.map(|needed| Gap::NeverIdle { needed }));
     }
-    // These gaps leave nothing to check, and take the place of all others.
+    // The gaps below leave nothing to check, and take the place of all others. One of them is an election timeout
+    // under two heartbeats and four round trips, with which even correct nodes may depose their leader.
     let shortest = Duration(timeouts.min_ns);
     let needed = Duration(2 * scenario.cluster.heartbeat_ns + 4 * measure_round_trip(scenario));
     let gap_in_all = if promised == Steadiness::default() && gaps.is_empty() {

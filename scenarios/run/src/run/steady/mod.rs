@@ -67,7 +67,7 @@ impl SteadyWatch {
         })
     }
 
-    /// Returns the failure of a request that has waited too long when `step` comes.
+    /// Returns the failure of a request that has waited too long when `step` comes. Otherwise updates `waiting`.
     fn find_late_answer(&mut self, step: &Step) -> Option<Failure> {
         let mut waiting = self.waiting.iter();
         if let Some(patience) = self.patience
@@ -83,6 +83,7 @@ impl SteadyWatch {
             return Some(blame(node, "late-answer", message));
         }
         match step.kind {
+            // A retry does not restart the wait.
             StepKind::Request { from } => _ = self.waiting.entry(from).or_insert(*step),
             StepKind::Response { client, .. } => _ = self.waiting.remove(&client),
             _ => {}
@@ -115,10 +116,11 @@ impl SteadyWatch {
 
     /// Returns the failure of a change of leader, given whether `node` leads after its step.
     fn find_lost_leader(&mut self, node: NodeId, leads: bool) -> Option<Failure> {
-        let leader = match self.leader {
-            None if leads && self.promised.keeps_leader => *self.leader.insert(node),
-            leader => leader?,
-        };
+        // The first leader seen is the one to keep. Without that promise, none is recorded and nothing is checked.
+        if self.leader.is_none() && leads && self.promised.keeps_leader {
+            self.leader = Some(node);
+        }
+        let leader = self.leader?;
         let change = match (node == leader, leads) {
             (true, false) => format!("{leader} no longer leads"),
             (false, true) => format!("{node} has taken the lead from {leader}"),
@@ -153,6 +155,7 @@ impl<S: System> Run<'_, S> {
     fn hold_to_promises(&mut self, step: &Step) -> Checked {
         let leadership = step.node.map(|node| (node, self.leads(node)));
         let Some(watch) = &mut self.steady else { return Ok(()) };
+        // The first operation that is served sets the time from which the service is checked.
         if let (None, StepKind::Response { client, .. }) = (watch.from, step.kind) {
             let recorded = self
                 .world
@@ -188,7 +191,7 @@ impl<S: System> Run<'_, S> {
                 .or_else(|| watch.find_idle_work(step))
         };
         let Some(failure) = found else { return Ok(()) };
-        // Any fault excuses the system. Asking only now spares every other step the question.
+        // Any fault so far excuses the system and ends the check. Testing this last keeps ordinary steps cheap.
         if !self.world.exposure().is_zero() || !self.world.applied().is_empty() {
             self.steady = None;
             return Ok(());
