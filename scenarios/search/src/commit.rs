@@ -38,12 +38,13 @@ pub fn here() -> Option<String> {
 /// Abbreviates a commit hash, and keeps what follows it, such as the `+` of [`here`]. Other names stay as they are.
 pub fn short(commit: &str) -> String {
     const DIGITS: usize = 10;
+    const FULL_DIGITS: usize = 40;
     let is_hash = commit
         .as_bytes()
-        .get(..40)
+        .get(..FULL_DIGITS)
         .is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit));
     if is_hash {
-        format!("{}{}", &commit[..DIGITS], &commit[40..])
+        format!("{}{}", &commit[..DIGITS], &commit[FULL_DIGITS..])
     } else {
         commit.to_owned()
     }

@@ -76,6 +76,7 @@ impl LoadError {
     pub fn exit_code(&self) -> u8 {
         match self {
             Self::File(error) => error.exit_code(),
+            // The mistake is in a `--set` option, and not in the scenario's file.
             Self::Scenario(error) if matches!(error.place(), Place::Override(_)) => exit::USAGE,
             Self::NoCapsule { error, .. } if matches!(**error, CaptureError::Scenario(_)) => exit::USAGE,
             Self::UnknownScenario(_) | Self::UnknownBug(_) | Self::Usage(_) => exit::USAGE,

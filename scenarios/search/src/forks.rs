@@ -1,7 +1,8 @@
 //! Finds the moment at which a failure became inevitable.
 //!
-//! The world is forked at checkpoints along the run, and many random futures of each are followed until slightly after
-//! the original failure. The share that fails in the same way measures how much was already decided at that checkpoint.
+//! The simulation is *forked*, or copied, at checkpoints along the run. A *future* continues such a copy with other
+//! random choices, until slightly after the original failure. The fraction of futures that fail with the same
+//! *signature*, the name of a failure, measures how much was already decided at that checkpoint.
 
 use crate::subject::Subject;
 use serde::Serialize;
@@ -95,7 +96,7 @@ pub fn search_forks(
 ) -> Forks {
     let search = ForkSearch {
         fork_source,
-        parameters: fork_source.draw(),
+        parameters: fork_source.parameters(),
         checks_history: signature.starts_with(LINEARIZABLE),
         signature,
         until: failed_at.saturating_add(budget.slack),
@@ -109,6 +110,7 @@ pub fn search_forks(
         .map_while(|before| failed_at.checked_sub(before))
         .collect();
     times.push(0);
+    // The run can only advance, so the earliest checkpoint must come first.
     times.reverse();
     let mut checkpoints = search.try_checkpoints(&times);
     let (mut avoidable, mut inevitable) = find_turning_point(&checkpoints);
@@ -116,8 +118,9 @@ pub fn search_forks(
         // The second pass divides the interval in which the failure became certain.
         let step = (high - low) / (FINER + 1);
         let finer: Vec<u64> = (1..=FINER)
-            .map(|at| low + at * step)
-            .filter(|at| (low + 1..high).contains(at))
+            .map(|number| low + number * step)
+            // In an interval of a few nanoseconds `step` is 0, and `low` has been tried already.
+            .filter(|time| (low + 1..high).contains(time))
             .collect();
         checkpoints.extend(search.try_checkpoints(&finer));
         sort::by_any_key(&mut checkpoints, |checkpoint| checkpoint.t);
@@ -151,7 +154,7 @@ fn find_turning_point(checkpoints: &[Checkpoint]) -> (Option<u64>, Option<u64>) 
 pub enum ForkSource {
     /// A seed, with the scenario that it draws.
     Seed(Box<Subject>, u64),
-    /// A capsule.
+    /// A capsule: a stored run with all its inputs, which needs no seed.
     Capsule(Box<Capsule>),
 }
 
@@ -178,9 +181,11 @@ impl ForkSource {
     }
 
     /// Returns the run's parameters, such as its numbers of nodes and clients.
-    fn draw(&self) -> Parameters {
+    fn parameters(&self) -> Parameters {
         match self {
             Self::Seed(subject, seed) => Parameters::new(&subject.scenario, *seed),
+            // A capsule's scenario leaves no choice open, so any seed will do. Only the nodes whose disks may be
+            // damaged are stored apart from it.
             Self::Capsule(capsule) => Parameters {
                 damageable: capsule.run_plan.damageable,
                 ..Parameters::new(&capsule.scenario, 0)
@@ -200,7 +205,7 @@ impl ForkSource {
 
     /// Returns whether the nodes of the run's system can be copied, as every fork needs.
     pub fn can_fork(&self) -> bool {
-        let parameters = self.draw();
+        let parameters = self.parameters();
         let _watched = self.show_to_watchdog();
         !self
             .try_start(&parameters)
@@ -235,14 +240,14 @@ struct ForkSearch<'s> {
 }
 
 impl ForkSearch<'_> {
-    /// Follows futures from each of these times, on all threads.
+    /// Follows futures from each of these ascending times. Each thread does a part of them, and their counts are added.
     #[expect(clippy::disallowed_methods, reason = "futures of one moment are independent")]
     fn try_checkpoints(&self, times: &[u64]) -> Vec<Checkpoint> {
         self.observer.plan(times.len() as u64 * u64::from(self.budget.futures));
         let jobs = self.budget.jobs.max(1);
         let parts: Vec<Vec<Checkpoint>> = std::thread::scope(|scope| {
             let threads: Vec<_> = (0..jobs)
-                .map(|job| scope.spawn(move || self.run_share(times, job, jobs)))
+                .map(|thread| scope.spawn(move || self.follow_futures(times, thread, jobs)))
                 .collect();
             threads
                 .into_iter()
@@ -260,8 +265,9 @@ impl ForkSearch<'_> {
         totals
     }
 
-    /// Runs one thread's share: every `jobs`th future, cycling through the checkpoints.
-    fn run_share(&self, times: &[u64], job: usize, jobs: usize) -> Vec<Checkpoint> {
+    /// Does the part of thread number `thread` out of `threads`: repeats the run, forks it at each of the `times`, and
+    /// follows futures from each fork. Returns counts only for the checkpoints that the run reaches before it fails.
+    fn follow_futures(&self, times: &[u64], thread: usize, threads: usize) -> Vec<Checkpoint> {
         let Some(mut run) = self.fork_source.start(&self.parameters) else {
             return Vec::new();
         };
@@ -274,7 +280,8 @@ impl ForkSearch<'_> {
             forks.push((run.copied(), Checkpoint::untried(t)));
         }
         // The checkpoints take turns, so that all have had about as many futures if the time runs out.
-        for number in (job..self.budget.futures as usize).step_by(jobs) {
+        // A future's number seeds it, and no two threads take the same number.
+        for number in (thread..self.budget.futures as usize).step_by(threads) {
             for (fork, checkpoint) in &mut forks {
                 if self.watch.elapsed() > self.budget.time || self.interrupted.load(Ordering::Relaxed) {
                     return forks.into_iter().map(|(_, checkpoint)| checkpoint).collect();

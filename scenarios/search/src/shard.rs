@@ -19,14 +19,51 @@ pub struct Shard {
     of: u64,
 }
 
-/// For each scheduler: its name, the environment variables for the job index and job count, and the first index.
-const SCHEDULERS: [(&str, &str, &str, u64); 6] = [
-    ("Slurm", "SLURM_ARRAY_TASK_ID", "SLURM_ARRAY_TASK_COUNT", 0),
-    ("GitLab", "CI_NODE_INDEX", "CI_NODE_TOTAL", 1),
-    ("CircleCI", "CIRCLE_NODE_INDEX", "CIRCLE_NODE_TOTAL", 0),
-    ("Buildkite", "BUILDKITE_PARALLEL_JOB", "BUILDKITE_PARALLEL_JOB_COUNT", 0),
-    ("Kubernetes", "JOB_COMPLETION_INDEX", "SQUALL_SHARDS", 0),
-    ("GNU parallel", "PARALLEL_SEQ", "SQUALL_SHARDS", 1),
+/// A job scheduler, and the environment variables in which it tells a job its index and the number of jobs.
+struct Scheduler {
+    name: &'static str,
+    index_variable: &'static str,
+    count_variable: &'static str,
+    first_index: u64,
+}
+
+const SCHEDULERS: [Scheduler; 6] = [
+    Scheduler {
+        name: "Slurm",
+        index_variable: "SLURM_ARRAY_TASK_ID",
+        count_variable: "SLURM_ARRAY_TASK_COUNT",
+        first_index: 0,
+    },
+    Scheduler {
+        name: "GitLab",
+        index_variable: "CI_NODE_INDEX",
+        count_variable: "CI_NODE_TOTAL",
+        first_index: 1,
+    },
+    Scheduler {
+        name: "CircleCI",
+        index_variable: "CIRCLE_NODE_INDEX",
+        count_variable: "CIRCLE_NODE_TOTAL",
+        first_index: 0,
+    },
+    Scheduler {
+        name: "Buildkite",
+        index_variable: "BUILDKITE_PARALLEL_JOB",
+        count_variable: "BUILDKITE_PARALLEL_JOB_COUNT",
+        first_index: 0,
+    },
+    Scheduler {
+        name: "Kubernetes",
+        index_variable: "JOB_COMPLETION_INDEX",
+        count_variable: "SQUALL_SHARDS",
+        first_index: 0,
+    },
+    Scheduler {
+        name: "GNU parallel",
+        index_variable: "PARALLEL_SEQ",
+        count_variable: "SQUALL_SHARDS",
+        first_index: 1,
+    },
 ];
 
 impl Shard {
@@ -50,20 +87,28 @@ impl Shard {
 
     /// Reads the shard from a scheduler's environment variables.
     fn scheduled(variable: impl Fn(&str) -> Option<u64>) -> Result<Self, String> {
-        for (name, index, count, first) in SCHEDULERS {
-            let (Some(index), Some(of)) = (variable(index), variable(count)) else {
+        for Scheduler {
+            name,
+            index_variable,
+            count_variable,
+            first_index,
+        } in SCHEDULERS
+        {
+            let (Some(index), Some(total)) = (variable(index_variable), variable(count_variable)) else {
                 continue;
             };
             let number = match name {
-                "Slurm" => number_slurm_task(index, of, &variable)?,
-                _ => index.checked_sub(first).and_then(|index| index.checked_add(1)),
+                // A Slurm array may start at any index, and have a step.
+                "Slurm" => number_slurm_task(index, total, &variable)?,
+                _ => index.checked_sub(first_index).and_then(|offset| offset.checked_add(1)),
             };
-            let shard = number.and_then(|number| Self::new(number, of));
-            return shard.ok_or_else(|| format!("{name} says that this is job {index} of {of}, which is out of range"));
+            let shard = number.and_then(|number| Self::new(number, total));
+            return shard
+                .ok_or_else(|| format!("{name} says that this is job {index} of {total}, which is out of range"));
         }
         let known: Vec<String> = SCHEDULERS
             .iter()
-            .map(|(name, index, count, _)| format!("{name} ({index} and {count})"))
+            .map(|one| format!("{} ({} and {})", one.name, one.index_variable, one.count_variable))
             .collect();
         Err(format!(
             "no scheduler says which shard this is; supported: {}. Write K/N instead",
@@ -79,6 +124,7 @@ impl Shard {
         let Seeds::Range { first, count } = *seeds else {
             return Err("--shard splits a range of seeds: give one with --seeds A..B".to_owned());
         };
+        // This count stands for a sweep that only time limits.
         if count == u64::MAX {
             return Err("--shard needs to know where the seeds end: give them with --seeds A..B".to_owned());
         }
@@ -100,7 +146,8 @@ impl Shard {
     }
 }
 
-/// Returns the position of task `index` in a Slurm array of `count` tasks, counted from 1.
+/// Returns the position of task `index` in a Slurm array of `count` tasks, counted from 1, or `None` if the index lies
+/// before the array's first.
 ///
 /// # Errors
 /// Fails if the array looks like a selection from a larger one, whose size Slurm does not tell.
@@ -108,6 +155,7 @@ fn number_slurm_task(index: u64, count: u64, variable: impl Fn(&str) -> Option<u
     let first = variable("SLURM_ARRAY_TASK_MIN").unwrap_or(0);
     let step = variable("SLURM_ARRAY_TASK_STEP").unwrap_or(1).max(1);
     let last = first.saturating_add(count.saturating_sub(1).saturating_mul(step));
+    // Evenly spaced tasks would end at `last`. Those of `--array=1,2,7` do not.
     let has_holes = variable("SLURM_ARRAY_TASK_MAX").is_some_and(|max| max != last);
     // `--array=5` is how one task is run again. As shard 1 of 1, it would sweep the seeds of all the others.
     let is_lone = count == 1 && index > 1;
@@ -137,16 +185,20 @@ impl fmt::Display for Shard {
 /// The duration of the sample used to size the shards.
 const SAMPLE: Duration = Duration::from_secs(3);
 
-/// Times the first seeds locally and returns how many jobs are needed for each to take `time`.
+/// An observer of a sweep that shows nothing.
+struct Silent;
+
+impl SweepObserver for Silent {
+    fn progress(&mut self, _: &SweepProgress) {}
+    fn found(&mut self, _: &Group) {}
+}
+
+/// Returns how many shards the sweep that `header` defines needs, for each to take `time` on one thread. It times the
+/// first seeds on this machine, and extrapolates.
 ///
 /// # Errors
 /// Fails if runs are isolated and the path of the current executable is unknown.
 pub fn count_shards(subjects: &[Subject], header: &Header, time: Duration) -> Result<u64, LoadError> {
-    struct Silent;
-    impl SweepObserver for Silent {
-        fn progress(&mut self, _: &SweepProgress) {}
-        fn found(&mut self, _: &Group) {}
-    }
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let isolation = header.isolation()?;
     let plan = Sweep {
@@ -155,15 +207,16 @@ pub fn count_shards(subjects: &[Subject], header: &Header, time: Duration) -> Re
         bug: subjects.iter().find_map(|subject| subject.bug),
         jobs: 1,
         time: Some(SAMPLE),
+        // No limit on failures, and no second runs to verify determinism.
         max_fail: 0,
         verify_every: 0,
         isolation: isolation.as_ref(),
     };
     let report = sweep(&plan, &AtomicBool::new(false), &mut Silent);
-    let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
+    let sample_runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
     let sample_ms = report.cpu.unwrap_or(report.wall).as_millis();
     let total_runs = u128::from(header.seeds.count()) * scenarios.len() as u128;
-    let total_ms = total_runs * sample_ms / u128::from(runs.max(1));
+    let total_ms = total_runs * sample_ms / u128::from(sample_runs.max(1));
     Ok(u64::try_from(total_ms.div_ceil(time.as_millis().max(1))).unwrap_or(u64::MAX))
 }
 

@@ -1,4 +1,7 @@
 //! Merges the sweeps that several machines have left in their output directories, and says which seeds are missing.
+//!
+//! A *sweep* runs many seeds, and a *shard* is one machine's range of them. Each shard leaves a *journal*: a header
+//! with its arguments, its results so far (`begun`) and, only if it came to its end, the time that it took (`took`).
 
 use crate::error::LoadError;
 use crate::store::journal::{Journal, JournalContents};
@@ -69,8 +72,9 @@ impl ShardOutput {
     }
 
     /// Describes why the shard is incomplete, if it was killed or `--max-fail` stopped it early.
-    fn missing(&self) -> Option<String> {
-        if self.kept.took.is_none() {
+    fn describe_missing_runs(&self) -> Option<String> {
+        let was_killed = self.kept.took.is_none();
+        if was_killed {
             let folder = quote(&self.folder.display().to_string());
             let program = program::name();
             return Some(format!(
@@ -82,7 +86,8 @@ impl ShardOutput {
         let header = &self.kept.header;
         let folder = self.folder.display();
         let made = self.kept.begun.runs();
-        if !self.kept.begun.is_over(header.max_fail) {
+        let has_reached_max_fail = self.kept.begun.is_over(header.max_fail);
+        if !has_reached_max_fail {
             return None;
         }
         match header.runs() {
@@ -123,11 +128,11 @@ pub struct MergedShards {
 /// Fails if a journal is unreadable, none has begun, or they are not disjoint parts of one sweep.
 pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) -> Result<MergedShards, LoadError> {
     let mut shards = Vec::with_capacity(folders.len());
-    let mut empty = Vec::new();
+    let mut skipped_notes = Vec::new();
     for folder in folders {
         match ShardOutput::read(folder)? {
             Some(shard) => shards.push(shard),
-            None => empty.push(match Journal::explain_absence(folder) {
+            None => skipped_notes.push(match Journal::explain_absence(folder) {
                 Some(why) => format!("{} is skipped: {why}", folder.display()),
                 None => format!("{}: it has no sweep journal and is skipped", folder.display()),
             }),
@@ -142,7 +147,7 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
         return Err(LoadError::Nothing(why));
     }
     check_one_sweep(&shards)?;
-    // If a job ran twice, keep the attempt that got furthest.
+    // If a shard ran twice, the attempt that got furthest sorts first, and `dedup_by_key` below keeps that one.
     sort::by_any_key(&mut shards, |shard| {
         let progress = (shard.kept.begun.runs(), shard.kept.took.is_some());
         (shard.first, shard.count, std::cmp::Reverse(progress))
@@ -156,35 +161,18 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
     check_attempts(&shards)?;
     shards.dedup_by_key(|shard| (shard.first, shard.count));
     let mut missing = list_gaps(&shards, system)?;
-    // Shards record the full seed range. Without it, an empty directory might stand for missing seeds.
+    // If a shard has recorded the seeds of the whole sweep, all gaps are listed by now, and a skipped directory only
+    // gets a notice. Otherwise it may stand for seeds that nobody knows of, and counts as missing.
     if shards.iter().any(|shard| shard.kept.header.whole.is_some()) {
-        for line in &empty {
-            notices.notice(line);
+        for note in &skipped_notes {
+            notices.notice(note);
         }
     } else {
-        sort::ascending(&mut empty);
-        missing.extend(empty);
+        sort::ascending(&mut skipped_notes);
+        missing.extend(skipped_notes);
     }
     let subjects = shards[0].kept.header.subjects(system)?;
-    let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
-    let mut merged = MergedSweep::new(scenarios.len());
-    for ShardOutput { kept, .. } in &shards {
-        merged.add(
-            &kept.header.seeds,
-            SweepPart {
-                begun: kept.begun.clone(),
-                took: kept.took,
-            },
-        );
-    }
-    rescue(notices, &mut merged, &found);
-    let report = SweepReport {
-        out_of_time: shards
-            .iter()
-            .map(ShardOutput::count_out_of_time)
-            .fold(0, u64::saturating_add),
-        ..merged.report(&scenarios)
-    };
+    let report = sum_shards(&shards, &subjects, &found, notices);
     Ok(MergedShards {
         shards,
         subjects,
@@ -193,9 +181,36 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
     })
 }
 
+/// Adds up the shards' results. `found` has the failures of all attempts, including those that were dropped.
+fn sum_shards(shards: &[ShardOutput], subjects: &[Subject], found: &[Group], notices: &dyn Notices) -> SweepReport {
+    let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
+    let mut merged = MergedSweep::new(scenarios.len());
+    for ShardOutput { kept, .. } in shards {
+        merged.add(
+            &kept.header.seeds,
+            SweepPart {
+                begun: kept.begun.clone(),
+                took: kept.took,
+            },
+        );
+    }
+    rescue(notices, &mut merged, found);
+    SweepReport {
+        out_of_time: shards
+            .iter()
+            .map(ShardOutput::count_out_of_time)
+            .fold(0, u64::saturating_add),
+        ..merged.report(&scenarios)
+    }
+}
+
 /// Adds and reports each failure in `found` that the merged parts do not contain.
 pub fn rescue(notices: &dyn Notices, merged: &mut MergedSweep, found: &[Group]) {
-    for group in found.iter().filter(|group| merged.rescue(group)) {
+    for group in found {
+        let was_added = merged.rescue(group);
+        if !was_added {
+            continue;
+        }
         let signature = &group.failure.signature;
         notices.notice(&format_args!(
             "{signature}: no merged result shows this failure, so it is added as one more run"
@@ -218,7 +233,8 @@ fn check_one_sweep(shards: &[ShardOutput]) -> Result<(), LoadError> {
     Ok(())
 }
 
-/// Checks that sorted shards with the same seeds made the same checks, since only one of them counts.
+/// Checks that two attempts at the same seeds had the same `--conformance`, which says how many seeds get extra checks.
+/// Only one attempt counts, and it might be the one that checked fewer. The shards are sorted by their seeds.
 fn check_attempts(shards: &[ShardOutput]) -> Result<(), LoadError> {
     for (one, next) in shards.iter().zip(&shards[1..]) {
         let is_same_job = one.first == next.first && one.count == next.count;
@@ -236,7 +252,8 @@ fn check_attempts(shards: &[ShardOutput]) -> Result<(), LoadError> {
     Ok(())
 }
 
-/// Lists the gaps around and within the shards, with the commands that fill them.
+/// Lists the gaps around and within the shards, with the commands that fill them. The shards are sorted by their seeds.
+/// They have the same arguments otherwise, so the first serves as the model for each command.
 ///
 /// # Errors
 /// Fails if the seeds of two shards overlap.
@@ -248,9 +265,13 @@ fn list_gaps(shards: &[ShardOutput], system: &Info) -> Result<Vec<String>, LoadE
     let mut begin = first.begin();
     let mut end = last.end();
     for shard in shards {
-        if let Some(Seeds::Range { first, count }) = shard.kept.header.whole {
-            begin = begin.min(u128::from(first));
-            end = end.max(u128::from(first) + u128::from(count));
+        if let Some(Seeds::Range {
+            first: first_seed,
+            count,
+        }) = shard.kept.header.whole
+        {
+            begin = begin.min(u128::from(first_seed));
+            end = end.max(u128::from(first_seed) + u128::from(count));
         }
     }
     if begin < first.begin() {
@@ -273,7 +294,7 @@ fn list_gaps(shards: &[ShardOutput], system: &Info) -> Result<Vec<String>, LoadE
     if last.end() < end {
         all.push(describe_gap(last.end()..end, first, system));
     }
-    all.extend(shards.iter().filter_map(ShardOutput::missing));
+    all.extend(shards.iter().filter_map(ShardOutput::describe_missing_runs));
     Ok(all)
 }
 

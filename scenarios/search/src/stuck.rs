@@ -1,4 +1,6 @@
 //! Goes on after a run that is stuck in this process.
+//!
+//! A thread cannot be killed. One whose run is stuck is *left behind*: nobody waits for it, but it may still use a CPU.
 
 use squall_engine::watchdog::WorkerPool;
 

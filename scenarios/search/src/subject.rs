@@ -1,5 +1,8 @@
 //! The subject of a search: a scenario with its overrides and an optional planted bug. This module loads subjects and
 //! formats their replay commands.
+//!
+//! An *override* replaces one key of a scenario, as `--set cluster.nodes=5` does. A *planted bug* is a known mistake
+//! in the *system*, the code under test, which `--bug` switches on.
 
 use crate::error::LoadError;
 use crate::input::{Input, Kind};
@@ -35,15 +38,17 @@ pub fn read_scenario(path: &Path) -> Result<String, FileError> {
     input.read_without_marks("a scenario", scenario::MAX_TEXT)
 }
 
-/// Returns a warning if overriding a swarm has removed all of the scenario's expectations.
-fn expects_nothing(scenario: &Scenario, set: &[(String, String)]) -> Option<String> {
+/// Returns a warning if the overrides in `set` have left the scenario without any faults or states that must occur.
+/// Its `[swarm]` section says which faults each seed draws, so overriding that drops the expectations that assume it.
+fn warn_of_lost_expectations(scenario: &Scenario, set: &[(String, String)]) -> Option<String> {
     let expect = &scenario.expect;
-    let is_changed = set.iter().any(|(path, _)| path.starts_with("swarm."));
+    let changes_swarm = set.iter().any(|(path, _)| path.starts_with("swarm."));
+    // A user who overrides `[expect]` has chosen what to expect. Skipping a property is no such choice.
     let user_expects = set
         .iter()
         .any(|(path, _)| path.starts_with("expect") && !path.starts_with("expect.skip"));
-    let is_empty = expect.reach.is_empty() && expect.fired.iter().flatten().next().is_none();
-    (scenario.swarm.is_some() && is_changed && is_empty && !user_expects).then(|| {
+    let expects_nothing = expect.reach.is_empty() && expect.fired.iter().flatten().next().is_none();
+    (scenario.swarm.is_some() && changes_swarm && expects_nothing && !user_expects).then(|| {
         format!(
             "nothing that `{}` expects is checked: its rates assume its own [swarm]; specify what must occur \
              with --set 'expect.fired=[{{ name = \"crash\", rate = \"1/50\" }}]'",
@@ -58,6 +63,15 @@ fn is_pattern(name: &str) -> bool {
     let (first, glob) = name.split_once('/').unwrap_or((name, name));
     let is_path = first.is_empty() || glob.contains(['/', '.']) || Path::new(first).exists();
     glob.contains(['*', '?', '[']) && !is_path
+}
+
+/// How a scenario came to be loaded.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Selection {
+    /// The user has named it.
+    ByName,
+    /// It is one of many built-in scenarios: the user has given a pattern, or no name at all.
+    InBulk,
 }
 
 /// Loads scenarios for one system, all with the same overrides and planted bug.
@@ -87,7 +101,7 @@ impl Loader<'_> {
     /// # Errors
     /// Fails if there is no such scenario or bug, or the scenario is invalid.
     pub fn load(self, name: &str) -> Result<Subject, LoadError> {
-        self.load_one(name, true)?.bound(Origin::Scenario)
+        self.load_one(name, Selection::ByName)?.bound(Origin::Scenario)
     }
 
     /// Loads all built-in scenarios in order to describe them. They may lack what they need to run.
@@ -98,7 +112,7 @@ impl Loader<'_> {
         self.system
             .scenarios
             .iter()
-            .map(|builtin| self.load_one(builtin.name, false))
+            .map(|builtin| self.load_one(builtin.name, Selection::InBulk))
             .collect()
     }
 
@@ -106,7 +120,7 @@ impl Loader<'_> {
     /// built-in ones, including those that do not run by default.
     ///
     /// # Errors
-    /// Fails like [`load_all`](Self::load_all), or if no scenario has the tags.
+    /// Fails if a scenario cannot be loaded, or if none has the tags.
     pub fn load_tagged(self, names: &[String], tags: &[String]) -> Result<Vec<Subject>, LoadError> {
         let subjects = if names.is_empty() && !tags.is_empty() {
             self.load_matching("*")?
@@ -127,7 +141,8 @@ impl Loader<'_> {
         if is_path {
             return Ok(read_scenario(path)?);
         }
-        // Whoever names a test such as `glomers-3c` here has forgotten `--program`.
+        // The name may be a built-in test of another system, which is selected by an option of its own. For example,
+        // `glomers-3c` needs `--program`. Say so instead of calling the name unknown.
         if let Some(declared) = shorthands::find_declared()
             && self.system.scenario(name).is_err()
             && (declared.is_test)(name)
@@ -140,15 +155,15 @@ impl Loader<'_> {
         Ok(self.system.scenario(name)?.text.to_owned())
     }
 
-    /// Parses a scenario with its overrides, and collects its warnings. `is_chosen` is false for a scenario that runs
-    /// only because the user has named none, or a pattern.
-    fn load_one(self, name: &str, is_chosen: bool) -> Result<Subject, LoadError> {
+    /// Parses a scenario with its overrides, and collects its warnings.
+    fn load_one(self, name: &str, selection: Selection) -> Result<Subject, LoadError> {
         let text = self.read_text(name)?;
+        // Some overrides depend on the scenario, for example on the system that it names. So it is parsed without them
+        // first, and again whenever some are added.
         let mut set = self.set.to_vec();
         set.retain(|(path, _)| path != GENERIC_ONLY);
-        let mut scenario = scenario::parse(name, &text, &set, &self.system.known)?;
-        // Only now is the system known, since a file may name its own.
         let is_generic_only = set.len() < self.set.len();
+        let mut scenario = scenario::parse(name, &text, &set, &self.system.known)?;
         if is_generic_only {
             let specific = system::of(&scenario).specific_properties();
             set.extend(specific.map(|property| (scenario::SKIP_ALSO.to_owned(), property.to_owned())));
@@ -162,12 +177,18 @@ impl Loader<'_> {
             scenario = scenario::parse(name, &text, &set, &self.system.known)?;
         }
         let bug = self.bug.map(|bug| system::of(&scenario).bug(bug)).transpose()?;
-        let idle = scenario::idle(&scenario);
-        let warnings = idle.iter().map(|idle| idle.located(name, &text, &set).to_string());
-        let mut found = scenario::find_warnings(&scenario);
-        found.extend(run::find_steady_warnings(&scenario, is_chosen));
-        let warnings = warnings.chain(found.iter().map(|warning| warning.locate(name, &text, &set)));
-        let warnings = warnings.chain(expects_nothing(&scenario, &set)).collect();
+
+        let mut warnings = Vec::new();
+        for part_without_effect in scenario::idle(&scenario) {
+            warnings.push(part_without_effect.located(name, &text, &set).to_string());
+        }
+        let mut unlocated = scenario::find_warnings(&scenario);
+        // `expect.steady` checks what a system promises while there are no faults. A system that promises nothing gets
+        // a warning only if the user has asked for this scenario.
+        let is_chosen = selection == Selection::ByName;
+        unlocated.extend(run::find_steady_warnings(&scenario, is_chosen));
+        warnings.extend(unlocated.iter().map(|warning| warning.locate(name, &text, &set)));
+        warnings.extend(warn_of_lost_expectations(&scenario, &set));
         Ok(Subject {
             name: name.to_owned(),
             scenario,
@@ -185,17 +206,7 @@ impl Loader<'_> {
     /// Fails like [`load`](Self::load), or if a pattern is invalid or matches nothing.
     pub fn load_all(self, names: &[String]) -> Result<Vec<Subject>, LoadError> {
         if names.is_empty() {
-            let mut subjects = Vec::new();
-            for builtin in self
-                .system
-                .scenarios
-                .iter()
-                .filter(|builtin| !self.is_on_request(builtin))
-            {
-                subjects.push(self.load_one(builtin.name, false)?.bound(Origin::Scenario)?);
-            }
-            subjects.retain(|subject| run::runs_by_default(&subject.scenario));
-            return Ok(subjects);
+            return self.load_defaults();
         }
         let mut subjects = Vec::new();
         for name in names {
@@ -206,8 +217,27 @@ impl Loader<'_> {
             }
         }
         // A scenario that is named twice is swept once.
-        let mut names = BTreeSet::new();
-        subjects.retain(|subject| names.insert(subject.name.clone()));
+        let mut seen = BTreeSet::new();
+        subjects.retain(|subject| seen.insert(subject.name.clone()));
+        Ok(subjects)
+    }
+
+    /// Loads the built-in scenarios that run when the user names none.
+    fn load_defaults(self) -> Result<Vec<Subject>, LoadError> {
+        let mut subjects = Vec::new();
+        for builtin in self
+            .system
+            .scenarios
+            .iter()
+            .filter(|builtin| !self.is_on_request(builtin))
+        {
+            subjects.push(
+                self.load_one(builtin.name, Selection::InBulk)?
+                    .bound(Origin::Scenario)?,
+            );
+        }
+        // The filter above goes by the name. The system may rule out more once it sees the loaded scenario.
+        subjects.retain(|subject| run::runs_by_default(&subject.scenario));
         Ok(subjects)
     }
 
@@ -222,7 +252,8 @@ impl Loader<'_> {
             return Subject::keep_tagged(self.load_matching(glob)?, &[tag.to_owned()]);
         }
         let matcher = Pattern::new(pattern).map_err(|error| LoadError::Usage(format!("`{pattern}`: {error}")))?;
-        // `glomers-3*` asks for those scenarios, but `*` does not.
+        // A pattern that spells out the start of a name, such as `glomers-3*`, also gets the scenarios that run only on
+        // request. One that starts with a wildcard does not.
         let is_request = pattern.starts_with(char::is_alphabetic);
         let matched = self
             .system
@@ -230,7 +261,7 @@ impl Loader<'_> {
             .iter()
             .filter(|builtin| matcher.matches(builtin.name) && (is_request || !self.is_on_request(builtin)));
         let subjects: Vec<Subject> = matched
-            .map(|builtin| self.load_one(builtin.name, false)?.bound(Origin::Scenario))
+            .map(|builtin| self.load_one(builtin.name, Selection::InBulk)?.bound(Origin::Scenario))
             .collect::<Result<_, _>>()?;
         if subjects.is_empty() {
             let list = program::named("`squall list scenarios`");
@@ -260,7 +291,7 @@ pub struct Subject {
 }
 
 impl Subject {
-    /// Returns the subject that a capsule runs.
+    /// Returns the subject of a capsule, which is a stored run with all its inputs.
     pub fn of_capsule(capsule: &Capsule) -> Self {
         Self {
             name: capsule.origin.scenario.clone(),
@@ -272,12 +303,14 @@ impl Subject {
         }
     }
 
-    /// Finds what the scenario's runs need from outside, such as the file that `--program` names.
+    /// Finds what the scenario's runs need from outside, such as the file that `--program` names. `origin` says where
+    /// the scenario was read from.
     ///
     /// # Errors
     /// Fails if something is missing or unfit.
     pub fn bound(mut self, origin: Origin) -> Result<Self, LoadError> {
         let own = self.scenario.known.system;
+        // Giving an option that only one system has, such as `--program`, chooses that system.
         if let Some(chosen) = binding::find_chosen_system().filter(|chosen| chosen.name != own) {
             return Err(LoadError::Usage(format!(
                 "an option is for the system {}, but `{}` is for {own}: remove that option, or name a scenario of \

@@ -1,9 +1,12 @@
 //! Starts this same program as `worker run`, for runs that may crash or hang.
+//!
+//! The runs of a sweep are *isolated* if the user has asked for all of them to be made in such worker processes, with
+//! limits on time and memory.
 
 use crate::error::LoadError;
 use crate::store::header::{Header, SweepRules};
 use crate::subject::Subject;
-use crate::sweep::isolate::{Isolation, Limits, PROCESS, one};
+use crate::sweep::isolate::{self, Isolation, Limits, PROCESS};
 use crate::sweep::{Seeds, Sweep};
 use serde::{Deserialize, Serialize};
 use squall_engine::system::binding;
@@ -20,18 +23,21 @@ pub struct WorkerConfig {
 }
 
 impl Header {
-    /// Returns how the sweep's worker processes are started. If its runs are not isolated, the workers have no limits
-    /// and stand by until a run is stuck; then there may also be none.
+    /// Returns how the sweep's worker processes are started.
+    ///
+    /// A sweep that is not isolated gets workers too, without limits, as a fallback once one of its threads is stuck.
+    /// It can do without them, so the result is `None` if their executable cannot be found.
     ///
     /// # Errors
     /// Fails if runs are isolated and the path of the current executable is unknown.
     pub fn isolation(&self) -> Result<Option<Isolation>, LoadError> {
         let program = match std::env::current_exe() {
+            Ok(program) => program,
             Err(_) if self.isolated.is_none() => return Ok(None),
-            program => program.map_err(LoadError::NoProcess)?,
+            Err(error) => return Err(LoadError::NoProcess(error)),
         };
         let limits = self.isolated.unwrap_or(Limits::NONE);
-        let brief = WorkerConfig {
+        let config = WorkerConfig {
             header: self.clone(),
             memory: limits.memory,
         };
@@ -40,16 +46,17 @@ impl Header {
             arguments: ["worker", "run"]
                 .map(OsString::from)
                 .into_iter()
+                // The user's options for the system under test, such as `--program`.
                 .chain(binding::pass_on())
                 .collect(),
-            brief: serde_json::to_string(&brief).expect("strings and numbers are JSON"),
+            brief: serde_json::to_string(&config).expect("strings and numbers are JSON"),
             limits,
         }))
     }
 }
 
-/// Runs a seed in a child process and returns its process-level failure. Returns `None` if there is none or isolation
-/// is off.
+/// Runs a seed in a child process, and returns a failure if that process dies, hangs or cannot be started. Returns
+/// `None` if the run ends in any other way, even with a failed check, or if the subject is not isolated.
 ///
 /// # Errors
 /// Fails if the path of the current executable is unknown.
@@ -57,6 +64,7 @@ pub fn process_failure(subject: &Subject, seed: u64) -> Result<Option<Failure>, 
     if subject.isolated.is_none() {
         return Ok(None);
     }
+    // A worker runs only the jobs of a sweep, so describe a sweep of this one seed.
     let rules = SweepRules {
         isolated: subject.isolated,
         ..SweepRules::default()
@@ -69,10 +77,11 @@ pub fn process_failure(subject: &Subject, seed: u64) -> Result<Option<Failure>, 
         bug: subject.bug,
         jobs: 1,
         time: None,
+        // No limit on failures, and no second run to verify determinism.
         max_fail: 0,
         verify_every: 0,
         isolation: isolation.as_ref(),
     };
-    let failure = one(&plan);
+    let failure = isolate::one(&plan);
     Ok(failure.filter(|failure| failure.property == PROCESS))
 }

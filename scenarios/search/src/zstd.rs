@@ -94,6 +94,7 @@ impl<R: BufRead> Decompressor<R> {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "incomplete frame"));
         }
         let decoded = if self.frame.is_finished() {
+            // Between two frames: verify the last one, if it has a checksum, and read the header of the next.
             let stored = self.frame.get_checksum_from_data();
             if stored.is_some() && stored != self.frame.get_calculated_checksum() {
                 return Err(io::Error::other("wrong checksum"));
@@ -107,9 +108,11 @@ impl<R: BufRead> Decompressor<R> {
         };
         match decoded {
             Ok(()) => {}
+            // A skippable frame holds only metadata. `ruzstd` reports it as an error, and leaves the skipping to us.
             Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame { length, .. })) => {
                 let length = u64::from(length);
-                self.is_truncated = io::copy(&mut self.source.by_ref().take(length), &mut io::sink())? < length;
+                let skipped = io::copy(&mut self.source.by_ref().take(length), &mut io::sink())?;
+                self.is_truncated = skipped < length;
             }
             Err(FrameDecoderError::WindowSizeTooBig { requested, .. }) => {
                 let what = format!(
@@ -118,6 +121,7 @@ impl<R: BufRead> Decompressor<R> {
                 );
                 return Err(io::Error::new(io::ErrorKind::Unsupported, what));
             }
+            // The input ends within a frame. The next call reports that, once the complete blocks have been read.
             Err(_) if self.source.fill_buf()?.is_empty() => {
                 self.is_truncated = true;
                 // The decoder holds back a window of output until its frame ends, so feed it an end.

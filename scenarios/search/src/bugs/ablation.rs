@@ -158,13 +158,15 @@ fn remove_faults(scenario: &mut Scenario, is_out: impl Fn(&FaultKind) -> bool) {
 
 /// Replaces the cluster size, features and clients that a seed has drawn by ordinary ones.
 fn reset_to_defaults(scenario: &mut Scenario) {
-    // A scenario that names a fourth node, in a fault or in a `[[node]]` section, would be invalid with three.
+    // A scenario that names a fourth node, in a fault or in a `[[node]]` section (`apart`), would be invalid with
+    // three. Nodes are numbered from 0.
     let mut configured_nodes = scenario.apart.iter().flat_map(|section| &section.nodes);
     let needs_more_nodes =
         scenario.faults.iter().any(|fault| fault.kind.fewest_nodes() > 3) || configured_nodes.any(|node| *node > 2);
     let cluster = &mut scenario.cluster;
     if !needs_more_nodes {
         cluster.nodes = Choice::one(3);
+        // The simulated administrator, who changes the membership, cannot keep more voters than there are nodes.
         if let Some(operator) = &mut scenario.operator {
             operator.min_voters = operator.min_voters.min(3 + cluster.spares.smallest());
         }
@@ -188,6 +190,7 @@ fn reset_to_defaults(scenario: &mut Scenario) {
         min_ns: 10 * MILLISECOND,
         max_ns: 100 * MILLISECOND,
     };
+    // All nodes come back once the faults end.
     scenario.recovery.lasting = PermanentLoss::None;
 }
 

@@ -1,4 +1,4 @@
-//! How long the harness takes to find each planted bug.
+//! How long the harness takes to find each planted bug: a known mistake that can be switched on in the code under test.
 //!
 //! A *trial* runs one bug over its own seed range until a run fails or its CPU budget is spent. Scenarios are chosen by
 //! share or by a search (`trial`). Each bug gets several trials over disjoint ranges, and the same number of *blind*
@@ -149,8 +149,8 @@ pub fn measure(plan: &Plan<'_>, interrupted: &AtomicBool, mut observer: impl FnM
     resume(plan, &[], interrupted, |progress, _| observer(progress))
 }
 
-/// Like [`measure`], but counts the `known` trials instead of running them again. The observer receives each trial as
-/// it finishes.
+/// Runs those of the plan's trials that are not `known` from earlier, and returns a report of all trials for each bug.
+/// The observer receives each new trial as it finishes.
 pub fn resume(
     plan: &Plan<'_>,
     known: &[FinishedTrial],
@@ -166,8 +166,11 @@ pub fn resume(
     )
 }
 
-/// Like [`resume`], but the observer also receives the failure of a trial whose run was stuck. `on_unrelated`
-/// receives the first failure of each signature that happens without any bug too, and so is no trial's finding.
+/// Runs those of the plan's trials that are not `known` from earlier, and returns a report of all trials for each bug.
+///
+/// `observer` receives the progress, the trial that has just ended if there is one, and that trial's failure if its
+/// run was stuck. `on_unrelated` receives the failures that happen without any bug too, and so are no trial's finding.
+/// It is called once for each signature, the name that failures of one kind share.
 pub fn resume_in_full(
     plan: &Plan<'_>,
     known: &[FinishedTrial],
@@ -180,31 +183,32 @@ pub fn resume_in_full(
         "a measurement has a thread and a range"
     );
     let mut reports: Vec<BugReport> = plan.bugs.iter().map(|bug| BugReport::new(bug)).collect();
-    let all_tasks = list_trials(plan);
-    let total = all_tasks.len() as u64;
+    let all_trials = list_trials(plan);
+    let total = all_trials.len() as u64;
     let mut done = 0;
     let mut found = 0;
     // Count the trials that are known, and keep the others to be run.
-    let mut tasks = Vec::new();
-    for task in all_tasks {
-        let bug = plan.bugs[task.bug].id;
-        if let Some(ended) = known.iter().find(|ended| ended.is_of(bug, task.range, task.blind)) {
+    let mut to_run = Vec::new();
+    for key in all_trials {
+        let bug = plan.bugs[key.bug].id;
+        if let Some(finished) = known.iter().find(|finished| finished.is_of(bug, key.range, key.blind)) {
             done += 1;
-            found += u64::from(ended.trial.found.is_some());
-            reports[task.bug].add(task.blind, ended.trial.clone());
+            found += u64::from(finished.trial.found.is_some());
+            reports[key.bug].add(key.blind, finished.trial.clone());
         } else {
-            tasks.push(task);
+            to_run.push(key);
         }
     }
     let pool_options = PoolOptions {
         jobs: plan.jobs,
         ..PoolOptions::new(interrupted)
     };
-    let mut pool = start_pool(plan, &tasks, pool_options);
+    let mut pool = start_pool(plan, &to_run, pool_options);
     let mut unrelated = BTreeSet::new();
     while let Some(event) = pool.next() {
-        let (ended, failure) = match event {
-            PoolEvent::Done(TrialMessage::Ended(task, trial)) => (vec![(task, trial)], None),
+        let mut stuck_failure = None;
+        let ended = match event {
+            PoolEvent::Done(TrialMessage::Ended(key, trial)) => vec![(key, trial)],
             PoolEvent::Done(TrialMessage::Unrelated(finding)) => {
                 if unrelated.insert(finding.signature.clone()) {
                     on_unrelated(&finding);
@@ -212,46 +216,52 @@ pub fn resume_in_full(
                 continue;
             }
             PoolEvent::Stuck(stuck) => {
+                // If too many threads are stuck, this stops the pool, which ends the loop.
                 replace_thread(&mut pool);
-                let failure = stuck.position.to_failure(pool_options.stuck_after);
-                (stuck.job.end_stuck(stuck.position.still), Some(failure))
+                stuck_failure = Some(stuck.position.to_failure(pool_options.stuck_after));
+                let stuck_for = stuck.position.still;
+                stuck.job.end_stuck(stuck_for)
             }
-            PoolEvent::Nothing => (Vec::new(), None),
+            PoolEvent::Nothing => Vec::new(),
         };
         if ended.is_empty() {
             // The observer is called all the same, so that it can refresh its display.
             observer(TrialProgress { done, total, found }, None, None);
         }
-        for (task, trial) in ended {
-            // A stuck run also ends the trials that only shared its search, but it is not their failure.
-            let failure = failure.as_ref().filter(|_| trial.found.is_some());
+        for (key, trial) in ended {
+            // A thread may work on several trials at once. A stuck run ends them all, but only those that count it as
+            // their finding get its failure.
+            let failure = stuck_failure.as_ref().filter(|_| trial.found.is_some());
             done += 1;
             found += u64::from(trial.found.is_some());
-            reports[task.bug].add(task.blind, trial.clone());
-            let ended = FinishedTrial {
-                bug: plan.bugs[task.bug].id.to_owned(),
-                range: task.range,
-                blind: task.blind,
+            reports[key.bug].add(key.blind, trial.clone());
+            let finished = FinishedTrial {
+                bug: plan.bugs[key.bug].id.to_owned(),
+                range: key.range,
+                blind: key.blind,
                 trial,
             };
-            observer(TrialProgress { done, total, found }, Some(&ended), failure);
+            observer(TrialProgress { done, total, found }, Some(&finished), failure);
         }
     }
     reports
 }
 
-/// Starts the threads that run the trials. They get a copy of the plan, since they may outlive it.
+/// Starts the threads that run the trials. Each takes one group at a time, of trials that can use the same runs.
 fn start_pool<'a>(
     plan: &Plan<'_>,
-    tasks: &[TrialKey],
+    keys: &[TrialKey],
     pool_options: PoolOptions<'a>,
 ) -> WorkerPool<'a, IfStuck, TrialMessage> {
-    let groups = tasks.chunk_by(|one, other| can_share_search(plan, one, other));
-    let groups: Vec<Vec<TrialKey>> = groups.map(<[_]>::to_vec).collect();
+    let groups: Vec<Vec<TrialKey>> = keys
+        .chunk_by(|one, other| can_share_search(plan, one, other))
+        .map(<[_]>::to_vec)
+        .collect();
+    // A stuck thread may outlive the plan. So the threads own copies of what it borrows, and put it together again.
     let bugs = plan.bugs.to_vec();
-    let sighted = plan.scenarios.to_vec();
-    let blind: Vec<Scenario> = sighted.iter().map(make_blind).collect();
-    let bare: Plan<'static> = Plan {
+    let scenarios = plan.scenarios.to_vec();
+    let blind_scenarios: Vec<Scenario> = scenarios.iter().map(make_blind).collect();
+    let settings: Plan<'static> = Plan {
         bugs: &[],
         scenarios: &[],
         ..*plan
@@ -263,16 +273,16 @@ fn start_pool<'a>(
         {
             let plan = Plan {
                 bugs: &bugs,
-                scenarios: if group[0].blind { &blind } else { &sighted },
-                ..bare
+                scenarios: if group[0].blind { &blind_scenarios } else { &scenarios },
+                ..settings
             };
             trial::run(&plan, group, worker);
         }
     })
 }
 
-/// Returns whether two trials can use the same runs. A gated bug changes nothing until its run has reached certain
-/// situations, so most runs are the same for all such bugs.
+/// Returns whether two trials can use the same runs. A *gated* bug changes nothing until its run has passed through
+/// certain states, so most runs are the same for all such bugs.
 fn can_share_search(plan: &Plan<'_>, one: &TrialKey, other: &TrialKey) -> bool {
     let are_gated = plan.bugs[one.bug].is_gated() && plan.bugs[other.bug].is_gated();
     are_gated && one.range == other.range && one.blind == other.blind
@@ -281,13 +291,13 @@ fn can_share_search(plan: &Plan<'_>, one: &TrialKey, other: &TrialKey) -> bool {
 /// Lists the trials range by range, so that an interrupted measurement still has results for every bug.
 fn list_trials(plan: &Plan<'_>) -> Vec<TrialKey> {
     let kinds: &[bool] = if plan.blind { &[false, true] } else { &[false] };
-    let mut tasks = Vec::new();
+    let mut keys = Vec::new();
     for range in plan.first_range..plan.first_range + plan.ranges {
         for &blind in kinds {
-            tasks.extend((0..plan.bugs.len()).map(|bug| TrialKey { bug, range, blind }));
+            keys.extend((0..plan.bugs.len()).map(|bug| TrialKey { bug, range, blind }));
         }
     }
-    tasks
+    keys
 }
 
 /// Returns a copy of the scenario that checks only client-visible behaviour: the history, and whether service resumes.
@@ -298,7 +308,7 @@ fn make_blind(scenario: &Scenario) -> Scenario {
         .expect
         .properties
         .retain(|name| name == LINEARIZABLE || name == RECOVERS);
-    // Clients do not see situations.
+    // `never` forbids internal states of the cluster, which clients do not see.
     blind.expect.never.clear();
     blind.recovery.elect = UNBOUNDED;
     blind.recovery.converge = UNBOUNDED;

@@ -58,7 +58,7 @@ impl BugReport {
             .count()
     }
 
-    /// Returns the trials, with those that a conformance check ended as if they had found nothing by then.
+    /// Returns a copy in which a trial counts as censored if it only saw the behaviour change, and no harm.
     #[must_use]
     pub fn censor_changes(&self) -> Self {
         let mut report = self.clone();
@@ -133,6 +133,7 @@ fn quantile(trials: &[Trial], percent: usize, cost: impl Fn(&Trial) -> u64) -> O
         .iter()
         .map(|trial| (trial.found.is_none(), cost(trial)))
         .collect();
+    // Each value is `(is_censored, cost)`, and `false` sorts first.
     sort::ascending(&mut values);
     let rank = (values.len() * percent).div_ceil(100).max(1);
     let &(is_censored, value) = values.get(rank - 1)?;

@@ -2,7 +2,7 @@
 //!
 //! Each scenario gets events in proportion to its weight: the one with the fewest events per weight runs next. Events
 //! are a machine-independent proxy for time. A scenario weighs more if it is new, failed recently, or reaches rare
-//! situations.
+//! *situations*: named states of the cluster, such as a split vote.
 
 use super::Ledger;
 use squall_engine::tally::Tally;
@@ -44,7 +44,7 @@ impl Reason {
     }
 }
 
-/// Returns the reasons to give this scenario extra weight.
+/// Returns the reasons to give this scenario extra weight, from what the `ledger` has recorded of earlier nights.
 pub fn reasons(ledger: &Ledger, scenario: &str) -> Vec<Reason> {
     let mut own = Tally::default();
     let mut all = Tally::default();
@@ -58,8 +58,8 @@ pub fn reasons(ledger: &Ledger, scenario: &str) -> Vec<Reason> {
         return vec![Reason::New];
     }
     let mut reasons = Vec::new();
-    let recent = ledger.nights.iter().rev().take(RECENT_NIGHTS);
-    if recent
+    let latest_nights = ledger.nights.iter().rev().take(RECENT_NIGHTS);
+    if latest_nights
         .filter_map(|past| past.scenarios.get(scenario))
         .any(|tally| tally.failed > 0)
     {
@@ -82,7 +82,7 @@ fn reaches_something_rare(own: &Tally, all: &Tally) -> bool {
         || faults.any(|(class, runs)| runs > 0 && all.runs_with_fault.count(class) * RARE < all.runs)
 }
 
-/// A scenario's share of a night.
+/// How much of a night a scenario is entitled to, and how much it has had.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Share {
     /// The relative weight, at least 1.

@@ -2,6 +2,8 @@
 //!
 //! This module owns the stored records ([`Entry`]), the state derived from them ([`Ledger`]), the choice of the next
 //! scenario ([`choice`]), and estimates of unseen failures ([`risk`]). The CLI handles runs, files and output.
+//!
+//! Failures are told apart by their *signature*, a name such as `read-freshness/stale-read`.
 
 pub mod choice;
 pub mod risk;
@@ -229,11 +231,12 @@ impl Ledger {
                 scenarios: BTreeMap::new(),
                 failed: BTreeMap::new(),
                 wall_ms: 0,
+                // The sum becomes `None` once a batch has no CPU time.
                 cpu_ms: Some(0),
                 is_over: false,
             }),
             Entry::Found(found) => {
-                // The run is not counted yet: the entry of its batch will do that.
+                // This adds 0 runs, because the entry of the run's batch will count it.
                 let night = self.current_night()?;
                 self.record_failure(found.run, &found.failure, 0, night);
             }
@@ -241,6 +244,7 @@ impl Ledger {
                 let night = self.current_night()?;
                 let known = self.known_mut(&retried.signature)?;
                 known.now = retried.now;
+                // `last` moves unless the failure is fixed. `shown` moves only if the run failed in the very same way.
                 if known.is_open() {
                     known.last = night;
                 }
@@ -269,16 +273,18 @@ impl Ledger {
     /// Adds a batch's time, counters and failures to the current night, and marks its seeds as used.
     fn add_batch(&mut self, batch: Batch) -> Result<(), LedgerError> {
         let night = self.current_night()?;
-        // A batch is stored as the journal record of a sweep of one scenario, perhaps by a build with other counters.
+        // A batch's results are stored as the journal record of a sweep of one scenario, so they are read by applying
+        // that to an empty sweep. Another build may have written it, with counters that this one lacks.
         let mut results = SweepState::new(1);
         let record = batch.came.without_unknown_counters();
         results.add(record).map_err(|gap| LedgerError::Runs(gap.to_string()))?;
-        let past = &mut self.nights[night];
-        past.wall_ms += batch.took.wall_ms;
-        past.cpu_ms = past.cpu_ms.zip(batch.took.cpu_ms).map(|(all, more)| all + more);
-        let tally = past.scenarios.entry(batch.scenario.clone()).or_default();
+        let summary = &mut self.nights[night];
+        summary.wall_ms += batch.took.wall_ms;
+        summary.cpu_ms = summary.cpu_ms.zip(batch.took.cpu_ms).map(|(all, more)| all + more);
+        let tally = summary.scenarios.entry(batch.scenario.clone()).or_default();
         tally.merge(&results.tallies()[0]);
-        let bug = past.night.bug.clone();
+        let bug = summary.night.bug.clone();
+        // A group is the runs that failed with one signature, and has the seed of the first.
         for group in results.groups() {
             let failed = &mut self.nights[night].failed;
             *failed.entry(group.failure.signature.clone()).or_default() += group.count;
@@ -344,7 +350,8 @@ impl Ledger {
         seen
     }
 
-    /// Like [`Ledger::seen`], but counts runs per situation instead of per failure.
+    /// Counts the runs, in total and per situation (a named state of the cluster) that they reached, over all nights
+    /// that ran the same code as the last one.
     pub fn situations_seen(&self) -> risk::Frequencies {
         let mut total = Tally::default();
         for past in self.on_last_code() {

@@ -85,10 +85,11 @@ impl Frequencies {
         // twice.
         let mut sum = 0.0;
         let mut variance = 0.0;
-        let mut power = -1.0;
+        // This becomes r, −r², r³ and so on.
+        let mut signed_power = -1.0;
         for times in 1..=OFTEN {
-            power *= -ratio;
-            let weight = power * smoothing_weight(times, ratio);
+            signed_power *= -ratio;
+            let weight = signed_power * smoothing_weight(times, ratio);
             sum += weight * self.shown_by(times.into());
             variance += weight * weight * self.shown_by(times.into());
         }
@@ -100,6 +101,7 @@ impl Frequencies {
         let most = if once > 0.0 {
             expected + width
         } else {
+            // The estimate is 0 here, so the upper bound is that for something that has never been seen.
             NONE_SEEN * ratio
         };
         Forecast {

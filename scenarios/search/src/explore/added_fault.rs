@@ -15,6 +15,9 @@ use std::collections::{BTreeMap, VecDeque};
 /// How often an added fault may fire in one run.
 const FIRINGS_MAX: u32 = 4;
 
+/// The chance that an added fault fires when its situation is reached, in parts per million.
+const FIRING_PPM: u32 = 750_000;
+
 /// A fault that waits for a situation. It names no nodes or durations, so it can be tried in any run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct AddedFault {
@@ -28,23 +31,26 @@ impl AddedFault {
     /// Returns the fault for a branch at `at`. Unless `allows_any_fault`, it is one that `scenario` already injects at
     /// random times, and `None` if there is no such fault.
     pub(crate) fn fault(self, scenario: &Scenario, allows_any_fault: bool, at: Time) -> Option<Fault> {
+        // The scenario's typical durations, such as that of a round trip.
         let scales = Scales::of(scenario);
+        // The name only tells this random stream from others. Changing it would change every added fault.
         let stream = &mut Stream::new(self.variant, "ambush", 0);
         // Two in three fire at once, and the others within a round trip.
         let after = within(*stream.pick(&[0, 0, scales.round_trip])?);
-        let any = draw_each_kind(scenario, scales, stream);
+        let all_kinds = draw_each_kind(scenario, scales, stream);
         let kind = if allows_any_fault {
-            *stream.pick(&any)?
+            *stream.pick(&all_kinds)?
         } else {
-            *stream.pick(&list_own_kinds(scenario, &any))?
+            *stream.pick(&list_own_kinds(scenario, &all_kinds))?
         };
         let when = match self.on {
             None => When::At {
+                // Strictly after the branch point, up to which the run must equal the earlier one.
                 ns: at.0 + 1 + stream.range(0, after.max_ns),
             },
             Some(situation) => When::Reached(Trigger {
                 situation: situation.name(),
-                probability_ppm: 750_000,
+                probability_ppm: FIRING_PPM,
                 after,
                 limit: FIRINGS_MAX,
             }),
@@ -52,16 +58,18 @@ impl AddedFault {
         Some(Fault {
             when,
             kind,
+            // The fault is not required to have an effect.
             fires: Fires::Off,
             until: None,
         })
     }
 }
 
-/// Returns the scenario's repeating faults that are of one of the `allowed` kinds. Those that would hit any node are
-/// aimed at the node that reached the situation.
+/// Returns the faults that the scenario repeats with no end time, and that are of one of the `allowed` kinds. Those
+/// that would hit any node hit the one that reached the situation instead, which is `Target::Observed`.
 fn list_own_kinds(scenario: &Scenario, allowed: &[FaultKind]) -> Vec<FaultKind> {
-    // What a scenario rules out may depend on the pauses between its faults.
+    // `never` lists situations that fail the run. The scenario may avoid them only thanks to the pauses between its
+    // faults, so one more fault could cause a false alarm.
     if !scenario.expect.never.is_empty() {
         return Vec::new();
     }
@@ -83,6 +91,7 @@ fn one_of<T: Copy, const N: usize>(stream: &mut Stream, values: [T; N]) -> T {
 }
 
 /// Draws one fault of each kind that destroys no data and changes no clock.
+/// They share one duration and one target: the node that reached the situation or, less often, the leader.
 fn draw_each_kind(scenario: &Scenario, scales: Scales, stream: &mut Stream) -> [FaultKind; 8] {
     let target = one_of(stream, [Target::Observed, Target::Observed, Target::Leader]);
     let spans = [
@@ -93,6 +102,7 @@ fn draw_each_kind(scenario: &Scenario, scales: Scales, stream: &mut Stream) -> [
         2 * scales.election,
     ];
     let lasts: DurationRange = around(one_of(stream, spans));
+    // The network faults spare the links to the clients.
     let clients = false;
     let side = one_of(stream, [Side::In, Side::Out]);
     [
@@ -104,6 +114,7 @@ fn draw_each_kind(scenario: &Scenario, scales: Scales, stream: &mut Stream) -> [
         FaultKind::CrashAtDisk {
             target,
             lasts,
+            // At one of the next three disk operations, and half of the time in the middle of it.
             within: 3,
             middle_ppm: 500_000,
         },
@@ -112,6 +123,7 @@ fn draw_each_kind(scenario: &Scenario, scales: Scales, stream: &mut Stream) -> [
             target,
             lasts,
             clients,
+            // The number of peers that stay connected.
             keeps: one_of(stream, [0, 1]),
         },
         FaultKind::Partition {
@@ -134,6 +146,7 @@ fn draw_each_kind(scenario: &Scenario, scales: Scales, stream: &mut Stream) -> [
         FaultKind::Hold {
             target,
             side,
+            // Holds back up to 100 messages of one kind, and then delivers them in order.
             message: stream.pick(scenario.known.message_kinds).copied(),
             skip: 0,
             count: 100,
@@ -161,7 +174,7 @@ impl LearnedFaults {
     const REMEMBERED: usize = 24;
 
     /// Remembers, for each situation that a run reached after `point`, the added faults that may have caused it: those
-    /// that were first triggered at most two elections earlier.
+    /// that were first triggered shortly before it, within the time that two elections take.
     pub(crate) fn credit(&mut self, point: &BranchPoint, outcome: &CandidateOutcome) {
         let mut first_reached = [None; SITUATIONS_MAX];
         for (situation, at) in outcome.situations().skip_while(|(_, at)| *at <= point.at) {

@@ -1,8 +1,11 @@
 //! The moments that are worth branching from, after Go-Explore (Ecoffet et al., "First return, then explore", 2021).
 //!
-//! A *cell* is a shape of the cluster, or one situation after another in the same run. Each cell counts the runs that
-//! visit it and keeps one moment at which a run was there. A search branches from the cells with the fewest visits,
-//! which adds to their visits, so no cell holds its attention for long. The number of cells is bounded.
+//! A run reports *sightings* of two kinds: *situations*, which are named states such as a split vote, and *shapes*,
+//! which say roughly how far the nodes disagree. To *branch* is to repeat a run up to a moment, and go on differently.
+//!
+//! A *cell* is a shape, or one situation after another in the same run. Each cell counts the runs that visit it and
+//! keeps one moment at which a run was there. A search branches from the cells with the fewest visits, which adds to
+//! their visits, so no cell holds its attention for long. The number of cells is bounded.
 
 use super::candidate::{Candidate, CandidateOutcome};
 use super::draw_weighted;
@@ -59,6 +62,14 @@ impl Cell {
     }
 }
 
+/// Returns the score with which a run's moments start: higher if a search may choose its faults, and lower the more
+/// events it takes to simulate. Time is counted in elections, so that fast and slow clusters compare.
+fn base_score(outcome: &CandidateOutcome) -> i64 {
+    let length_in_elections = (outcome.end.0 / outcome.election.0).max(1);
+    let cost = outcome.events / length_in_elections / EVENTS_PER_POINT;
+    i64::from(outcome.allows_any_fault) * ANY_FAULT_BONUS - cost.cast_signed()
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Archive {
     /// Indexed by `later * SITUATIONS_MAX + earlier`, and empty before the first run. The diagonal is for a situation
@@ -79,9 +90,8 @@ impl Archive {
     pub(crate) fn add(&mut self, outcome: &CandidateOutcome, reached: &[Situation]) {
         self.runs += 1;
         self.pairs.resize_with(SITUATIONS_MAX * SITUATIONS_MAX, Cell::default);
-        let length_in_elections = (outcome.end.0 / outcome.election.0).max(1);
-        let cost = outcome.events / length_in_elections / EVENTS_PER_POINT;
-        let mut score = i64::from(outcome.allows_any_fault) * ANY_FAULT_BONUS - cost.cast_signed();
+        let mut score = base_score(outcome);
+        // This moves along the run, from sighting to sighting. A cell that keeps it makes a copy.
         let mut moment = Moment {
             run: Arc::new(outcome.candidate.clone()),
             at: Time(0),
@@ -102,22 +112,25 @@ impl Archive {
                 score += self.surprise(situation);
             }
             moment.at = sighting.at;
-            // A later moment costs more to return to, and leaves less time.
+            // A later moment costs more to return to, and leaves less time. It loses a point per election's time.
             moment.score = score - (moment.at.0 / outcome.election.0).cast_signed();
-            // The moments before the last branch point belong to the run from which this one branched.
+            // A run that has failed is a finding already. The moments before the last branch point belong to the run
+            // from which this one branched.
             let can_branch =
                 outcome.failure.is_none() && last_branch < moment.at && moment.at < outcome.branchable_until;
-            let moment = can_branch.then_some(&moment);
+            let branchable = can_branch.then_some(&moment);
             match sighting.landmark {
                 Landmark::Situation(later) => {
-                    self.visit_pairs(seen & !paired[later.index()], later, moment);
+                    let not_yet_paired = seen & !paired[later.index()];
+                    self.visit_pairs(not_yet_paired, later, branchable);
                     paired[later.index()] = seen;
                 }
-                Landmark::Shape(shape) if !shapes.contains(&shape) => {
-                    shapes.push(shape);
-                    self.shapes.entry(shape).or_default().visit(moment);
+                Landmark::Shape(shape) => {
+                    if !shapes.contains(&shape) {
+                        shapes.push(shape);
+                        self.shapes.entry(shape).or_default().visit(branchable);
+                    }
                 }
-                Landmark::Shape(_) => {}
             }
         }
     }
@@ -135,6 +148,7 @@ impl Archive {
 
     /// Returns the score for reaching a situation: 4 points, and 4 more each time its frequency halves.
     fn surprise(&self, situation: Situation) -> i64 {
+        // The cell on the diagonal counts the runs that reached the situation at all.
         let visits = self.pairs[situation.index() * (SITUATIONS_MAX + 1)].visits;
         // Squaring doubles the resolution of the integer logarithm.
         let odds_squared = u128::from(self.runs).pow(2) / u128::from(visits + 1).pow(2);
@@ -142,6 +156,7 @@ impl Archive {
     }
 
     /// Draws the moment of a seldom visited cell, or returns `None` if there is none to draw.
+    /// The draw counts as a visit and lowers the moment's score, so that other cells and moments get their turn.
     pub(crate) fn draw(&mut self, stream: &mut Stream) -> Option<Moment> {
         let cell = if stream.chance(SHAPES) && !self.shapes.is_empty() {
             let shape = draw_weighted(self.shapes.iter().map(|(shape, cell)| (*shape, cell.weight())), stream)?;

@@ -2,6 +2,9 @@
 //!
 //! A *swarm* is a scenario that draws other faults and features, its *ingredients*, for each seed. Lengths of time are
 //! counted in *elections*, the time that one election takes, so that they suit fast and slow clusters alike.
+//!
+//! A run begins with a *fault phase* of `time.chaos`, after which the cluster has `time.settle` to recover. At a
+//! *branch* within that phase, a run goes on with another seed and with added faults.
 
 use super::added_fault::AddedFault;
 use simulator::{Duration, Time};
@@ -97,9 +100,11 @@ impl Candidate {
     }
 
     /// Ends the fault phase of `resolved` soon after the last branch, and scales the limits that depend on its length.
+    /// `resolved` is what this candidate's seed has drawn from `scenario`.
     fn fit_fault_phase(&self, resolved: &mut Scenario, scenario: &Scenario, last_branch: Time) {
         let mut end = (last_branch.0 + HORIZON * Scales::of(resolved).election).max(Timing::CHAOS_MIN_NS);
-        // The scenario format refuses an operator's commands that would come after the faults.
+        // The scenario format demands that the commands of the simulated administrator fall within the phase: each
+        // scripted one, and the earliest possible periodic one.
         for scripted in &resolved.orders {
             end = end.max(scripted.at_ns + 1);
         }
@@ -112,7 +117,8 @@ impl Candidate {
         let growth = end.div_ceil(resolved.time.chaos_ns);
         let operations = u64::from(Parameters::new(resolved, self.seed).operations) * growth;
         resolved.workload.operations = Choice::one(operations.min(OPERATIONS_MAX.into()) as u32);
-        // A longer fault phase takes more events, and so do the added faults.
+        // A scenario may have a limit on events that is tighter than the default, `MAX_EVENTS`. Such a limit grows with
+        // the phase, and by its own size once more for the added faults.
         if resolved.time.max_events < Timing::MAX_EVENTS {
             let factor = u32::try_from(growth + 1).unwrap_or(u32::MAX);
             resolved.time.max_events = resolved.time.max_events.saturating_mul(factor);
@@ -194,20 +200,21 @@ impl Batch {
         let first = self.first();
         let resolved = first.resolve(scenario);
         let reports = match first.branch_points.split_last() {
+            // Without a branch the candidates cannot differ, so there is only one.
             None => vec![run::guarded(&resolved, first.seed, options)],
-            Some((_, trunk)) => {
+            Some((_, shared_points)) => {
                 // All candidates have the same branch points but for the last, so the way there can be shared.
-                let trunk = to_branches(trunk, scenario, &resolved);
+                let trunk = to_branches(shared_points, scenario, &resolved);
                 let last_points = self.0.iter().filter_map(|candidate| candidate.branch_points.last());
                 let futures = to_branches(last_points, scenario, &resolved);
                 run::run_futures(&resolved, first.seed, options, (&trunk, &futures))
             }
         };
         let election = Duration(Scales::of(&resolved).election);
-        let last = match scenario.expect.verdict {
+        let latest_branch_ns = match scenario.expect.verdict {
             // A branch needs at least one election's time for its faults.
             Verdict::Pass => latest_end_of_faults(scenario, &resolved).0.saturating_sub(election.0),
-            // A branch may well miss a failure that the scenario is written to show.
+            // This scenario is written to fail. A branch may well miss that failure, so allow no time for any.
             _ => 0,
         };
         let outcomes = self
@@ -217,10 +224,11 @@ impl Batch {
             .map(|(candidate, report)| CandidateOutcome {
                 candidate,
                 events: report.events,
+                // `Durable` is the last step of recovery, in which the clients have read every key again.
                 served: report.recovered[Milestone::Durable as usize].is_some(),
                 failure: expectation::judged(scenario, report.failure),
                 sightings: report.sightings,
-                branchable_until: Time(resolved.time.chaos_ns.min(last)),
+                branchable_until: Time(resolved.time.chaos_ns.min(latest_branch_ns)),
                 election,
                 allows_any_fault: allows_any_fault(scenario),
                 end: report.end,
@@ -256,6 +264,7 @@ fn to_branches<'a>(
 ) -> Vec<Branch> {
     let mut branches = Vec::new();
     for point in points {
+        // An added fault is dropped if the scenario allows only its own kinds of faults, and has none that fits.
         let faults = point
             .faults
             .iter()

@@ -7,6 +7,9 @@
 //!
 //! This module runs a generation of candidates in parallel and learns from them in order, so a search with a given seed
 //! and run count does not depend on the threads. `docs/measurements/search.md` has the measurements.
+//!
+//! A *candidate* is a proposed run. A *batch* is candidates with a common beginning, which one thread runs together,
+//! and a *generation* is the batches that are chosen at once. A *signature* is the name of a failure.
 
 mod added_fault;
 mod archive;
@@ -142,7 +145,8 @@ pub fn explore(
     explore_in_full(exploration, interrupted, observer).report
 }
 
-/// Like [`explore`], but also tells what was left unfinished.
+/// Runs generation after generation until a limit is reached, `interrupted` is set or too many runs are stuck. Returns
+/// the report, and the runs that were cut off. `observer` gets the progress and all failures so far after each batch.
 pub fn explore_in_full(
     exploration: &Exploration<'_>,
     interrupted: &AtomicBool,
@@ -153,24 +157,17 @@ pub fn explore_in_full(
     let mut search =
         Search::new(exploration.scenarios, exploration.strategy, exploration.seed).steering_after(exploration.plain);
     let mut report = ExplorationReport::default();
-    let mut rest = Remainder::default();
-    while !exploration.is_done(&report) && !rest.is_crippled {
+    let mut remainder = Remainder::default();
+    while !exploration.is_done(&report) && !remainder.has_too_many_stuck {
         let is_out_of_time = exploration.time.is_some_and(|limit| watch.elapsed() >= limit);
         if is_out_of_time || interrupted.load(Ordering::Relaxed) {
             break;
         }
-        // A whole generation is chosen before any of it runs, so the choice cannot depend on which thread ends first.
-        let mut left = exploration.runs.map_or(u64::MAX, |limit| limit - report.runs);
-        let mut batches = Vec::new();
-        while batches.len() < GENERATION && left > 0 {
-            let batch = search.propose().at_most(left);
-            left -= batch.0.len() as u64;
-            batches.push(batch);
-        }
+        let runs_left = exploration.runs.map_or(u64::MAX, |limit| limit - report.runs);
         let generation = Generation {
             scenarios: Arc::clone(&scenarios),
             bug: exploration.bug,
-            batches,
+            batches: propose_generation(&mut search, runs_left),
             next: AtomicUsize::new(0),
         };
         let pool_options = PoolOptions {
@@ -178,10 +175,10 @@ pub fn explore_in_full(
             time: exploration.time.map(|limit| limit.saturating_sub(watch.elapsed())),
             ..PoolOptions::new(interrupted)
         };
-        rest = generation.run(pool_options, |outcomes| {
+        remainder = generation.run(pool_options, |outcomes| {
             for outcome in outcomes {
                 search.learn(&outcome);
-                report.fold(outcome);
+                report.add_run(outcome);
             }
             report.states = search.seen();
             let progress = ExplorationProgress {
@@ -191,6 +188,7 @@ pub fn explore_in_full(
                 elapsed: watch.elapsed(),
             };
             observer(progress, &report.found);
+            // Whether the generation should go on.
             !exploration.is_done(&report)
         });
     }
@@ -199,9 +197,21 @@ pub fn explore_in_full(
     report.cpu = watch.cpu();
     EndedExploration {
         report,
-        unfinished: rest.unfinished,
-        is_crippled: rest.is_crippled,
+        unfinished: remainder.unfinished,
+        is_crippled: remainder.has_too_many_stuck,
     }
+}
+
+/// Chooses the batches of a generation, with at most `runs_left` runs in all. They are all chosen before any of them
+/// runs, so the choice cannot depend on which thread ends first.
+fn propose_generation(search: &mut Search<'_>, mut runs_left: u64) -> Vec<Batch> {
+    let mut batches = Vec::new();
+    while batches.len() < GENERATION && runs_left > 0 {
+        let batch = search.propose().at_most(runs_left);
+        runs_left -= batch.0.len() as u64;
+        batches.push(batch);
+    }
+    batches
 }
 
 /// Batches that run in parallel, with all that their threads need.
@@ -216,49 +226,64 @@ struct Generation {
 #[derive(Default)]
 struct Remainder {
     unfinished: Vec<Unfinished<Candidate>>,
-    is_crippled: bool,
+    has_too_many_stuck: bool,
 }
 
 impl Generation {
-    /// Runs the batches, and passes their outcomes to `goes_on` in order until that returns `false`. While no batch
-    /// ends, `goes_on` gets an empty list now and then, so that it can show progress.
-    fn run(self, pool_options: PoolOptions<'_>, mut goes_on: impl FnMut(Vec<CandidateOutcome>) -> bool) -> Remainder {
+    /// Returns the candidate that stands for a whole batch if that does not end.
+    fn first_of_batch(&self, index: usize) -> Candidate {
+        self.batches[index].first().clone()
+    }
+
+    /// Runs the batches, and passes their outcomes to `consume` in order until that returns `false`. While no batch
+    /// ends, `consume` gets an empty list now and then, so that it can show progress.
+    fn run(self, pool_options: PoolOptions<'_>, mut consume: impl FnMut(Vec<CandidateOutcome>) -> bool) -> Remainder {
         let generation = Arc::new(self);
-        let first = |index: usize| generation.batches[index].first().clone();
-        let theirs = Arc::clone(&generation);
-        let mut pool = WorkerPool::start(pool_options, move |worker| theirs.work(worker));
+        let shared = Arc::clone(&generation);
+        let mut pool = WorkerPool::start(pool_options, move |worker| shared.work(worker));
         // Outcomes wait in `ended` until all earlier batches have ended. `due` is the next batch to pass on.
         let mut ended = BTreeMap::new();
         let mut due = 0;
-        let mut is_crippled = false;
+        let mut has_too_many_stuck = false;
         while let Some(event) = pool.next() {
             match event {
-                PoolEvent::Done((index, outcomes)) => drop(ended.insert(index, outcomes)),
-                PoolEvent::Stuck(Unfinished { job, position, .. }) => {
-                    let failure = position.to_failure(pool_options.stuck_after);
-                    ended.insert(job, vec![CandidateOutcome::stuck(first(job), failure)]);
-                    is_crippled |= !replace_thread(&mut pool);
+                PoolEvent::Done((index, outcomes)) => {
+                    ended.insert(index, outcomes);
                 }
-                PoolEvent::Nothing => _ = goes_on(Vec::new()),
+                PoolEvent::Stuck(Unfinished { job, position, .. }) => {
+                    // A thread cannot be killed. Its batch counts as one failed run, and a new thread takes over.
+                    let failure = position.to_failure(pool_options.stuck_after);
+                    let outcome = CandidateOutcome::stuck(generation.first_of_batch(job), failure);
+                    ended.insert(job, vec![outcome]);
+                    has_too_many_stuck |= !replace_thread(&mut pool);
+                }
+                PoolEvent::Nothing => {
+                    // Without new outcomes there is no new reason to stop, so the answer is ignored.
+                    consume(Vec::new());
+                }
             }
             while let Some(outcomes) = ended.remove(&due) {
                 due += 1;
-                if !goes_on(outcomes) {
+                if !consume(outcomes) {
+                    // The caller has all that it wants, so no later batch counts as unfinished.
                     return Remainder::default();
                 }
             }
         }
         // These came after a batch that was cut off, which must not hide their failures.
         for outcomes in ended.into_values() {
-            if !goes_on(outcomes) {
+            if !consume(outcomes) {
                 break;
             }
         }
         let mut unfinished = pool.into_unfinished();
-        sort::by_any_key(&mut unfinished, |left| left.job);
+        sort::by_any_key(&mut unfinished, |batch| batch.job);
         Remainder {
-            unfinished: unfinished.into_iter().map(|left| left.map(first)).collect(),
-            is_crippled,
+            unfinished: unfinished
+                .into_iter()
+                .map(|batch| batch.map(|index| generation.first_of_batch(index)))
+                .collect(),
+            has_too_many_stuck,
         }
     }
 
@@ -266,17 +291,19 @@ impl Generation {
     fn work(&self, worker: &Worker<usize, (usize, Vec<CandidateOutcome>)>) {
         let options = RunOptions {
             bug: self.bug,
+            // Record the states that each run passes through, from which the search learns.
             sightings: true,
             ..RunOptions::default()
         };
         while worker.is_wanted() {
             let index = self.next.fetch_add(1, Ordering::Relaxed);
             let Some(batch) = self.batches.get(index) else { return };
-            let run = || batch.clone().run(&self.scenarios[batch.first().scenario], options);
-            let Some(ended) = worker.run_job(index, run) else {
+            let scenario = &self.scenarios[batch.first().scenario];
+            let Some(outcomes) = worker.run_job(index, || batch.clone().run(scenario, options)) else {
+                // The pool has given up on this thread meanwhile.
                 return;
             };
-            worker.send((index, ended));
+            worker.send((index, outcomes));
         }
     }
 }
@@ -297,7 +324,7 @@ fn draw_weighted<T>(items: impl Iterator<Item = (T, u64)> + Clone, stream: &mut 
 
 impl ExplorationReport {
     /// Counts a run, and keeps its failure if that is the first with its signature.
-    fn fold(&mut self, outcome: CandidateOutcome) {
+    fn add_run(&mut self, outcome: CandidateOutcome) {
         self.runs += 1;
         self.events += outcome.events;
         let candidate = outcome.candidate;

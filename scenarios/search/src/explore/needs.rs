@@ -1,4 +1,4 @@
-//! Learns which ingredients of a pairwise swarm each situation needs.
+//! Learns which ingredients of a pairwise swarm each *situation*, a named state of the cluster, needs.
 //!
 //! A *pairwise swarm* is a scenario that turns on a few *ingredients* for each seed: features and classes of faults,
 //! which are known here by their indices.
@@ -12,7 +12,7 @@ use squall_engine::situations::Situation;
 use std::collections::BTreeMap;
 
 /// The most situations that one run is equipped for. With more, the ingredients keep each other from having an effect.
-const AIMS_MAX: u64 = 6;
+const SITUATIONS_PER_RUN_MAX: u64 = 6;
 /// An ingredient whose excess is at most this many percent is never added.
 const NOISE: u64 = 15;
 /// An ingredient whose excess is above this many percent is always added.
@@ -22,7 +22,7 @@ const CERTAIN: u64 = 70;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Needs {
     all: Presence,
-    given: BTreeMap<Situation, Presence>,
+    by_situation: BTreeMap<Situation, Presence>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -52,7 +52,7 @@ impl Needs {
     pub(crate) fn add(&mut self, ingredients: &[usize], reached: &[Situation]) {
         self.all.add(ingredients);
         for situation in reached {
-            self.given.entry(*situation).or_default().add(ingredients);
+            self.by_situation.entry(*situation).or_default().add(ingredients);
         }
     }
 
@@ -60,17 +60,20 @@ impl Needs {
     /// a situation's runs had it, beyond those that would have had it anyway.
     pub(crate) fn draw(&self, stream: &mut Stream) -> Vec<usize> {
         let mut ingredients = Vec::new();
-        for _ in 0..stream.range(2, AIMS_MAX) {
-            // Choose a situation, with a weight that falls with the number of runs that reached it.
-            let rare = self.given.values().map(|given| (given, (1 << 32) / (given.runs + 2)));
-            let Some(given) = draw_weighted(rare, stream) else {
+        for _ in 0..stream.range(2, SITUATIONS_PER_RUN_MAX) {
+            // Choose a situation, preferring those that few runs reached. The weight is 1 / (runs + 2) in fixed point.
+            let weighted = self
+                .by_situation
+                .values()
+                .map(|presence| (presence, (1 << 32) / (presence.runs + 2)));
+            let Some(in_situation) = draw_weighted(weighted, stream) else {
                 break;
             };
-            for &ingredient in given.with.keys() {
-                // If 20% of all runs have the ingredient and 60% of this situation's do, the excess is 40 of 80, or
-                // 50%.
+            for &ingredient in in_situation.with.keys() {
+                // Say that 20% of all runs have the ingredient, and 60% of this situation's. That is 40 points more, of
+                // 80 possible ones, so the excess is 50%.
                 let usual = self.all.percent(ingredient);
-                let excess = 100 * given.percent(ingredient).saturating_sub(usual) / (100 - usual);
+                let excess = 100 * in_situation.percent(ingredient).saturating_sub(usual) / (100 - usual);
                 if stream.range(NOISE, CERTAIN) < excess && !ingredients.contains(&ingredient) {
                     ingredients.push(ingredient);
                 }

@@ -1,4 +1,11 @@
 //! Chooses what to run next.
+//!
+//! A *plain* run is an unchanged seed. From such runs a search learns which *situations*, or named states of the
+//! cluster, are rare. After this warm-up it also *steers* towards those, in two ways:
+//!
+//! - It *branches*: it repeats a run up to a rare moment, and tries several *futures* with other seeds and more faults.
+//! - It *enriches* a *pairwise swarm*, a scenario in which each seed turns on a few features and classes of faults. It
+//!   adds more of these *ingredients* than the seed has drawn.
 
 use super::added_fault::{AddedFault, LearnedFaults};
 use super::archive::{Archive, Moment};
@@ -122,6 +129,7 @@ impl<'a> Search<'a> {
 
     /// Sometimes proposes a new seed of a pairwise swarm, with the features and faults added that rare situations need.
     fn propose_enriched(&mut self) -> Option<Batch> {
+        // Each swarm is equally likely.
         let (scenario, needs) = draw_weighted(self.needs.iter().map(|swarm| (swarm, 1)), &mut self.stream)?;
         if !self.stream.chance(ENRICHED) {
             return None;
@@ -137,7 +145,8 @@ impl<'a> Search<'a> {
         Some(Batch((0..FUTURES).map(|_| self.future(&moment)).collect()))
     }
 
-    /// Draws a way to go on from `moment`.
+    /// Draws a way to go on from `moment`: a new seed, and faults to add. A fault's `on` is the situation that it waits
+    /// for, and its `variant` is the seed of its kind, target and duration.
     fn future(&mut self, moment: &Moment) -> Candidate {
         let stream = &mut self.stream;
         let mut faults = Vec::new();
@@ -167,24 +176,28 @@ impl<'a> Search<'a> {
         future
     }
 
-    /// Learns from a proposed run.
+    /// Learns from a proposed run which moments are rare, and what leads to them.
     pub fn learn(&mut self, outcome: &CandidateOutcome) {
         let run = &outcome.candidate;
         self.warm_up.count(self.seen());
+        // Sightings are the states that the run passed through. There are none if it was stuck or did not record them.
         if outcome.sightings.is_empty() {
             return;
         }
         // A bit set lists each situation once, and in a fixed order.
-        let reached = outcome
+        let reached_bits = outcome
             .situations()
             .fold(0, |set, (situation, _)| set | situation.bit());
-        let reached: Vec<Situation> = Situation::all().filter(|one| reached & one.bit() != 0).collect();
+        let reached: Vec<Situation> = Situation::all().filter(|one| reached_bits & one.bit() != 0).collect();
         self.archive.add(outcome, &reached);
+        // A scenario that is written to fail allows no time for branches, and must not be enriched either.
+        let may_steer = self.strategy == Strategy::Branch && outcome.branchable_until > Time(0);
         // A branch tells which added faults help. A run without one tells which ingredients do.
         if let Some(point) = run.branch_points.last() {
             self.learned_faults.credit(point, outcome);
-        } else if self.strategy == Strategy::Branch && outcome.branchable_until > Time(0) {
+        } else if may_steer {
             let ingredients = swarm::ingredients_of(&self.scenarios[run.scenario], run.seed, &run.added);
+            // Only a pairwise swarm has any.
             if !ingredients.is_empty() {
                 self.needs.entry(run.scenario).or_default().add(&ingredients, &reached);
             }

@@ -64,18 +64,21 @@ fn match_magic(head: &[u8]) -> Option<(&'static str, &'static str)> {
     Some((name, remedy))
 }
 
-/// Recognizes the formats that no fixed prefix tells.
+/// Returns the name and the remedy of a format that takes more than a fixed prefix to recognize.
 fn match_pattern(head: &[u8]) -> Option<(&'static str, &'static str)> {
     let has = |part: &[u8]| head.windows(part.len()).any(|window| window == part);
     Some(match head {
+        // Office files are zip archives, which the first entries in them give away.
         [b'P', b'K', 3, 4, ..] if has(b"[Content_Types].xml") || has(b"xl/") || has(b"docProps/") => {
             ("an Office document, such as an .xlsx workbook", SAVE_SHEET)
         }
         [b'P', b'K', 3, 4, ..] if has(b"opendocument.spreadsheet") => ("an OpenDocument spreadsheet", SAVE_SHEET),
+        // "BZh", the block size, and the start of the first block's magic number.
         [b'B', b'Z', b'h', b'1'..=b'9', 0x31, 0x41, 0x59, ..] => (
             "compressed with bzip2",
             "undo that with `bzip2 -d`; gzip and zstd are read as they are",
         ),
+        // A byte order mark or two ASCII characters, in either byte order.
         [0xff, 0xfe, 0, 0, ..]
         | [0, 0, 0xfe, 0xff, ..]
         | [1..0x80, 0, 0, 0, 1..0x80, 0, 0, 0, ..]
@@ -86,6 +89,7 @@ fn match_pattern(head: &[u8]) -> Option<(&'static str, &'static str)> {
         // Fressian has no magic number. A test is a map (0xc0) of a list, or a tagged structure (0xef) whose tag is a
         // string. Neither can begin UTF-8 text.
         [0xc0, 0xe4..=0xee, ..] | [0xef, 0xda..=0xe3, ..] => ("Jepsen's binary format, Fressian", JEPSEN_TEXT),
+        // A tar header has its mark at byte 257. It is padded with zero bytes, unlike text that has this word there.
         _ if matches!(head.get(257..263), Some(b"ustar\0" | b"ustar ")) && head.contains(&0) => {
             ("a tar archive", "unpack it with `tar -xf`, and name a file from it")
         }

@@ -79,9 +79,12 @@ impl Kind {
 /// Returns the kind of a text that begins with `head`.
 pub(super) fn recognize(head: &[u8]) -> Option<Kind> {
     let text = skip_filler(head);
-    match (text.first()?, text[1..].trim_ascii_start().first()) {
+    let first = text.first()?;
+    let next_non_blank = text[1..].trim_ascii_start().first();
+    match (first, next_non_blank) {
         (b'{', Some(b'"')) => recognize_object(text),
-        // `jq -s` makes an array of any file of lines.
+        // Only a history may be a JSON array. An array of our other objects, such as `jq -s` makes of a trace, must
+        // not be taken for one by the next arm.
         (b'[', Some(b'{')) if recognize_object(&text[1..]).is_some_and(|kind| kind != Kind::History) => None,
         // A map in EDN, or a list of maps in EDN or JSON.
         (b'{', Some(b':')) | (b'[' | b'(', Some(b'{')) => Some(Kind::History),
@@ -137,12 +140,13 @@ fn recognize_object(text: &[u8]) -> Option<Kind> {
             "sweep" => Kind::Results,
             "trials" => Kind::Trials,
             "campaign" => Kind::Ledger,
-            // A scenario is TOML, so this one is of no use as it is.
+            // Scenarios are read only as TOML, so no command takes one that was converted to JSON.
             "scenario" => return None,
             _ => Kind::Output,
         });
     }
-    // A tool that sorts keys, as `jq -S` does, may have moved the schema past the end of the text.
+    // Go by typical keys instead. A history has no schema, and in other files a tool that sorts keys, as `jq -S` does,
+    // may have moved it beyond the beginning that `text` holds.
     let has = |key: &str| object.keys.iter().any(|own| own == key);
     if has("op") || has("f") || has("process") {
         Some(Kind::History)

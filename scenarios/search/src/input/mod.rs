@@ -39,11 +39,14 @@ impl Input {
         Self::new(Box::new(file), path)
     }
 
-    /// Like [`open`](Self::open), for bytes from elsewhere. Errors cite `path`.
+    /// Unpacks `source`, and tells its kind from the beginning of its text. Errors cite `path`.
     pub fn new(source: Box<dyn Read + Send>, path: &Path) -> Result<Self, FileError> {
         let (mut head, mut text) = unpack::peek(unpack(source, path)?, HEAD_BYTES);
-        // Without this, a file of the classic Mac OS would be one line. The last return may be half of a CRLF.
-        if !head.contains(&b'\n') && head.split_last().is_some_and(|(_, before)| before.contains(&b'\r')) {
+        // The classic Mac OS ends lines with a carriage return alone. The last byte of `head` is no evidence of that,
+        // since it may be the first half of a CRLF.
+        let ends_lines_with_returns =
+            !head.contains(&b'\n') && head.split_last().is_some_and(|(_, before)| before.contains(&b'\r'));
+        if ends_lines_with_returns {
             (head, text) = unpack::peek(ReturnsAsNewlines(text), HEAD_BYTES);
         }
         Ok(Self {
@@ -101,7 +104,8 @@ impl Input {
         let unreadable = |error| FileError::unreadable(&self.path, error);
         let mut limited = self.text.by_ref().take(bytes_max as u64);
         limited.read_to_end(&mut bytes).map_err(unreadable)?;
-        if !self.text.fill_buf().map_err(unreadable)?.is_empty() {
+        let has_more = !self.text.fill_buf().map_err(unreadable)?.is_empty();
+        if has_more {
             return Err(self.reject(format!(
                 "{noun} has at most {bytes_max} bytes, and this file has more; is it the right one?"
             )));
@@ -115,8 +119,7 @@ impl Input {
         })
     }
 
-    /// Like [`read_whole`](Self::read_whole), but drops the byte order marks that joining files leaves at the
-    /// beginnings of lines.
+    /// Reads the whole text, and drops the byte order marks that joining files leaves at the beginnings of lines.
     pub(crate) fn read_without_marks(self, noun: &str, bytes_max: usize) -> Result<String, FileError> {
         let text = self.read_whole(noun, bytes_max)?;
         let lines = text.split_inclusive('\n');

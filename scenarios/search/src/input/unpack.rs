@@ -10,7 +10,7 @@ use std::path::Path;
 
 type Source = Box<dyn Read + Send>;
 
-/// How many bytes tell a format. The last to do so is tar, in its first block.
+/// How many bytes are enough to recognize any format. Tar needs the most: its mark lies within its first block.
 const MAGIC_BYTES: usize = 512;
 
 /// The byte order mark in UTF-8.
@@ -23,6 +23,8 @@ pub(super) const MARK: &[u8] = "\u{feff}".as_bytes();
 /// Fails if `source` cannot be read, or is of a format that no command reads. Damage is reported by the reader that
 /// is returned, after all that precedes it.
 pub fn unpack(mut source: Source, path: &Path) -> Result<Box<dyn BufRead + Send>, FileError> {
+    // `head` is always the first bytes that `source` will yield, and is taken anew after each layer is undone. This
+    // first read does not use `peek`, so that an unreadable file is refused at once.
     let mut head = Vec::new();
     let read = source.by_ref().take(MAGIC_BYTES as u64).read_to_end(&mut head);
     read.map_err(|error| match error.kind() {
@@ -41,6 +43,7 @@ pub fn unpack(mut source: Source, path: &Path) -> Result<Box<dyn BufRead + Send>
             return Err(FileError::bad(path, what));
         }
     }
+    // A format that no command reads, such as a zip archive or a PDF.
     if let Some(what) = foreign::describe(&head) {
         return Err(FileError::bad(path, what));
     }

@@ -63,6 +63,7 @@ impl<R: Read> Utf16Reader<R> {
     /// Decodes at least one more character, unless the text has ended.
     fn decode(&mut self) -> io::Result<String> {
         loop {
+            // Decode up to the first character that is incomplete or invalid.
             let characters = char::decode_utf16(self.order.units(&self.pending));
             let text: String = characters.map_while(Result::ok).collect();
             let used = 2 * text.chars().map(char::len_utf16).sum::<usize>();
@@ -71,7 +72,7 @@ impl<R: Read> Utf16Reader<R> {
             if !text.is_empty() {
                 return Ok(text);
             }
-            // Four bytes hold any character.
+            // No character has more than four bytes, so this one is invalid, and not just incomplete.
             if self.pending.len() >= 4 {
                 let what = format!("the file is UTF-16 text, and damaged at byte {}", self.offset);
                 return Err(io::Error::new(io::ErrorKind::InvalidData, what));

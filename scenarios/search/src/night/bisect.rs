@@ -1,5 +1,5 @@
 //! Finds the commit that introduced a failure. Git chooses the commits. Each is built in a separate worktree and
-//! replays the failure's capsule, so a seed need not mean the same on every commit.
+//! replays the failure's *capsule*, a file with all inputs of its run, since a seed may give another run there.
 
 use crate::commit::{git, short};
 use crate::error::LoadError;
@@ -49,7 +49,8 @@ impl Bisection {
         })?;
         let worktree = folder.path().join("commit").display().to_string();
         git(Path::new("."), &["worktree", "add", "--detach", &worktree, good])?;
-        // A test failure marks the commit bad and a pass marks it good. Skip commits that cannot read the capsule.
+        // The script turns the replay's exit code into one for `git bisect run`: 0 (good) if the run passes, 1 (bad) if
+        // it fails in one of these ways, and `SKIP` otherwise, as when the commit cannot read the capsule.
         let kinds = [
             FailureKind::Safety,
             FailureKind::Panic,
@@ -118,20 +119,23 @@ impl Bisection {
         git(&worktree, &["bisect", "start", bad, good])?;
         let test = format!("({}) || exit {SKIP}\n{}", self.build, self.replay);
         // If Git cannot narrow the range to one commit, it fails and leaves the remaining range in its refs.
-        let run = git(&worktree, &["bisect", "run", "sh", "-c", &test]);
-        let left = git(
+        let bisected = git(&worktree, &["bisect", "run", "sh", "-c", &test]);
+        let remaining = git(
             &worktree,
             &["rev-list", "refs/bisect/bad", "--not", "--glob=refs/bisect/good-*"],
         );
+        // Clean up before either error is returned.
         let _ = git(&worktree, &["bisect", "reset"]);
-        let left = left?;
-        let commits: Vec<&str> = if run.is_ok() {
-            left.lines().take(1).collect()
+        let remaining = remaining?;
+        let commits: Vec<&str> = if bisected.is_ok() {
+            // The list begins with `refs/bisect/bad`, which is now the first bad commit.
+            remaining.lines().take(1).collect()
         } else {
-            left.lines().collect()
+            remaining.lines().collect()
         };
+        // A failed bisection is an error only if it has left no candidates.
         if commits.is_empty() {
-            run?;
+            bisected?;
         }
         commits.into_iter().map(|commit| self.describe(commit)).collect()
     }

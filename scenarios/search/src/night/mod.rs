@@ -1,5 +1,9 @@
 //! One night of a campaign: it retries the failures of earlier nights, then runs new seeds in batches and records them
 //! in the ledger. An observer shows the night and saves its failures.
+//!
+//! A *campaign* tests successive commits night after night, and its *ledger* is the file that remembers the used seeds
+//! and the failures. A *batch* is consecutive seeds of one *subject*: a scenario with its overrides. Those of its runs
+//! that fail with one *signature*, the name of a failure, form a *group*.
 
 pub mod bisect;
 pub mod outcome;
@@ -148,11 +152,11 @@ impl<'a> NightRunner<'a> {
 
     /// Returns whether the time is up or a signal has arrived.
     fn is_over(&self) -> bool {
-        self.plan.interrupted.load(Ordering::Relaxed) || self.left() == Some(Duration::ZERO)
+        self.plan.interrupted.load(Ordering::Relaxed) || self.time_left() == Some(Duration::ZERO)
     }
 
     /// Returns the remaining time, or `None` if only the number of runs is limited.
-    fn left(&self) -> Option<Duration> {
+    fn time_left(&self) -> Option<Duration> {
         let elapsed = self.watch.elapsed();
         let jobs = self.plan.jobs as u32;
         let by_clock = self.plan.time.map(|length| length.saturating_sub(elapsed));
@@ -164,51 +168,54 @@ impl<'a> NightRunner<'a> {
         [by_clock, by_cpu].into_iter().flatten().min()
     }
 
-    /// Runs new seeds until the night is over.
+    /// Runs batches of new seeds until the night is over. `weights` has one entry for each of the plan's subjects. The
+    /// next batch always goes to the subject that has had the fewest simulated events for its weight.
     pub fn sweep(&mut self, weights: &[Weight], observer: &mut dyn NightObserver) {
-        // The scenarios that take part, as indices into the plan's subjects. `shares` and `sizes` follow this list.
-        let places: Vec<usize> = (0..weights.len()).filter(|place| weights[*place].weight > 0).collect();
-        let mut shares: Vec<Share> = places
+        // The indices of the subjects that take part. `usage` and `sizes` follow this list.
+        let active: Vec<usize> = (0..weights.len()).filter(|index| weights[*index].weight > 0).collect();
+        let mut usage: Vec<Share> = active
             .iter()
-            .map(|place| Share {
-                weight: weights[*place].weight,
+            .map(|&index| Share {
+                weight: weights[index].weight,
                 events: 0,
-                before: self.runs_before(&self.plan.subjects[*place].name),
+                before: self.runs_before(&self.plan.subjects[index].name),
             })
             .collect();
-        let mut sizes = vec![BatchSize::FIRST; places.len()];
+        let mut sizes = vec![BatchSize::FIRST; active.len()];
 
-        let mut left = self.plan.runs.unwrap_or(u64::MAX);
-        while left > 0 && !self.is_over() {
-            let Some(next) = choice::next(&shares) else { break };
-            let count = sizes[next].runs.min(left);
-            let Some(report) = self.run_batch(places[next], count, observer) else {
+        let mut runs_left = self.plan.runs.unwrap_or(u64::MAX);
+        while runs_left > 0 && !self.is_over() {
+            let Some(next) = choice::next(&usage) else { break };
+            let count = sizes[next].runs.min(runs_left);
+            let Some(report) = self.run_batch(active[next], count, observer) else {
                 break;
             };
             let tally = &report.scenarios[0];
-            left -= tally.runs.min(left);
-            // A scenario with no events would otherwise be chosen forever.
-            shares[next].events += tally.events.max(1);
+            runs_left -= tally.runs.min(runs_left);
+            // Count at least one event, or a scenario without any would be chosen forever.
+            usage[next].events += tally.events.max(1);
             sizes[next].grow(tally.events / tally.runs.max(1));
-            self.reports.push((places[next], report));
+            self.reports.push((active[next], report));
         }
     }
 
-    /// Runs a scenario's next seeds, records the results and saves new failures. Returns `None` if the seeds cannot be
-    /// run.
-    fn run_batch(&mut self, place: usize, count: u64, observer: &mut dyn NightObserver) -> Option<SweepReport> {
-        let subject = &self.plan.subjects[place];
+    /// Runs the next `count` seeds of the subject at `index`, records the results and saves new failures. Returns
+    /// `None` if no seed could be run.
+    fn run_batch(&mut self, index: usize, count: u64, observer: &mut dyn NightObserver) -> Option<SweepReport> {
+        let subject = &self.plan.subjects[index];
         let first = self
             .ledger_file
             .ledger
             .next_seed(&subject.name)
             .unwrap_or(self.plan.first_seed);
         let seeds = Seeds::Range { first, count };
+        // The header describes the batch to worker processes, for runs that are isolated in those.
         let header = Header::new(
             std::slice::from_ref(subject),
             &seeds,
             SweepRules {
                 verify_every: VERIFY_DEFAULT,
+                // No number of failures ends a batch.
                 max_fail: 0,
                 isolated: subject.isolated,
             },
@@ -225,14 +232,14 @@ impl<'a> NightRunner<'a> {
             seeds,
             bug: subject.bug,
             jobs: self.plan.jobs,
-            time: self.left(),
-            max_fail: 0,
+            time: self.time_left(),
+            max_fail: header.max_fail,
             verify_every: header.verify_every,
             isolation: isolation.as_ref(),
         };
         let (ledger, writer) = self.ledger_file.parts();
         let earlier = self.reports.iter().map(|(_, report)| &report.scenarios[0]);
-        let mut display = BatchObserver {
+        let mut batch_observer = BatchObserver {
             subject,
             ledger,
             writer,
@@ -242,7 +249,7 @@ impl<'a> NightRunner<'a> {
             observer: &mut *observer,
             notices: self.notices,
         };
-        let mut report = sweep(&plan, self.plan.interrupted, &mut display);
+        let mut report = sweep(&plan, self.plan.interrupted, &mut batch_observer);
         if report.scenarios[0].runs == 0 {
             // The time ran out or a signal arrived before the first run started.
             return None;
@@ -250,6 +257,12 @@ impl<'a> NightRunner<'a> {
 
         // A finding without a seed, such as an expectation that no run met, is judged over the whole night instead.
         report.groups.retain(|group| group.seed.is_some());
+        self.record_batch(subject, first, &report, observer);
+        Some(report)
+    }
+
+    /// Adds the batch that began at the seed `first` to the ledger, and saves its new failures.
+    fn record_batch(&mut self, subject: &Subject, first: u64, report: &SweepReport, observer: &mut dyn NightObserver) {
         // Look for new failures first: once the ledger has the batch, it knows them all.
         let mut new = report.groups.clone();
         new.retain(|group| !is_open_failure(&self.ledger_file.ledger, group));
@@ -260,17 +273,17 @@ impl<'a> NightRunner<'a> {
                 first,
                 runs: report.scenarios[0].runs,
                 took: report.took(),
-                came: Record::of(&report),
+                came: Record::of(report),
             })),
             self.notices,
         );
         for group in &new {
             self.save_failure(subject, group, observer);
         }
-        Some(report)
     }
 
-    /// Writes a failure's artifacts. It is shrunk, unless the corpus already has a capsule of it to copy.
+    /// Writes a failure's files, among them its *capsule*: the run with all its inputs, shrunk to what the failure
+    /// needs. Shrinking is slow, so if the corpus already has a capsule of this failure, that one is copied instead.
     fn save_failure(&mut self, subject: &Subject, group: &Group, observer: &mut dyn NightObserver) {
         let shrink = Options {
             jobs: self.plan.jobs,
@@ -339,7 +352,7 @@ impl SweepObserver for BatchObserver<'_> {
     }
 
     fn found(&mut self, group: &Group) {
-        // An open failure has been reported once, and is only counted after that.
+        // A failure that is known and not fixed has been reported before. It is only counted, when the batch ends.
         if is_open_failure(self.ledger, group) {
             return;
         }

@@ -1,4 +1,7 @@
 //! Turns a night's batches and retries into one report and one exit code.
+//!
+//! A *batch* is a sweep of new seeds of one *subject*, a scenario with its overrides, so its report has one scenario.
+//! A *retry* repeats the run of a failure that an earlier night has recorded in the *ledger*.
 
 use crate::campaign::{FailureStatus, Ledger};
 use crate::night::retry::RetryResult;
@@ -30,11 +33,11 @@ pub fn merge_batches(
     interrupted: bool,
 ) -> (Vec<Subject>, SweepReport) {
     let with_runs = reports.iter().filter(|(_, report)| report.scenarios[0].runs > 0);
-    let mut ran: Vec<usize> = with_runs.map(|(place, _)| *place).collect();
+    let mut ran: Vec<usize> = with_runs.map(|(index, _)| *index).collect();
     sort::ascending(&mut ran);
     ran.dedup();
-    let subjects: Vec<Subject> = ran.iter().map(|place| subjects[*place].clone()).collect();
-    let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
+    let ran_subjects: Vec<Subject> = ran.iter().map(|index| subjects[*index].clone()).collect();
+    let scenarios: Vec<Scenario> = ran_subjects.iter().map(|subject| subject.scenario.clone()).collect();
     // Leaving out the subjects that did not run has changed the indices of the others.
     let mut renumbered = Vec::new();
     for (old_index, report) in reports {
@@ -43,15 +46,17 @@ pub fn merge_batches(
         }
     }
     let report = in_turn(&scenarios, renumbered);
-    (subjects, SweepReport { interrupted, ..report })
+    (ran_subjects, SweepReport { interrupted, ..report })
 }
 
-/// Attributes each known failure to the run that first hit it, because that run has the story and the page.
+/// Makes the report cite the run that first hit a failure, if that failure was known and unfixed `before` tonight. The
+/// saved files that explain the failure are those of that run.
 pub fn attribute_to_first_runs(before: &Ledger, ran: &[Subject], report: &mut SweepReport) {
     for group in &mut report.groups {
         let known = before.find(&group.failure.signature).filter(|known| known.is_open());
         let Some(known) = known else { continue };
         let run = &known.run;
+        // The report can refer only to a subject that ran tonight, with the same overrides.
         if let Some(index) = ran
             .iter()
             .position(|subject| subject.name == run.scenario && subject.set == run.set)

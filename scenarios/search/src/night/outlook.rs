@@ -1,4 +1,4 @@
-//! A campaign's estimates of undiscovered failures and unreached situations.
+//! Estimates of what nightly testing has yet to find: failures, and *situations* (named states of the cluster).
 
 use crate::campaign::Ledger;
 use crate::campaign::risk::{Forecast, Unseen};
@@ -37,12 +37,14 @@ impl Outlook {
             return Vec::new();
         };
         let chance = match (unseen.one_in, unseen.at_least_one_in) {
-            (Some(one_in), Some(least)) => format!(
+            // These are rates, so `at_most_one_in` is the smaller number: the highest rate.
+            (Some(one_in), Some(at_least_one_in)) => format!(
                 "about one run in {} finds a new failure (with 95 % confidence, one in {} to {})",
                 grouped(one_in),
                 grouped(unseen.at_most_one_in),
-                grouped(least)
+                grouped(at_least_one_in)
             ),
+            // The estimate rests on the failures that were seen exactly once. Without any, there is only a bound.
             _ => format!(
                 "fewer than one run in {} finds a new failure (with 95 % confidence)",
                 grouped(unseen.at_most_one_in)

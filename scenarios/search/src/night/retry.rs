@@ -1,4 +1,7 @@
 //! Retries the failures of earlier nights, using the capsule if there is one and the seed otherwise.
+//!
+//! A *capsule* is a file with all inputs of one run. The *ledger* remembers each night and each failure, and a failure
+//! is *open* until a retry passes.
 
 use crate::campaign::{Entry, FailureStatus, KnownFailure, Retried};
 use crate::error::LoadError;
@@ -29,29 +32,29 @@ pub struct RetryResult {
 impl NightRunner<'_> {
     /// Retries every failure of the campaign, including fixed ones, which may regress.
     pub fn retry_all(&mut self, observer: &mut dyn NightObserver) -> Vec<RetryResult> {
-        let known = self.ledger_file.ledger.known.clone();
-        let mut tried = Vec::with_capacity(known.len());
-        for known in known {
+        let known_failures = self.ledger_file.ledger.known.clone();
+        let mut results = Vec::with_capacity(known_failures.len());
+        for known in known_failures {
             if self.is_over() {
                 break;
             }
-            let one = self.retry(&known, observer);
-            if let Some(now) = one.now {
-                self.ledger_file.add(
-                    Entry::Retried(Retried {
-                        signature: one.signature.clone(),
-                        now,
-                    }),
-                    self.notices,
-                );
+            let result = self.retry(&known, observer);
+            // A failure that could not be retried keeps its old status.
+            if let Some(status) = result.now {
+                let retried = Retried {
+                    signature: result.signature.clone(),
+                    now: status,
+                };
+                self.ledger_file.add(Entry::Retried(retried), self.notices);
             }
-            // A fixed failure that still passes is not worth a line.
-            if one.now != Some(FailureStatus::Passes) || known.is_open() {
-                observer.report_retry(&one, !known.is_open());
+            let was_fixed = !known.is_open();
+            let is_still_fixed = was_fixed && result.now == Some(FailureStatus::Passes);
+            if !is_still_fixed {
+                observer.report_retry(&result, was_fixed);
             }
-            tried.push(one);
+            results.push(result);
         }
-        tried
+        results
     }
 
     /// Retries one failure. Also writes the artifacts that are missing because a kill or signal interrupted the night
@@ -59,7 +62,8 @@ impl NightRunner<'_> {
     fn retry(&mut self, known: &KnownFailure, observer: &mut dyn NightObserver) -> RetryResult {
         let mut replay = String::new();
         let mut status = self.run_again(known, &mut replay, observer);
-        // The same run on the same build must have the same outcome.
+        // `known.shown` is the last night in which this run had the failure. If tonight's binary is the same, any other
+        // outcome is no fix, but shows that the run is not deterministic.
         let nights = &self.ledger_file.ledger.nights;
         let is_same_build = nights
             .last()
@@ -101,6 +105,7 @@ impl NightRunner<'_> {
         *replay = subject.replay_of(known.run.seed, &known.failure);
         let status = retry_seed(&subject, known)?;
         if status == FailureStatus::Fails {
+            // The failure has no readable capsule, so write its files now.
             self.save_failure(&subject, &to_group(known), observer);
         }
         Ok(status)
@@ -142,17 +147,15 @@ fn retry_capsule(capsule: &Capsule) -> FailureStatus {
 
 /// Runs a failure's seed again. An isolated run is first tried in a child process, to see whether it crashes or hangs.
 fn retry_seed(subject: &Subject, known: &KnownFailure) -> Result<FailureStatus, LoadError> {
-    let ended = match workers::process_failure(subject, known.run.seed)? {
-        // The run is safe to make here, and the old failure is one that only its report can show.
-        None if known.failure.property != PROCESS => {
-            let options = RunOptions {
-                bug: subject.bug,
-                ..RunOptions::default()
-            };
-            guarded(&subject.scenario, known.run.seed, options).failure
-        }
-        process_failure => process_failure,
-    };
+    let mut ended = workers::process_failure(subject, known.run.seed)?;
+    // That finds only crashes and hangs, whose property is `PROCESS`. Any other failure needs a run in this process.
+    if ended.is_none() && known.failure.property != PROCESS {
+        let options = RunOptions {
+            bug: subject.bug,
+            ..RunOptions::default()
+        };
+        ended = guarded(&subject.scenario, known.run.seed, options).failure;
+    }
     Ok(match ended {
         None => FailureStatus::Passes,
         Some(failure) if failure.signature == known.failure.signature => FailureStatus::Fails,

@@ -1,4 +1,4 @@
-//! Each scenario's share of a night.
+//! How much of a night's testing each scenario gets.
 
 use crate::campaign::Ledger;
 use crate::campaign::choice::{self, Reason};
@@ -16,10 +16,11 @@ pub struct Weight {
     pub because: Vec<&'static str>,
 }
 
-/// Computes a scenario's share of the night. `own` holds the user's `--weight` arguments.
-pub fn weigh(ledger: &Ledger, subject: &Subject, own: &[(String, u64)]) -> Weight {
+/// Computes a scenario's weight: the one that the user has given it with `--weight`, or else 1, times a factor for each
+/// reason to prefer it that the `ledger` of earlier nights shows, such as a recent failure.
+pub fn weigh(ledger: &Ledger, subject: &Subject, user_weights: &[(String, u64)]) -> Weight {
     // If a scenario is given twice, the last weight counts.
-    let own = own
+    let user_weight = user_weights
         .iter()
         .rev()
         .find(|(name, _)| *name == subject.name)
@@ -32,7 +33,7 @@ pub fn weigh(ledger: &Ledger, subject: &Subject, own: &[(String, u64)]) -> Weigh
     };
     Weight {
         scenario: subject.name.clone(),
-        weight: reasons.iter().map(|reason| reason.factor()).product::<u64>() * own,
+        weight: reasons.iter().map(|reason| reason.factor()).product::<u64>() * user_weight,
         because: reasons.into_iter().map(Reason::about).collect(),
     }
 }

@@ -78,7 +78,7 @@ pub fn read_entries(dir: &Path) -> Result<Vec<CorpusEntry>, LoadError> {
 fn is_entry(path: &Path) -> bool {
     /// The endings of copies that an editor or a person has set aside. They are neither replayed nor pruned.
     const SET_ASIDE: [&str; 6] = ["~", ".bak", ".old", ".orig", ".off", ".disabled"];
-    // A damaged capsule must be reported. Skipping it would let the corpus pass without it.
+    // Any `.json` file counts, whatever it holds. If a damaged capsule were skipped, the corpus would pass without it.
     if files::is_named_json(path) {
         return true;
     }
@@ -87,6 +87,31 @@ fn is_entry(path: &Path) -> bool {
         return false;
     }
     name.contains(".capsule.json") || Input::open(path).is_ok_and(|input| input.kind() == Some(Kind::Capsule))
+}
+
+/// Reads a capsule and runs it. Fails unless the run ends as the capsule expects, which `expect_pass` sets to a pass.
+fn read_and_verify(path: &Path, expect_pass: bool) -> Result<Capsule, LoadError> {
+    let mut capsule = files::read_capsule(path)?;
+    if expect_pass {
+        capsule.outcome.verdict = Expectation::Pass;
+    }
+    let (comparison, report) = compare(&capsule, RunOptions::default());
+    let failed_as = report.failure.as_ref().map(|failure| failure.signature.as_str());
+    let ends_as_expected = match capsule.outcome.verdict {
+        Expectation::Pass => failed_as.is_none(),
+        Expectation::Fail => comparison.outcome == Outcome::Reproduced,
+    };
+    if !ends_as_expected {
+        return Err(FileError::BadFile {
+            path: path.to_owned(),
+            what: format!(
+                "it does not end as expected ({}), so it cannot be added: recreate it, or see --expect-pass",
+                failed_as.unwrap_or("pass")
+            ),
+        }
+        .into());
+    }
+    Ok(capsule)
 }
 
 /// Copies capsules into a corpus, except those for which it has a smaller one. Returns a line about each. With
@@ -99,33 +124,14 @@ pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool) -> Result<String
     let mut existing = read_entries(dir)?;
     let mut text = String::new();
     // Read and replay all capsules before adding any.
-    let mut tried = Vec::new();
+    let mut verified = Vec::new();
     for path in capsules {
-        let mut capsule = files::read_capsule(path)?;
-        if expect_pass {
-            capsule.outcome.verdict = Expectation::Pass;
-        }
-        let (comparison, report) = compare(&capsule, RunOptions::default());
-        let ended = report.failure.as_ref().map(|failure| failure.signature.as_str());
-        let is_met = match capsule.outcome.verdict {
-            Expectation::Pass => ended.is_none(),
-            Expectation::Fail => comparison.outcome == Outcome::Reproduced,
-        };
-        if !is_met {
-            return Err(FileError::BadFile {
-                path: path.clone(),
-                what: format!(
-                    "it does not end as expected ({}), so it cannot be added: recreate it, or see --expect-pass",
-                    ended.unwrap_or("pass")
-                ),
-            }
-            .into());
-        }
-        tried.push((path, capsule));
+        verified.push((path, read_and_verify(path, expect_pass)?));
     }
-    for (path, capsule) in tried {
+    for (path, capsule) in verified {
+        let safe_name = failures::folder_name(&name_of(&capsule));
         let mut entry = CorpusEntry {
-            path: dir.join(failures::folder_name(&name_of(&capsule)) + ".capsule.json"),
+            path: dir.join(safe_name + ".capsule.json"),
             capsule,
         };
         let smaller = existing
@@ -143,6 +149,7 @@ pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool) -> Result<String
         entry.path = find_free_path(&entry, &existing);
         Draft::create(&entry.path)?.write_capsule(&entry.capsule)?;
         let _ = writeln!(text, "{}: added as {}", path.display(), entry.path.display());
+        // The new file may have overwritten a larger capsule of the same failure.
         existing.retain(|kept| kept.path != entry.path);
         existing.push(entry);
     }

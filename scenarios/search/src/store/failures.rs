@@ -1,5 +1,8 @@
 //! The directories under `failures/`, one for each signature: their names, and which file a directory stands for when
 //! it is given in place of a file.
+//!
+//! A *signature* is the name of a failure, such as `read-freshness/stale-read`. Its directory may hold a *capsule*,
+//! with all inputs of a failing run, and a *trace*, with all its events.
 
 use crate::store::draft::Draft;
 use crate::store::files;
@@ -53,7 +56,7 @@ pub fn folder_name(signature: &str) -> String {
         })
         .take(NAME_MAX)
         .collect();
-    // Two signatures can sanitize to the same name, so append a hash.
+    // If characters were replaced or cut off, two signatures could get the same name, so append a 32-bit hash.
     if name != readable {
         let mark = format!("-{:08x}", xxh3_64(signature.as_bytes()) >> 32);
         name.truncate(NAME_MAX - mark.len());
@@ -93,6 +96,7 @@ pub fn file_of(path: PathBuf) -> Result<PathBuf, String> {
     if let Some(file) = find_best_file(&folder) {
         return Ok(file);
     }
+    // This is not the directory of one failure. It is a sweep's directory, or the `failures` directory in that.
     let failures = folder.join("failures");
     let mut kept = failures_in(if failures.is_dir() { &failures } else { &folder });
     match kept.len() {

@@ -120,7 +120,7 @@ pub(super) fn open_log(path: &Path, kind: Kind, line_max: u64) -> Result<LogRead
     Ok(LogReader::of_text(path, text, line_max))
 }
 
-/// Like [`open_log`], for a log that will be appended to, and must therefore be plain.
+/// Opens a log of the given kind that will be appended to. Fails unless it is plain UTF-8.
 pub(super) fn open_log_to_continue(path: &Path, kind: Kind, line_max: u64) -> Result<LogReader, FileError> {
     Input::open(path)?.require(&[kind])?;
     if is_packed(path)? {

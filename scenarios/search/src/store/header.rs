@@ -1,5 +1,8 @@
 //! The definition of a sweep: the first line of its journal, and what its workers and its shards are given.
 //!
+//! A *sweep* runs many seeds of some *subjects*, which are scenarios with the user's overrides. Its *journal* is the
+//! file from which it is resumed, and a *shard* is one machine's part of its seeds.
+//!
 //! *Conformance checks* are properties that notice a change of behaviour even if it does no harm. They cost time, so a
 //! long sweep makes them on a sample of its seeds.
 
@@ -168,13 +171,15 @@ impl Header {
         self.each_first = true;
     }
 
-    /// Sets the sample: one seed in `every` gets the conformance checks. `None` chooses the default.
+    /// Sets the sample: one seed in `every` gets the conformance checks, or no seed if it is 0. `None` chooses the
+    /// default.
     ///
     /// # Errors
     /// Fails if that leaves out the only properties that were asked for.
     pub fn sample_conformance(&mut self, subjects: &[Subject], every: Option<u64>) -> Result<(), LoadError> {
         let has_any = list_properties(subjects).any(is_conformance);
         let has_only = has_any && list_properties(subjects).all(is_conformance);
+        // If there are no other properties, a seed outside the sample would be checked for nothing.
         let every = every.unwrap_or_else(|| if has_only { 1 } else { self.choose_conformance() });
         if has_only && every == 0 {
             return Err(LoadError::Usage(
@@ -236,7 +241,8 @@ impl Header {
         let known = system.known;
         let mut subjects = Vec::new();
         for swept in &self.scenarios {
-            // A swarm reapplies the overrides to the configuration that each seed draws.
+            // The stored text has the overrides applied already. They are passed again for a scenario in which each
+            // seed draws its own settings, since they must also win over those.
             let scenario = scenario::parse(&swept.name, &swept.toml, &swept.set, &known)?;
             let bug = self
                 .bug
@@ -255,7 +261,7 @@ impl Header {
         Ok(subjects)
     }
 
-    /// Like [`subjects`](Self::subjects), for a command that adds runs to the sweep.
+    /// Loads the subjects in order to run them, and finds what they need from outside, such as the program under test.
     ///
     /// # Errors
     /// Fails also if what the runs need from outside is missing or has changed.
@@ -277,7 +283,7 @@ impl Header {
         if let Some((swept, _)) = pairs.find(|(one, other)| one.hash != other.hash || one.set != other.set) {
             return Some(format!("of the scenario `{}` with different settings", swept.name));
         }
-        // Two lists of one length have the same description.
+        // A list of seeds is described only by its length, so the loop below would miss this difference.
         if self.seeds != other.seeds && self.format_seeds() == other.format_seeds() {
             return Some("of different seeds".to_owned());
         }
@@ -325,7 +331,8 @@ impl Header {
             conformance_every: self.conformance_every,
             ..other.clone()
         };
-        // The build comes first: one with other properties writes the same scenario file out differently.
+        // Compare the builds first. Two builds may store the same scenario differently, which would be misreported as a
+        // difference in its settings.
         let ours = self.writer();
         let theirs = other.writer();
         if ours != theirs {
@@ -354,8 +361,9 @@ impl Header {
     /// Returns the command line for this sweep, without its seeds.
     pub fn line(&self, system: &Info) -> String {
         let mut line = format!("{} sweep", program::name());
-        let builtin = system.scenarios.iter().map(|builtin| builtin.name);
-        if !self.scenarios.iter().map(|swept| &*swept.name).eq(builtin) {
+        let builtin_names = system.scenarios.iter().map(|builtin| builtin.name);
+        let sweeps_all_builtin = self.scenarios.iter().map(|swept| &*swept.name).eq(builtin_names);
+        if !sweeps_all_builtin {
             for swept in &self.scenarios {
                 line = line + " " + &quote(&swept.name);
             }
@@ -367,19 +375,22 @@ impl Header {
         if let Some(bug) = &self.bug {
             line += &format!(" --bug {bug}");
         }
+        // If this build cannot load the scenarios, the line goes without the options that depend on them.
         let subjects = self.subjects(system).unwrap_or_default();
         if let Some(subject) = subjects.first() {
             line += &subject::system_option(&subject.scenario);
         }
         match self.verify_every {
+            // The default needs no option.
             VERIFY_DEFAULT => {}
             0 => line += " --verify-determinism off",
             every => line += &format!(" --verify-determinism 1/{every}"),
         }
-        // Another build that took no sample may be older than the option.
-        let has_option = self.conformance_every.is_some() || self.other_writer().is_none();
-        // The default depends on the number of seeds, which the caller chooses.
-        if has_option && list_properties(&subjects).any(is_conformance) {
+        // The line is for the binary that ran the sweep. If that is another one and has recorded no sample, it may be
+        // too old to know `--conformance`.
+        let knows_option = self.conformance_every.is_some() || self.other_writer().is_none();
+        // Give the option even at its default, since that depends on the number of seeds, which the caller will add.
+        if knows_option && list_properties(&subjects).any(is_conformance) {
             line += &format!(" --conformance {}", self.format_conformance());
         }
         line + &format!(" --max-fail {}", self.max_fail) + &self.isolated.map(format_limits).unwrap_or_default()

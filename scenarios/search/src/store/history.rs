@@ -1,5 +1,5 @@
-//! Histories and their witnesses as files. A *witness* is an order of the operations that proves a history
-//! linearizable.
+//! Histories and their witnesses as files. A *history* lists the clients' operations and their results. A *witness* is
+//! an order of those operations that proves the history linearizable.
 
 use crate::error::LoadError;
 use crate::input::{Input, Kind};
@@ -32,14 +32,16 @@ pub fn read_witness(path: &Path, history: &History) -> Result<Witness, FileError
         .require(&[Kind::Witness])?
         .into_text()
         .take(bytes_max + 1);
-    let file: Result<WitnessFile, _> = serde_json::from_reader(&mut limited);
-    if limited.limit() == 0 {
+    let parsed: Result<WitnessFile, _> = serde_json::from_reader(&mut limited);
+    // The reader allows one byte too many. Check that first, since a text that it has cut off also fails to parse.
+    let is_too_long = limited.limit() == 0;
+    if is_too_long {
         return Err(bad(format!(
             "a witness of {} operations has at most {bytes_max} bytes, and this file has more; is it the right one?",
             history.len()
         )));
     }
-    let file = file.map_err(|error| {
+    let file = parsed.map_err(|error| {
         bad(format!(
             "this is not a witness: {error}; write one with `{} check --witness FILE`",
             program::name()

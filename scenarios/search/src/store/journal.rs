@@ -162,7 +162,7 @@ fn refuse_folder(folder: &Path) -> FileError {
     FileError::bad(folder, what)
 }
 
-/// Reads a whole journal. Returns `None` if its first line is torn.
+/// Rebuilds a sweep's state by applying each record of its journal. Returns `None` if the first line is incomplete.
 fn read(
     reader: &mut LogReader,
     parse_header: fn(&[u8]) -> Result<Header, String>,
@@ -171,17 +171,21 @@ fn read(
         return Ok(None);
     };
     let header = parse_header(&line).map_err(|what| reader.reject(what))?;
-    let mut begun = header.begin();
+    let mut state = header.begin();
     let mut took = None;
     while let Some(line) = reader.next_line()? {
         let record =
             serde_json::from_slice(&line).map_err(|error| reader.reject(format!("invalid sweep record: {error}")))?;
-        // A sweep that is resumed after its end gets a new end record.
+        // An end record counts only as the last line. If more follows, the sweep was resumed and has yet to end again.
         took = match &record {
             Record::End(took) => Some(*took),
             _ => None,
         };
-        begun.add(record).map_err(|gap| reader.reject(gap))?;
+        state.add(record).map_err(|gap| reader.reject(gap))?;
     }
-    Ok(Some(JournalContents { header, begun, took }))
+    Ok(Some(JournalContents {
+        header,
+        begun: state,
+        took,
+    }))
 }

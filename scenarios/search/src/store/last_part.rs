@@ -1,4 +1,4 @@
-//! The last part of a trace that is too long to hold, for a story and a page.
+//! The last part of a trace that is too long to hold in memory, from which a failure is explained and displayed.
 //!
 //! The events just before the failure are all kept. Of the earlier ones, only those stay that say in which state the
 //! nodes and the network enter that part. Otherwise a node that booted long ago would count as absent.
@@ -66,6 +66,9 @@ const CUMULATIVE_KINDS: [&str; 11] = [
 /// The kinds with which a run states its verdict, at its end.
 const VERDICTS: [&str; 3] = ["history", "violation", "verdict"];
 
+/// The most such events that are kept outside the window, so that no trace can fill the memory with them.
+const VERDICTS_MAX: usize = 16;
+
 /// A trace, or its last part.
 #[non_exhaustive]
 pub struct TracePart {
@@ -91,8 +94,10 @@ impl TracePart {
         let mut window = Window::new(RECENT_MAX);
         let mut verdicts = Vec::new();
         while let Some(event) = reader.next_event()? {
-            // A verdict may be larger than the window.
-            if VERDICTS.contains(&&*event.kind) && event.client.is_none() && verdicts.len() < 16 {
+            // Verdicts are kept apart, since one may come after `end` or be larger than the whole window. They come
+            // from the run itself, never from a client.
+            let is_verdict = VERDICTS.contains(&&*event.kind) && event.client.is_none();
+            if is_verdict && verdicts.len() < VERDICTS_MAX {
                 verdicts.push(event);
             } else if event.seq <= end {
                 window.push(event);
@@ -110,7 +115,7 @@ impl TracePart {
         })
     }
 
-    /// Runs a capsule, and returns the part that leads up to its failure.
+    /// Runs a capsule, a file with all inputs of a run, and returns the part that leads up to its failure.
     pub fn run_capsule(path: &Path) -> Result<Self, LoadError> {
         // The first run finds the failing event, and the second records the trace.
         let capsule = files::parse_capsule(open_run(path)?)?;
@@ -159,7 +164,7 @@ impl Window {
     fn push(&mut self, event: TraceEvent) {
         self.bytes += size(&event);
         self.recent.push_back(event);
-        while self.recent.len() > self.limit.events || self.bytes > self.limit.bytes && self.recent.len() > 1 {
+        while self.recent.len() > self.limit.events || (self.bytes > self.limit.bytes && self.recent.len() > 1) {
             let oldest = self.recent.pop_front().expect("it is not empty");
             self.bytes -= size(&oldest);
             self.retire(oldest);
@@ -171,17 +176,21 @@ impl Window {
         if STATELESS_KINDS.contains(&&*event.kind) {
             return;
         }
-        // Strip the node's own state from the event. Its later changes are dropped, so it would seem to last.
+        // An event's line may carry an update of its node's state. Later updates get dropped, so this one would seem to
+        // hold forever. The update is not among the fields, so rebuilding the event from those removes it.
         if event.state_update().is_some() {
             event.fields = event.fields.to_map().into();
         }
         let replaceable = self.replaceable.entry((event.node, event.client)).or_default();
+        // Faults are injected from outside, so no other event causes them.
         let is_fault = event.cause.is_none() && event.client.is_none();
         if is_fault || CUMULATIVE_KINDS.contains(&&*event.kind) {
-            // What came before it stays too: a truncation means something only on the log that it cut.
+            // No later event replaces this one, nor the earlier ones of its place. For example, a truncation makes
+            // sense only with the appends before it.
             replaceable.clear();
         } else {
-            // One append stays for each term, so that the terms of the log can still be reconstructed.
+            // This event replaces the last one of its kind. Appends to a node's log replace each other only if their
+            // entries have the same election terms, so that the terms of the log can still be reconstructed.
             let terms = Append::read(&event).and_then(|append| Some((append.terms.first()?.0, append.terms.last()?.0)));
             if let Some(replaced) = replaceable.insert((event.kind.to_string(), terms), event.seq) {
                 self.earlier.remove(&replaced);
@@ -193,7 +202,7 @@ impl Window {
         }
     }
 
-    /// Drops the older half of the earlier events, but for each place's latest of each kind.
+    /// Drops the older half of the earlier events, except that each place keeps its latest event of each kind.
     fn thin_out(&mut self) {
         let mut seen = BTreeSet::new();
         let newest_first = std::mem::take(&mut self.earlier).into_values().rev();

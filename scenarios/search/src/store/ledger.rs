@@ -1,4 +1,7 @@
 //! The ledger file of a campaign, `campaign.jsonl`. Every night appends to it.
+//!
+//! A *campaign* tests successive commits, in one session a *night*. Its ledger remembers the used seeds and the
+//! failures.
 
 use crate::campaign::{Entry, Ledger};
 use crate::input::Kind;
@@ -63,9 +66,11 @@ impl LedgerFile {
             atomic_file::write(&path, line_of(&head).as_bytes())
                 .map_err(|error| FileError::not_creatable(&path, error))?;
         }
+        // This takes the lock, so nobody appends while the entries are read.
         let log = JsonLog::open(&path, FileError::not_creatable)?;
         let mut reader = files::open_log_to_continue(&path, Kind::Ledger, LINE_MAX)?;
         let ledger = read_entries(&mut reader)?;
+        // A kill may have left half a line at the end, which would corrupt the next entry.
         log.drop_torn_line(&reader, FileError::not_creatable)?;
         Ok(Self {
             ledger,
@@ -102,7 +107,7 @@ impl LedgerFile {
     }
 }
 
-/// Reads a whole ledger.
+/// Checks a ledger's header, and rebuilds its state by applying each entry in order.
 fn read_entries(reader: &mut LogReader) -> Result<Ledger, FileError> {
     let head = reader.next_line()?.and_then(|line| serde_json::from_slice(&line).ok());
     let Some(LedgerHeader { schema, tool }) = head else {

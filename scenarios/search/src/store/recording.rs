@@ -62,6 +62,7 @@ impl Recording {
     /// Writes the footer and returns the file's path.
     pub fn finish(self, footer: &TraceFooter) -> Result<PathBuf, FileError> {
         let mut shared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        // Write the lines that a stuck run has left. The clone is only a second handle, which frees `shared` for use.
         shared.held.clone().release(|event| shared.write_event(event));
         let footer = TraceFooter {
             events: shared.events,
@@ -85,6 +86,7 @@ impl State {
         let Err(error) = written.unwrap_or_else(|_| Err(io::Error::other("squall itself panicked"))) else {
             return;
         };
+        // `failed` consumes the writer, so `Over` stands in while it is moved out.
         if let Self::Writing(writing) = std::mem::replace(self, Self::Over) {
             *self = Self::Failed(writing.failed(error));
         }

@@ -1,5 +1,8 @@
 //! From a run to its files and back: the capsule of a seed, the trace of a capsule, and the trace header that says how
 //! to repeat its run.
+//!
+//! A *capsule* holds all inputs of one run, with its outcome and the *digest*, or hash, of its events. A *trace* holds
+//! the events themselves, between a header and a footer. A *subject* is a scenario with the user's overrides.
 
 use crate::error::LoadError;
 use crate::input::{Input, Kind};
@@ -84,8 +87,10 @@ pub fn warn_if_stale(path: &Path, capsule: &Capsule, footer: &TraceFooter, notic
         Expectation::Pass => None,
     };
     let passes = footer.verdict == "pass";
+    let has_same_events = is_same_digest(&footer.digest, &capsule.outcome.digest);
     // A changed check can give the same events another verdict.
-    if is_same_digest(&footer.digest, &capsule.outcome.digest) && passes == expected_failure.is_none() {
+    let has_same_verdict = passes == expected_failure.is_none();
+    if has_same_events && has_same_verdict {
         return;
     }
     let says = expected_failure.unwrap_or("pass");
@@ -187,14 +192,17 @@ pub fn capsule_header(capsule: &Capsule, file: &str) -> TraceHeader {
     TraceHeader {
         run: Some(run),
         seed: capsule.origin.seed.clone(),
+        // The name, with a caveat if the seed alone does not give this run.
         scenario: capsule.origin.qualified(&capsule.scenario.name),
+        // A capsule's scenario leaves no choice open, so any seed gives the same numbers of nodes and clients.
         ..bare_header(&capsule.scenario, 0)
     }
 }
 
 /// Returns a run's trace header, with everything needed for a replay. It is known before the run starts.
 pub fn trace_header(subject: &Subject, seed: u64) -> TraceHeader {
-    // A scenario that cannot be resolved still produces a run, though one without events.
+    // Record the scenario with the choices that this seed makes in it. If those are invalid, there is still a run,
+    // though one without events, and the scenario is recorded as it is.
     let resolved = swarm::resolve(&subject.scenario, seed).unwrap_or(Cow::Borrowed(&subject.scenario));
     let run = RunDescription {
         name: subject.name.clone(),
@@ -235,7 +243,8 @@ pub fn read_embedded_capsule(path: &Path, header: &TraceHeader) -> Result<Option
         .transpose()
 }
 
-/// Repeats a traced run and describes where it diverges from the trace.
+/// Repeats a traced run and describes where it diverges from the trace, or why that cannot be told. Returns `None` if
+/// the two agree. The caller has read the trace once already.
 pub fn find_difference(trace: &Path, subject: &Subject, seed: u64) -> Result<Option<String>, LoadError> {
     if !trace.is_file() {
         return Ok(Some(
@@ -244,17 +253,18 @@ pub fn find_difference(trace: &Path, subject: &Subject, seed: u64) -> Result<Opt
     }
     let mut recorded = TraceReader::open(trace)?;
     if recorded.header().is_first_schema() {
-        // Line by line, even the same run would differ from its second event on.
+        // The old format writes events differently, so even the same run would not match line by line.
         let remedy = "the trace has the schema squall-trace/1: write this run with --trace, and `squall diff` finds \
                       the first step that differs";
         return Ok(Some(program::named(remedy).into_owned()));
     }
-    let next = move || recorded.next_line().ok().flatten().map(str::to_owned);
+    // A damaged line counts as the end of the trace.
+    let next_recorded_line = move || recorded.next_line().ok().flatten().map(str::to_owned);
     let options = RunOptions {
         bug: subject.bug,
         ..RunOptions::default()
     };
-    Ok(divergence::of_run(next, |sink| {
+    Ok(divergence::of_run(next_recorded_line, |sink| {
         guarded_with_sink(&subject.scenario, seed, options, Some(sink));
     }))
 }
@@ -272,15 +282,17 @@ pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<
     let seed = header
         .seed()
         .ok_or_else(|| bad(&format!("`seed` is invalid; {remedy}")))?;
-    let run = header
+    let run_json = header
         .run
         .clone()
         .ok_or_else(|| bad(&format!("`run` is missing, so the scenario is unknown; {remedy}")))?;
-    let run: RunDescription = serde_json::from_value(run).map_err(|error| bad(&format!("`run`: {error}; {remedy}")))?;
+    let run: RunDescription =
+        serde_json::from_value(run_json).map_err(|error| bad(&format!("`run`: {error}; {remedy}")))?;
     let source = format!(
         "scenario in the header of {}",
         path.file_name().unwrap_or_default().display()
     );
+    // If the more lenient second attempt fails too, the first error is reported.
     let scenario = scenario::parse(&source, &run.toml, &[], &system.known)
         .or_else(|error| parse_with_all_situations(&source, &run, system).ok_or(error))?;
     let bug = run
@@ -296,10 +308,12 @@ pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<
         isolated: None,
         warnings: Vec::new(),
     };
+    // Binding finds what the run needs from outside, such as the program under test.
     Ok((subject.bound(Origin::StoredRun)?, seed))
 }
 
-/// Reads a scenario that a swarm drew with faults that wait for situations which its system does not declare.
+/// Parses a recorded scenario, and lets its faults wait for any situation (a named state of the cluster). A written
+/// scenario may name only those that its system declares, but the faults that a seed has drawn may name others.
 fn parse_with_all_situations(source: &str, run: &RunDescription, default: &Info) -> Option<Scenario> {
     let mut known = match &run.system {
         Some(name) => system::find(name).ok()?.known,

@@ -1,4 +1,4 @@
-//! Reads traces, whole or event by event.
+//! Reads traces, whole or event by event. A trace has a header, a line for each event of a run, and a footer.
 
 use crate::error::LoadError;
 use crate::input::{Input, Kind};
@@ -20,7 +20,7 @@ pub fn read_trace(path: &Path) -> Result<Trace, LoadError> {
     parse_trace(Input::open(path)?)
 }
 
-/// Like [`read_trace`], for a file that is already open.
+/// Reads the trace in an open file into memory. Fails if it is invalid or too long, but not if it is truncated.
 pub(super) fn parse_trace(input: Input) -> Result<Trace, LoadError> {
     let mut trace = TraceReader::new(input)?.allow_truncated().abbreviating();
     let mut buffer = TraceBuffer::default();
@@ -135,7 +135,7 @@ impl TraceReader {
         Self::new(Input::open(path)?)
     }
 
-    /// Like [`open`](Self::open), for a file that is already open.
+    /// Reads the header of the trace in a file that is already open.
     pub fn new(input: Input) -> Result<Self, LoadError> {
         let path = input.path().to_owned();
         let text = input.require(&[Kind::Trace])?.into_text();

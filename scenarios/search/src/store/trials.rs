@@ -1,6 +1,9 @@
 //! The trial log of a measurement. Each trial is appended as one line when it ends, and `--resume` continues from
 //! there.
 //!
+//! A *measurement* times how long planted bugs take to find. A *trial* looks for one bug in one range of seeds, and a
+//! *blind* trial does so with only the checks that a client could make.
+//!
 //! The first line describes the measurement. A file from a different measurement is rejected. One from a different
 //! build is reported if it is complete, but never added to, because the times would not be comparable. A last line torn
 //! by a kill or a full disk is dropped.
@@ -115,6 +118,17 @@ fn is_complete(plan: &Plan<'_>, known: &[FinishedTrial]) -> bool {
     true
 }
 
+/// Warns of each of the plan's scenarios whose text differs from the one that the `stored` measurement ran.
+fn warn_of_changed_scenarios(plan: &Plan<'_>, stored: &TrialsHeader, notices: &dyn Notices) {
+    for (scenario, (name, hash)) in plan.scenarios.iter().zip(&stored.scenarios) {
+        if !had_hash(scenario, hash) {
+            notices.warn(&format_args!(
+                "the scenario {name} had another text when these trials were made"
+            ));
+        }
+    }
+}
+
 /// A file that trials are written to.
 #[derive(Debug)]
 pub struct Trials(JsonLog);
@@ -152,7 +166,7 @@ impl Trials {
         let Some(line) = reader.next_line()? else {
             return Err(reader.reject("it is cut off: no measurement was recorded"));
         };
-        let header: TrialsHeader = serde_json::from_slice(&line).map_err(|error| {
+        let stored: TrialsHeader = serde_json::from_slice(&line).map_err(|error| {
             reader.reject(format!(
                 "this is not a trial log of `{} bugs run`: {error}",
                 program::name()
@@ -161,16 +175,17 @@ impl Trials {
         let mut ours = TrialsHeader::new(plan);
         // Another build may write the same scenario with other words or keys, so its hashes prove nothing. Its trials
         // are only reported, never added to, so equal names are enough.
-        if header.build != ours.build && header.scenario_names().eq(ours.scenario_names()) {
-            ours.scenarios.clone_from(&header.scenarios);
+        if stored.build != ours.build && stored.scenario_names().eq(ours.scenario_names()) {
+            // Adopt the stored hashes, so that the comparison below passes over them.
+            ours.scenarios.clone_from(&stored.scenarios);
         }
-        if let Some(difference) = ours.difference(&header) {
+        if let Some(difference) = ours.difference(&stored) {
             return Err(reader.reject(format!(
                 "it is a measurement {difference}: give the arguments that this line records, or start over with --out \
                  and another file"
             )));
         }
-        // This error is made now, so that it cites the first line.
+        // An error cites the line that was read last. This one is about the header, so it is made before it is needed.
         let unfinished = reader.reject(format!(
             "it is an unfinished measurement by a different build of {}, whose runs may differ: use that binary, or \
              start over with --out and another file",
@@ -181,18 +196,13 @@ impl Trials {
             let ended = serde_json::from_slice(&line);
             known.push(ended.map_err(|error| reader.reject(format!("invalid trial: {error}")))?);
         }
-        if header.tool != TOOL || header.build != header::build() {
+        let is_of_other_build = stored.tool != TOOL || stored.build != header::build();
+        if is_of_other_build {
             if !is_complete(plan, &known) {
                 return Err(unfinished);
             }
             notices.notice(&"these trials were made by another build: none is run again here");
-            for (scenario, (name, hash)) in plan.scenarios.iter().zip(&header.scenarios) {
-                if !had_hash(scenario, hash) {
-                    notices.warn(&format_args!(
-                        "the scenario {name} had another text when these trials were made"
-                    ));
-                }
-            }
+            warn_of_changed_scenarios(plan, &stored, notices);
         }
         log.drop_torn_line(&reader, FileError::unreadable)?;
         Ok((Self(log), known))

@@ -1,7 +1,10 @@
 //! The caller's side of a sweep: watches the threads, and folds their outcomes in job order.
 //!
 //! A *job* is one seed of one scenario. Threads finish their jobs in any order, but an outcome is counted only after
-//! all earlier ones, so the report does not depend on timing. Failures with the same *signature* form one group.
+//! all earlier ones, so the report does not depend on timing. Counting it is called *folding*, and until then it is
+//! *early*. Failures with the same *signature*, or name, form one group.
+//!
+//! What is passed to `SweepObserver::keep` goes into the *journal*, the file from which a killed sweep is resumed.
 
 use super::jobs::JobQueue;
 use super::journal::{Early, Record, UnsavedProgress};
@@ -107,6 +110,8 @@ impl<'a> Fold<'a> {
         self.fold_ready(observer);
         let unfinished = self.run_jobs(queue, interrupted, watch, observer);
         self.save_progress(observer);
+        // The limit on failures ends a sweep at a definite job, and later ones are dropped. A time limit or an
+        // interrupt may instead leave unfinished runs, with outcomes that wait behind them.
         if !self.is_over {
             self.count_stranded_failures(observer);
             observer.leave(&unfinished);
@@ -124,6 +129,7 @@ impl<'a> Fold<'a> {
         if self.is_over {
             return Vec::new();
         }
+        // `u64::MAX` stands for a sweep that only time limits.
         let total = (queue.total < u64::MAX).then_some(queue.total);
         let pool_options = PoolOptions {
             jobs: self.sweep.jobs,
@@ -141,9 +147,13 @@ impl<'a> Fold<'a> {
                     let outcome = queue.jobs.fail(job, position.to_failure(pool_options.stuck_after));
                     // A thread cannot be killed. Its run fails, and another thread takes its place.
                     self.receive(job, outcome, now, observer);
-                    queue.isolate();
-                    self.has_too_many_stuck |= !self.is_over && !replace_thread(&mut pool);
+                    queue.switch_to_processes();
+                    if !self.is_over {
+                        let is_replaced = replace_thread(&mut pool);
+                        self.has_too_many_stuck |= !is_replaced;
+                    }
                 }
+                // The pool also wakes this loop while no run ends, for the periodic work below.
                 PoolEvent::Nothing => {}
             }
             if self.is_over {
@@ -151,10 +161,12 @@ impl<'a> Fold<'a> {
             }
             if now >= next_look {
                 next_look = now + TICK;
-                observer.wait_for(&self.name_runs(pool.under_way(LONG_RUN)));
+                let long_runs = self.name_runs(pool.under_way(LONG_RUN));
+                observer.wait_for(&long_runs);
             }
             self.report_overdue(now, observer);
-            // A kill loses about 2% of the work, and a day-long sweep does not write needless records.
+            // Save at intervals of a fiftieth of the time so far. A kill then loses about 2% of the work, and a long
+            // sweep writes few records.
             if now >= self.saved_at + (now / 50).clamp(SAVE_INTERVAL_MIN, SAVE_INTERVAL_MAX) {
                 self.saved_at = now;
                 self.save_progress(observer);
@@ -183,7 +195,8 @@ impl<'a> Fold<'a> {
             if outcome.failure.is_none() {
                 continue;
             }
-            if self.reported_early.remove(&index).is_none() {
+            let is_in_journal = self.reported_early.remove(&index).is_some();
+            if !is_in_journal {
                 observer.keep(&Record::Early(Box::new(Early::new(index, &outcome))));
             }
             if let Some(group) = self.count(index, outcome) {
@@ -215,6 +228,7 @@ impl<'a> Fold<'a> {
                 .arrived_at
                 .get(index)
                 .is_some_and(|arrival| now >= *arrival + delay_max);
+            // Each signature is reported once. The outcome stays in `early`, and is still counted in its turn.
             if is_overdue && self.reported.insert(failure.signature.clone()) {
                 let group = self.start_group(*index, failure.clone());
                 observer.keep(&Record::Early(Box::new(Early::new(*index, outcome))));
@@ -277,7 +291,7 @@ impl<'a> Fold<'a> {
     /// Builds the sweep's report, and says in it why the sweep has ended.
     pub(super) fn finish(self, watch: Stopwatch, interrupted: bool) -> SweepReport {
         let mut report = build_report(self.sweep.scenarios, self.tallies, self.groups);
-        // An interrupted sweep is no pass anyway.
+        // A sweep must not pass if a scenario has had no run. An interrupted one does not pass anyway.
         if !interrupted {
             report.demand_runs(self.sweep.scenarios);
         }
@@ -285,6 +299,7 @@ impl<'a> Fold<'a> {
         // The user has seen these failures, so they are listed even if the sweep ended before their turn.
         let mut beyond: Vec<Group> = self.reported_early.into_values().collect();
         beyond.retain(|group| !signatures.contains(&*group.failure.signature));
+        // A sweep that only time limits has no planned number of runs, so it misses none.
         let wanted = self.sweep.seeds.runs(self.sweep.scenarios.len()).unwrap_or(0);
         let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
         let stopped_early = self.is_over || self.has_too_many_stuck;
@@ -301,7 +316,7 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// Names the runs of unfinished jobs, in job order.
+    /// Looks up the scenario and the seed of each unfinished job, and returns them in job order.
     fn name_runs(&self, mut jobs: Vec<Unfinished<u64>>) -> Vec<UnfinishedRun> {
         sort::by_any_key(&mut jobs, |unfinished| unfinished.job);
         let runs = jobs.into_iter().map(|unfinished| {

@@ -88,7 +88,7 @@ pub struct Isolation {
 enum WorkerReply {
     /// The job's run has come this far.
     Reached(Position),
-    /// The job is done.
+    /// The job is done. `Early` serves here as the serializable form of a job's number and outcome.
     Done(Box<Early>),
 }
 
@@ -100,7 +100,8 @@ pub fn work(sweep: &Sweep<'_>, jobs: impl BufRead + Send, answers: impl Write + 
     work_from(sweep, &SweepState::new(sweep.scenarios.len()), jobs, answers)
 }
 
-/// Like [`work`], with the jobs numbered as in the sweep that starts from `begun`.
+/// Runs the worker's side of the pipe: reads one job number per line from `jobs`, runs that job, and writes its
+/// progress and its outcome to `answers`. `begun` says which scenario and seed each number stands for.
 ///
 /// # Errors
 /// Returns an error if the other end has closed the pipe.
@@ -111,7 +112,7 @@ pub fn work_from(
     jobs: impl BufRead + Send,
     mut answers: impl Write + Send,
 ) -> io::Result<()> {
-    let all = Arc::new(Jobs::new(sweep, begun));
+    let job_table = Arc::new(Jobs::new(sweep, begun));
     // Set once the sweep no longer reads the replies, which interrupts the run.
     let is_pipe_closed = AtomicBool::new(false);
     // The sweep decides when a run is stuck, and kills this process.
@@ -121,15 +122,17 @@ pub fn work_from(
     };
     for line in jobs.lines() {
         let index = line?.trim().parse().map_err(io::Error::other)?;
-        let all = Arc::clone(&all);
+        let job_table = Arc::clone(&job_table);
+        // The job runs on another thread, while this one reports how far it has come.
         let outcome = watchdog::watch(
             pool_options,
-            move || all.run(index),
+            move || job_table.run(index),
             |run| {
                 let sent = send_reply(&mut answers, &WorkerReply::Reached(run.position));
                 is_pipe_closed.fetch_or(sent.is_err(), Ordering::Relaxed);
             },
         );
+        // Nothing but the closed pipe can leave the run unfinished.
         let outcome = outcome.map_err(|_| io::ErrorKind::BrokenPipe)?;
         send_reply(&mut answers, &WorkerReply::Done(Box::new(Early::new(index, &outcome))))?;
     }
@@ -147,7 +150,7 @@ fn send_reply(answers: &mut impl Write, reply: &WorkerReply) -> io::Result<()> {
 pub fn one(sweep: &Sweep<'_>) -> Option<Failure> {
     let isolation = sweep.isolation?;
     let jobs = Jobs::new(sweep, &SweepState::new(sweep.scenarios.len()));
-    Isolated::new(&jobs, isolation).job(0).failure
+    Isolated::new(&jobs, isolation).run_job(0).failure
 }
 
 /// Executes one sweep thread's runs in that thread's worker.
@@ -167,12 +170,13 @@ impl<'a> Isolated<'a> {
     }
 
     /// Runs a job in the worker process. If that dies or must be killed, the job fails, and the next gets a new one.
-    pub(crate) fn job(&mut self, index: u64) -> JobOutcome {
+    pub(crate) fn run_job(&mut self, index: u64) -> JobOutcome {
         let (scenario, seed) = self.jobs.look_up(index);
+        // Tell this process's watchdog that the run is in another one, or it would take the waiting thread for stuck.
         let watched = WatchedRun::begin(&scenario.name, Some(seed));
         watched.mirror(Position::default());
-        let times = if self.jobs.runs_twice(index) { 2 } else { 1 };
-        let limit = self.isolation.limits.time.saturating_mul(times);
+        let runs = if self.jobs.runs_twice(index) { 2 } else { 1 };
+        let limit = self.isolation.limits.time.saturating_mul(runs);
         let ended = match self.assign(index) {
             Err(error) => WorkerExit::NotStarted(error.to_string()),
             Ok(mut worker) => match worker.wait_for_outcome(index, limit, &watched) {
@@ -240,7 +244,7 @@ impl WorkerExit {
     }
 }
 
-/// Returns the rule name and message for a worker's death.
+/// Returns a short name and a message for the cause of a worker's death. `lines` is the end of its standard error.
 fn describe_death(status: ExitStatus, lines: &[String], limits: Limits) -> (&'static str, String) {
     let mebibytes = limits.memory >> 20;
     // Rust aborts in both of these cases, so only its last words on standard error tell them apart.
@@ -303,7 +307,8 @@ impl Worker {
         let (sender, answers) = sync_channel(1);
         std::thread::Builder::new().name("answers".to_owned()).spawn(move || {
             for line in BufReader::new(out).lines() {
-                if !line.is_ok_and(|line| sender.send(line).is_ok()) {
+                let Ok(line) = line else { return };
+                if sender.send(line).is_err() {
                     return;
                 }
             }
@@ -333,7 +338,10 @@ impl Worker {
         writeln!(self.jobs, "{index}")
     }
 
-    /// Waits for the outcome of job `index`, subject to the time limits. Shows the run's position in `watched`.
+    /// Waits for the outcome of job `index`, and shows in `watched` how far its run has come.
+    ///
+    /// Fails if the worker dies, stays in one event for too long, uses more CPU time than `limit` or sleeps for many
+    /// times that, or if the sweep gives up on this thread.
     fn wait_for_outcome(
         &mut self,
         index: u64,
@@ -347,8 +355,10 @@ impl Worker {
         let mut since_sample = WallWatch::start();
         loop {
             match self.answers.recv_timeout(TICK).map(|line| serde_json::from_str(&line)) {
-                Ok(Ok(WorkerReply::Done(early))) => {
-                    if let Some((_, outcome)) = early.outcome().filter(|(answered, _)| *answered == index) {
+                Ok(Ok(WorkerReply::Done(reply))) => {
+                    if let Some((answered, outcome)) = reply.outcome()
+                        && answered == index
+                    {
                         return Ok(outcome);
                     }
                 }
@@ -357,23 +367,27 @@ impl Worker {
                     watched.mirror(position);
                 }
                 Err(RecvTimeoutError::Disconnected) => return Err(self.collect_exit()),
-                // Any other line is output from the code under test.
+                // A line that is no reply is output from the code under test. After it, as after silence, only the
+                // limits are checked.
                 Ok(Err(_)) | Err(RecvTimeoutError::Timeout) => {}
             }
-            if position.still >= watchdog::limit() {
+            let time_in_event = position.still;
+            if time_in_event >= watchdog::limit() {
                 return Err(WorkerExit::Stuck(position));
             }
             if since_sample.elapsed() < TICK {
                 continue;
             }
-            // Neither being suspended nor waiting for a processor is the run's fault.
+            // A gap longer than `SAMPLE_MAX` means that this process was suspended, which is not the run's fault.
             let passed = since_sample.elapsed().min(SAMPLE_MAX);
             since_sample = WallWatch::start();
             wall += passed;
+            // A blocked run uses no CPU time, so sleep has a limit of its own. Waiting for a processor is not sleep,
+            // but where the OS does not tell the two apart, all time counts.
             if is_asleep(self.child.id()).unwrap_or(true) {
                 slept += passed;
             }
-            let cpu = cpu_time_of(self.child.id()).map_or(wall, |now| now.saturating_sub(self.cpu_before_job));
+            let cpu = cpu_time_of(self.child.id()).map_or(wall, |total| total.saturating_sub(self.cpu_before_job));
             watched.mirror_cpu(self.cpu_before_job + cpu);
             if cpu > limit || slept > limit.saturating_mul(SLEEP_FACTOR) || watchdog::is_abandoned() {
                 return Err(WorkerExit::TimedOut(position));
@@ -389,7 +403,8 @@ impl Worker {
 
     /// Collects the exit status and the last error lines of a worker whose standard output has closed.
     fn collect_exit(&mut self) -> WorkerExit {
-        // Standard output may close just before the process exits.
+        // Standard output may close just before the process exits. Give it time to finish its error message, and kill
+        // it if it is still there after that.
         let _ = self
             .stderr_closed
             .recv_timeout(deadlines::after(Duration::from_secs(5)));
@@ -403,6 +418,7 @@ impl Worker {
         let lines = self.last_lines.lock().unwrap_or_else(PoisonError::into_inner);
         match status {
             Ok(status) => WorkerExit::Died(status, lines.iter().cloned().collect()),
+            // Without a status nothing can be blamed on the run, and this variant makes it inconclusive.
             Err(error) => WorkerExit::NotStarted(error.to_string()),
         }
     }

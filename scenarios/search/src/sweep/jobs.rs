@@ -1,4 +1,6 @@
-//! A sweep's jobs, and the threads that do them. They own all that they need, so a sweep can end without them.
+//! A sweep's jobs, and the threads that do them. A *job* is one seed of one scenario.
+//!
+//! The threads borrow nothing from the sweep, so it can end while one of them is still stuck in a run.
 
 use super::isolate::{Isolated, Isolation, Limits};
 use super::schedule::{Job, Schedule};
@@ -27,6 +29,7 @@ pub(super) struct Jobs {
     verify_every: u64,
     /// Whether the sweep opens with one run of each scenario.
     each_first: bool,
+    /// The seeds that get the conformance checks: costly ones, which notice even a harmless change of behaviour.
     conformance: Sample,
 }
 
@@ -60,6 +63,7 @@ impl Jobs {
         };
         let sample = Sample {
             every: self.verify_every,
+            // This selects the seeds for which `seed + offset` is a multiple of `every`.
             first: offset.wrapping_neg(),
         };
         self.is_sampled(index, sample)
@@ -84,24 +88,19 @@ impl Jobs {
         };
         // A screened run leaves out costly checks, and is repeated with all of them if it fails.
         let report = screen(scenario, seed, options, conformance);
-        let mut tally = Tally::of(&report);
-        if report.events > 0 {
-            tally.pairs = Pairs::of(scenario, &report);
-        }
-        if scenario.swarm.is_some() {
-            // Each seed draws different faults, so per-fault counts cannot be summed.
-            tally.runs_with_effect.clear();
-        }
+        let mut tally = count_run(scenario, &report);
         let mut failure = expectation::judged(scenario, report.failure.clone());
+        // An endless run has used up all the work that one event allows, and is too costly to repeat.
         if self.runs_twice(index) && !failure.as_ref().is_some_and(Failure::is_endless) {
             tally.verified = 1;
-            // Screening makes a failing run twice, and once more is enough.
+            // The report of a failure comes from a run with all checks. `guarded` makes that run at once, where
+            // `screen` would make two.
             let again = if report.failure.is_some() {
                 guarded(scenario, seed, options)
             } else {
                 screen(scenario, seed, options, conformance)
             };
-            // An abandoned run ends early, and nobody would read where it differs.
+            // If the sweep has given up on this thread, the run was cut short, and a difference would mean nothing.
             if !watchdog::is_abandoned() {
                 failure = divergence::compare_reports(scenario, self.bug, &report, &again).or(failure);
             }
@@ -125,6 +124,20 @@ impl Jobs {
     }
 }
 
+/// Returns the counters that one run adds to its sweep.
+fn count_run(scenario: &Scenario, report: &RunReport) -> Tally {
+    let mut tally = Tally::of(report);
+    // `pairs` counts which features, faults and states occurred together. A run without events has tested none.
+    if report.events > 0 {
+        tally.pairs = Pairs::of(scenario, report);
+    }
+    if scenario.swarm.is_some() {
+        // In a swarm each seed draws its own list of faults, so counts by position in that list cannot be summed.
+        tally.runs_with_effect.clear();
+    }
+    tally
+}
+
 /// The state shared by a sweep's threads.
 pub(super) struct JobQueue {
     pub jobs: Jobs,
@@ -137,7 +150,7 @@ pub(super) struct JobQueue {
     owes_first_jobs: AtomicBool,
     /// The wall time spent on each scenario, in microseconds.
     spent_us: Vec<AtomicU64>,
-    /// Jobs whose outcome is known.
+    /// The jobs that ended out of order before the sweep was resumed, and need not run again.
     known: BTreeSet<u64>,
 }
 
@@ -147,6 +160,8 @@ impl JobQueue {
         // On a busy machine a short time can pass before a thread has had its first turn. The sweep would then end
         // with no run at all, so any time above zero is good for one run on each thread.
         let has_time = sweep.time.is_some_and(|time| !time.is_zero());
+        // Runs go to worker processes from the start if they have limits on time and memory, or if a thread of this
+        // process is already stuck in an earlier run.
         let has_limits = sweep
             .isolation
             .is_some_and(|isolation| isolation.limits != Limits::NONE);
@@ -163,7 +178,7 @@ impl JobQueue {
     }
 
     /// Sends all further runs to worker processes if there are any, since a process can be killed and a thread cannot.
-    pub(super) fn isolate(&self) {
+    pub(super) fn switch_to_processes(&self) {
         self.is_isolating.store(true, Ordering::Relaxed);
         // This follows a stuck run, and the thread that takes over must not start a job after the time limit.
         self.owes_first_jobs.store(false, Ordering::Relaxed);
@@ -174,21 +189,22 @@ impl JobQueue {
     pub(super) fn work(&self, worker: &Worker<u64, (u64, JobOutcome)>) {
         let isolation = self.isolation.as_ref();
         let mut isolated = isolation.map(|isolation| Isolated::new(&self.jobs, isolation));
-        let mut is_owed = self.owes_first_jobs.load(Ordering::Relaxed);
-        while is_owed || worker.is_wanted() {
+        let mut owes_first_job = self.owes_first_jobs.load(Ordering::Relaxed);
+        while owes_first_job || worker.is_wanted() {
             let index = self.next.fetch_add(1, Ordering::Relaxed);
             if self.known.contains(&index) {
                 continue;
             }
-            is_owed = false;
+            owes_first_job = false;
             if index >= self.total {
                 return;
             }
             let watch = WallWatch::start();
             let outcome = worker.run_job(index, || match &mut isolated {
-                Some(isolated) if self.is_isolating.load(Ordering::Relaxed) => isolated.job(index),
+                Some(isolated) if self.is_isolating.load(Ordering::Relaxed) => isolated.run_job(index),
                 _ => self.jobs.run(index),
             });
+            // There is no outcome if the sweep has given up on this thread meanwhile.
             let Some(outcome) = outcome else { return };
             let scenario = self.jobs.schedule.look_up(index).scenario;
             self.spent_us[scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);

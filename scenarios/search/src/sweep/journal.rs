@@ -3,6 +3,9 @@
 //! Records are deltas: [`Record::Progressed`] holds the results of a range of consecutive jobs, and [`Record::Early`]
 //! holds one out-of-order result. Applying them with [`SweepState::add`] restores the sweep's state. Jobs that were in
 //! progress run again, and since runs are deterministic, the final report matches that of an uninterrupted sweep.
+//!
+//! A *job* is one seed of one scenario, and a *tally* is the counters of some runs. A *group* is the runs that failed
+//! with one *signature*, the name of a failure.
 
 use super::{Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail};
 use schemars::JsonSchema;
@@ -37,7 +40,8 @@ impl Record {
         }
     }
 
-    /// Summarizes a whole sweep in one record. Sweep-wide findings are omitted because they follow from the counts.
+    /// Summarizes a whole sweep in one record. Groups without a seed are omitted: they are findings about the sweep as
+    /// a whole, such as a fault that never fired, and follow from the counts.
     pub fn of(report: &SweepReport) -> Self {
         let ran = report.scenarios.iter().enumerate().filter(|(_, tally)| tally.runs > 0);
         let found = report.groups.iter().filter(|group| group.seed.is_some());
@@ -241,6 +245,8 @@ fn decode_situations(reached: &BTreeMap<String, u64>) -> Option<Situations> {
 }
 
 impl Counted {
+    /// Converts a tally to its stored form. A tally counts faults twice: `exposure` says how often each occurred, and
+    /// `runs_with_fault` in how many runs. `skipped` and `undetected` hold one number from each, in that order.
     fn of(tally: &Tally) -> Self {
         Self {
             runs: tally.runs,
@@ -266,11 +272,13 @@ impl Counted {
         }
     }
 
-    /// `None` if a counter has a name that this version does not know.
+    /// Restores the tally, or returns `None` if a counter has a name that this version does not know.
     fn tally(&self) -> Option<Tally> {
-        let mut counts = decode_faults(&self.faults, self.skipped[0], self.undetected[0])?;
+        let [skipped, runs_with_skipped] = self.skipped;
+        let [undetected, runs_with_undetected] = self.undetected;
+        let mut exposure = decode_faults(&self.faults, skipped, undetected)?;
         for (name, count) in &self.activity {
-            counts.add_named(name, *count);
+            exposure.add_named(name, *count);
         }
         Some(Tally {
             runs: self.runs,
@@ -282,11 +290,11 @@ impl Counted {
             unknown_outcomes: self.unknown_outcomes,
             committed: self.committed,
             digests: self.digests,
-            exposure: counts,
+            exposure,
             situations: decode_situations(&self.situations)?,
             slowest: self.slowest,
             recoveries: self.recoveries,
-            runs_with_fault: decode_faults(&self.runs_with_fault, self.skipped[1], self.undetected[1])?,
+            runs_with_fault: decode_faults(&self.runs_with_fault, runs_with_skipped, runs_with_undetected)?,
             runs_with_situation: decode_situations(&self.runs_with_situation)?,
             runs_with_effect: self.runs_with_effect.clone(),
             pairs: self.pairs.clone(),
@@ -317,21 +325,22 @@ impl SweepState {
     /// Returns an error if the record does not follow the previous ones.
     pub fn add(&mut self, record: Record) -> Result<(), Gap> {
         match record {
+            // It holds only times, which are no part of the state.
             Record::End(_) => Ok(()),
             Record::Early(early) => {
                 let (index, outcome) = early.outcome().ok_or(Gap::Unknown)?;
-                // The job may already have been folded.
+                // The jobs before `next` have been counted already, as part of a range.
                 if index >= self.next {
                     self.early.insert(index, outcome);
                 }
                 Ok(())
             }
-            Record::Progressed(range) => self.progress(range),
+            Record::Progressed(range) => self.add_range(range),
         }
     }
 
     /// Adds the results of a range of jobs, which must begin where the last range ended.
-    fn progress(&mut self, range: Progressed) -> Result<(), Gap> {
+    fn add_range(&mut self, range: Progressed) -> Result<(), Gap> {
         if range.from != self.next || range.to <= range.from {
             return Err(Gap::Jobs {
                 from: range.from,
@@ -357,6 +366,7 @@ impl SweepState {
             known.ok_or(Gap::Unknown)?.count += count;
         }
         self.next = range.to;
+        // The range's counts include those of its jobs that were recorded out of order before.
         self.early.retain(|index, _| *index >= range.to);
         Ok(())
     }

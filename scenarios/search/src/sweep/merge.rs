@@ -1,4 +1,7 @@
 //! Merges sweeps of the same scenarios over different seeds, such as the shards of a sweep spread across machines.
+//!
+//! A sweep's results are a *tally* of counters for each scenario, and a *group* of failed runs for each *signature*,
+//! the name of a failure.
 
 use super::journal::Took;
 use super::schedule::Job;
@@ -52,6 +55,7 @@ impl MergedSweep {
             cpu_ms: self.took.cpu_ms.zip(took.cpu_ms).map(|(all, more)| all + more),
             is_whole: self.took.is_whole && took.is_whole,
         };
+        // A sweep counts its runs in order. `early` has the failed runs that were still waiting for an earlier one.
         let early = std::mem::take(&mut part.begun.early);
         let schedule = part.begun.schedule.clone();
         self.all.join(part.begun);
@@ -62,7 +66,7 @@ impl MergedSweep {
             let Job { scenario, seed_index } = schedule.look_up(index);
             self.all.tallies[scenario].merge(&outcome.tally);
             if let Some(failure) = outcome.failure {
-                self.all.count(Group {
+                self.all.add_group(Group {
                     failure,
                     count: 1,
                     scenario,
@@ -72,8 +76,8 @@ impl MergedSweep {
         }
     }
 
-    /// Adds a failure from a discarded attempt as one extra run, unless its signature is already known. Returns whether
-    /// it was added. This preserves a machine-dependent failure when its shard is rerun.
+    /// Adds a failure as one extra run, unless its signature is known or its scenario is not. Returns whether it was
+    /// added. If a shard ran twice, only one attempt is merged, and this keeps a failure that only the other one had.
     pub fn rescue(&mut self, group: &Group) -> bool {
         let is_known = self
             .all
@@ -128,7 +132,8 @@ pub fn in_turn(scenarios: &[Scenario], reports: Vec<(usize, SweepReport)>) -> Sw
         interrupted |= report.interrupted;
         let mut part = SweepState::new(scenarios.len());
         part.tallies[scenario] = report.scenarios.into_iter().next().unwrap_or_default();
-        // Drop sweep-wide findings: an expectation missed in one part may be met in another.
+        // A group without a seed is about a whole sweep, such as an expectation that no run met. Another part may have
+        // met it, so `build_report` judges that again from the sums.
         let found = report.groups.into_iter().filter(|group| group.seed.is_some());
         part.groups = found.map(|group| Group { scenario, ..group }).collect();
         all.join(part);
@@ -148,12 +153,12 @@ impl SweepState {
             tally.merge(more);
         }
         for group in later.groups {
-            self.count(group);
+            self.add_group(group);
         }
     }
 
     /// Adds a group's runs to the group with its signature, which keeps its own first failure, or else adds the group.
-    fn count(&mut self, group: Group) {
+    fn add_group(&mut self, group: Group) {
         let mut known = self.groups.iter_mut();
         match known.find(|known| known.failure.signature == group.failure.signature) {
             Some(known) => known.count += group.count,

@@ -1,8 +1,9 @@
 //! Runs many seeds of several scenarios in parallel and folds the results into one report.
 //!
-//! Jobs are numbered as the `schedule` says. Workers take the next number from a counter, and the caller's thread
-//! folds the outcomes *in job order*. The failure limit also ends a sweep at a definite job. The report therefore does
-//! not depend on the thread count or scheduling, unless a time limit or an interrupt ends the sweep.
+//! A *job* is one seed of one scenario, and `schedule` numbers the jobs. Workers take the next number from a counter,
+//! and the caller's thread *folds* the outcomes, or adds them up, in job order. The failure limit also ends a sweep at
+//! a definite job. The report therefore does not depend on the thread count or scheduling, unless a time limit or an
+//! interrupt ends the sweep.
 //!
 //! The caller's thread also watches the others. A run that makes no progress fails as `process/timeout`, and one that
 //! outlasts a time limit or an interrupt is left unfinished.
@@ -90,7 +91,7 @@ impl Seeds {
     }
 }
 
-/// A share of a sweep's seeds, by their [numbers](Seeds::number).
+/// Every n-th of a sweep's seeds, by their [numbers](Seeds::number).
 #[derive(Clone, Copy, Debug)]
 struct Sample {
     /// The distance between two of them, or 0 if there are none.
@@ -219,7 +220,7 @@ pub struct SweepState {
     schedule: Schedule,
     /// Whether the schedule opens with one run of each scenario.
     each_first: bool,
-    /// The seeds that get the conformance checks.
+    /// The seeds that get the conformance checks: costly ones, which notice even a harmless change of behaviour.
     conformance: Sample,
 }
 
@@ -339,7 +340,7 @@ pub fn sweep(plan: &Sweep<'_>, interrupted: &AtomicBool, observer: &mut dyn Swee
     resume(plan, SweepState::new(plan.scenarios.len()), interrupted, observer)
 }
 
-/// Like [`sweep`], but continues from a saved state. The report matches that of an uninterrupted sweep.
+/// Runs the jobs of a sweep that the saved state `begun` lacks. The report matches that of an uninterrupted sweep.
 pub fn resume(
     sweep: &Sweep<'_>,
     begun: SweepState,
@@ -353,13 +354,14 @@ pub fn resume(
         "the sweep was started with different scenarios"
     );
     let watch = Stopwatch::start();
-    let pool = Arc::new(JobQueue::new(sweep, &begun, interrupted.load(Ordering::Relaxed)));
+    let queue = Arc::new(JobQueue::new(sweep, &begun, interrupted.load(Ordering::Relaxed)));
+    // The saved state has no times, so those measured here cover all runs only if it is empty.
     let is_time_whole = begun.next == 0 && begun.early.is_empty();
     let mut fold = Fold::new(sweep, begun);
-    fold.complete(&pool, interrupted, watch, observer);
+    fold.complete(&queue, interrupted, watch, observer);
     SweepReport {
         is_time_whole,
-        scenario_times: if is_time_whole { pool.spent() } else { Vec::new() },
+        scenario_times: if is_time_whole { queue.spent() } else { Vec::new() },
         ..fold.finish(watch, interrupted.load(Ordering::Relaxed))
     }
 }
@@ -370,6 +372,7 @@ fn has_reached_max_fail(signatures: usize, max_fail: usize) -> bool {
 }
 
 /// Builds the final report from the failures found, the expectations that no run met, and what no run exercised.
+/// `tallies` has the counters of each scenario. The caller fills in the times, and why the sweep has ended.
 fn build_report(scenarios: &[Scenario], mut tallies: Vec<Tally>, mut groups: Vec<Group>) -> SweepReport {
     // Only a sweep without failures is asked what it left out: a failing run ends early, and so exercises less.
     if groups.is_empty() {
@@ -382,13 +385,15 @@ fn build_report(scenarios: &[Scenario], mut tallies: Vec<Tally>, mut groups: Vec
     let mut thin = Vec::with_capacity(tallies.len());
     for (index, tally) in tallies.iter_mut().enumerate() {
         let scenario = &scenarios[index];
-        // Tallies from a journal or another process list only the situations that were reached.
+        // Tallies from a journal or another process list only the situations (named states of the cluster) that were
+        // reached. Mark all that the system can reach, so that the others show with a count of 0.
         for situations in [&mut tally.situations, &mut tally.runs_with_situation] {
             situations.admit(&system::of(scenario).situations);
         }
-        let found = expectation::coverage(scenario, tally);
-        thin.push(found.thin);
-        groups.extend(found.findings.into_iter().map(|failure| Group {
+        // A missed expectation is a finding if there were enough runs to tell, and is only listed as `thin` otherwise.
+        let coverage = expectation::coverage(scenario, tally);
+        thin.push(coverage.thin);
+        groups.extend(coverage.findings.into_iter().map(|failure| Group {
             failure,
             count: 0,
             scenario: index,

@@ -1,7 +1,7 @@
 //! The order of a sweep's runs: which scenario and which of its seeds each job number stands for.
 //!
-//! Jobs come in *rounds*. In each, a scenario has as many consecutive seeds as its share says, spread evenly over the
-//! round. With equal shares that is seed by seed through all scenarios.
+//! Jobs come in *rounds*. A scenario's *share* is the number of its *turns* in each round, which run consecutive seeds
+//! and are spread evenly over the round. With equal shares, the order is seed by seed through all scenarios.
 
 use squall_engine::checker::sort;
 use squall_engine::scenario::Scenario;
@@ -52,6 +52,7 @@ impl Schedule {
         // A scenario's k-th turn lies k / share of the way through the round. Each scenario is offset a little more
         // than the one before, or those with one turn would all come first. Shares of 1, 4 and 1 give A B B B C B.
         sort::by_any_key(&mut turns, |turn| {
+            // This is `(before + scenario / scenarios) / share`, scaled up so that integers can hold it.
             const FIXED_POINT: u64 = 1 << 20;
             (turn.before * scenarios as u64 + turn.scenario as u64) * FIXED_POINT / turn.share
         });
