@@ -1,4 +1,8 @@
 //! Edits that remove something from a capsule and keep the rest consistent.
+//!
+//! A capsule is a run as data: a scenario, and a run plan that lists its faults, its operations and its *decisions*,
+//! which are the outcomes of random draws such as a message's delay. The scenario leaves nothing to a seed, so
+//! `Parameters::new` gives the same sizes for seed 0 as for any other.
 
 use crate::capsule::{Capsule, ends_a_fault};
 use checker::sort;
@@ -17,31 +21,35 @@ pub(super) fn faults(capsule: &Capsule) -> usize {
     capsule.run_plan.strikes()
 }
 
-/// Removes faults `from..to` and the actions that end them.
+/// Returns one candidate, without faults `from..to` and the actions that end them. The permanent losses of nodes are
+/// numbered after the timed faults.
 pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Vec<Capsule> {
     let mut smaller = capsule.clone();
     let run_plan = &mut smaller.run_plan;
-    let (mut number, mut ended) = (0, Vec::new());
-    run_plan.faults.retain_mut(|strike| {
-        if ends_a_fault(&strike.action) {
-            return name_mut(&mut strike.action).is_none_or(|id| !ended.contains(id));
+    let mut index = 0;
+    let mut removed_ids = Vec::new();
+    run_plan.faults.retain_mut(|fault| {
+        if ends_a_fault(&fault.action) {
+            // An end has no number of its own. It goes with the fault whose id it has; one without an id stays.
+            return cut_id_mut(&mut fault.action).is_none_or(|id| !removed_ids.contains(id));
         }
-        number += 1;
-        let goes = (from..to).contains(&(number - 1));
-        if goes {
-            ended.extend(name_mut(&mut strike.action).copied());
+        let is_removed = (from..to).contains(&index);
+        index += 1;
+        if is_removed {
+            removed_ids.extend(cut_id_mut(&mut fault.action).copied());
         }
-        !goes
+        !is_removed
     });
     run_plan.losses.retain(|_| {
-        number += 1;
-        !(from..to).contains(&(number - 1))
+        let is_removed = (from..to).contains(&index);
+        index += 1;
+        !is_removed
     });
     vec![smaller]
 }
 
 /// Returns the id of the cut, hold or impairment that an action starts or ends.
-pub(super) fn name_mut(action: &mut FaultAction) -> Option<&mut CutId> {
+pub(super) fn cut_id_mut(action: &mut FaultAction) -> Option<&mut CutId> {
     match action {
         FaultAction::Cut { id, .. }
         | FaultAction::Isolate { id, .. }
@@ -61,39 +69,38 @@ pub(super) fn operations(capsule: &Capsule) -> usize {
     capsule.run_plan.operations()
 }
 
-/// Removes operations `from..to`. Returns two candidates: one keeps their pauses and the other drops them.
+/// Removes operations `from..to`, counted through all task lists. Returns two candidates. In the first, the next task
+/// inherits the pauses of the removed ones, and so starts about when it did. In the second it starts sooner.
 pub(super) fn without_operations(capsule: &Capsule, from: usize, to: usize) -> Vec<Capsule> {
-    let cut = |keeps_time: bool| {
+    let mut candidates = Vec::new();
+    for keeps_pauses in [true, false] {
         let mut smaller = capsule.clone();
-        let mut number = 0;
-        for tasks in lists(&mut smaller) {
-            let mut saved = Duration::ZERO;
-            let mut kept = Vec::with_capacity(tasks.tasks.len());
-            for mut task in std::mem::take(&mut tasks.tasks) {
-                number += 1;
-                if (from..to).contains(&(number - 1)) {
-                    saved = saved + task.pause;
-                    continue;
+        let mut index = 0;
+        for list in task_lists(&mut smaller) {
+            let mut removed_pauses = Duration::ZERO;
+            list.tasks.retain_mut(|task| {
+                let is_removed = (from..to).contains(&index);
+                index += 1;
+                if is_removed {
+                    removed_pauses = removed_pauses + task.pause;
+                } else if keeps_pauses {
+                    task.pause = task.pause + removed_pauses;
+                    removed_pauses = Duration::ZERO;
                 }
-                if keeps_time {
-                    task.pause = task.pause + saved;
-                }
-                saved = Duration::ZERO;
-                kept.push(task);
-            }
-            tasks.tasks = kept;
+                !is_removed
+            });
         }
-        smaller
-    };
-    vec![cut(true), cut(false)]
+        candidates.push(smaller);
+    }
+    candidates
 }
 
-/// The tasks of all clients and of the operator.
-pub(super) fn lists(capsule: &mut Capsule) -> impl Iterator<Item = &mut Tasks> {
+/// The tasks of all clients and of the operator, the simulated administrator whose commands are called `orders`.
+pub(super) fn task_lists(capsule: &mut Capsule) -> impl Iterator<Item = &mut Tasks> {
     capsule.run_plan.clients.iter_mut().chain(&mut capsule.run_plan.orders)
 }
 
-/// Counts the non-neutral decisions.
+/// Counts the listed decisions. All others take their neutral default: minimum latency, no loss, no failure.
 pub(super) fn decisions(capsule: &Capsule) -> usize {
     capsule.run_plan.decisions.len()
 }
@@ -128,6 +135,7 @@ pub(super) fn without_clients(capsule: &Capsule, gone: &[u16]) -> Option<Capsule
     }
     let mut smaller = capsule.clone();
     smaller.scenario.workload.clients = Choice::one(u32::from(clients) - gone.len() as u32);
+    // From the back, so that no removal shifts a later one. The plan need not list the last clients if they are idle.
     for &client in gone.iter().rev() {
         if usize::from(client) < smaller.run_plan.clients.len() {
             smaller.run_plan.clients.remove(client.into());
@@ -150,6 +158,7 @@ pub fn merged_clients(capsule: &Capsule) -> Vec<Capsule> {
         .filter_map(|(from, to)| {
             let mut merged = capsule.clone();
             let run_plan = &mut merged.run_plan;
+            // The plan need not list the last clients if they are idle.
             run_plan.clients.resize(clients.into(), Tasks::default());
             let tasks = interleaved(&run_plan.clients[usize::from(from)], &run_plan.clients[usize::from(to)]);
             run_plan.clients[usize::from(to)] = tasks;
@@ -160,16 +169,15 @@ pub fn merged_clients(capsule: &Capsule) -> Vec<Capsule> {
 
 /// Merges two task lists by start time, assuming that operations take no time.
 fn interleaved(one: &Tasks, other: &Tasks) -> Tasks {
-    let begun = |tasks: &Tasks| {
+    // A task has only its pause after the previous one. Convert the pauses to start times, sort, and convert back.
+    let mut all = Vec::new();
+    for list in [one, other] {
         let mut time = Duration::ZERO;
-        let each = tasks.tasks.iter().map(move |task| {
+        for task in &list.tasks {
             time = time + task.pause;
-            (time, task.operation.clone())
-        });
-        each.collect::<Vec<_>>()
-    };
-    let mut all = begun(one);
-    all.extend(begun(other));
+            all.push((time, task.operation.clone()));
+        }
+    }
     sort::by_any_key(&mut all, |(time, _)| *time);
     let mut before = Duration::ZERO;
     let tasks = all.into_iter().map(|(time, operation)| {
@@ -196,10 +204,13 @@ pub fn without_node(capsule: &Capsule, node: u16) -> Option<Capsule> {
 
 /// Removes the nodes in `gone`, which is sorted. The permanent losses of other nodes stay in the plan, and a run leaves
 /// out those that the smaller cluster cannot afford.
+///
+/// Returns `None` if no initial member would be left, or if too many of the remaining nodes could lose their data.
 pub(super) fn without_nodes(capsule: &Capsule, gone: &[u16]) -> Option<Capsule> {
-    let draw = Parameters::new(&capsule.scenario, 0);
-    let left = u32::from(draw.all_nodes()) - gone.len() as u32;
-    let founders = u32::from(draw.nodes) - gone.partition_point(|node| *node < draw.nodes) as u32;
+    let sizes = Parameters::new(&capsule.scenario, 0);
+    let left = u32::from(sizes.all_nodes()) - gone.len() as u32;
+    // Founders are the initial members, and have the lowest ids. The other nodes are spares, which may join later.
+    let founders = u32::from(sizes.nodes) - gone.partition_point(|node| *node < sizes.nodes) as u32;
     if founders == 0 {
         return None;
     }
@@ -209,6 +220,7 @@ pub(super) fn without_nodes(capsule: &Capsule, gone: &[u16]) -> Option<Capsule> 
     if let Some(operator) = &mut smaller.scenario.operator {
         operator.min_voters = operator.min_voters.min(left);
     }
+    // The scenario names nodes in the operator's scripted commands, and in the overrides of settings (`apart`).
     smaller.scenario.orders.retain_mut(|scripted| {
         let renamed = scripted.order.renamed(|id| renumbered(id, gone));
         renamed.map(|order| scripted.order = order).is_some()
@@ -222,12 +234,13 @@ pub(super) fn without_nodes(capsule: &Capsule, gone: &[u16]) -> Option<Capsule> 
         Endpoint::Node(NodeId(id)) => renumbered(id, gone).map(|id| NodeId(id).into()),
         Endpoint::Client(_) => Some(endpoint),
     });
-    let fewest = smaller.scenario.fewest_voters(founders) as usize;
-    let bounded = smaller.scenario.budget.damage == Damage::Minority;
-    (!bounded || smaller.run_plan.damageable.iter().count() <= (fewest - 1) / 2).then_some(smaller)
+    let fewest_voters = smaller.scenario.fewest_voters(founders) as usize;
+    let exceeds_budget = smaller.scenario.budget.damage == Damage::Minority
+        && smaller.run_plan.damageable.iter().count() > (fewest_voters - 1) / 2;
+    (!exceeds_budget).then_some(smaller)
 }
 
-/// Returns the new value of `id` after `gone` is removed.
+/// Returns the new value of `id` after `gone` is removed, or `None` if it is among them.
 fn renumbered(id: u16, gone: &[u16]) -> Option<u16> {
     let before = gone.binary_search(&id).err()?;
     Some(id - before as u16)
@@ -236,37 +249,40 @@ fn renumbered(id: u16, gone: &[u16]) -> Option<u16> {
 /// Renumbers nodes and clients, dropping references to those that map to `None`.
 fn rename(capsule: &mut Capsule, name: impl Fn(Endpoint) -> Option<Endpoint>) {
     let run_plan = &mut capsule.run_plan;
-    let node = |id: NodeId| name(id.into()).and_then(Endpoint::node);
+    let rename_node = |id: NodeId| name(id.into()).and_then(Endpoint::node);
     run_plan
         .faults
-        .retain_mut(|strike| rename_action(&mut strike.action, &name).is_some());
+        .retain_mut(|fault| rename_action(&mut fault.action, &name).is_some());
     run_plan
         .losses
         .retain_mut(|action| rename_action(action, &name).is_some());
-    run_plan.damageable = run_plan.damageable.iter().filter_map(node).collect();
-    let subject = |Subject { topic, scope }: Subject| {
-        let scope = match scope {
-            DecisionScope::World => DecisionScope::World,
-            DecisionScope::One(party) => DecisionScope::One(name(party)?),
-            DecisionScope::Link(from, to) => DecisionScope::Link(name(from)?, name(to)?),
-        };
-        Some(Subject { topic, scope })
-    };
+    run_plan.damageable = run_plan.damageable.iter().filter_map(rename_node).collect();
     let decisions = run_plan.decisions.iter();
-    let renamed = decisions.filter_map(|(of, number, value)| Some((subject(of)?, number, value)));
+    let renamed =
+        decisions.filter_map(|(subject, number, value)| Some((rename_subject(subject, &name)?, number, value)));
     run_plan.decisions = Arc::new(renamed.collect());
     if let Some(orders) = &mut run_plan.orders {
-        let id = |id: &u16| node(NodeId(*id)).map(|node| node.0);
+        let rename_id = |id: &u16| rename_node(NodeId(*id)).map(|node| node.0);
         orders.tasks.retain_mut(|task| match &mut task.operation {
             Operation::Change { voters, learners } => {
-                *voters = voters.iter().filter_map(id).collect();
-                *learners = learners.iter().filter_map(id).collect();
+                *voters = voters.iter().filter_map(rename_id).collect();
+                *learners = learners.iter().filter_map(rename_id).collect();
                 !voters.is_empty()
             }
-            Operation::Transfer { to } => id(to).map(|id| *to = id).is_some(),
+            Operation::Transfer { to } => rename_id(to).map(|id| *to = id).is_some(),
             _ => true,
         });
     }
+}
+
+/// Renumbers the endpoint or the link that a decision is about. Returns `None` if it is gone.
+fn rename_subject(subject: Subject, name: &impl Fn(Endpoint) -> Option<Endpoint>) -> Option<Subject> {
+    let scope = match subject.scope {
+        DecisionScope::World => DecisionScope::World,
+        DecisionScope::One(endpoint) => DecisionScope::One(name(endpoint)?),
+        DecisionScope::Link(from, to) => DecisionScope::Link(name(from)?, name(to)?),
+    };
+    Some(Subject { scope, ..subject })
 }
 
 /// Renumbers an action's endpoints. Returns `None` if it has no target left.
@@ -287,6 +303,7 @@ pub(super) fn rename_action(action: &mut FaultAction, name: &impl Fn(Endpoint) -
             Some(())
         }
         _ => {
+            // A target that the run chooses, such as the primary, has no number to change.
             if let Some(Target::Node(node)) = action.target() {
                 *action = action.clone().aimed(name(node.into())?.node()?);
             }

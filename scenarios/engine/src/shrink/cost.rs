@@ -1,4 +1,5 @@
-//! The effort of understanding a capsule, in tenths of an event. A reader has to keep track of faults and operations.
+//! The effort of understanding a capsule (a recorded run), in tenths of an event. Faults and operations weigh more than
+//! events, because a reader has to keep track of them.
 
 use crate::capsule::{Capsule, Size};
 use squall_run::run::SizeLimit;
@@ -32,7 +33,7 @@ pub(super) fn limit(candidate: &Capsule, than: u64) -> SizeLimit {
     }
 }
 
-/// Like [`limit`], for a run that records nothing and so cannot count its faults. All are charged in advance.
+/// Returns that limit for a run that records nothing and so cannot count its faults. All are charged in advance.
 pub(super) fn limit_unrecorded(candidate: &Capsule, than: u64) -> SizeLimit {
     limit(candidate, than.saturating_sub(FAULT * candidate.size().faults as u64))
 }

@@ -1,8 +1,12 @@
 //! The shrinking passes, in the order they run. Each removes or simplifies one aspect of a capsule.
+//!
+//! A capsule is a failing run as data: its scenario, faults, operations and *decisions*, which are the outcomes of
+//! random draws such as a message's delay. A pass returns *candidates*: edited copies, which the caller runs to see
+//! whether they still fail. It runs each with the recorded decisions, and perhaps also with *fresh* ones from a seed.
 
 use super::change::{
-    decisions, faults, lists, merged_clients, operations, span_of, with_decisions, without_client, without_decisions,
-    without_faults, without_node, without_operations,
+    decisions, faults, merged_clients, operations, span_of, task_lists, with_decisions, without_client,
+    without_decisions, without_faults, without_node, without_operations,
 };
 use super::effort::Effort::{self, Coarse, Fine, Medium};
 use super::large::{far_fewer_clients, far_fewer_nodes};
@@ -12,6 +16,12 @@ use checker::sort;
 use simulator::{Duration, FaultAction, Subject, Time};
 use squall_run::setup::Parameters;
 use squall_run::verdict::RECOVERS;
+use std::ops::Range;
+
+/// A millisecond, in nanoseconds. No pass tries to save less time than that on a fault.
+const MILLISECOND: u64 = 1_000_000;
+/// The most items of a list that get candidates of their own. Each candidate is a copy of the capsule, and a run.
+const ITEMS_MAX: usize = 64;
 
 /// How a pass generates candidates.
 #[derive(Clone, Copy)]
@@ -101,9 +111,9 @@ pub(super) const OPENING: &[(&str, Cuts)] = &[
     ("remixes", Cuts::Remixes),
 ];
 
-/// The passes that come first for a stall, and for a system with a workload of its own, whose runs may take a
-/// thousand times as long as others.
-/// They keep the capsule's decisions and try no long shots, so that they pay within dozens of attempts.
+/// The passes that come first if runs may take a thousand times as long as others: for a stall, where the cluster never
+/// recovers, and for a system that brings its own clients. They try no fresh decisions and only plain removals, so that
+/// they gain something within dozens of attempts.
 pub(super) const DIRECT: &[(&str, Cuts)] = &[
     ("time", each(shorter, 0)),
     ("clients", each(fewer_clients, 0)),
@@ -119,6 +129,7 @@ pub(super) const QUIET: &[(&str, Cuts)] = &[
     ("decisions", each(fewer_topics, 0)),
 ];
 
+/// A pass that removes only large chunks of a list, and keeps the recorded decisions.
 const fn direct_list(items: fn(&Capsule) -> usize, without: fn(&Capsule, usize, usize) -> Vec<Capsule>) -> Cuts {
     Cuts::List {
         items,
@@ -128,6 +139,7 @@ const fn direct_list(items: fn(&Capsule) -> usize, without: fn(&Capsule, usize, 
     }
 }
 
+/// A pass whose candidates may cost more than the capsule, by less than `slack`.
 const fn with_slack(candidates: fn(&Capsule) -> Vec<Capsule>, slack: u64) -> Cuts {
     Cuts::Each {
         candidates,
@@ -136,6 +148,7 @@ const fn with_slack(candidates: fn(&Capsule) -> Vec<Capsule>, slack: u64) -> Cut
     }
 }
 
+/// A pass whose candidates must cost less. Each also gets at least `fresh` sets of fresh decisions, or none for 0.
 const fn each(candidates: fn(&Capsule) -> Vec<Capsule>, fresh: u64) -> Cuts {
     Cuts::Each {
         candidates,
@@ -144,6 +157,7 @@ const fn each(candidates: fn(&Capsule) -> Vec<Capsule>, fresh: u64) -> Cuts {
     }
 }
 
+/// A pass that removes ever smaller chunks of a list, and tries fresh decisions too.
 const fn list(
     items: fn(&Capsule) -> usize,
     without: fn(&Capsule, usize, usize) -> Vec<Capsule>,
@@ -157,6 +171,7 @@ const fn list(
     }
 }
 
+/// Returns a copy of the capsule with `change` applied.
 pub(super) fn changed(capsule: &Capsule, change: impl FnOnce(&mut Capsule)) -> Capsule {
     let mut changed = capsule.clone();
     change(&mut changed);
@@ -168,10 +183,10 @@ pub(super) const CHAOS_MIN: u64 = squall_scenario::scenario::Timing::CHAOS_MIN_N
 
 /// Returns a time shortly after the end of the run.
 pub(super) fn end_of(capsule: &Capsule) -> u64 {
-    (capsule.outcome.end / 1_000_000 + 2) * 1_000_000
+    (capsule.outcome.end / MILLISECOND + 2) * MILLISECOND
 }
 
-/// Ends the fault phase earlier, dropping everything after it.
+/// Ends the fault phase (`chaos`) after some sixteenths of its length, dropping everything after it.
 fn shorter(capsule: &Capsule) -> Vec<Capsule> {
     let chaos = capsule.scenario.time.chaos_ns;
     let parts = [1, 2, 4, 6, 8, 10, 12, 14, 15].map(|part| chaos / 16 * part);
@@ -188,13 +203,13 @@ fn much_shorter(capsule: &Capsule) -> Vec<Capsule> {
     shorter(capsule).into_iter().take(1).collect()
 }
 
-/// Drops all decisions, or all decisions of one topic.
+/// Drops all decisions, or all decisions of one topic, such as the delays of messages.
 fn fewer_topics(capsule: &Capsule) -> Vec<Capsule> {
     let decisions = capsule.run_plan.decisions.iter();
     let topics = sort::distinct(decisions.map(|(subject, ..)| subject.topic));
     let all = (!topics.is_empty()).then(|| with_decisions(capsule, |_| false));
-    let of = |topic| with_decisions(capsule, |subject| subject.topic != topic);
-    all.into_iter().chain(topics.into_iter().map(of)).collect()
+    let without = |topic| with_decisions(capsule, |subject| subject.topic != topic);
+    all.into_iter().chain(topics.into_iter().map(without)).collect()
 }
 
 /// Drops all decisions of one subject: a topic on one link or endpoint.
@@ -202,10 +217,11 @@ fn fewer_subjects(capsule: &Capsule) -> Vec<Capsule> {
     // Decisions are in the order of their subjects.
     let mut subjects: Vec<Subject> = capsule.run_plan.decisions.iter().map(|(subject, ..)| subject).collect();
     subjects.dedup();
-    let of = |gone| with_decisions(capsule, |subject| subject != gone);
-    subjects.into_iter().take(64).map(of).collect()
+    let without = |gone| with_decisions(capsule, |subject| subject != gone);
+    subjects.into_iter().take(ITEMS_MAX).map(without).collect()
 }
 
+/// Removes one node. The last comes first, since its removal renumbers no other.
 fn fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
     let nodes = Parameters::new(&capsule.scenario, 0).all_nodes();
     (0..nodes)
@@ -218,16 +234,18 @@ fn fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
 /// the failure.
 fn to_supported_size(mut capsule: Capsule) -> Option<Capsule> {
     let shape = capsule.scenario.system_shape();
-    let mut draw = Parameters::new(&capsule.scenario, 0);
-    while !shape.supports(draw.nodes.into()) {
-        capsule = without_node(&capsule, draw.nodes - 1)?;
-        draw = Parameters::new(&capsule.scenario, 0);
+    // A capsule's scenario has fixed sizes, so the seed does not matter.
+    let mut sizes = Parameters::new(&capsule.scenario, 0);
+    while !shape.supports(sizes.nodes.into()) {
+        capsule = without_node(&capsule, sizes.nodes - 1)?;
+        sizes = Parameters::new(&capsule.scenario, 0);
     }
-    // Many systems serve nobody without a peer and do not say so, which looks like any other failure to recover.
+    // Many systems cannot serve with a single node, and do not declare a minimum size. A lone node of theirs would fail
+    // to recover for that reason, which could not be told from the failure that is being shrunk.
     let is_of_recovery = capsule
         .signature()
         .is_some_and(|signature| signature.starts_with(RECOVERS));
-    if is_of_recovery && draw.all_nodes() == 1 && !shape.declares_sizes() {
+    if is_of_recovery && sizes.all_nodes() == 1 && !shape.declares_sizes() {
         return None;
     }
     Some(capsule)
@@ -252,80 +270,87 @@ fn fewer_clients(capsule: &Capsule) -> Vec<Capsule> {
 
 /// Moves everything earlier, or only the faults from a given one onward.
 fn sooner(capsule: &Capsule) -> Vec<Capsule> {
-    let part = |ns: u64, of: (u64, u64)| ns / of.1 * of.0;
-    let scaled = |by: (u64, u64)| {
-        changed(capsule, |capsule| {
-            for scripted in &mut capsule.scenario.orders {
-                scripted.at_ns = part(scripted.at_ns, by);
-            }
-            let chaos = part(capsule.scenario.time.chaos_ns, by).max(CHAOS_MIN);
-            capsule.scenario.end_faults_at(chaos);
-            for strike in &mut capsule.run_plan.faults {
-                strike.at = Time(part(strike.at.0, by));
-                if let Some(span) = span_of(&mut strike.action) {
-                    *span = Duration(part(span.0, by));
-                }
-            }
-            for task in lists(capsule).flat_map(|tasks| &mut tasks.tasks) {
-                task.pause = Duration(part(task.pause.0, by));
-            }
-        })
-    };
-    let mut candidates: Vec<Capsule> = [(1, 4), (1, 2), (3, 4), (7, 8)].map(scaled).into();
-    let mut before = 0;
-    let times = sort::distinct(capsule.run_plan.faults.iter().map(|strike| strike.at.0));
-    for at in times.into_iter().take(64) {
-        for by in [(1, 1), (1, 2), (1, 4)] {
-            let less = part(at - before, by);
-            if less >= 1_000_000 {
-                candidates.push(changed(capsule, |capsule| earlier_from(capsule, at, less)));
+    let mut candidates = Vec::new();
+    for (numerator, denominator) in [(1, 4), (1, 2), (3, 4), (7, 8)] {
+        candidates.push(changed(capsule, |capsule| scale_times(capsule, numerator, denominator)));
+    }
+    let mut previous = 0;
+    let times = sort::distinct(capsule.run_plan.faults.iter().map(|fault| fault.at.0));
+    for at in times.into_iter().take(ITEMS_MAX) {
+        // Remove all, half or a quarter of the gap since the previous fault.
+        for divisor in [1, 2, 4] {
+            let saved = (at - previous) / divisor;
+            if saved >= MILLISECOND {
+                candidates.push(changed(capsule, |capsule| earlier_from(capsule, at, saved)));
             }
         }
-        before = at;
+        previous = at;
     }
     candidates
 }
 
+/// Scales the planned times by a fraction: those of the operator's commands, the fault phase, the faults, and the
+/// pauses between operations.
+fn scale_times(capsule: &mut Capsule, numerator: u64, denominator: u64) {
+    let scale = |ns: u64| ns / denominator * numerator;
+    for scripted in &mut capsule.scenario.orders {
+        scripted.at_ns = scale(scripted.at_ns);
+    }
+    let chaos = scale(capsule.scenario.time.chaos_ns).max(CHAOS_MIN);
+    capsule.scenario.end_faults_at(chaos);
+    for fault in &mut capsule.run_plan.faults {
+        fault.at = Time(scale(fault.at.0));
+        if let Some(span) = span_of(&mut fault.action) {
+            *span = Duration(scale(span.0));
+        }
+    }
+    for task in task_lists(capsule).flat_map(|tasks| &mut tasks.tasks) {
+        task.pause = Duration(scale(task.pause.0));
+    }
+}
+
 /// Moves the faults at or after `from` earlier by `by` nanoseconds.
 fn earlier_from(capsule: &mut Capsule, from: u64, by: u64) {
-    for strike in capsule.run_plan.faults.iter_mut().filter(|strike| strike.at.0 >= from) {
-        strike.at.0 -= by;
+    for fault in capsule.run_plan.faults.iter_mut().filter(|fault| fault.at.0 >= from) {
+        fault.at.0 -= by;
     }
     let chaos = capsule.scenario.time.chaos_ns.saturating_sub(by).max(CHAOS_MIN);
     capsule.scenario.end_faults_at(chaos);
 }
 
-/// Shortens the pauses between operations.
+/// Removes or halves the pauses between operations: first all of them, and then one at a time.
 fn shorter_pauses(capsule: &Capsule) -> Vec<Capsule> {
-    let with = |change: &dyn Fn(usize, &mut Duration)| {
-        changed(capsule, |capsule| {
-            let tasks = lists(capsule).flat_map(|tasks| &mut tasks.tasks);
-            tasks
-                .enumerate()
-                .for_each(|(number, task)| change(number, &mut task.pause));
-        })
-    };
-    let mut candidates = vec![
-        with(&|_, pause| *pause = Duration::ZERO),
-        with(&|_, pause| pause.0 /= 2),
-    ];
-    for one in 0..operations(capsule).min(64) {
-        candidates.push(with(&|number, pause| pause.0 *= u64::from(number != one)));
-        candidates.push(with(&|number, pause| pause.0 /= 1 + u64::from(number == one)));
+    let all = 0..usize::MAX;
+    let singles = (0..operations(capsule).min(ITEMS_MAX)).map(|index| index..index + 1);
+    let mut candidates = Vec::new();
+    for indices in std::iter::once(all).chain(singles) {
+        candidates.push(with_pauses(capsule, &indices, |_| Duration::ZERO));
+        candidates.push(with_pauses(capsule, &indices, |pause| Duration(pause.0 / 2)));
     }
     candidates
 }
 
-/// Shortens crashes, pauses and disk faults.
+/// Changes the pauses before the operations with these `indices`, counted through all task lists.
+fn with_pauses(capsule: &Capsule, indices: &Range<usize>, change: fn(Duration) -> Duration) -> Capsule {
+    changed(capsule, |capsule| {
+        for (index, task) in task_lists(capsule).flat_map(|tasks| &mut tasks.tasks).enumerate() {
+            if indices.contains(&index) {
+                task.pause = change(task.pause);
+            }
+        }
+    })
+}
+
+/// Shortens one crash, pause or disk fault at a time, to a sixteenth or else to a half.
 fn shorter_spans(capsule: &Capsule) -> Vec<Capsule> {
     let mut candidates = Vec::new();
-    for one in 0..capsule.run_plan.faults.len().min(64) {
-        for part in [16, 2] {
+    for index in 0..capsule.run_plan.faults.len().min(ITEMS_MAX) {
+        for divisor in [16, 2] {
             let mut shorter = capsule.clone();
-            if let Some(span) = span_of(&mut shorter.run_plan.faults[one].action)
-                && span.0 >= 1_000_000
+            if let Some(span) = span_of(&mut shorter.run_plan.faults[index].action)
+                && span.0 >= MILLISECOND
             {
-                span.0 /= part;
+                span.0 /= divisor;
                 candidates.push(shorter);
             }
         }
@@ -333,33 +358,37 @@ fn shorter_spans(capsule: &Capsule) -> Vec<Capsule> {
     candidates
 }
 
-/// Ties a situation-triggered crash to a disk operation instead of a time.
+/// Takes the last crash that was triggered by an event of the run, and ties it to a disk operation instead of a time.
 ///
 /// A capsule pins such a crash to an instant, right after the events that triggered it. Removing anything earlier
 /// shifts those events, and the crash misses them. A crash at the next disk operation after a given time behaves as
 /// before under small changes, and still hits the same write under large ones.
 fn crashes_at_disk(capsule: &Capsule) -> Vec<Capsule> {
-    let is_exact = |strike: &ScheduledFault| strike.after > 0 && matches!(strike.action, FaultAction::Crash { .. });
-    let Some(index) = capsule.run_plan.faults.iter().rposition(is_exact) else {
+    // `after` counts the events of the same instant that run before the fault.
+    let is_triggered_crash =
+        |fault: &ScheduledFault| fault.after > 0 && matches!(fault.action, FaultAction::Crash { .. });
+    let Some(index) = capsule.run_plan.faults.iter().rposition(is_triggered_crash) else {
         return Vec::new();
     };
     let mut candidates = Vec::new();
-    for sooner in [50_000_000, 10_000_000, 2_000_000, 200_000, 0] {
+    // The right disk operation is unknown, so search for it: arm the crash up to 50 ms early, let `skip` operations
+    // through, and let the next one take effect wholly or not at all (`part` is in millionths).
+    for early_ns in [50_000_000, 10_000_000, 2_000_000, 200_000, 0] {
         for skip in 0..=8 {
             for part in [1_000_000, 0] {
                 candidates.push(changed(capsule, |capsule| {
-                    let strike = &mut capsule.run_plan.faults[index];
-                    let at = Time(strike.at.0.saturating_sub(sooner));
-                    if let FaultAction::Crash { target, restart_after } = strike.action {
+                    let fault = &mut capsule.run_plan.faults[index];
+                    let at = Time(fault.at.0.saturating_sub(early_ns));
+                    if let FaultAction::Crash { target, restart_after } = fault.action {
                         let action = FaultAction::CrashAtDisk {
                             target,
                             skip,
                             part,
                             restart_after,
                         };
-                        *strike = ScheduledFault { at, after: 0, action };
+                        *fault = ScheduledFault { at, after: 0, action };
                     }
-                    sort::by_any_key(&mut capsule.run_plan.faults, |strike| strike.at);
+                    sort::by_any_key(&mut capsule.run_plan.faults, |fault| fault.at);
                 }));
             }
         }

@@ -1,5 +1,5 @@
-//! How hard a round of passes tries. An attempt costs as many events as the capsule has, so the fine passes wait until
-//! the coarse ones have made the capsule as small as they can.
+//! How hard a round of shrinking passes tries. An attempt costs as many events as the capsule (the recorded run) has,
+//! so the fine passes wait until the coarse ones have made it as small as they can.
 
 /// The levels of effort, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -14,6 +14,7 @@ impl Effort {
     /// is over.
     pub(crate) fn next(self, before: u64, after: u64) -> Option<Self> {
         match self {
+            // After a gain of over a tenth, the cheap passes may find something again.
             _ if after * 10 < before * 9 => Some(Self::Coarse),
             Self::Coarse => Some(Self::Medium),
             Self::Medium => Some(Self::Fine),
@@ -26,7 +27,7 @@ impl Effort {
         self > Self::Coarse && after * 4 < before * 3
     }
 
-    /// The number of fresh decision sets that a candidate gets in addition to its own.
+    /// The number of runs with new random draws that a candidate gets, besides the one with its recorded draws.
     pub(crate) fn fresh(self) -> u64 {
         self.pick([1, 2, 6])
     }
@@ -44,13 +45,13 @@ impl Effort {
         }
     }
 
-    /// Returns the number of fresh decision sets for an excerpt of about `events`.
+    /// Returns how many seeds an excerpt (a run of only the last faults) of about `events` gets. Short ones get more.
     pub(crate) fn excerpt_seeds(self, events: u64) -> u64 {
         let times = self.pick([1, 1, 3]);
         (20_000 * times / events.max(1)).clamp(2, 32 * times)
     }
 
-    /// The number of remixes in a row that may be tried in vain.
+    /// The number of remixes (new runs made of the same faults) in a row that may be tried in vain.
     pub(crate) fn remixes(self) -> u64 {
         self.pick([384, 1024, 0])
     }

@@ -1,8 +1,8 @@
 //! Excerpts: the last few faults of a run, moved to its beginning.
 //!
 //! Most failures need only the faults just before them. But dropping the earlier ones one at a time leaves the run as
-//! long as it was, and shortening it rarely keeps the failure. An excerpt does both at once. It needs fresh decisions,
-//! and can afford many, because it is short.
+//! long as it was, and shortening it rarely keeps the failure. An excerpt does both at once. The random draws in the
+//! capsule (the recorded run) no longer fit it, so it is run with new seeds. It can afford many, because it is short.
 
 use super::change::without_client;
 use super::cuts::{CHAOS_MIN, changed};
@@ -21,23 +21,28 @@ pub(super) struct Excerpt {
 /// Returns the excerpts, shortest first. Each comes with all clients and with one.
 pub(super) fn excerpts(capsule: &Capsule) -> Vec<Excerpt> {
     let timeout = capsule.scenario.cluster.election.max_ns;
-    let (size, end) = (capsule.size(), capsule.outcome.end.max(1));
+    let size = capsule.size();
+    let end = capsule.outcome.end.max(1);
     let faults = capsule.run_plan.faults.iter();
     let onsets = faults.filter(|fault| !ends_a_fault(&fault.action));
     let onsets = sort::distinct(onsets.map(|fault| fault.at.0));
-    let timeouts = |quarters: u64| (timeout / 4).saturating_mul(quarters);
+    let quarter_timeouts = |quarters: u64| (timeout / 4).saturating_mul(quarters);
     let mut excerpts = Vec::new();
     for from in onsets.into_iter().rev().take(LAST_FAULTS) {
+        // The most time before the first fault and between two faults, in quarters of an election timeout. The tightest
+        // pair leaves time for about one election, and the loosest keeps all gaps as they are.
         for (lead, gap) in [(5, 6), (8, 16), (16, u64::MAX)] {
-            let excerpt = excerpt(capsule, from, timeouts(lead), timeouts(gap));
+            let excerpt = excerpt(capsule, from, quarter_timeouts(lead), quarter_timeouts(gap));
             let saved = (capsule.scenario.time.chaos_ns).saturating_sub(excerpt.scenario.time.chaos_ns);
+            // Assume that events are spread evenly over time.
             let events = (u128::from(size.events) * u128::from(end.saturating_sub(saved)) / u128::from(end)) as u64;
             let alone = (size.clients > 1).then(|| with_one_client(&excerpt));
+            // With all its clients, an excerpt is only worth trying if it saves a fifth of the time.
             if saved >= end / 5 {
                 let capsule = excerpt;
                 excerpts.push(Excerpt { capsule, events });
             }
-            // Assume that clients cause two thirds of the events.
+            // Assume that clients cause two thirds of the events, so that 1/3 + 2/3 / clients of them remain.
             let clients = u64::from(size.clients);
             excerpts.extend(alone.map(|capsule| Excerpt {
                 capsule,
@@ -50,14 +55,17 @@ pub(super) fn excerpts(capsule: &Capsule) -> Vec<Excerpt> {
 }
 
 /// Keeps the faults from the time `from` on. The first comes at `lead` at the latest, and no two are more than `gap`
-/// apart. The operator speeds up too. Times are in nanoseconds.
+/// apart. The commands of the simulated operator (`orders`) come sooner too. Times are in nanoseconds.
 pub fn excerpt(capsule: &Capsule, from: u64, lead: u64, gap: u64) -> Capsule {
     let times = capsule.run_plan.faults.iter().map(|fault| fault.at.0);
     let times = sort::distinct(times.filter(|at| *at >= from));
+    // Maps a time of the run to its time in the excerpt, by adding up the shortened gaps before it.
     let moved = |time: u64| {
-        let (mut old, mut new) = (from.min(time), from.min(time).min(lead));
+        let mut old = from.min(time);
+        let mut new = old.min(lead);
         for &next in times.iter().take_while(|at| **at < time).chain([&time]) {
-            (old, new) = (next, new + (next - old).min(gap));
+            new += (next - old).min(gap);
+            old = next;
         }
         new
     };
@@ -68,6 +76,7 @@ pub fn excerpt(capsule: &Capsule, from: u64, lead: u64, gap: u64) -> Capsule {
             fault.at.0 = moved(fault.at.0);
         }
         for task in run_plan.orders.iter_mut().flat_map(|orders| &mut orders.tasks) {
+            // At least three of the operator's pauses fit into the longest gap.
             task.pause.0 = task.pause.0.min(gap / 3);
         }
         for scripted in &mut scenario.orders {

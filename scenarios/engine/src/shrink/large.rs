@@ -1,5 +1,9 @@
 //! Removes many nodes or clients at once. One by one, a large cluster would take dozens of the most costly attempts,
 //! and each would have to keep the failure.
+//!
+//! The functions return smaller copies of a capsule, which is a failing run as data. Its scenario has fixed sizes, so
+//! `Parameters::new` may take any seed. *Founders* are the initial members; *spares* have higher ids and may join
+//! later.
 
 use super::change::{without_clients, without_nodes};
 use super::remix::destroys;
@@ -23,13 +27,14 @@ pub(super) fn far_fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
     let shape = capsule.scenario.system_shape();
     let suspects = list_suspects(&capsule);
     let mut candidates = Vec::new();
-    let mut last = 0;
+    let mut previous_size = 0;
     for wanted in [3, 5, FEW_NODES, founders / 2, founders * 3 / 4] {
+        // Round up to a size that the system supports, and skip it unless it is larger than the one before.
         let supported = (wanted..founders).find(|size| shape.supports((*size).into()));
-        let Some(size) = supported.filter(|size| *size > last) else {
+        let Some(size) = supported.filter(|size| *size > previous_size) else {
             continue;
         };
-        last = size;
+        previous_size = size;
         let mut choices = vec![choose_gone(&capsule, size, &suspects), choose_gone(&capsule, size, &[])];
         choices.dedup();
         candidates.extend(choices.iter().filter_map(|gone| without_nodes(&capsule, gone)));
@@ -37,11 +42,12 @@ pub(super) fn far_fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
     candidates
 }
 
-/// Takes the nodes whose disks no fault strikes out of the budget of damage, so that a small cluster can keep them.
+/// Marks only those nodes as `damageable` whose disks a fault can hit. Usually just a minority may have that mark, so
+/// a needless one would keep its node out of a small cluster.
 fn with_least_damageable(capsule: &Capsule) -> Capsule {
     let may_be_damaged = |node: &NodeId| {
-        capsule.run_plan.faults.iter().any(|strike| {
-            destroys(&strike.action) && !matches!(strike.action.target(), Some(Target::Node(other)) if other != *node)
+        capsule.run_plan.faults.iter().any(|fault| {
+            destroys(&fault.action) && !matches!(fault.action.target(), Some(Target::Node(other)) if other != *node)
         })
     };
     let mut least = capsule.clone();
@@ -55,8 +61,8 @@ fn list_suspects(capsule: &Capsule) -> Vec<u16> {
     if let Some(judged) = &capsule.outcome.judged {
         suspects.extend(judged.nodes.iter().map(|node| *node as u16));
     }
-    for strike in capsule.run_plan.faults.iter().rev() {
-        if let Some(Target::Node(node)) = strike.action.target() {
+    for fault in capsule.run_plan.faults.iter().rev() {
+        if let Some(Target::Node(node)) = fault.action.target() {
             suspects.push(node.0);
         }
     }
@@ -74,12 +80,15 @@ fn choose_gone(capsule: &Capsule, size: u16, preferred: &[u16]) -> Vec<u16> {
     } else {
         usize::MAX
     };
-    // The spares stay.
+    // No spare is removed, so those that may lose their data count from the start.
     let mut damaged = damageable.iter().filter(|node| node.0 >= founders).count();
+    // Begin with all founders gone, and bring them back one by one. A node that comes up twice is not found again.
     let mut gone: Vec<u16> = (0..founders).collect();
     for node in preferred.iter().copied().chain(0..founders) {
-        if gone.len() > usize::from(founders - size)
-            && (damaged < bearable || !damageable.contains(node))
+        let needs_more = gone.len() > usize::from(founders - size);
+        let is_bearable = damaged < bearable || !damageable.contains(node);
+        if needs_more
+            && is_bearable
             && let Ok(place) = gone.binary_search(&node)
         {
             gone.remove(place);
@@ -97,6 +106,7 @@ pub(super) fn far_fewer_clients(capsule: &Capsule) -> Vec<Capsule> {
     }
     let mut candidates = Vec::from_iter(without_clients(capsule, &Vec::from_iter(4..all)));
     for parts in [2, 4] {
+        // The last part comes first, since its removal renumbers no other client.
         for part in (0..parts).rev() {
             let gone = Vec::from_iter(all * part / parts..all * (part + 1) / parts);
             candidates.extend(without_clients(capsule, &gone));

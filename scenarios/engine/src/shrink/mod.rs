@@ -1,5 +1,9 @@
 //! Shrinks a capsule to a small one that fails in the same way.
 //!
+//! A capsule is a run as data: its scenario, faults, operations and *decisions*, which are the outcomes of random draws
+//! such as a message's delay. *Fresh* decisions are drawn anew from a seed. A failure is known by its *signature*,
+//! `property/rule`.
+//!
 //! This module owns the search order. `cost` says what is smaller and `effort` how hard a round tries. `cuts`,
 //! `excerpt`, `large`, `remix` and `settings` generate candidates, `change` edits capsules, and `pool` evaluates
 //! candidates in parallel.
@@ -20,9 +24,10 @@
 //! smaller, and is not run again if it was rejected. A successful one is recorded anew from its actual run, which drops
 //! unreached operations and faults with no target.
 //!
-//! A stall needs another order, because most of its events only wait for the deadline, and their number varies by more
-//! than a fault or an operation costs. So what comes before the stall is removed first, even if the stall then gets a
-//! little busier, and the search ends once it stops gaining. No result has more events than the given run.
+//! A *stall*, where the cluster never recovers, needs another order, because most of its events only wait for the
+//! deadline, and their number varies by more than a fault or an operation costs. So what comes before the stall is
+//! removed first, even if the stall then gets a little busier, and the search ends once it stops gaining. No result has
+//! more events than the given run.
 //!
 //! No edit may cause a failure by itself. So a candidate's decisions are only proposed: losses and long delays that an
 //! edit has moved past the end of the faults are left out. No node is removed if a majority of the rest could lose its
@@ -163,8 +168,8 @@ pub fn shrink(
         now,
     };
     let watch = Stopwatch::start();
-    let own = Variant::unchanged(&Arc::new(capsule.clone()));
-    let orders = PoolOptions {
+    let unchanged = Variant::unchanged(&Arc::new(capsule.clone()));
+    let limits = PoolOptions {
         time: options.time,
         ..PoolOptions::new(interrupted)
     };
@@ -177,31 +182,38 @@ pub fn shrink(
         elapsed: watch.elapsed(),
         cpu: watch.cpu(),
     };
-    let mut now = match watchdog::watch(orders, move || pool::evaluate(&own, None), |_| {}) {
-        Ok(now) => now.map_err(|now| now.map_or(ShrinkError::Passes, stale))?,
+    // First make sure that the capsule still fails as it was recorded.
+    let mut replayed = match watchdog::watch(limits, move || pool::evaluate(&unchanged, None), |_| {}) {
+        Ok(Ok(replayed)) => replayed,
+        Ok(Err(None)) => return Err(ShrinkError::Passes),
+        Ok(Err(Some(abort_message))) => return Err(stale(abort_message)),
         Err(Cut::Stuck(failure)) => {
             observer.note_stuck(&failure);
             return Err(stale(failure.to_string()));
         }
         Err(Cut::Stopped(_)) => {
             observer.note_unverified();
+            // Interrupted or out of time: the search ends unfinished, before its first attempt.
             return Ok(conclude(capsule.clone(), 0, false));
         }
     };
-    let is_pressed = options.time.is_some_and(|time| time / PRESSED_RUNS < watch.elapsed());
-    let signature = now.signature().ok_or(ShrinkError::Passes)?.to_owned();
-    if !now.outcome.ends_like(&capsule.outcome) {
+    // The time so far is that of one run.
+    let is_short_of_time = options.time.is_some_and(|time| time / PRESSED_RUNS < watch.elapsed());
+    let signature = replayed.signature().ok_or(ShrinkError::Passes)?.to_owned();
+    if !replayed.outcome.ends_like(&capsule.outcome) {
         return Err(stale(signature));
     }
+    // Such a system brings its own clients, in place of Squall's.
     let has_own_workload = squall_run::run::find_own_workload(&capsule.scenario).is_some();
-    // A smaller run would have other figures, and could miss a threshold that the real test meets.
+    // A threshold bounds a figure of the whole run, such as its messages per operation. A smaller run has other
+    // figures, and could miss a threshold that the real test meets, so there is nothing to search for.
     if has_own_workload && signature.split('/').next() == Some(squall_base::names::THRESHOLD) {
         return Ok(conclude(capsule.clone(), 0, true));
     }
     let pool = Pool {
         jury: Arc::new(Jury {
             signature: signature.clone(),
-            events_max: now.size().events,
+            events_max: replayed.size().events,
             rejected: Default::default(),
         }),
         options,
@@ -210,15 +222,15 @@ pub fn shrink(
         stuck: Vec::new(),
     };
     let before = capsule.size();
-    trim_fault_phase(&mut now);
+    trim_fault_phase(&mut replayed);
     let mut search = Shrinker {
         pool,
         last_gain: Gain {
-            cost: cost(&now.size()),
+            cost: cost(&replayed.size()),
             attempts: 0,
         },
         is_lenient: false,
-        current: now,
+        current: replayed,
         before,
         attempts: 0,
         observer,
@@ -226,21 +238,20 @@ pub fn shrink(
         effort: Effort::Coarse,
         remixes: 0,
     };
-    search.run_opening(cuts::LARGE);
+    search.run_once(cuts::LARGE);
     if search.pool.jury.is_stall() {
         search.run_before_stall();
     } else if has_own_workload {
         search.run_direct();
-    } else if is_pressed {
-        search.run_opening(cuts::OPENING);
+    } else if is_short_of_time {
+        search.run_once(cuts::OPENING);
     }
     let finished = search.exhaust();
-    let (smallest, attempts) = (search.current, search.attempts);
-    search
-        .pool
-        .stuck
-        .iter()
-        .for_each(|failure| observer.note_stuck(failure));
+    let smallest = search.current;
+    let attempts = search.attempts;
+    for failure in &search.pool.stuck {
+        observer.note_stuck(failure);
+    }
     let smallest = verify(smallest, interrupted, observer)?;
     if smallest.signature() != Some(&*signature) {
         let again = smallest.signature().unwrap_or("a pass");
@@ -256,22 +267,25 @@ fn verify(
     interrupted: &AtomicBool,
     observer: &mut dyn ShrinkObserver,
 ) -> Result<Capsule, ShrinkError> {
-    let orders = PoolOptions {
+    let limits = PoolOptions {
         grace: deadlines::after(Duration::from_secs(1)),
         ..PoolOptions::new(interrupted)
     };
     let mut sealed = capsule.clone();
     let confirm = move || {
+        // Sealing runs the capsule twice, and stores the outcome with its digest, a hash of all events.
         sealed.seal()?;
-        // A small run makes few choices, so two runs of a non-deterministic system may well agree.
-        for _ in 0..(REPEATED_EVENTS / sealed.outcome.events.max(1)).min(REPEATS_MAX) {
+        // A small run makes few choices, so two runs of a non-deterministic system may well agree. Repeat it more
+        // often.
+        let repeats = (REPEATED_EVENTS / sealed.outcome.events.max(1)).min(REPEATS_MAX);
+        for _ in 0..repeats {
             if sealed.run(RunOptions::default()).digest.to_string() != sealed.outcome.digest {
                 return Err("two runs of the capsule differ".to_owned());
             }
         }
         Ok(sealed)
     };
-    match watchdog::watch(orders, confirm, |_| {}) {
+    match watchdog::watch(limits, confirm, |_| {}) {
         Ok(sealed) => sealed.map_err(|text| blame_non_determinism(&text)),
         Err(Cut::Stuck(failure)) => Err(ShrinkError::NonDeterminism(format!(
             "a capsule's run ended once, but not again: {}",
@@ -339,8 +353,10 @@ const REROLLED_EVENTS: u64 = 100_000;
 const REROLLED_MAX: u64 = 3;
 /// A run with fewer events is not remixed: edits of it keep its failure often enough.
 const REMIXED_EVENTS_MIN: u64 = 400;
-/// The maximum number of chunks tried in one batch.
-const PIECES: usize = 32;
+/// Demands that a candidate costs less than the current capsule.
+const NO_SLACK: u64 = 0;
+/// The maximum number of chunks or remixes tried in one batch.
+const BATCH_SIZE: usize = 32;
 /// Chunks of a list that is divided more finely get no fresh decisions. The capsule's own nearly always do as well.
 const FRESH_PIECES_MAX: usize = 16;
 
@@ -349,36 +365,42 @@ impl Shrinker<'_> {
     fn exhaust(&mut self) -> bool {
         loop {
             let before = self.cost();
-            let next = match self.run_round() {
-                _ if self.is_over() => return self.count_hopeful_attempts() == 0,
-                true => self.effort.next(before, self.cost()),
-                false => Some(Effort::Coarse),
+            let is_round_complete = self.run_round();
+            if self.is_over() {
+                // Giving up on a long stall that gains no more counts as finishing. Reaching any other limit does not.
+                return self.count_hopeful_attempts() == 0;
+            }
+            let next = if is_round_complete {
+                self.effort.next(before, self.cost())
+            } else {
+                // One pass gained so much that the cheap ones are worth another round.
+                Some(Effort::Coarse)
             };
             let Some(effort) = next else { return true };
             self.effort = effort;
         }
     }
 
-    /// Repeats the direct passes while they gain much.
+    /// Repeats the passes that need only a few attempts, while they gain over a tenth.
     fn run_direct(&mut self) {
         let mut before = u64::MAX;
         while self.cost() < before / 10 * 9 && !self.is_over() {
             before = self.cost();
-            self.run_opening(cuts::DIRECT);
+            self.run_once(cuts::DIRECT);
         }
     }
 
     /// Removes what comes before a stall.
     fn run_before_stall(&mut self) {
-        self.run_opening(cuts::QUIET);
+        self.run_once(cuts::QUIET);
         self.is_lenient = true;
         for pass in cuts::DIRECT {
-            self.run_opening(std::slice::from_ref(pass));
+            self.run_once(std::slice::from_ref(pass));
             // These passes gain by removing things, even if the cost does not show it.
             self.note_gain();
         }
         self.is_lenient = false;
-        self.run_opening(cuts::QUIET);
+        self.run_once(cuts::QUIET);
     }
 
     fn is_long_stall(&self) -> bool {
@@ -402,7 +424,7 @@ impl Shrinker<'_> {
     }
 
     /// Runs some passes once, before the usual rounds.
-    fn run_opening(&mut self, passes: &[(&'static str, Cuts)]) {
+    fn run_once(&mut self, passes: &[(&'static str, Cuts)]) {
         for &(pass, cuts) in passes {
             self.pass = pass;
             self.run_pass(cuts);
@@ -428,9 +450,10 @@ impl Shrinker<'_> {
     }
 
     fn is_over(&self) -> bool {
-        self.pool.is_over() || self.left() == 0
+        self.pool.is_over() || self.attempts_left() == 0
     }
 
+    /// Runs one pass, which replaces the current capsule whenever it finds a better one.
     fn run_pass(&mut self, cuts: Cuts) {
         match cuts {
             Cuts::List {
@@ -453,104 +476,125 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Delta debugging: removes ever smaller chunks of a list.
+    /// Delta debugging: removes ever smaller chunks of a list, until it has been divided into `pieces_max` of them.
+    /// `count_items` measures the list, and `without` returns the candidates that lack a range of it.
     fn cut_list(
         &mut self,
-        items: fn(&Capsule) -> usize,
+        count_items: fn(&Capsule) -> usize,
         without: fn(&Capsule, usize, usize) -> Vec<Capsule>,
-        fresh: bool,
-        pieces: usize,
+        tries_fresh: bool,
+        pieces_max: usize,
     ) {
-        let mut size = items(&self.current);
-        let mut start = 0;
-        while size > 0 && !self.is_over() {
-            let count = items(&self.current);
-            if start >= count {
-                if count.div_ceil(size) >= pieces {
+        let mut chunk_size = count_items(&self.current);
+        let mut position = 0;
+        while chunk_size > 0 && !self.is_over() {
+            let count = count_items(&self.current);
+            let pieces = count.div_ceil(chunk_size);
+            if position >= count {
+                // All chunks of this size have been tried.
+                if pieces >= pieces_max {
                     return;
                 }
-                (size, start) = (size.min(count) / 2, 0);
+                chunk_size = chunk_size.min(count) / 2;
+                position = 0;
                 continue;
             }
-            let starts: Vec<usize> = (start..count).step_by(size).take(PIECES).collect();
+            let starts: Vec<usize> = (position..count).step_by(chunk_size).take(BATCH_SIZE).collect();
             let mut candidates = Vec::new();
-            for start in &starts {
-                let changed = without(&self.current, *start, (*start + size).min(count));
-                candidates.extend(changed.into_iter().map(|capsule| (*start, capsule)));
+            for &start in &starts {
+                let changed = without(&self.current, start, (start + chunk_size).min(count));
+                candidates.extend(changed.into_iter().map(|capsule| (start, capsule)));
             }
-            let is_rough = count.div_ceil(size) <= FRESH_PIECES_MAX;
-            let fresh = if fresh && is_rough { self.effort.fresh() } else { 0 };
-            start = match self.first_of(candidates, fresh, 0) {
-                Some(at) => at,
-                None => starts.last().map_or(count, |last| last + size),
+            let fresh_seeds = if tries_fresh && pieces <= FRESH_PIECES_MAX {
+                self.effort.fresh()
+            } else {
+                0
+            };
+            position = match self.first_of(candidates, fresh_seeds, NO_SLACK) {
+                // The next chunk has moved up to where the removed one began.
+                Some(start) => start,
+                None => starts.last().map_or(count, |last| last + chunk_size),
             };
         }
     }
 
     /// Tries candidates in turn. After a success it regenerates them, and goes on from the same position.
     fn try_each(&mut self, candidates: fn(&Capsule) -> Vec<Capsule>, fresh: u64, slack: u64) {
+        // A higher effort may raise the number of fresh decision sets, unless the pass wants none.
         let fresh = if fresh > 0 { fresh.max(self.effort.fresh()) } else { 0 };
         let mut next = Some(0);
         while let Some(from) = next.filter(|_| !self.is_over()) {
             let rest = candidates(&self.current).into_iter().enumerate().skip(from);
-            // A change that enables later passes is worth any number of attempts.
+            // A change that may raise the cost is there to enable later passes, and is worth any number of attempts.
             let effort = if slack > 1 { Effort::Fine } else { self.effort };
             let patience = effort.patience(self.current.size().events);
             next = self.first_of(rest.take(patience).collect(), fresh, slack);
         }
     }
 
-    /// Gives each candidate all its attempts before the next, which costs more. Starts over after a success.
+    /// Gives each candidate all its attempts before the next, since the smallest come first. Starts over after a
+    /// success.
     fn try_leaps(&mut self, candidates: fn(&Capsule) -> Vec<Capsule>) {
         let mut rest = candidates(&self.current).into_iter();
         while let Some(capsule) = rest.next().filter(|_| !self.is_over()) {
-            if self.first_of(vec![(0, capsule)], 2 * self.effort.fresh(), 0).is_some() {
+            if self
+                .first_of(vec![(0, capsule)], 2 * self.effort.fresh(), NO_SLACK)
+                .is_some()
+            {
                 rest = candidates(&self.current).into_iter();
             }
         }
     }
 
-    /// Accepts the first excerpt that fails about as soon as it should.
+    /// Tries excerpts, which keep only the last faults. Accepts the first that fails about as soon as estimated.
     fn try_excerpts(&mut self) {
         let size = self.current.size();
         for Excerpt { capsule, events } in excerpts(&self.current) {
             let capsule = Arc::new(capsule);
             let seeds = 1..=self.effort.excerpt_seeds(events);
             let variants: Vec<_> = seeds.map(|seed| Variant::fresh(&capsule, seed)).collect();
+            // Leave a margin above the estimate, and give up on a run that goes beyond it.
             let events = size.events.min(events * 3 / 2 + 50);
-            let found = self.pool.first(&variants, cost(&Size { events, ..size }), self.left());
+            let found = self
+                .pool
+                .first(&variants, cost(&Size { events, ..size }), self.attempts_left());
             if self.accept(found).is_some() || self.is_over() {
                 return;
             }
         }
     }
 
-    /// Accepts remixes that are a quarter smaller, until there have been too many in a row that are not.
+    /// Tries remixes, which are new runs made of the capsule's faults. Accepts those that are a quarter smaller, until
+    /// there have been too many in a row that are not.
     fn try_remixes(&mut self) {
-        let (mut mixer, mut in_vain) = (Mixer::new(&self.current), 0);
+        let mut mixer = Mixer::new(&self.current);
+        let mut in_vain = 0;
         while in_vain < self.effort.remixes() && self.current.size().events >= REMIXED_EVENTS_MIN && !self.is_over() {
-            let numbers = self.remixes..self.remixes + PIECES as u64;
-            (self.remixes, in_vain) = (numbers.end, in_vain + PIECES as u64);
+            let numbers = self.remixes..self.remixes + BATCH_SIZE as u64;
+            self.remixes = numbers.end;
+            in_vain += BATCH_SIZE as u64;
             let mix = |number| Variant::fresh(&Arc::new(mixer.mix(number)), number);
             let variants: Vec<Variant> = numbers.map(mix).collect();
-            let found = self.pool.first(&variants, self.cost() / 4 * 3, self.left());
+            let found = self.pool.first(&variants, self.cost() / 4 * 3, self.attempts_left());
             if self.accept(found).is_some() {
                 trim_fault_phase(&mut self.current);
-                (mixer, in_vain) = (Mixer::new(&self.current), 0);
+                mixer = Mixer::new(&self.current);
+                in_vain = 0;
             }
         }
     }
 
-    /// Looks for decisions under which the failure occurs sooner, and repeats while that helps substantially.
+    /// Looks for decisions under which the failure occurs sooner, and repeats while that gains a tenth.
     fn reroll(&mut self) {
         for turn in 0..REROLLED_MAX {
             let before = self.cost();
             let current = Arc::new(self.current.clone());
             let mut variants = vec![Variant::neutral(&current)];
-            let many = (REROLLED_EVENTS / self.current.size().events.max(1)).clamp(4, REROLLS);
-            let seeds = turn * REROLLS + 1..=turn * REROLLS + many;
+            let seed_count = (REROLLED_EVENTS / self.current.size().events.max(1)).clamp(4, REROLLS);
+            // Each turn has a range of seeds to itself.
+            let seeds = turn * REROLLS + 1..=turn * REROLLS + seed_count;
             variants.extend(seeds.map(|seed| Variant::fresh(&current, seed)));
-            let found = self.pool.best(&variants, before, self.left());
+            let found = self.pool.best(&variants, before, self.attempts_left());
             self.accept(found);
             if self.is_over() || self.cost() * 10 > before * 9 {
                 return;
@@ -558,17 +602,20 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Accepts the first successful candidate, trying its own decisions before fresh ones. Returns the candidate's tag.
+    /// Accepts the first candidate that keeps the failure and costs less than the current capsule plus `slack`. Tries
+    /// all with their own decisions, and then with `fresh` seeds. Returns the tag that the caller paired with the
+    /// winner.
     fn first_of(&mut self, candidates: Vec<(usize, Capsule)>, fresh: u64, slack: u64) -> Option<usize> {
-        let (marks, capsules): (Vec<usize>, Vec<Capsule>) = candidates.into_iter().unzip();
+        let (tags, capsules): (Vec<usize>, Vec<Capsule>) = candidates.into_iter().unzip();
         let capsules: Vec<Arc<Capsule>> = capsules.into_iter().map(Arc::new).collect();
         let mut variants: Vec<Variant> = capsules.iter().map(Variant::own).collect();
         for seed in 1..=fresh {
             variants.extend(capsules.iter().map(|capsule| Variant::fresh(capsule, seed)));
         }
         let slack = if self.is_lenient { self.cost() / 4 } else { slack };
-        let found = self.pool.first(&variants, self.cost() + slack, self.left());
-        self.accept(found).map(|index| marks[index % marks.len()])
+        let found = self.pool.first(&variants, self.cost() + slack, self.attempts_left());
+        // The variants go through all candidates once for each source of decisions.
+        self.accept(found).map(|index| tags[index % tags.len()])
     }
 
     /// Charges a batch's attempts, and goes on from the variant that it took. Returns that variant's index.
@@ -586,7 +633,7 @@ impl Shrinker<'_> {
     }
 
     /// Returns the number of attempts remaining.
-    fn left(&self) -> u64 {
+    fn attempts_left(&self) -> u64 {
         (self.pool.options.attempts - self.attempts).min(self.count_hopeful_attempts())
     }
 

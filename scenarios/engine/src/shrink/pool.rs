@@ -1,4 +1,8 @@
 //! Evaluates candidates in parallel. List order picks the winner, never timing.
+//!
+//! A candidate is an edited copy of a capsule, which is a failing run as data. It includes the run's *decisions*: the
+//! outcomes of random draws, such as a message's delay. A candidate is *acceptable* if it is cheap enough and its
+//! failure has the same *signature* (`property/rule`) as the original.
 
 use super::Options;
 use super::cost::{self, cost};
@@ -22,52 +26,53 @@ use xxhash_rust::xxh3::Xxh3Default;
 #[derive(Clone, Debug)]
 pub(super) struct Variant {
     capsule: Arc<Capsule>,
-    chance: DecisionSource,
+    source: DecisionSource,
     seed: u64,
 }
 
 impl Variant {
     /// Runs the capsule exactly as a replay does.
     pub(crate) fn unchanged(capsule: &Arc<Capsule>) -> Self {
-        let chance = DecisionSource::Given(Arc::clone(&capsule.run_plan.decisions));
+        let source = DecisionSource::Given(Arc::clone(&capsule.run_plan.decisions));
         Self {
-            chance,
+            source,
             ..Self::own(capsule)
         }
     }
 
     /// Uses the capsule's own decisions, except for faults that an edit has moved into the recovery.
     pub(crate) fn own(capsule: &Arc<Capsule>) -> Self {
-        let chance = DecisionSource::Proposed(Arc::clone(&capsule.run_plan.decisions));
+        let source = DecisionSource::Proposed(Arc::clone(&capsule.run_plan.decisions));
         Self {
             capsule: Arc::clone(capsule),
-            chance,
+            source,
             seed: 0,
         }
     }
 
     /// Uses the neutral default for every decision.
     pub(crate) fn neutral(capsule: &Arc<Capsule>) -> Self {
-        let chance = DecisionSource::Given(Arc::new(Decisions::default()));
+        let source = DecisionSource::Given(Arc::new(Decisions::default()));
         Self {
             capsule: Arc::clone(capsule),
-            chance,
+            source,
             seed: 0,
         }
     }
 
     /// Draws new decisions from `seed`.
     pub(crate) fn fresh(capsule: &Arc<Capsule>, seed: u64) -> Self {
-        let chance = DecisionSource::Recorded;
+        let source = DecisionSource::Recorded;
         Self {
             capsule: Arc::clone(capsule),
-            chance,
+            source,
             seed,
         }
     }
 
     /// Returns a hash of everything that the run depends on.
     fn fingerprint(&self) -> u128 {
+        // The plan's decisions matter only if `self.source` uses them, so they are hashed from there.
         let RunPlan {
             faults,
             losses,
@@ -79,12 +84,12 @@ impl Variant {
         } = &self.capsule.run_plan;
         let mut bytes = self.capsule.scenario.to_toml().into_bytes();
         let inputs = (faults, losses, clients, orders, damageable, flips);
-        // As a capsule is written, so that the serializers are compiled once.
+        // Pretty, because capsule files are, and a second format would compile all the serializers again.
         serde_json::to_writer_pretty(&mut bytes, &inputs).expect("a run plan can be written");
         let mut hasher = Xxh3Default::new();
         hasher.update(&bytes);
-        (self.seed, std::mem::discriminant(&self.chance)).hash(&mut hasher);
-        if let DecisionSource::Given(decisions) | DecisionSource::Proposed(decisions) = &self.chance {
+        (self.seed, std::mem::discriminant(&self.source)).hash(&mut hasher);
+        if let DecisionSource::Given(decisions) | DecisionSource::Proposed(decisions) = &self.source {
             decisions.iter().for_each(|decision| decision.hash(&mut hasher));
         }
         hasher.digest128()
@@ -101,8 +106,10 @@ pub(super) fn evaluate(variant: &Variant, limit: Option<SizeLimit>) -> Result<Ca
         limit,
         ..RunOptions::default()
     };
-    let mut report = variant.capsule.run_by(&variant.chance, variant.seed, options);
-    let failure = report.failure.as_ref().ok_or(None)?;
+    let mut report = variant.capsule.run_by(&variant.source, variant.seed, options);
+    let Some(failure) = &report.failure else {
+        return Err(None);
+    };
     let Some(run_plan) = report.run_plan.take() else {
         return Err(Some(failure.message.clone()));
     };
@@ -143,79 +150,101 @@ pub(super) struct BatchResult {
     pub attempts: u64,
 }
 
+/// Which of the acceptable candidates a caller needs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Wanted {
+    /// Those after the first may be skipped.
+    First,
+    All,
+}
+
 impl Pool<'_> {
     pub(crate) fn is_over(&self) -> bool {
         let out_of_time = || self.options.time.is_some_and(|limit| self.watch.elapsed() >= limit);
         self.interrupted.load(Ordering::Relaxed) || out_of_time() || self.stuck.len() >= STUCK_MAX
     }
 
-    /// Finds the first candidate that fails with the signature and costs less than `than`.
-    pub(crate) fn first(&mut self, variants: &[Variant], than: u64, most: u64) -> BatchResult {
-        let mut counting = self.all(variants, than, most, true);
-        sort::by_any_key(&mut counting, |(index, _)| *index);
-        let taken = counting.into_iter().next();
+    /// Finds the first candidate that fails with the signature and costs less than `cost_to_beat`.
+    pub(crate) fn first(&mut self, variants: &[Variant], cost_to_beat: u64, attempts_max: u64) -> BatchResult {
+        let mut acceptable = self.find_acceptable(variants, cost_to_beat, attempts_max, Wanted::First);
+        sort::by_any_key(&mut acceptable, |(index, _)| *index);
+        let taken = acceptable.into_iter().next();
+        // Whatever other threads ran beyond the winner is not charged, so that the count does not depend on timing.
         let attempts = taken.as_ref().map_or(variants.len(), |(index, _)| index + 1) as u64;
         BatchResult {
             taken,
-            attempts: attempts.min(most),
+            attempts: attempts.min(attempts_max),
         }
     }
 
     /// Finds the cheapest acceptable candidate. Ties go to the first.
-    pub(crate) fn best(&mut self, variants: &[Variant], than: u64, most: u64) -> BatchResult {
-        let counting = self.all(variants, than, most, false);
-        let taken = counting
+    pub(crate) fn best(&mut self, variants: &[Variant], cost_to_beat: u64, attempts_max: u64) -> BatchResult {
+        let acceptable = self.find_acceptable(variants, cost_to_beat, attempts_max, Wanted::All);
+        let taken = acceptable
             .into_iter()
             .min_by_key(|(index, capsule)| (cost(&capsule.size()), *index));
         BatchResult {
             taken,
-            attempts: (variants.len() as u64).min(most),
+            attempts: (variants.len() as u64).min(attempts_max),
         }
     }
 
-    /// Returns the acceptable candidates. With `until_first`, those after the first may be skipped.
-    fn all(&mut self, variants: &[Variant], than: u64, most: u64, until_first: bool) -> Vec<(usize, Capsule)> {
+    /// Runs up to `attempts_max` candidates, and returns the acceptable ones with their indices, in any order.
+    fn find_acceptable(
+        &mut self,
+        variants: &[Variant],
+        cost_to_beat: u64,
+        attempts_max: u64,
+        wanted: Wanted,
+    ) -> Vec<(usize, Capsule)> {
         if self.is_over() {
             return Vec::new();
         }
-        let variants = &variants[..variants.len().min(usize::try_from(most).unwrap_or(usize::MAX))];
-        let (jury, theirs) = (Arc::clone(&self.jury), variants.to_vec());
-        let (next, first) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
-        let work = move |hand: &Worker<usize, (usize, Capsule)>| {
-            while hand.is_wanted() {
-                let index = next.fetch_add(1, Ordering::Relaxed);
-                if index >= theirs.len() || until_first && index > first.load(Ordering::Relaxed) {
+        let variants = &variants[..variants.len().min(usize::try_from(attempts_max).unwrap_or(usize::MAX))];
+        // The workers get copies, because one that hangs outlives this call.
+        let jury = Arc::clone(&self.jury);
+        let jobs = variants.to_vec();
+        let next_job = AtomicUsize::new(0);
+        let first_accepted = AtomicUsize::new(usize::MAX);
+        let work = move |worker: &Worker<usize, (usize, Capsule)>| {
+            while worker.is_wanted() {
+                let index = next_job.fetch_add(1, Ordering::Relaxed);
+                let cannot_win = wanted == Wanted::First && index > first_accepted.load(Ordering::Relaxed);
+                if index >= jobs.len() || cannot_win {
                     return;
                 }
-                if let Some(Some(capsule)) = hand.run_job(index, || jury.counts(&theirs[index], than)) {
-                    first.fetch_min(index, Ordering::Relaxed);
-                    hand.send((index, capsule));
+                // The outer option is `None` if the pool has given up on this worker meanwhile.
+                if let Some(Some(capsule)) = worker.run_job(index, || jury.judge(&jobs[index], cost_to_beat)) {
+                    first_accepted.fetch_min(index, Ordering::Relaxed);
+                    worker.send((index, capsule));
                 }
             }
         };
-        let orders = PoolOptions {
+        let limits = PoolOptions {
             jobs: self.options.jobs.min(variants.len()).max(1),
             // What little time there is after a signal goes to confirming the best capsule.
             grace: Duration::ZERO,
             time: self.time_left(),
             ..PoolOptions::new(self.interrupted)
         };
-        let (mut crew, mut counting) = (WorkerPool::start(orders, work), Vec::new());
-        while let Some(news) = crew.next() {
-            match news {
-                PoolEvent::Done(accepted) => counting.push(accepted),
+        let mut workers = WorkerPool::start(limits, work);
+        let mut acceptable = Vec::new();
+        while let Some(event) = workers.next() {
+            match event {
+                PoolEvent::Done(accepted) => acceptable.push(accepted),
                 PoolEvent::Stuck(stuck) => {
-                    // It does not fail in the right way, whatever a later round asks it to beat.
+                    // A candidate that hangs is rejected for good, whatever cost a later round asks it to beat.
                     self.jury.rejected().insert(variants[stuck.job].fingerprint(), u64::MAX);
-                    self.stuck.push(stuck.position.to_failure(orders.stuck_after));
-                    if self.is_over() || !crew.replace() {
-                        crew.stop();
+                    self.stuck.push(stuck.position.to_failure(limits.stuck_after));
+                    if self.is_over() || !workers.replace() {
+                        workers.stop();
                     }
                 }
+                // The workers are still busy.
                 PoolEvent::Nothing => {}
             }
         }
-        counting
+        acceptable
     }
 
     pub(crate) fn time_left(&self) -> Option<Duration> {
@@ -233,47 +262,56 @@ impl Jury {
         self.rejected.lock().expect("nothing panics under this lock")
     }
 
-    /// Returns the candidate's run if it is acceptable.
-    fn counts(&self, variant: &Variant, than: u64) -> Option<Capsule> {
+    /// Returns the candidate's run if it is acceptable. One that has missed the same or a looser bound is not run
+    /// again.
+    fn judge(&self, variant: &Variant, cost_to_beat: u64) -> Option<Capsule> {
         let fingerprint = variant.fingerprint();
-        if self.rejected().get(&fingerprint).is_some_and(|cost| than <= *cost) {
+        if self
+            .rejected()
+            .get(&fingerprint)
+            .is_some_and(|cost| cost_to_beat <= *cost)
+        {
             return None;
         }
-        let accepted = self.tried(variant, than);
+        let accepted = self.run_and_judge(variant, cost_to_beat);
         if accepted.is_none() {
-            self.rejected().insert(fingerprint, than);
+            self.rejected().insert(fingerprint, cost_to_beat);
         }
         accepted
     }
 
     /// Returns whether the candidate fails with the signature if no other property is checked. Most do not, and the
     /// other checks take time and could only end the run sooner.
-    fn may_fail(&self, variant: &Variant, than: u64) -> bool {
+    fn may_fail(&self, variant: &Variant, cost_to_beat: u64) -> bool {
         let mut alone = Capsule::clone(&variant.capsule);
         let property = self.signature.split('/').next();
         let properties = &mut alone.scenario.expect.properties;
         properties.retain(|name| Some(name.as_str()) == property);
-        // Fresh decisions are the same whether they are recorded or not.
-        let (chance, limit) = match &variant.chance {
-            DecisionSource::Recorded => (&DecisionSource::Drawn, cost::limit_unrecorded(&alone, than)),
-            given => (given, cost::limit(&alone, than)),
+        // A seed draws the same decisions whether they are recorded or not, so this trial saves the recording.
+        let (source, limit) = match &variant.source {
+            DecisionSource::Recorded => (&DecisionSource::Drawn, cost::limit_unrecorded(&alone, cost_to_beat)),
+            given => (given, cost::limit(&alone, cost_to_beat)),
         };
         let options = RunOptions {
             limit: Some(limit),
             ..RunOptions::default()
         };
-        let failure = alone.run_by(chance, variant.seed, options).failure;
+        let failure = alone.run_by(source, variant.seed, options).failure;
         failure.is_some_and(|failure| failure.signature == self.signature)
     }
 
-    fn tried(&self, variant: &Variant, than: u64) -> Option<Capsule> {
+    /// Runs the candidate, usually after a cheaper trial run, and returns its recorded run if it is acceptable.
+    fn run_and_judge(&self, variant: &Variant, cost_to_beat: u64) -> Option<Capsule> {
         // A candidate that recovers ends soon anyway, and one that stalls is too long to run twice.
-        if !self.is_stall() && !self.may_fail(variant, than) {
+        if !self.is_stall() && !self.may_fail(variant, cost_to_beat) {
             return None;
         }
-        let capsule = evaluate(variant, Some(cost::limit(&variant.capsule, than))).ok()?;
-        let counts = capsule.signature() == Some(&*self.signature) && cost(&capsule.size()) < than;
-        (counts && capsule.size().events <= self.events_max && reads_back(&capsule)).then_some(capsule)
+        let capsule = evaluate(variant, Some(cost::limit(&variant.capsule, cost_to_beat))).ok()?;
+        let is_acceptable = capsule.signature() == Some(&*self.signature)
+            && cost(&capsule.size()) < cost_to_beat
+            && capsule.size().events <= self.events_max
+            && reads_back(&capsule);
+        is_acceptable.then_some(capsule)
     }
 }
 

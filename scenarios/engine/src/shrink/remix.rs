@@ -4,8 +4,11 @@
 //! be found again, in a smaller run. The capsule has no scenario to draw from, but its faults are a sample of one, and
 //! are known to suffice. A remix follows them for a while and then jumps, so that faults which belong together mostly
 //! stay together.
+//!
+//! A capsule is a failing run as data: its scenario, faults, operations and *decisions* (the outcomes of random draws).
+//! Its *founders* are the cluster's initial members. Any other nodes are *spares*, and have higher ids.
 
-use super::change::{name_mut, rename_action, span_of, without_client, without_node};
+use super::change::{cut_id_mut, rename_action, span_of, without_client, without_node};
 use super::cuts::{CHAOS_MIN, changed};
 use crate::capsule::{Capsule, ScheduledFault, ends_a_fault};
 use checker::sort;
@@ -35,22 +38,31 @@ pub struct Mixer {
 }
 
 impl Mixer {
-    /// Takes the capsule apart.
+    /// Splits the capsule into its faults, and the fault-free runs that remixes put them into.
     pub fn new(capsule: &Capsule) -> Self {
         let bare = changed(capsule, |bare| {
             bare.run_plan.faults.clear();
             bare.run_plan.decisions = Arc::default();
+            // These hashes of the recorded run's events say nothing about a new run.
             bare.outcome.marks = Default::default();
         });
         let founders = bare.scenario.cluster.nodes.largest() as u16;
-        let without_last = |fewer: Capsule, node| without_node(&fewer, node);
-        let few = (FEW_NODES..founders).rev().try_fold(bare.clone(), without_last);
+        let mut clusters = Vec::new();
+        if founders > FEW_NODES {
+            // The last founders go first, so that the others keep their ids. This is `None` if one cannot be removed.
+            let small = (FEW_NODES..founders)
+                .rev()
+                .try_fold(bare.clone(), |fewer, node| without_node(&fewer, node));
+            clusters.extend(small);
+        }
+        clusters.push(bare);
         let mut stages = Vec::new();
-        for cluster in few.filter(|_| founders > FEW_NODES).into_iter().chain([bare]) {
-            let fewer = std::iter::successors(Some(cluster), |more| without_client(more, 0));
-            let fewer: Vec<Capsule> = fewer.collect();
-            let last = fewer.len() - 1;
-            stages.extend([0, last.saturating_sub(1), last].map(|gone| fewer[gone].clone()));
+        for cluster in clusters {
+            // Each cluster comes with all its clients, with two and with one.
+            let ever_fewer: Vec<Capsule> =
+                std::iter::successors(Some(cluster), |more| without_client(more, 0)).collect();
+            let last = ever_fewer.len() - 1;
+            stages.extend([0, last.saturating_sub(1), last].map(|gone| ever_fewer[gone].clone()));
         }
         Self {
             stages,
@@ -59,53 +71,68 @@ impl Mixer {
         }
     }
 
-    /// Returns the remix with this number. It needs fresh decisions.
+    /// Returns the remix with this number, which seeds its choices. It has no decisions, so its run must draw new ones.
     pub fn mix(&self, number: u64) -> Capsule {
         let random = &mut Stream::new(number, "remix", 0);
         let mut remix = random.pick(&self.stages).expect("there is a full stage").clone();
-        let (timeout, whole) = (remix.scenario.cluster.election.max_ns, remix.scenario.time.chaos_ns);
+        let timeout = remix.scenario.cluster.election.max_ns;
+        let whole = remix.scenario.time.chaos_ns;
+        // Halve the fault phase one to three times, but leave time for a few elections.
         let length = (whole >> random.range(1, 3)).max(timeout.saturating_mul(4));
         let length = length.clamp(CHAOS_MIN, whole.max(CHAOS_MIN));
+        // The simulated operator's commands come sooner too: those at fixed times, and those that follow a pause.
         for scripted in &mut remix.scenario.orders {
             scripted.at_ns /= whole.div_ceil(length);
         }
-        let haste = random.below(3);
+        let halvings = random.below(3);
         for task in remix.run_plan.orders.iter_mut().flat_map(|orders| &mut orders.tasks) {
-            task.pause.0 >>= haste;
+            task.pause.0 >>= halvings;
         }
         remix.scenario.end_faults_at(length);
         remix.run_plan.faults = self.draw_faults(&remix, random);
         remix
     }
 
+    /// Fills the remix's fault phase: follows the capsule's faults in order, and now and then jumps to a random one.
     fn draw_faults(&self, remix: &Capsule, random: &mut Stream) -> Vec<ScheduledFault> {
-        let (timeout, length) = (remix.scenario.cluster.election.max_ns, remix.scenario.time.chaos_ns);
+        let timeout = remix.scenario.cluster.election.max_ns;
+        let length = remix.scenario.time.chaos_ns;
         let mut cast = Cast {
             names: (0..self.founders).collect(),
             clients: remix.size().clients,
             kept: remix.scenario.cluster.nodes.largest() as u16,
         };
-        let (mut faults, mut used) = (Vec::new(), vec![false; self.episodes.len()]);
-        let (haste, stretch, aims_at_primary) = (random.below(3), random.range(1, 2), random.below(2) == 0);
-        let (mut at, mut next) = (random.below(timeout.max(1)), usize::MAX);
-        for serial in 0..if self.episodes.is_empty() { 0 } else { EPISODES_MAX } {
-            // Faults of one instant, such as the crashes of a power loss, are not parted.
-            let may_jump = |next: &Episode| next.gap > 0;
-            if self
-                .episodes
-                .get(next)
-                .is_none_or(|next| may_jump(next) && random.below(4) == 0)
-            {
+        // Remixes differ in how closely faults follow each other, how long they last, and whether they seek out the
+        // primary.
+        let gap_halvings = random.below(3);
+        let stretch = random.range(1, 2);
+        let aims_at_primary = random.below(2) == 0;
+        let mut at = random.below(timeout.max(1));
+        if self.episodes.is_empty() {
+            return Vec::new();
+        }
+        let mut faults = Vec::new();
+        let mut used = vec![false; self.episodes.len()];
+        // Start past the end, so that the walk begins with a jump.
+        let mut next = self.episodes.len();
+        for serial in 0..EPISODES_MAX {
+            let jumps = match self.episodes.get(next) {
+                // Faults of one instant, such as the crashes of a power loss, are not parted.
+                Some(episode) => episode.gap > 0 && random.below(4) == 0,
+                None => true,
+            };
+            if jumps {
                 next = random.below(self.episodes.len() as u64) as usize;
                 random.shuffle(&mut cast.names);
             }
             let episode = &self.episodes[next];
-            at = at.saturating_add(if serial == 0 { 0 } else { episode.gap >> haste });
+            at = at.saturating_add(if serial == 0 { 0 } else { episode.gap >> gap_halvings });
             if at >= length {
                 break;
             }
-            // The budget of damage was drawn for these faults, once each.
-            let is_spent = std::mem::replace(&mut used[next], true) && destroys(&episode.onset);
+            // Repeating a fault that destroys data could do more damage than the scenario allows.
+            let is_spent = used[next] && destroys(&episode.onset);
+            used[next] = true;
             next += 1;
             let id = CutId(serial as _);
             let Some(mut onset) = cast.recast(&episode.onset, id).filter(|_| !is_spent) else {
@@ -117,18 +144,28 @@ impl Mixer {
             if aims_at_primary && random.below(2) == 0 {
                 aim_at_primary(&mut onset);
             }
-            let end = episode.end.as_ref().and_then(|(end, lasts)| {
+            faults.push(schedule(at, onset));
+            if let Some((end, lasts)) = &episode.end {
                 let ends_at = at.saturating_add(lasts.saturating_mul(stretch));
-                Some((ends_at, cast.recast(end, id)?)).filter(|_| ends_at < length)
-            });
-            faults.extend([(at, onset)].into_iter().chain(end).map(|(at, action)| ScheduledFault {
-                at: Time(at),
-                after: 0,
-                action,
-            }));
+                // A later end is not needed, since all faults end with the fault phase.
+                if ends_at < length
+                    && let Some(action) = cast.recast(end, id)
+                {
+                    faults.push(schedule(ends_at, action));
+                }
+            }
         }
         sort::by_any_key(&mut faults, |fault| fault.at);
         faults
+    }
+}
+
+/// Schedules an action at `at` nanoseconds, before any event of that instant.
+fn schedule(at: u64, action: FaultAction) -> ScheduledFault {
+    ScheduledFault {
+        at: Time(at),
+        after: 0,
+        action,
     }
 }
 
@@ -143,32 +180,36 @@ struct Cast {
 }
 
 impl Cast {
-    /// Returns the action for the remix's nodes and under a new name, unless all that it strikes is gone.
+    /// Moves the action to the remix's nodes, and gives it `id` if it is a fault of links. Returns `None` if the remix
+    /// lacks its target.
     fn recast(&self, action: &FaultAction, id: CutId) -> Option<FaultAction> {
-        let (founders, stays) = (self.names.len() as u16, destroys(action));
-        // The two sides of a cut must not come to share a node.
-        let has_sides = matches!(
-            action,
-            FaultAction::Cut { .. } | FaultAction::Hold { .. } | FaultAction::Impair { .. }
-        );
-        let rename = |endpoint| match endpoint {
+        let mut moved = action.clone();
+        rename_action(&mut moved, &|endpoint| match endpoint {
             Endpoint::Client(client) => (client.0 < self.clients).then_some(endpoint),
-            Endpoint::Node(NodeId(node)) => {
-                let name = match self.names.get(usize::from(node)) {
-                    None => Some(node - (founders - self.kept)),
-                    Some(_) if stays => Some(node).filter(|node| *node < self.kept),
-                    Some(name) if has_sides => Some(*name).filter(|name| *name < self.kept),
-                    Some(name) => Some(name % self.kept),
-                };
-                name.map(|name| NodeId(name).into())
-            }
-        };
-        let mut action = action.clone();
-        rename_action(&mut action, &rename)?;
-        if let Some(name) = name_mut(&mut action) {
-            *name = id;
+            Endpoint::Node(NodeId(node)) => Some(NodeId(self.recast_node(node, action)?).into()),
+        })?;
+        if let Some(cut_id) = cut_id_mut(&mut moved) {
+            *cut_id = id;
         }
-        Some(action)
+        Some(moved)
+    }
+
+    /// Returns the node of the remix that `action` hits in place of the capsule's `node`, if any.
+    fn recast_node(&self, node: u16, action: &FaultAction) -> Option<u16> {
+        let Some(&shuffled) = self.names.get(usize::from(node)) else {
+            // A spare stays the same spare, whose id has moved down.
+            let removed_founders = self.names.len() as u16 - self.kept;
+            return Some(node - removed_founders);
+        };
+        match action {
+            // Only certain nodes may lose data, so such a fault does not move.
+            _ if destroys(action) => (node < self.kept).then_some(node),
+            // Wrapping around could put one node on both sides of these links.
+            FaultAction::Cut { .. } | FaultAction::Hold { .. } | FaultAction::Impair { .. } => {
+                (shuffled < self.kept).then_some(shuffled)
+            }
+            _ => Some(shuffled % self.kept),
+        }
     }
 }
 
@@ -189,24 +230,25 @@ fn aim_at_primary(action: &mut FaultAction) {
     }
 }
 
-/// Pairs each fault with its end. One that was still in force when the run failed gets a timeout more.
+/// Pairs each fault with its end. One that was still in force when the run failed is taken to end an election timeout
+/// after the fault phase.
 fn list_episodes(capsule: &Capsule) -> Vec<Episode> {
-    let (faults, timeout) = (&capsule.run_plan.faults, capsule.scenario.cluster.election.max_ns);
+    let faults = &capsule.run_plan.faults;
+    let timeout = capsule.scenario.cluster.election.max_ns;
     let horizon = capsule.scenario.time.chaos_ns.saturating_add(timeout);
-    let (mut episodes, mut previous) = (Vec::new(), None);
-    for (index, fault) in faults
-        .iter()
-        .enumerate()
-        .filter(|(_, fault)| !ends_a_fault(&fault.action))
-    {
+    let mut episodes = Vec::new();
+    let mut previous_at = None;
+    for (index, fault) in faults.iter().enumerate() {
+        if ends_a_fault(&fault.action) {
+            continue;
+        }
         let mut onset = fault.action.clone();
-        let mut end = find_end(&onset).map(|end| {
-            let found = faults[index..].iter().find(|later| later.action == end);
-            (
-                end,
-                found.map_or(horizon, |later| later.at.0).saturating_sub(fault.at.0),
-            )
+        let mut end = find_end(&onset).map(|action| {
+            let found = faults[index..].iter().find(|later| later.action == action);
+            let ends_at = found.map_or(horizon, |later| later.at.0);
+            (action, ends_at.saturating_sub(fault.at.0))
         });
+        // A crash or a pause gets a duration instead of an end that names its node, so that it can hit the primary.
         if let FaultAction::Crash {
             restart_after: span @ None,
             ..
@@ -218,7 +260,9 @@ fn list_episodes(capsule: &Capsule) -> Vec<Episode> {
         {
             *span = end.take().map(|(_, lasts)| Duration(lasts));
         }
-        let gap = previous.replace(fault.at.0).map_or(timeout, |at| fault.at.0 - at);
+        // The first fault needs a gap too, since a remix may put it after another.
+        let gap = previous_at.map_or(timeout, |at| fault.at.0 - at);
+        previous_at = Some(fault.at.0);
         episodes.push(Episode { gap, onset, end });
     }
     episodes

@@ -1,5 +1,7 @@
 //! Passes that edit scenario settings to simplify them, reach the failure sooner, or reduce background activity. None
 //! of them removes anything that a cluster needs to recover.
+//!
+//! Each takes a capsule, which is a failing run as data, and returns edited copies for the shrinker to try.
 
 use super::cuts::{CHAOS_MIN, changed, end_of};
 use crate::capsule::Capsule;
@@ -13,55 +15,69 @@ pub fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {
         SettingValue::Number(entries) => entries,
         _ => 0,
     };
-    let (threshold, tail) = (entries(&log::SNAPSHOT_THRESHOLD), entries(&log::SNAPSHOT_TAIL));
+    let threshold = entries(&log::SNAPSHOT_THRESHOLD);
+    let tail = entries(&log::SNAPSHOT_TAIL);
     if threshold == 0 {
+        // The system takes no snapshots.
         return Vec::new();
     }
-    let fewer = |now: u64, least: u64| {
-        [least, 2, now / 2]
-            .into_iter()
-            .filter(move |of| (least..now).contains(of))
-    };
-    let thresholds = fewer(threshold, 1).flat_map(|threshold| [(threshold, 0), (threshold, tail.min(threshold))]);
-    let tails = fewer(tail, 0).map(|tail| (threshold, tail));
-    let with = |(threshold, tail)| {
-        changed(capsule, |capsule| {
-            let scenario = &mut capsule.scenario;
-            scenario.set(&log::SNAPSHOT_THRESHOLD, SettingValue::Number(threshold));
-            scenario.set(&log::SNAPSHOT_TAIL, SettingValue::Number(tail));
-        })
-    };
-    thresholds.chain(tails).map(with).collect()
+    let mut candidates = Vec::new();
+    for lower in lower_values(threshold, 1) {
+        candidates.push(with_snapshots(capsule, lower, 0));
+        candidates.push(with_snapshots(capsule, lower, tail.min(lower)));
+    }
+    for lower in lower_values(tail, 0) {
+        candidates.push(with_snapshots(capsule, threshold, lower));
+    }
+    candidates
+}
+
+/// Returns a few values to try that are below `current`, but not below `least`.
+fn lower_values(current: u64, least: u64) -> impl Iterator<Item = u64> {
+    [least, 2, current / 2]
+        .into_iter()
+        .filter(move |value| (least..current).contains(value))
+}
+
+/// Returns a copy that takes a snapshot after `threshold` entries, and keeps `tail` entries that it covers.
+fn with_snapshots(capsule: &Capsule, threshold: u64, tail: u64) -> Capsule {
+    changed(capsule, |capsule| {
+        let scenario = &mut capsule.scenario;
+        scenario.set(&log::SNAPSHOT_THRESHOLD, SettingValue::Number(threshold));
+        scenario.set(&log::SNAPSHOT_TAIL, SettingValue::Number(tail));
+    })
 }
 
 /// The latency used to slow clients down, in nanoseconds.
-const FAR: u64 = 50_000_000;
+const SLOW_CLIENT_LATENCY: u64 = 50_000_000;
 
 /// Raises client latency so that refused clients retry less often, or makes heartbeats as rare as elections allow.
 pub fn quieter(capsule: &Capsule) -> Vec<Capsule> {
     let mut candidates = Vec::new();
-    if capsule.scenario.network.client_latency.max_ns < FAR {
+    if capsule.scenario.network.client_latency.max_ns < SLOW_CLIENT_LATENCY {
+        // Drop the recorded delays on the links of clients, so that all their messages take the new latency.
         let is_of_client = |party| matches!(party, Endpoint::Client(_));
-        let mut far = with_decisions(capsule, |subject| match (subject.topic, subject.scope) {
+        let mut slowed = with_decisions(capsule, |subject| match (subject.topic, subject.scope) {
             (Topic::Delay, DecisionScope::Link(from, to)) => !is_of_client(from) && !is_of_client(to),
             _ => true,
         });
-        far.scenario.network.client_latency = DurationRange {
-            min_ns: FAR,
-            max_ns: FAR,
+        slowed.scenario.network.client_latency = DurationRange {
+            min_ns: SLOW_CLIENT_LATENCY,
+            max_ns: SLOW_CLIENT_LATENCY,
         };
-        candidates.push(far);
+        candidates.push(slowed);
     }
-    let seldom = capsule.scenario.cluster.election.min_ns / 2;
-    if capsule.scenario.cluster.heartbeat_ns < seldom {
+    // Two heartbeats still fit into the shortest election timeout.
+    let longest_interval = capsule.scenario.cluster.election.min_ns / 2;
+    if capsule.scenario.cluster.heartbeat_ns < longest_interval {
         candidates.push(changed(capsule, |capsule| {
-            capsule.scenario.cluster.heartbeat_ns = seldom;
+            capsule.scenario.cluster.heartbeat_ns = longest_interval;
         }));
     }
     candidates
 }
 
-/// Resets settings to their default or simplest values.
+/// Resets settings to their default or simplest values. Each candidate changes one setting, or one related group.
 pub fn plainer(capsule: &Capsule) -> Vec<Capsule> {
     let end = end_of(capsule);
     let changes: &[&dyn Fn(&mut Scenario)] = &[
@@ -71,24 +87,32 @@ pub fn plainer(capsule: &Capsule) -> Vec<Capsule> {
         &|scenario| scenario.workload.value_bytes = Choice::one(8),
         &|scenario| {
             let links = &mut scenario.network.links;
-            (links.shape, links.bandwidth) = (Shape::Uniform, None);
-            (links.slow_ppm, links.huge_ppm, links.corrupt_ppm) = (0, 0, 0);
+            links.shape = Shape::Uniform;
+            links.bandwidth = None;
+            links.slow_ppm = 0;
+            links.huge_ppm = 0;
+            links.corrupt_ppm = 0;
         },
         &|scenario| {
             let network = &mut scenario.network;
-            (
-                network.tail_ppm,
-                network.loss_ppm,
-                network.duplicate_ppm,
-                network.reorder_ppm,
-            ) = (0, 0, 0, 0);
+            network.tail_ppm = 0;
+            network.loss_ppm = 0;
+            network.duplicate_ppm = 0;
+            network.reorder_ppm = 0;
         },
         &|scenario| {
             let disk = &mut scenario.disk;
-            (disk.slow_ppm, disk.torn_ppm, disk.reorder_ppm, disk.error_ppm) = (0, 0, 0, 0);
+            disk.slow_ppm = 0;
+            disk.torn_ppm = 0;
+            disk.reorder_ppm = 0;
+            disk.error_ppm = 0;
         },
         &|scenario| scenario.set_disk_model(simulator::DiskModel::default()),
-        &|scenario| (scenario.clock.offset_max_ns, scenario.clock.drift_max_ppm) = (0, 0),
+        &|scenario| {
+            scenario.clock.offset_max_ns = 0;
+            scenario.clock.drift_max_ppm = 0;
+        },
+        // The fault phase need not outlast the failure.
         &|scenario| scenario.end_faults_at(scenario.time.chaos_ns.min(end.max(CHAOS_MIN))),
     ];
     let mut candidates: Vec<Capsule> = changes
@@ -96,24 +120,26 @@ pub fn plainer(capsule: &Capsule) -> Vec<Capsule> {
         .map(|change| changed(capsule, |capsule| change(&mut capsule.scenario)))
         .filter(|candidate| candidate.scenario != capsule.scenario)
         .collect();
-    let of_system = capsule.scenario.settings.each(&capsule.scenario.known);
-    let of_system = of_system.filter(|(_, setting, value)| !setting.is_fixed() && setting.default() != *value);
-    candidates.extend(
-        of_system
-            .map(|(at, setting, _)| changed(capsule, |capsule| capsule.scenario.settings.set(at, setting.default()))),
-    );
-    let apart = 0..capsule.scenario.apart.len();
-    candidates.extend(apart.map(|nodes| {
-        changed(capsule, |capsule| {
-            capsule.scenario.apart.remove(nodes);
-        })
-    }));
-    let orders = 0..capsule.scenario.orders.len();
-    candidates.extend(orders.map(|order| {
-        changed(capsule, |capsule| {
-            capsule.scenario.orders.remove(order);
-        })
-    }));
+    // The settings that the system under test declares.
+    for (at, setting, value) in capsule.scenario.settings.each(&capsule.scenario.known) {
+        if !setting.is_fixed() && setting.default() != value {
+            candidates.push(changed(capsule, |capsule| {
+                capsule.scenario.settings.set(at, setting.default());
+            }));
+        }
+    }
+    // The overrides of settings for particular nodes.
+    for index in 0..capsule.scenario.apart.len() {
+        candidates.push(changed(capsule, |capsule| {
+            capsule.scenario.apart.remove(index);
+        }));
+    }
+    // The scripted commands of the operator (a simulated administrator), and the operator itself if it does nothing.
+    for index in 0..capsule.scenario.orders.len() {
+        candidates.push(changed(capsule, |capsule| {
+            capsule.scenario.orders.remove(index);
+        }));
+    }
     let is_idle = capsule
         .run_plan
         .orders

@@ -102,14 +102,9 @@ impl Event {
     /// Returns the event as it was packed.
     pub(crate) fn restore(&self) -> TraceEvent {
         let fields = match self.shape.form {
-            Form::Tail | Form::Bare => {
-                let mut head = String::with_capacity(128);
-                write_head(&mut head, self.seq, self.t, &self.json, self.cause());
-                Fields::of_line(match self.shape.form {
-                    Form::Tail => self.fields.read_after(&(head + ",")),
-                    _ => head + "}",
-                })
-            }
+            // These forms were stored without the keys that all events have, so the line gets those back.
+            Form::Tail => Fields::of_line(self.fields.read_after(&(self.format_head() + ","))),
+            Form::Bare => Fields::of_line(self.format_head() + "}"),
             Form::Line | Form::Map => self.fields.unpack(),
         };
         TraceEvent {
@@ -123,26 +118,34 @@ impl Event {
         }
     }
 
-    /// Like [`TypedEvent::read`].
+    /// Returns the beginning of the event's line of JSON, up to its own fields.
+    fn format_head(&self) -> String {
+        let mut head = String::with_capacity(128);
+        write_head(&mut head, self.seq, self.t, &self.json, self.cause());
+        head
+    }
+
+    /// Parses the event as a `T`, if it is of that kind.
     pub(crate) fn read<T: TypedEvent>(&self) -> Option<T> {
         (self.kind == T::KIND).then(|| T::read(&self.restore()))?
     }
 
-    /// Like [`TraceEvent::to_own`].
+    /// Returns the event's name and fields, if the system named it itself.
     pub(crate) fn to_own(&self) -> Option<OwnEvent> {
         self.is_own.then(|| self.restore().to_own())?
     }
 
-    /// Like [`TraceEvent::state_update`].
+    /// Returns what the event records of the state that its node shows.
     pub(crate) fn state_update(&self) -> Option<StateUpdate> {
         self.shape.may_have_remarks.then(|| self.restore().state_update())?
     }
 
-    /// Like [`TraceEvent::log_records`].
+    /// Returns the lines that the system logged during the event.
     pub(crate) fn log_records(&self) -> Vec<LogRecord> {
-        match self.shape.may_have_remarks {
-            true => self.restore().log_records(),
-            false => Vec::new(),
+        if self.shape.may_have_remarks {
+            self.restore().log_records()
+        } else {
+            Vec::new()
         }
     }
 }
@@ -154,17 +157,17 @@ impl fmt::Debug for Event {
 }
 
 impl PackedFields {
-    /// Like [`Fields::text`].
+    /// Returns a field that is a string.
     pub(crate) fn text(&self, name: &str) -> Option<String> {
         self.unpack().text(name).map(Cow::into_owned)
     }
 
-    /// Like [`Fields::number`].
+    /// Returns a field that is an unsigned integer.
     pub(crate) fn number(&self, name: &str) -> Option<u64> {
         self.unpack().number(name)
     }
 
-    /// Like [`Fields::value`].
+    /// Returns a field of any type.
     pub(crate) fn value(&self, name: &str) -> Option<Value> {
         self.unpack().value(name)
     }
@@ -187,6 +190,7 @@ impl PackedFields {
         }
     }
 
+    /// Returns `prefix`, followed by the stored text.
     fn read_after(&self, prefix: &str) -> String {
         let texts = self.label.texts.get();
         texts.expect("story: all events are packed").read(prefix, self.text)
@@ -228,13 +232,16 @@ pub(super) struct Packer {
 }
 
 impl Packer {
+    /// Splits an event into its numbers, a label that it shares with others, and the rest of its line.
     pub(super) fn pack(&mut self, event: &TraceEvent) -> Event {
+        // `entry` alone would allocate a key for every event.
         let families = match self.families.get_mut(&*event.kind) {
             Some(families) => families,
             None => self.families.entry(event.kind.to_string()).or_default(),
         };
         let family = families.entry((event.node, event.client));
         let family = family.or_insert_with(|| Family::new(event));
+        // If the line begins just as `restore` would write it, only the rest needs to be stored.
         self.head.clear();
         write_head(&mut self.head, event.seq, event.t, &family.json, event.cause);
         let (form, text) = match event.fields.line().map(|line| (line, line.strip_prefix(&*self.head))) {
@@ -243,10 +250,12 @@ impl Packer {
             Some((line, _)) => (Form::Line, line.into()),
             None => (Form::Map, Value::Object(event.fields.to_map()).to_string().into()),
         };
+        // 0 stands for no cause, or for one that is not earlier or is too far back. `odd_cause` keeps those.
         let distance = event.cause.and_then(|cause| event.seq.checked_sub(cause));
         let cause_distance = distance.and_then(|distance| distance.try_into().ok()).unwrap_or(0);
         let shape = Shape {
             form,
+            // The keys of state updates and log records have this prefix.
             may_have_remarks: text.contains("squall:"),
             odd_cause: event.cause.filter(|_| cause_distance == 0),
         };

@@ -4,17 +4,19 @@ use super::Chronicle;
 use super::basics::Row;
 use simulator::trace::events::Violated;
 
-/// Returns the first event of the step that a violation judged. It was noted right after that step, without a cause.
+/// Returns the first event of the step (a trigger and its immediate effects) after which a property was found violated.
+/// Such a trace has the violation right after that step, without a cause.
 pub(crate) fn find_judged(chronicle: &Chronicle, violation: Row) -> Option<Row> {
     let events = &chronicle.events;
     let node = events[violation].node;
-    // The violation of a client's view has no place, and follows the response that showed it.
+    // A violation in what clients saw has no node, and directly follows the response that showed it.
     let mut row = events[..violation]
         .iter()
         .rposition(|event| node.is_none() || event.node == node)?;
     // That is the step's last event. Follow its causes back for as long as they have the same time and place.
     while let Some(cause) = chronicle.cause(row) {
         let event = &events[row];
+        // A trigger begins a step even if its own cause has the same time and place.
         let starts_step = matches!(
             &*event.kind,
             "deliver" | "request" | "response" | "restart" | "sync" | "sync-failed" | "worked"
@@ -32,6 +34,7 @@ pub(crate) fn read_violation(chronicle: &Chronicle) -> Option<Violated> {
     let row = chronicle.events.iter().rposition(|event| event.kind == "violation")?;
     let event = &chronicle.events[row];
     let property = event.fields.text("property")?;
+    // The footer's verdict is `property/rule`.
     let rule = chronicle.footer.verdict.strip_prefix(&format!("{property}/"));
     Some(Violated {
         // A trace that is cut short has no footer.

@@ -3,6 +3,8 @@
 //! This module owns event order, lane assignment and causal links. `event` packs one event, and `texts` compresses what
 //! is left of its line. A [`Timeline`](crate::timeline::Timeline) is the same for programs that hold a whole [`Trace`].
 //! Traces are untrusted: numbers may be absurd, causes may be missing, and strings may contain anything.
+//!
+//! A *row* is the index of an event in time order, and a *lane* is the index of a node or a client.
 
 pub(crate) mod basics;
 mod event;
@@ -58,6 +60,7 @@ impl ChronicleBuilder {
     pub fn finish(self, header: TraceHeader, footer: TraceFooter) -> Chronicle {
         let Self { packer, mut events } = self;
         events.shrink_to_fit();
+        // Whoever the header declares gets a lane, and so does whoever has an event.
         let nodes = (0..header.nodes.min(DECLARED_MAX)).map(|node| Endpoint::Node(NodeId(node)));
         let clients = (0..header.clients.min(DECLARED_MAX)).map(|client| Endpoint::Client(ClientId(client)));
         let mut lanes: Vec<Endpoint> = nodes.chain(clients).chain(packer.finish()).collect();
@@ -73,16 +76,16 @@ impl ChronicleBuilder {
             rows_in_file,
             violated: None,
         };
-        if chronicle.header.is_first_schema()
-            && let Some(violation) = chronicle.events.iter().rposition(|event| event.kind == "violation")
-        {
-            let judged = first_schema::find_judged(&chronicle, violation);
-            chronicle.cause_distances[violation] = measure_distance(violation, judged);
+        if chronicle.header.is_first_schema() {
+            // The oldest format of traces does not link a violation to the event that was judged, so that is inferred.
+            if let Some(violation) = chronicle.events.iter().rposition(|event| event.kind == "violation") {
+                let judged = first_schema::find_judged(&chronicle, violation);
+                chronicle.cause_distances[violation] = measure_distance(violation, judged);
+            }
+            chronicle.violated = first_schema::read_violation(&chronicle);
+        } else {
+            chronicle.violated = chronicle.events.iter().rev().find_map(Event::read);
         }
-        chronicle.violated = match chronicle.header.is_first_schema() {
-            true => first_schema::read_violation(&chronicle),
-            false => chronicle.events.iter().rev().find_map(Event::read),
-        };
         chronicle
     }
 }
@@ -111,25 +114,32 @@ fn sort_by_time(events: &mut [Event]) -> Vec<Row> {
     rows
 }
 
+/// Returns for each event how many rows back its cause is, or 0 if it has none. Events name a cause by sequence number.
 fn link_causes(events: &[Event]) -> Vec<u32> {
-    // Sequence numbers increase with time unless the trace has been tampered with.
-    let is_ascending = events.is_sorted_by(|one, other| one.seq < other.seq);
-    let numbered = events.iter().enumerate().filter(|_| !is_ascending);
-    let rows: BTreeMap<u64, Row> = numbered.map(|(row, event)| (event.seq, row)).collect();
-    let find_cause = |row: Row, event: &Event| {
-        let seq = event.cause()?;
-        if !is_ascending {
-            return rows.get(&seq).copied();
-        }
-        // The cause is at most as many rows back as numbers, and exactly as many unless the numbers have gaps.
-        let first = row.saturating_sub(usize::try_from(event.seq.checked_sub(seq)?).unwrap_or(usize::MAX));
-        if events[first].seq == seq {
-            return Some(first);
-        }
-        Some(first + events[first..row].binary_search_by_key(&seq, |event| event.seq).ok()?)
-    };
-    let link = |(row, event)| measure_distance(row, find_cause(row, event));
-    events.iter().enumerate().map(link).collect()
+    // Sequence numbers increase with time unless the trace has been tampered with. Only then is an index needed.
+    if events.is_sorted_by(|one, other| one.seq < other.seq) {
+        return (0..events.len())
+            .map(|row| measure_distance(row, find_cause_in_sorted(events, row)))
+            .collect();
+    }
+    let rows: BTreeMap<u64, Row> = events.iter().enumerate().map(|(row, event)| (event.seq, row)).collect();
+    let causes = events.iter().map(|event| rows.get(&event.cause()?).copied());
+    causes
+        .enumerate()
+        .map(|(row, cause)| measure_distance(row, cause))
+        .collect()
+}
+
+/// Finds the cause of the event in `row`, among events whose sequence numbers increase.
+fn find_cause_in_sorted(events: &[Event], row: Row) -> Option<Row> {
+    let seq = events[row].cause()?;
+    // The cause is at most as many rows back as numbers, and exactly as many unless the numbers have gaps.
+    let numbers_back = events[row].seq.checked_sub(seq)?;
+    let first = row.saturating_sub(usize::try_from(numbers_back).unwrap_or(usize::MAX));
+    if events[first].seq == seq {
+        return Some(first);
+    }
+    Some(first + events[first..row].binary_search_by_key(&seq, |event| event.seq).ok()?)
 }
 
 /// Returns how many rows `cause` is before `row`, or 0 if it is not.
@@ -230,16 +240,17 @@ impl Chronicle {
         if self.events[judged].seq != violated.event {
             return Some(judged);
         }
-        let belongs = |row: &Row| {
+        let is_immediate_effect = |row: &Row| {
             let event = &self.events[*row];
-            let begins = matches!(
+            // These are not part of what the node did in response, even if they have the same cause and time.
+            let is_separate = matches!(
                 &*event.kind,
                 "timer" | "deliver" | "request" | "response" | "sync" | "worked" | "restart" | "drop" | "violation"
             );
-            !begins && self.cause(*row) == Some(judged) && event.t == self.events[judged].t
+            !is_separate && self.cause(*row) == Some(judged) && event.t == self.events[judged].t
         };
         (judged + 1..self.events.len())
-            .take_while(belongs)
+            .take_while(is_immediate_effect)
             .last()
             .or(Some(judged))
     }

@@ -43,12 +43,14 @@ pub(super) struct TextsWriter {
 }
 
 impl TextsWriter {
+    /// Adds a text to the stream's open block, or to a new one if that is full.
     pub(super) fn push(&mut self, stream: Stream, text: &str) -> TextId {
         let open = &mut self.open[stream as usize];
         if open.bytes.len() + text.len() > BLOCK_BYTES || open.count == 1 << POSITION_BITS {
             open.seal(&mut self.blocks);
         }
         if open.count == 0 {
+            // Reserve the block's slot now, since the ids of its texts include its number. `seal` fills the slot.
             open.number = self.blocks.len();
             self.blocks.push(Box::default());
         }
@@ -70,6 +72,7 @@ impl TextsWriter {
 }
 
 impl OpenBlock {
+    /// Compresses the block into its slot, and empties it for reuse.
     fn seal(&mut self, blocks: &mut [Box<[u8]>]) {
         if self.count > 0 {
             // A copy, because shrinking the encoder's buffer in place would leave holes in the heap.
@@ -97,12 +100,15 @@ struct Unpacked {
 impl Texts {
     /// Returns `prefix`, followed by a text.
     pub(super) fn read(&self, prefix: &str, id: TextId) -> String {
-        let (number, position) = ((id.0 >> POSITION_BITS) as usize, id.0 % (1 << POSITION_BITS));
+        let number = (id.0 >> POSITION_BITS) as usize;
+        let position = id.0 % (1 << POSITION_BITS);
         let mut unpacked = self.unpacked.lock().unwrap_or_else(PoisonError::into_inner);
+        // Bring the block to the front of the cache, unless it is there already.
         match unpacked.iter().position(|block| block.number == number) {
             Some(0) => {}
             Some(rank) => unpacked[..=rank].rotate_right(1),
             None => {
+                // Evict the least recently used blocks that exceed the limit.
                 let mut bytes = 0;
                 unpacked.retain(|block| {
                     bytes += block.bytes.len();
@@ -123,7 +129,8 @@ impl Texts {
     fn unpack(&self, number: usize) -> Unpacked {
         let bytes = lz4_flex::block::decompress_size_prepended(&self.blocks[number]);
         let bytes = bytes.expect("story: a block is read as it was written");
-        let (mut spans, mut end) = (Vec::new(), 0);
+        let mut spans = Vec::new();
+        let mut end = 0;
         while let Some(length) = bytes[end..].first_chunk() {
             let start = end + LENGTH_BYTES;
             end = start + u32::from_le_bytes(*length) as usize;

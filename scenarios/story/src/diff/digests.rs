@@ -22,6 +22,7 @@ pub fn parse_digests(text: &str) -> Result<BTreeMap<String, String>, String> {
             .collect();
         let Some(digest) = words.pop() else { continue };
         let number = digest.strip_prefix("0x").unwrap_or(digest);
+        // The digest of a single run has 128 or 256 bits, depending on the hash function.
         let is_digest = [FOLDED, 32, 64].contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_hexdigit());
         if !is_digest || words.is_empty() {
             return Err(format!(
@@ -67,6 +68,7 @@ pub fn compare_digests(a: &BTreeMap<String, String>, b: &BTreeMap<String, String
         }
     }
     let equal = runs.len() - differing.len() - not_compared;
+    // `None` is inconclusive: nothing is known to differ, but not everything could be compared.
     let same = if !differing.is_empty() {
         Some(false)
     } else if not_compared > 0 {

@@ -30,6 +30,7 @@ impl StateDifference {
     /// Compares the changes of state in two events that are otherwise equal, and describes the first that differ.
     pub(super) fn take(&mut self, events: [&TraceEvent; 2]) {
         if !self.text.is_empty() {
+            // The first difference has been found already.
             return;
         }
         let updates = events.map(TraceEvent::state_update);

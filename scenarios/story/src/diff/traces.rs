@@ -121,8 +121,9 @@ pub fn compare_traces<R: BufRead>(
     Ok((result, states.text + &text))
 }
 
-/// Compares traces of two schemas. They number and describe the same run differently, so only the steps of the world
-/// count, each by its time, place, kind and peer. Equal steps may still carry different data, which the digests show.
+/// Compares traces in two versions of the format. They number and describe the same run differently, so only *steps*
+/// count: the kinds of event that both record, each by its time, place, kind and peer. Equal steps may still carry
+/// different data, which shows in the digests, the hashes of the whole runs.
 fn compare_across_schemas<R: BufRead>(
     context: usize,
     mut a: Side<R>,
@@ -203,13 +204,13 @@ fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceE
     let other = b.events.first();
     let mut described = compare_metadata(a, b);
     // If a trace is truncated before it diverges, the comparison is inconclusive.
-    let is_open = one.is_none() && a.cut_short.is_some() || other.is_none() && b.cut_short.is_some();
-    let diverges = !is_open && (one.is_some() || other.is_some());
+    let is_inconclusive = one.is_none() && a.cut_short.is_some() || other.is_none() && b.cut_short.is_some();
+    let diverges = !is_inconclusive && (one.is_some() || other.is_some());
     // Identical runs can have different metadata: the name, the invocation and the tool version.
     let has_other_outcome = described.iter().any(|(name, ..)| is_outcome_field(name));
     let same = if diverges || has_other_outcome {
         Some(false)
-    } else if is_open {
+    } else if is_inconclusive {
         None
     } else {
         Some(true)
@@ -281,6 +282,7 @@ fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceE
 fn render_metadata(differences: &[(String, Value, Value)]) -> String {
     let mut text = String::new();
     let widths = differences.iter().map(|(name, ..)| cut(name, NAME).chars().count());
+    // The column of names is at least 12 characters wide.
     let width = widths.fold(12, usize::max);
     for (name, a, b) in differences {
         let mut label = cut(name, NAME);
@@ -292,6 +294,7 @@ fn render_metadata(differences: &[(String, Value, Value)]) -> String {
                 continue;
             }
             let _ = writeln!(text, "{label:<width$} {style}{mark}{style:#} {}", format_value(value));
+            // Only the first of the two lines shows the name.
             label.clear();
         }
     }
@@ -321,6 +324,7 @@ fn comparable_metadata(trace: &TraceExcerpt, other: &TraceExcerpt) -> BTreeMap<S
         let footer = json!({ "verdict": trace.footer.verdict, "digest": trace.footer.digest, "end": trace.footer.end });
         flatten("", &footer, &mut all);
     }
+    // Digests by different hash functions differ even for the same run.
     if !has_same_hash_function(trace, other) {
         all.remove("digest");
     }
@@ -431,6 +435,7 @@ fn side_by_side(before: &[TraceEvent], a: &TraceExcerpt, b: &TraceExcerpt) -> St
     for (mark, style, events) in [(" ", DIM, before), ("-", BAD, &a.events), ("+", GOOD, &b.events)] {
         rows.extend(events.iter().map(|event| (mark, style, to_cells(event))));
     }
+    // The sixth and last column needs no padding.
     let widths: Vec<usize> = (0..5)
         .map(|column| {
             rows.iter()

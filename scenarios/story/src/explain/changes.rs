@@ -1,4 +1,4 @@
-//! What a step changed in the state that a system shows of its node.
+//! What a step (a trigger and all its immediate effects) changed in the state that a system shows of its node.
 //!
 //! The trace has the changes of each step. Only the first state after a restart comes whole, and it is compared here
 //! with the last one before the crash, because what a node forgets is often the cause of a failure.
@@ -67,7 +67,7 @@ impl Change {
     }
 
     /// Returns what the changes that are told in one clause have in common: the item of which they change parts, or
-    /// the collection to which they add items, or from which they remove them.
+    /// the collection to which they add items (with `Some(true)`), or from which they remove them (`Some(false)`).
     pub(crate) fn name_group(&self) -> (&str, Option<bool>) {
         let Some(end) = self.path.find(']').map(|bracket| bracket + 1) else {
             return (&self.path, None);
@@ -113,26 +113,19 @@ pub(crate) fn describe_group(changes: &[&Change]) -> String {
     };
     let rests: Vec<&str> = changes.iter().map(|change| &change.path[owner.len()..]).collect();
     let Some(is_added) = is_added else {
-        // The parts of a tuple have no names, and their values tell them apart.
-        let name = |rest: &str| {
-            rest.strip_prefix('.')
-                .unwrap_or(if rest.ends_with(']') && rest.len() == 3 {
-                    ""
-                } else {
-                    rest
-                })
-                .to_owned()
-        };
-        let parts = changes
-            .iter()
-            .zip(&rests)
-            .map(|(change, rest)| change.describe_at(&name(rest)));
-        let mut parts: Vec<String> = parts.take(NAMED_MAX).collect();
+        // The changes are to parts of one item.
+        let mut parts = Vec::new();
+        for (change, rest) in changes.iter().zip(rests).take(NAMED_MAX) {
+            // The parts of a tuple, such as `[0]`, have no names, and their values tell them apart.
+            let is_of_tuple = rest.ends_with(']') && rest.len() == "[0]".len();
+            let name = rest.strip_prefix('.').unwrap_or(if is_of_tuple { "" } else { rest });
+            parts.push(change.describe_at(name));
+        }
         parts.extend((changes.len() > NAMED_MAX).then(|| "…".to_owned()));
         return format!("{owner} ({})", parts.join(", "));
     };
     let mut keys: Vec<&str> = rests.iter().map(|rest| rest.trim_matches(['[', ']'])).collect();
-    // A list loses its items from the end.
+    // A list loses its items from the end, so their positions come in descending order.
     sort::by_any_key(&mut keys, |key| key.parse::<u64>().ok());
     let verb = if is_added { "added" } else { "removed" };
     match keys[..] {
@@ -181,14 +174,12 @@ pub(crate) fn read_changes(timeline: &Chronicle, root: Row) -> Changes {
         return Changes::default();
     };
     let mut list: Vec<Change> = update.changes.into_iter().map(Change::from).collect();
-    let before_crash = || {
-        let stopped = timeline
-            .cause(root)
-            .filter(|_| timeline.events[root].kind == "restart")?;
-        timeline.state_at(timeline.lane_of(&timeline.events[root])?, stopped.checked_sub(1)?)
-    };
+    // A node's first state since it started is `fresh`. The cause of a restart is the event that stopped the node.
     if let Some(after) = update.whole.filter(|_| update.is_fresh)
-        && let Some(before) = before_crash()
+        && timeline.events[root].kind == "restart"
+        && let Some(last_alive) = timeline.cause(root).and_then(|stopped| stopped.checked_sub(1))
+        && let Some(node) = timeline.lane_of(&timeline.events[root])
+        && let Some(before) = timeline.state_at(node, last_alive)
     {
         list.extend(compare_states(&before, &after));
     }
@@ -198,37 +189,30 @@ pub(crate) fn read_changes(timeline: &Chronicle, root: Row) -> Changes {
     }
 }
 
-/// Adds the differences between two values at `path` to `found`.
+/// Adds the differences between two values at `path` to `found`. It descends `depth` levels, so 0 compares them whole.
 fn compare(path: &str, before: Option<&Value>, after: Option<&Value>, depth: usize, found: &mut Vec<Change>) {
     match (before, after) {
         _ if before == after => {}
         (Some(Value::Object(before)), Some(Value::Object(after))) if depth > 0 => {
+            // Of a long collection, a trace has only the last items, and under the key `HIDDEN` the number of the
+            // others.
             let is_partial = before.contains_key(values::HIDDEN) || after.contains_key(values::HIDDEN);
             let size = |fields| Value::from(values::count_partial(fields).unwrap_or(Map::len(fields) as u64));
             if is_partial {
-                compare(
-                    &format!("{path}.length"),
-                    Some(&size(before)),
-                    Some(&size(after)),
-                    0,
-                    found,
-                );
+                let length_path = format!("{path}.length");
+                compare(&length_path, Some(&size(before)), Some(&size(after)), 0, found);
             }
             // An item that only one side shows may just be hidden on the other.
             let is_known = |name: &&String| {
                 !is_partial || *name != values::HIDDEN && before.contains_key(*name) && after.contains_key(*name)
             };
-            for name in before
-                .keys()
-                .chain(after.keys())
-                .filter(is_known)
-                .collect::<BTreeSet<_>>()
-            {
+            let names: BTreeSet<_> = before.keys().chain(after.keys()).filter(is_known).collect();
+            for name in names {
                 let path = extend_path(path, name);
                 compare(&path, before.get(name), after.get(name), depth - 1, found);
             }
         }
-        // Two long lists would read alike, if they differ only in the middle or at the end.
+        // Lists of objects are compared item by item. Described whole, they would be cut off and might read alike.
         (Some(Value::Array(old)), Some(Value::Array(new)))
             if depth > 0 && old.iter().chain(new).all(Value::is_object) =>
         {

@@ -1,4 +1,7 @@
 //! The last events of all nodes side by side, with one line per event and one column per node.
+//!
+//! A *step* is a trigger, its *root*, with all that a node did in response. A *row* is the index of an event, and a
+//! *lane* that of a node or client. `scene.tells` says which kinds of state the nodes report.
 
 use super::phrases;
 use super::steps::{Steps, listed};
@@ -52,54 +55,45 @@ pub struct Line {
     pub text: String,
 }
 
-/// Builds the columns up to `focus` from each node's last state changes and the node steps in the story.
+/// Builds the columns from each node's `last` changes up to `focus`, and from the changes among the story's steps
+/// (`told`).
 pub(crate) fn columns(scene: &Scene<'_>, focus: Option<Row>, told: &[Row], last: usize) -> Columns {
     let timeline = scene.timeline;
-    let nodes = scene.lives.len();
     let shown = choose_nodes(scene, focus, told);
-    let mut chosen: BTreeSet<Row> = told
-        .iter()
-        .copied()
-        .filter(|row| {
-            timeline
-                .lane_of(&timeline.events[*row])
-                .is_some_and(|lane| shown.contains(&lane))
-        })
-        .filter(|root| {
-            scene
-                .steps
-                .rows(*root)
-                .any(|row| mark(&timeline.events[row], scene.tells).is_some())
-        })
-        .collect();
-    let mut missing = vec![0; nodes];
+    let is_change = |row: Row| mark(&timeline.events[row], scene.tells).is_some();
+    // Walk back from the focus until no node with a column is missing any of its last steps.
+    let mut roots = BTreeSet::new();
+    let mut missing = vec![0; scene.lives.len()];
     for node in &shown {
         missing[*node] = last;
     }
-    let mut seen = BTreeSet::new();
-    let until = focus.map_or(0, |row| row + 1);
-    for row in (0..until).rev() {
+    for row in (0..focus.map_or(0, |row| row + 1)).rev() {
         if missing.iter().all(|count| *count == 0) {
             break;
         }
-        let Some(node) = timeline.lane_of(&timeline.events[row]).filter(|lane| *lane < nodes) else {
+        let lane = timeline.lane_of(&timeline.events[row]);
+        let Some(node) = lane.filter(|lane| *lane < missing.len()) else {
             continue;
         };
-        let root = scene.steps.root(row);
-        if missing[node] > 0 && mark(&timeline.events[row], scene.tells).is_some() && seen.insert(root) {
-            chosen.insert(root);
+        if missing[node] > 0 && is_change(row) && roots.insert(scene.steps.root(row)) {
             missing[node] -= 1;
         }
     }
+    for &root in told {
+        let lane = timeline.lane_of(&timeline.events[root]);
+        if lane.is_some_and(|lane| shown.contains(&lane)) && scene.steps.rows(root).any(is_change) {
+            roots.insert(root);
+        }
+    }
     let letters = Letters::of(scene);
-    let mut used = BTreeSet::new();
-    let cells = chosen
-        .into_iter()
-        .filter_map(|root| line(scene, &letters, &shown, root, &mut used));
-    let lines: Vec<Line> = cells.collect();
+    let mut used = UsedSymbols::default();
+    let mut lines = Vec::new();
+    for root in roots {
+        lines.extend(line(scene, &letters, &shown, root, &mut used));
+    }
     Columns {
         nodes: shown.iter().map(|node| timeline.lanes[*node].to_string()).collect(),
-        legend: legend(scene.tells, &letters, &used),
+        legend: legend(scene.tells, &used),
         lines,
     }
 }
@@ -145,37 +139,32 @@ const STATUSES: [(DisplayStatus, &str); 7] = [
 const PAUSED: &str = "z";
 
 impl Letters {
+    /// Abbreviates each of the system's own role names. That of a leading role is in capitals.
     fn of(scene: &Scene<'_>) -> Self {
-        let mut words: BTreeMap<RoleName, bool> = BTreeMap::new();
+        let mut leads: BTreeMap<RoleName, bool> = BTreeMap::new();
         for own in scene.lives.iter().flat_map(Life::own_roles) {
-            *words.entry(own.word).or_default() |= own.primary;
+            *leads.entry(own.word).or_default() |= own.primary;
         }
-        let of = |(word, leads): (&RoleName, &bool)| {
-            let text = word.as_str().to_lowercase();
-            let is_taken = |beginning: &str| {
-                let others = words.keys().filter(|other| *other != word);
-                // The letters of the built-in roles are free if no node reports such a role.
-                let of_roles = |status| matches!(status, DisplayStatus::Role(_));
-                let reserved = STATUSES
-                    .iter()
-                    .filter(|(stand, _)| scene.tells.roles || !of_roles(*stand));
-                let mut reserved = reserved.map(|(_, letter)| *letter).chain([PAUSED]);
-                reserved.any(|letter| letter.eq_ignore_ascii_case(beginning))
-                    || others
-                        .map(|other| other.as_str().to_lowercase())
-                        .any(|other| other.starts_with(beginning))
-            };
-            let ends = text.char_indices().map(|(at, c)| at + c.len_utf8());
-            let beginning = ends.map(|end| &text[..end]).find(|beginning| !is_taken(beginning));
-            let mut beginning = beginning.unwrap_or(&text).to_owned();
-            if *leads {
-                beginning = beginning.to_uppercase();
+        let mut reserved = vec![PAUSED];
+        for (status, letter) in STATUSES {
+            // The letters of the built-in roles are free if no node reports such a role.
+            if scene.tells.roles || !matches!(status, DisplayStatus::Role(_)) {
+                reserved.push(letter);
             }
-            (*word, beginning)
-        };
-        Self {
-            own: words.iter().map(of).collect(),
         }
+        let mut own = BTreeMap::new();
+        for (&role, &is_leading) in &leads {
+            let is_free = |prefix: &&str| {
+                let mut others = leads.keys().filter(|other| **other != role);
+                !reserved.iter().any(|letter| letter.eq_ignore_ascii_case(prefix))
+                    && !others.any(|other| other.as_str().to_lowercase().starts_with(*prefix))
+            };
+            let name = role.as_str().to_lowercase();
+            let mut prefixes = name.char_indices().map(|(at, c)| &name[..at + c.len_utf8()]);
+            let short = prefixes.find(is_free).unwrap_or(&name);
+            own.insert(role, if is_leading { short.to_uppercase() } else { short.into() });
+        }
+        Self { own }
     }
 
     /// Returns the abbreviation for a node's state, and its meaning.
@@ -193,20 +182,26 @@ impl Letters {
             ),
         }
     }
+}
 
-    /// Returns a letter's position in the legend: built-in statuses first, then the system's own.
-    fn place(&self, letter: &str) -> usize {
-        let place = STATUSES.iter().position(|(_, of)| *of == letter);
-        place.unwrap_or(STATUSES.len() + usize::from(letter == PAUSED))
-    }
+/// The symbols that the legend has to explain.
+#[derive(Default)]
+struct UsedSymbols {
+    /// Each abbreviation of a status, with its meaning.
+    statuses: BTreeSet<(String, String)>,
+    marks: BTreeSet<char>,
 }
 
 /// Returns a two-line legend of the letters and marks in use.
-fn legend(tells: ReportedState, letters: &Letters, used: &BTreeSet<(String, String)>) -> Vec<String> {
-    let mut stands: Vec<&(String, String)> = used.iter().filter(|(_, about)| !about.is_empty()).collect();
-    sort::by_any_key(&mut stands, |(letter, _)| {
-        (letters.place(letter), letter.to_lowercase())
+fn legend(tells: ReportedState, used: &UsedSymbols) -> Vec<String> {
+    let mut statuses: Vec<_> = used.statuses.iter().filter(|(_, about)| !about.is_empty()).collect();
+    // The built-in statuses come first, then the system's own, and a pause last.
+    sort::by_any_key(&mut statuses, |(letter, _)| {
+        let built_in = STATUSES.iter().position(|(_, other)| other == letter);
+        let rank = built_in.unwrap_or(STATUSES.len() + usize::from(letter == PAUSED));
+        (rank, letter.to_lowercase())
     });
+    // A cell has Raft's term, unless the system has its own names for roles (`words`).
     let number = match tells {
         ReportedState {
             roles: true,
@@ -216,62 +211,53 @@ fn legend(tells: ReportedState, letters: &Letters, used: &BTreeSet<(String, Stri
         ReportedState { epochs: true, .. } => "; the number is the epoch",
         _ => "",
     };
-    let stands: Vec<String> = stands
+    let statuses: Vec<String> = statuses
         .iter()
         .map(|(letter, about)| format!("{letter} {about}"))
         .collect();
-    let marks = MARKS
-        .iter()
-        .filter(|(mark, _)| used.contains(&(mark.to_string(), String::new())));
+    let marks = MARKS.iter().filter(|(mark, _)| used.marks.contains(mark));
     let marks = marks.map(|(mark, about)| match mark {
         '^' if !tells.roles => format!("{mark} state"),
         _ => format!("{mark} {about}"),
     });
     let marks: Vec<String> = marks.collect();
-    let lines = [format!("{}{number}", stands.join("   ")), marks.join("   ")];
+    let lines = [format!("{}{number}", statuses.join("   ")), marks.join("   ")];
     lines
         .into_iter()
-        .filter(|line| !stands.is_empty() && !line.is_empty())
+        .filter(|line| !statuses.is_empty() && !line.is_empty())
         .collect()
 }
 
 /// Returns the steps that changed a node, and the faults.
 pub(crate) fn changes(timeline: &Chronicle, steps: &Steps<'_>) -> BTreeSet<Row> {
-    let (events, tells) = (timeline.events.iter().enumerate(), ReportedState::detect(timeline));
-    let changing = events.filter(|(_, event)| {
+    let tells = ReportedState::detect(timeline);
+    let changing = timeline.events.iter().enumerate().filter(|(_, event)| {
         mark(event, tells).is_some() || matches!(&*event.kind, "cut" | "mend" | "impair-links" | "restore")
     });
     changing.map(|(row, _)| steps.root(row)).collect()
 }
 
-fn line(
-    scene: &Scene<'_>,
-    letters: &Letters,
-    shown: &[usize],
-    root: Row,
-    used: &mut BTreeSet<(String, String)>,
-) -> Option<Line> {
+/// Builds the line of the step at `root`, with a cell such as `L3+=`, and adds the cell's symbols to `used`.
+fn line(scene: &Scene<'_>, letters: &Letters, shown: &[usize], root: Row, used: &mut UsedSymbols) -> Option<Line> {
     let timeline = scene.timeline;
     let node = timeline.lane_of(&timeline.events[root])?;
     let rows: Vec<Row> = scene.steps.rows(root).collect();
+    // The cell has the state after the step. A violation is the checker's note on it, not something the node did.
     let last = rows.iter().rev().find(|row| timeline.events[**row].kind != "violation");
     let state = scene.state(node, last.copied().unwrap_or(root));
-    let stand = letters.of_state(&state);
-    let letter = stand.0.clone();
-    used.insert(stand);
+    let (letter, meaning) = letters.of_state(&state);
+    used.statuses.insert((letter.clone(), meaning));
     let number = match state.own {
         Some(own) if scene.tells.epochs => own.epoch.to_string(),
         None if scene.tells.roles => state.term.to_string(),
         _ => String::new(),
     };
-    let kinds: BTreeMap<char, ()> = rows
-        .iter()
-        .filter_map(|row| Some((mark(&timeline.events[*row], scene.tells)?, ())))
-        .collect();
-    let marks: String = kinds.keys().collect();
-    let marks = if marks.is_empty() { "*".to_owned() } else { marks };
-    // Marks are stored with an empty meaning, which is looked up in `MARKS` later.
-    used.extend(marks.chars().map(|mark| (mark.to_string(), String::new())));
+    let events = rows.iter().map(|row| &timeline.events[*row]);
+    let mut marks: BTreeSet<char> = events.filter_map(|event| mark(event, scene.tells)).collect();
+    if marks.is_empty() {
+        marks.insert('*');
+    }
+    used.marks.extend(&marks);
     let sentence = scene.steps.sentence(root);
     // There is little room beside the columns, and the effect is more informative than the cause.
     let effects = scene.steps.effects(root);
@@ -284,7 +270,7 @@ fn line(
         seq: sentence.seq,
         t: sentence.t,
         node: shown.iter().position(|other| *other == node)?,
-        cell: format!("{letter}{number}{marks}"),
+        cell: format!("{letter}{number}{}", String::from_iter(marks)),
         text: phrases::plain(&text),
     })
 }
@@ -301,6 +287,7 @@ fn mark(event: &Event, tells: ReportedState) -> Option<char> {
         "boot" | "restart" | "resume" => 'o',
         "violation" => '!',
         "crash" | "exit" | "pause" | "torn" | "lost" => '*',
+        // An event that the system named itself.
         _ if event.is_own() && event.node.is_some() => '*',
         // The state of a replicated log changes with its commits, which have a mark already.
         _ if !tells.log && event.state_update().is_some_and(|update| !update.changes.is_empty()) => '~',

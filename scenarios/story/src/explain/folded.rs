@@ -5,7 +5,7 @@ use super::sentences::Sentence;
 use crate::timeline::seconds;
 use std::collections::BTreeMap;
 
-/// The maximum number of steps in a round.
+/// The maximum number of steps in a round, which is one turn of a cycle.
 const STEPS_MAX: usize = 8;
 /// The minimum number of repetitions for a round to be folded.
 const TIMES_LEAST: usize = 3;
@@ -42,7 +42,8 @@ pub fn fold_repeats(sentences: &[Sentence]) -> Vec<Sentence> {
     let key = |one: &Sentence, mask| format!("{} {}", one.place, blur(&one.text, mask));
     let same: Vec<String> = sentences.iter().map(|one| key(one, Mask::Times)).collect();
     let alike: Vec<String> = sentences.iter().map(|one| key(one, Mask::Numbers)).collect();
-    let (mut told, mut at) = (Vec::new(), 0);
+    let mut told = Vec::new();
+    let mut at = 0;
     while at < sentences.len() {
         let exact = round(&same[at..], TIMES_LEAST);
         let Some((length, times)) = exact.or_else(|| round(&alike[at..], ALIKE_LEAST)) else {
@@ -56,6 +57,7 @@ pub fn fold_repeats(sentences: &[Sentence]) -> Vec<Sentence> {
         first[length - 1].add_note(&count_round(length, times, manner, sentences[end - 1].t));
         told.extend(first);
         if exact.is_none() {
+            // The last round shows where the changing numbers ended up.
             told.extend_from_slice(&sentences[end - length..end]);
         }
         at = end;
@@ -85,6 +87,8 @@ pub(crate) fn abridge(mut items: Vec<String>, rest: &str) -> Vec<String> {
     items
 }
 
+/// Groups the items that are equal under `mask`. A group of many different texts keeps its first and last item. In any
+/// other, each text stays once, with its count. The order is kept.
 fn fold_items(items: &[String], mask: Mask) -> Vec<String> {
     let mut groups: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for (place, item) in items.iter().enumerate() {
@@ -92,17 +96,17 @@ fn fold_items(items: &[String], mask: Mask) -> Vec<String> {
     }
     let mut folded = BTreeMap::new();
     for places in groups.into_values() {
-        let (first, last) = (places[0], places[places.len() - 1]);
+        // For each text, its first place and its count.
         let mut counts: BTreeMap<&String, (usize, usize)> = BTreeMap::new();
         for &place in &places {
             counts.entry(&items[place]).or_insert((place, 0)).1 += 1;
         }
-        if counts.len() >= ALIKE_LEAST {
-            folded.insert(
-                first,
-                format!("{} (and {} more like it)", items[first], places.len() - 2),
-            );
-            folded.insert(last, items[last].clone());
+        if let [first, between @ .., last] = &places[..]
+            && counts.len() >= ALIKE_LEAST
+        {
+            let text = format!("{} (and {} more like it)", items[*first], between.len());
+            folded.insert(*first, text);
+            folded.insert(*last, items[*last].clone());
             continue;
         }
         folded.extend(counts.into_iter().map(|(item, (place, count))| match count {
@@ -124,24 +128,23 @@ enum Mask {
     NumbersAndNames,
 }
 
-/// Replaces the masked numbers of a text with a placeholder.
+fn trim_punctuation(word: &str) -> &str {
+    word.trim_matches(|c: char| !c.is_alphanumeric() && c != '"')
+}
+
+/// Returns a key for comparing texts: durations and attempts become `#`, and other masked numbers lose their digits.
 fn blur(text: &str, mask: Mask) -> String {
-    let bare = |word: &str| word.trim_matches(|c: char| !c.is_alphanumeric() && c != '"').to_owned();
-    let is_unit = |word: &str| ["ns", "µs", "ms", "s"].contains(&bare(word).as_str());
-    let is_name = |word: &str| {
-        bare(word)
-            .strip_prefix('n')
-            .is_some_and(|rest| rest.parse::<u16>().is_ok())
-    };
+    let is_unit = |word: &str| ["ns", "µs", "ms", "s"].contains(&trim_punctuation(word));
     let words: Vec<&str> = text.split(' ').collect();
     let mut blurred = String::with_capacity(text.len());
     for (place, word) in words.iter().enumerate() {
-        let is_time = is_unit(word)
-            || words.get(place + 1).is_some_and(|next| is_unit(next))
-            || place > 0 && words[place - 1] == "(attempt";
-        if is_time {
+        let is_duration = is_unit(word) || words.get(place + 1).is_some_and(|next| is_unit(next));
+        let is_attempt = place > 0 && words[place - 1] == "(attempt";
+        let node_id = trim_punctuation(word).strip_prefix('n');
+        let is_node_name = node_id.is_some_and(|id| id.parse::<u16>().is_ok());
+        if is_duration || is_attempt {
             blurred.push('#');
-        } else if mask == Mask::Times || mask == Mask::Numbers && is_name(word) {
+        } else if mask == Mask::Times || (mask == Mask::Numbers && is_node_name) {
             blurred += word;
         } else {
             blurred.extend(word.chars().filter(|c| !c.is_ascii_digit()));

@@ -1,4 +1,6 @@
 //! What a read or a lease rested on. A leader numbers its heartbeat rounds, and each reply echoes that number.
+//! `Past` is the trace up to the explained event, and lists events latest first, by their indices (*rows*). A *step* is
+//! a trigger, its *root*, with all that a node did in response. `carried` reads a number from an event's message.
 
 use super::evidence::Evidence;
 use super::past::Past;
@@ -18,13 +20,13 @@ fn round_start(past: Past<'_>, node: usize, round: u64) -> Option<Row> {
     let term = past.state(node).term;
     let sends = past.since_start(node, &["send"]);
     let sends = sends.take_while(|row| past.until(*row).state(node).term == term);
-    let requests = sends.filter(|row| is_request(past, *row));
+    let requests = sends.filter(|row| is_leader_message(past, *row));
     requests
         .filter(|row| carried(past.event(*row), ROUND) == Some(round))
         .last()
 }
 
-fn is_request(past: Past<'_>, row: Row) -> bool {
+fn is_leader_message(past: Past<'_>, row: Row) -> bool {
     is_message(past.event(row), &["heartbeat", "append-entries", "install-snapshot"])
 }
 
@@ -40,8 +42,8 @@ pub(crate) fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
         past.name(past.peer_of(reply)?),
         past.until(reply).age(start)
     );
-    let left = |row| until.checked_sub(past.until(row).local_time(node)?).map(span);
-    if let (Some(from_start), Some(from_reply)) = (left(start), left(reply)) {
+    let lease_left_at = |row| until.checked_sub(past.until(row).local_time(node)?).map(span);
+    if let (Some(from_start), Some(from_reply)) = (lease_left_at(start), lease_left_at(reply)) {
         remark +=
             &format!("; by its clock the lease ends {from_start} after the send and {from_reply} after the reply");
     }
@@ -49,43 +51,43 @@ pub(crate) fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
     Some(Evidence::new(events, Some(remark)))
 }
 
+/// Returns whether an event sends a value to a client.
+fn answers_read(past: Past<'_>, row: Row) -> bool {
+    let message = past.event(row).fields.value("message").unwrap_or_default();
+    past.is_answer(row) && (is_message(past.event(row), &["value"]) || message.pointer("/reply/value").is_some())
+}
+
 /// Describes what a node sent and received between a read's arrival and its answer in the explained step.
 pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
     let steps = &past.scene.steps;
-    let has_value = |row: Row| {
-        let message = past.event(row).fields.value("message").unwrap_or_default();
-        is_message(past.event(row), &["value"]) || message.pointer("/reply/value").is_some()
-    };
-    let is_answer = |row: &Row| past.is_answer(*row) && has_value(*row);
-    let answer = steps.members(steps.root(past.focus)).find(is_answer)?;
+    let answer = steps
+        .members(steps.root(past.focus))
+        .find(|row| answers_read(past, *row))?;
+    // A request and its answer have the same client and sequence number.
     let id = |row| (past.peer_of(row), carried(past.event(row), "/sequence"));
-    let asked = past
-        .since_start(node, &["request"])
-        .find(|row| id(*row) == id(answer))?;
+    let mut arrivals = past.since_start(node, &["request"]);
+    let asked = arrivals.find(|row| id(*row) == id(answer))?;
     let sends = || past.latest(node, &["send"]).take_while(|row| *row > asked);
-    let requests = sends().filter(|row| is_request(past, *row));
-    // Another library has its own names for its messages.
-    let others = sends()
-        .filter(|row| !past.is_answer(*row))
-        .map(|row| past.name_kind(row));
-    let others: Vec<String> = others.collect::<BTreeSet<_>>().into_iter().take(3).collect();
+    let requests = sends().filter(|row| is_leader_message(past, *row));
+    // A Raft library with other names for its messages shows no rounds, so a few types that it sent are named instead.
+    let to_nodes = sends().filter(|row| !past.is_answer(*row));
+    let types: BTreeSet<String> = to_nodes.map(|row| past.name_kind(row)).collect();
+    let others: Vec<String> = types.into_iter().take(3).collect();
     let sent = match requests.filter_map(|row| carried(past.event(row), ROUND)).max() {
         Some(round) => format!("heartbeat round {round}"),
         None if others.is_empty() => "no heartbeat".to_owned(),
         None => listed(&others),
     };
-    let heard = past
-        .nodes()
-        .filter(|peer| past.received(node, *peer).next() > Some(asked));
-    let heard: Vec<String> = heard.map(|peer| past.name(peer)).collect();
-    let heard = if heard.is_empty() {
-        "no other node".to_owned()
-    } else {
-        listed(&heard)
+    let was_heard = |peer: &usize| past.received(node, *peer).next() > Some(asked);
+    let senders: Vec<String> = past.nodes().filter(was_heard).map(|peer| past.name(peer)).collect();
+    let heard = match &senders[..] {
+        [] => "no other node".to_owned(),
+        names => listed(names),
     };
-    let when = match steps.root(answer) == asked {
-        true => "as soon as".to_owned(),
-        false => format!("{} after", past.age(asked)),
+    let when = if steps.root(answer) == asked {
+        "as soon as".to_owned()
+    } else {
+        format!("{} after", past.age(asked))
     };
     let remark = format!(
         "{} answered {}'s read {when} it arrived; in between it sent {sent} and heard from {heard}",

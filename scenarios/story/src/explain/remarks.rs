@@ -1,4 +1,6 @@
 //! The remarks below the table of nodes: who leads, which faults are in force, and where the nodes disagree.
+//! `focus` is the explained event. `scene.lives` has each node's states over time, and `scene.tells` says which kinds
+//! of state the nodes report.
 
 use super::elections::elections;
 use super::folded::{abridge, fold_remarks};
@@ -9,7 +11,7 @@ use super::steps::{Steps, listed};
 use super::{Row, Scene};
 use crate::chronicle::Chronicle;
 use crate::timeline::life::Life;
-use crate::timeline::state::{ActiveMembers, DisplayStatus, RoleName, term_at};
+use crate::timeline::state::{ActiveMembers, RoleName, term_at};
 use crate::timeline::{faults, first_schema};
 use checker::sort;
 use std::collections::BTreeMap;
@@ -17,7 +19,7 @@ use std::collections::BTreeMap;
 /// The most names of roles that are compared. A trace is untrusted, and may have any number.
 const WORDS_MAX: usize = 64;
 
-/// Returns notable facts about the cluster at an event.
+/// Returns notable facts about the cluster at an event. `told` is what was selected for the story.
 pub(crate) fn remarks(scene: &Scene<'_>, focus: Row, told: &Selection) -> Vec<String> {
     let timeline = scene.timeline;
     let name = |node: usize| timeline.lanes[node].to_string();
@@ -26,9 +28,10 @@ pub(crate) fn remarks(scene: &Scene<'_>, focus: Row, told: &Selection) -> Vec<St
     let leaders: Vec<String> = all
         .clone()
         .filter(|node| scene.state(*node, focus).leads())
-        .map(|node| led(scene, node, focus))
+        .map(|node| describe_leader(scene, node, focus))
         .collect();
-    match (leaders.len(), own_word(scene)) {
+    match (leaders.len(), find_leader_name(scene)) {
+        // In a system that reports no leaders, their absence means nothing.
         (0, _) if !scene.tells.leaders() => {}
         (0, None) => remarks.push("no node leads".to_owned()),
         (1, None) => remarks.push(format!("{} leads", leaders[0])),
@@ -38,39 +41,41 @@ pub(crate) fn remarks(scene: &Scene<'_>, focus: Row, told: &Selection) -> Vec<St
         (count, Some(word)) => remarks.push(format!("{count} nodes are {word}: {}", listed(&leaders))),
     }
     let is_first_schema = timeline.header.is_first_schema();
-    // The account of the elections rests on who votes and on the recovered logs, and the first schema records neither.
+    // The account of the elections rests on who votes and on the recovered logs, and the oldest traces have neither.
     if leaders.is_empty() && super::is_liveness(&timeline.footer.verdict) && !is_first_schema {
         remarks.extend(abridge(elections(scene, focus), "voters are running"));
     }
-    let now = timeline.events[focus].t;
+    remarks.extend(faults_in_force(scene, focus, &name));
+    remarks.extend(configurations(scene, focus, &name));
+    remarks.extend(told.remarks.iter().cloned());
+    remarks.extend(conflicting_logs(scene, focus, &name));
+    remarks.extend(served(timeline, &scene.steps, focus).filter(|_| told.has_cause));
+    if is_first_schema {
+        remarks.extend(first_schema::caveats(timeline, focus));
+    }
+    remarks
+}
+
+/// Describes the faults that have begun and not ended, each with its age.
+fn faults_in_force(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
+    let now = scene.timeline.events[focus].t;
     let mut in_force = Vec::new();
-    for band in faults::list_bands(timeline) {
-        if band.is_in_force(focus) {
-            let label = phrases::plain(&band.label);
-            let node = band.lanes.first().map_or_else(String::new, |lane| name(*lane));
-            let label = match &*band.kind {
-                "cut" => format!("cut {label}"),
+    for fault in faults::list_bands(scene.timeline) {
+        if fault.is_in_force(focus) {
+            let node = fault.lanes.first().map_or_else(String::new, |lane| name(*lane));
+            let label = match &*fault.kind {
+                "cut" => format!("cut {}", phrases::plain(&fault.label)),
                 "crash" => format!("{node} is down"),
                 "pause" => format!("{node} is paused"),
-                _ => label,
+                _ => phrases::plain(&fault.label),
             };
-            in_force.push(format!("{label}, for the last {}", span(now - band.from)));
+            in_force.push(format!("{label}, for the last {}", span(now - fault.from)));
         }
     }
     if scene.lives.len() > super::FEW_NODES {
         in_force = abridge(in_force, "faults are in force");
     }
-    remarks.extend(fold_remarks(&in_force));
-    remarks.extend(configurations(scene, focus, &name));
-    remarks.extend(told.remarks.iter().cloned());
-    remarks.extend(differing(scene, focus, &name));
-    if let Some(answer) = served(timeline, &scene.steps, focus).filter(|_| told.has_cause) {
-        remarks.push(answer);
-    }
-    if is_first_schema {
-        remarks.extend(first_schema::caveats(timeline, focus));
-    }
-    remarks
+    fold_remarks(&in_force)
 }
 
 /// Describes the nodes' configurations if they differ, or if the failure is about members and not every node simply
@@ -81,30 +86,30 @@ fn configurations(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String
         sort::ascending(&mut nodes);
         nodes
     };
-    let mut of_nodes: BTreeMap<[Vec<u64>; 3], (&ActiveMembers, Vec<usize>)> = BTreeMap::new();
+    // The running nodes, grouped by their voters, outgoing voters and learners. The remark names the entry that a
+    // configuration comes from, so one that comes from none (index 0) is left out.
+    let mut groups: BTreeMap<[Vec<u64>; 3], (&ActiveMembers, Vec<usize>)> = BTreeMap::new();
     for (node, life) in scene.lives.iter().enumerate() {
-        let is_up = !matches!(
-            scene.state(node, focus).stand,
-            DisplayStatus::Crashed | DisplayStatus::Absent
-        );
+        let is_up = scene.state(node, focus).is_up();
         if let Some(members) = life.members_at(focus).filter(|members| is_up && members.index > 0) {
             let named = [&members.voters, &members.outgoing, &members.learners].map(|nodes| sorted(nodes));
-            let (_, nodes) = of_nodes.entry(named).or_insert_with(|| (members, Vec::new()));
+            let (_, nodes) = groups.entry(named).or_insert_with(|| (members, Vec::new()));
             nodes.push(node);
         }
     }
-    let is_plain = |[voters, outgoing, _]: &[Vec<u64>; 3]| voters.len() == scene.lives.len() && outgoing.is_empty();
-    let matters = scene.past(focus).is_about(Ingredient::Members) && !of_nodes.keys().all(is_plain);
-    if of_nodes.len() < 2 && !matters {
+    let all_vote = |[voters, outgoing, _]: &[Vec<u64>; 3]| voters.len() == scene.lives.len() && outgoing.is_empty();
+    let matters = scene.past(focus).is_about(Ingredient::Members) && !groups.keys().all(all_vote);
+    if groups.len() < 2 && !matters {
         return Vec::new();
     }
-    let told = of_nodes.into_values().map(|(members, nodes)| {
+    let told = groups.into_values().map(|(members, nodes)| {
         let uses = if nodes.len() == 1 { "uses" } else { "use" };
         // Nodes may have the same members from different entries or snapshots.
         let index = |node: &usize| scene.lives[*node].members_at(focus).map(|members| members.index);
-        let origin = match nodes.iter().all(|node| index(node) == Some(members.index)) {
-            true => format!("the configuration of entry {}", members.index),
-            false => "the same members".to_owned(),
+        let origin = if nodes.iter().all(|node| index(node) == Some(members.index)) {
+            format!("the configuration of entry {}", members.index)
+        } else {
+            "the same members".to_owned()
         };
         let names: Vec<String> = nodes.into_iter().map(name).collect();
         format!("{} {uses} {origin}: {}", listed(&names), phrases::members(members))
@@ -112,9 +117,9 @@ fn configurations(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String
     told.collect()
 }
 
-/// Returns the system's own name for a leader, if it has one. A node's word may lag behind its leadership, so one that
-/// other nodes have too is no such name.
-fn own_word(scene: &Scene<'_>) -> Option<RoleName> {
+/// Returns the system's own name for a leader, if it has one. A node may lead before it updates the name of its role,
+/// so a name that also occurs without leadership does not count.
+fn find_leader_name(scene: &Scene<'_>) -> Option<RoleName> {
     let (mut leading, mut others) = (Vec::new(), Vec::new());
     for own in scene.lives.iter().flat_map(Life::own_roles) {
         let words = if own.primary { &mut leading } else { &mut others };
@@ -125,8 +130,11 @@ fn own_word(scene: &Scene<'_>) -> Option<RoleName> {
     leading.into_iter().find(|word| !others.contains(word))
 }
 
-fn led(scene: &Scene<'_>, node: usize, focus: Row) -> String {
+/// Describes a leader, as in `n1 (term 3, for 2 s, committed up to 7)`, without the parts that its system does not
+/// report.
+fn describe_leader(scene: &Scene<'_>, node: usize, focus: Row) -> String {
     let state = scene.state(node, focus);
+    // Go back to the first state of this unbroken leadership.
     let since = scene.lives[node]
         .states_until(focus)
         .rev()
@@ -137,11 +145,12 @@ fn led(scene: &Scene<'_>, node: usize, focus: Row) -> String {
     let mut said = Vec::new();
     match state.own {
         Some(own) if scene.tells.epochs => said.push(format!("epoch {}", own.epoch)),
+        // A role that the system names itself has no Raft term.
         Some(_) => {}
         None => said.push(format!("term {}", state.term)),
     }
-    let since = since.map(|since| now.saturating_sub(since)).filter(|since| *since > 0);
-    said.extend(since.map(|since| format!("for {}", span(since))));
+    let tenure = since.map(|since| now.saturating_sub(since)).filter(|ns| *ns > 0);
+    said.extend(tenure.map(|ns| format!("for {}", span(ns))));
     if scene.tells.log {
         said.push(format!("committed up to {}", state.commit));
     }
@@ -154,39 +163,38 @@ const COMPARED_MAX: u64 = 10_000;
 /// Describes nodes whose logs conflict with a committed entry. If both nodes committed the entry, they have diverged.
 /// If only one did, the other's entry is merely waiting to be overwritten, which is not worth mentioning in a passing
 /// run.
-fn differing(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
+fn conflicting_logs(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let all = 0..scene.lives.len();
     let commit = |node: usize| scene.state(node, focus).commit;
+    // All are compared with the first of the nodes that have committed most.
     let Some(best) = all.clone().max_by_key(|node| (commit(*node), std::cmp::Reverse(*node))) else {
         return Vec::new();
     };
     let term = |node: usize, index: u64| term_at(&scene.lives[node].log_at(focus)?, index);
-    let first = |other: usize, until: u64| {
+    let first_conflict = |other: usize, until: u64| {
         let from = until.saturating_sub(COMPARED_MAX).max(1);
         (from..=until)
             .filter_map(|index| Some((index, term(other, index)?, term(best, index)?)))
-            .find(|(_, own, right)| own != right)
+            .find(|(_, its_term, best_term)| its_term != best_term)
     };
-    let remark = |other: usize| {
-        let both = commit(other).min(commit(best));
-        if let Some((index, own, right)) = first(other, both) {
-            return Some(format!(
-                "{} has committed entry {index} of term {own}, and {} one of term {right} there",
-                name(other),
-                name(best)
+    let mut remarks = Vec::new();
+    for other in all.filter(|other| *other != best) {
+        let [node, best_node] = [other, best].map(name);
+        let last = scene.state(other, focus).last;
+        if let Some((index, own, right)) = first_conflict(other, commit(other).min(commit(best))) {
+            remarks.push(format!(
+                "{node} has committed entry {index} of term {own}, and {best_node} one of term {right} there"
+            ));
+        } else if !scene.timeline.passed()
+            && let Some((index, own, right)) = first_conflict(other, commit(best).min(last))
+        {
+            remarks.push(format!(
+                "{node} has entry {index} of term {own}, not committed; \
+                 {best_node} has committed one of term {right} there"
             ));
         }
-        if scene.timeline.passed() {
-            return None;
-        }
-        let (index, own, right) = first(other, commit(best).min(scene.state(other, focus).last))?;
-        Some(format!(
-            "{} has entry {index} of term {own}, not committed; {} has committed one of term {right} there",
-            name(other),
-            name(best)
-        ))
-    };
-    all.filter(|other| *other != best).filter_map(remark).collect()
+    }
+    remarks
 }
 
 /// If the explained event is a response, says which node sent it.

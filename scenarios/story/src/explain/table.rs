@@ -1,10 +1,12 @@
-//! The columns that a property's ingredients add to the node table.
+//! The columns that a property's *ingredients*, the topics that it is about, add to the node table. `Past` is the trace
+//! up to the explained event, and lists events latest first.
 
 use super::ingredients::Ingredient;
 use super::past::Past;
 use super::phrases::{self, MATCH_INDEX, ROUND};
 use super::reads;
 use super::steps::is_from_leader;
+use crate::chronicle::Event;
 use serde::Serialize;
 
 /// A column of the node table that is specific to the violated property.
@@ -19,6 +21,7 @@ pub struct IngredientColumn {
 /// Returns the columns for the failure's ingredients, except those that would be empty.
 pub(crate) fn columns(past: Past<'_>) -> Vec<IngredientColumn> {
     let mut columns = Vec::new();
+    // Adds a column if the failure has this ingredient, and `cell` has something to say of any node.
     let mut add = |ingredient, name: &str, cell: &dyn Fn(usize) -> Option<String>| {
         let cells: Vec<_> = past.nodes().filter(|_| past.is_about(ingredient)).map(cell).collect();
         if cells.iter().any(Option::is_some) {
@@ -64,15 +67,15 @@ pub(crate) fn columns(past: Past<'_>) -> Vec<IngredientColumn> {
         add(Ingredient::Leases, "own clock", &|node| {
             past.local_time(node).map(phrases::clock)
         });
-        add(Ingredient::Leases, "clock rate", &|node| match past.is_frozen(node) {
-            true => Some("frozen".to_owned()),
-            false => Some(phrases::rate(past.drift(node))),
+        add(Ingredient::Leases, "clock rate", &|node| {
+            let frozen = past.is_frozen(node).then(|| "frozen".to_owned());
+            frozen.or_else(|| Some(phrases::rate(past.drift(node))))
         });
     }
     columns
 }
 
-/// Returns what a node is in its own configuration.
+/// Returns what a node is in its own configuration. In a system that reports none, every node votes.
 pub(crate) fn membership(past: Past<'_>, node: usize) -> &'static str {
     let id = past.scene.timeline.lanes[node].node().map(|id| u64::from(id.0));
     let has = |nodes: &[u64]| id.is_some_and(|id| nodes.contains(&id));
@@ -86,37 +89,39 @@ pub(crate) fn membership(past: Past<'_>, node: usize) -> &'static str {
     }
 }
 
-/// Lists the changes that a node made in the steps whose syncs it has not yet seen complete.
+/// Lists what a node changed in the steps (a trigger and its effects) that began a sync which has not ended yet.
 fn awaiting_sync(past: Past<'_>, node: usize) -> Option<String> {
     const SHOWN_MAX: usize = 3;
-    let (timeline, steps) = (past.scene.timeline, &past.scene.steps);
+    let steps = &past.scene.steps;
+    // The cause of a sync's end is its start. The syncs that started after that one are pending.
     let ended = past.since_start(node, &["sync", "sync-fails"]).next();
-    let settled = ended.and_then(|row| timeline.cause(row));
+    let settled = ended.and_then(|row| past.scene.timeline.cause(row));
     let starts = past.since_start(node, &["sync-start"]);
-    let starts = starts.take_while(|row| Some(*row) > settled);
-    let mut roots: Vec<_> = starts.map(|row| steps.root(row)).collect();
-    roots.dedup();
-    let rows = roots.iter().rev().flat_map(|root| steps.members(*root));
-    let mut changes: Vec<String> = rows
-        .filter(|row| *row <= past.focus)
-        .filter_map(|row| {
-            let number = |field| past.event(row).fields.number(field);
-            Some(match &*past.event(row).kind {
-                "append" => match (number("was")?.saturating_add(1), number("last")?) {
-                    (first, last) if first == last => format!("entry {last}"),
-                    (first, last) => format!("entries {first}–{last}"),
-                },
-                "vote" => "vote".to_owned(),
-                "snapshot" | "install" => format!("snapshot {}", number("index")?),
-                _ => return None,
-            })
-        })
-        .collect();
+    let pending = starts.take_while(|row| Some(*row) > settled);
+    let mut triggers: Vec<_> = pending.map(|row| steps.root(row)).collect();
+    triggers.dedup();
+    let oldest_first = triggers.iter().rev().flat_map(|trigger| steps.members(*trigger));
+    let rows = oldest_first.filter(|row| *row <= past.focus);
+    let mut changes: Vec<String> = rows.filter_map(|row| name_written(past.event(row))).collect();
+    if changes.is_empty() {
+        return (!triggers.is_empty()).then(|| "a write".to_owned());
+    }
     if changes.len() > SHOWN_MAX {
         changes.splice(1..changes.len() - 1, ["…".to_owned()]);
     }
-    match changes.is_empty() {
-        true => (!roots.is_empty()).then(|| "a write".to_owned()),
-        false => Some(changes.join(", ")),
+    Some(changes.join(", "))
+}
+
+/// Names what an event gives the disk to store, if anything.
+fn name_written(event: &Event) -> Option<String> {
+    let number = |field| event.fields.number(field);
+    match &*event.kind {
+        "append" => match (number("was")?.saturating_add(1), number("last")?) {
+            (first, last) if first == last => Some(format!("entry {last}")),
+            (first, last) => Some(format!("entries {first}–{last}")),
+        },
+        "vote" => Some("vote".to_owned()),
+        "snapshot" | "install" => Some(format!("snapshot {}", number("index")?)),
+        _ => None,
     }
 }

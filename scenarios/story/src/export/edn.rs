@@ -18,6 +18,7 @@ pub(crate) fn write(chronicle: &Chronicle, key: Option<&str>, out: &mut dyn Writ
     let history = operations::build_history(chronicle).ok_or(ExportError::NoHistory)?;
     let key = choose_key(&history, key)?;
     let mut lines: Vec<(Moment, String)> = Vec::new();
+    // For each client, its latest return, which its next call must follow in the file.
     let mut last_returns: BTreeMap<u32, Moment> = BTreeMap::new();
     for operation in history.operations().filter(|operation| operation.op.key() == key) {
         let call = Moment::after(

@@ -1,6 +1,7 @@
 //! Exports the story of a failure as a sequence diagram, for use in documentation or an issue.
 //!
 //! The diagram follows `squall explain`: the story's messages become arrows and their effects become notes.
+//! A *lane* is the index of a node or a client, with the nodes first.
 
 use crate::chronicle::{Chronicle, Event};
 use crate::explain::{Question, Sentence};
@@ -13,6 +14,7 @@ const NOTE_MAX: usize = 160;
 
 /// Writes the diagram.
 pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
+    // Explain the failure itself, without the last events of each node.
     let explanation = chronicle.explain(Question { at: None, last: 0 });
     let story = explanation.map(|explanation| explanation.story).unwrap_or_default();
     let steps: Vec<Step<'_>> = story.iter().filter_map(|one| Step::of(chronicle, one)).collect();
@@ -31,11 +33,11 @@ pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()
     let taking_part: BTreeSet<usize> = steps.iter().flat_map(|step| [step.at, step.from]).flatten().collect();
     // Every node gets a column, but a client only if the story mentions it.
     for lane in (0..chronicle.lanes.len()).filter(|lane| *lane < chronicle.nodes() || taking_part.contains(lane)) {
-        let sort = match chronicle.lanes[lane] {
+        let keyword = match chronicle.lanes[lane] {
             Endpoint::Node(_) => "participant",
             Endpoint::Client(_) => "actor",
         };
-        writeln!(out, "    {sort} {}", chronicle.lanes[lane])?;
+        writeln!(out, "    {keyword} {}", chronicle.lanes[lane])?;
     }
     for step in &steps {
         step.write(chronicle, out)?;
@@ -81,10 +83,10 @@ impl<'a> Step<'a> {
         let Some(from) = self.from else {
             return writeln!(out, "    Note over {name}: {}", escape(&self.sentence.text));
         };
-        let sort = self.event.fields.text("type").unwrap_or(self.event.kind.to_string());
+        let label = self.event.fields.text("type").unwrap_or(self.event.kind.to_string());
         let arrow = if self.event.kind == "drop" { "-x" } else { "->>" };
-        writeln!(out, "    {}{arrow}{name}: {}", chronicle.lanes[from], escape(&sort))?;
-        // The arrow shows the message and the note shows the reaction.
+        writeln!(out, "    {}{arrow}{name}: {}", chronicle.lanes[from], escape(&label))?;
+        // The sentence reads `arrival: reaction`. The arrow has shown the first part, and a note shows the second.
         match self.sentence.text.split_once(": ") {
             Some((_, effects)) => writeln!(out, "    Note over {name}: {}", escape(effects)),
             None => Ok(()),
@@ -97,6 +99,7 @@ fn violation_note(chronicle: &Chronicle) -> Option<String> {
     let judged = &chronicle.events[chronicle.failing()?];
     let lane = chronicle.lane_of(judged).filter(|lane| *lane < chronicle.nodes())?;
     let property = chronicle.violated()?.property;
+    // A conformance check holds a node to its exact behaviour, which a correct change may alter too.
     let what = if squall_base::names::is_conformance(&property) {
         "BEHAVIOUR CHANGED"
     } else {

@@ -78,7 +78,8 @@ pub fn write(trace: &Trace, format: Format, key: Option<&str>, out: &mut dyn Wri
 }
 
 impl Chronicle {
-    /// Like [`write()`], with one event unpacked at a time.
+    /// Writes the trace as `format`, unpacking one event at a time. `key` selects the key for formats that hold only
+    /// one.
     ///
     /// # Errors
     ///

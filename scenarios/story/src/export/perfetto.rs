@@ -6,6 +6,8 @@
 //!
 //! The format calls an event's type its *phase*: `M` is metadata, `X` a slice, `C` a counter and `i` an instant. `b`
 //! and `e` begin and end an async event, and `s` and `f` an arrow.
+//!
+//! In the trace, a *row* is the index of an event in time order, and a *lane* is the index of a node or a client.
 
 use crate::chronicle::Chronicle;
 use crate::timeline::operations::{self, OperationStatus};
@@ -139,6 +141,7 @@ impl EventWriter<'_> {
     /// Names the processes and their threads, and puts the faults at the top.
     fn write_names(&mut self) {
         let reported = ReportedState::detect(self.chronicle);
+        // The thread is named after the trace's kind of event: `role` for Raft's roles, `stand` for a system's own.
         let roles = if reported.roles && !reported.words {
             "role"
         } else {
@@ -199,6 +202,7 @@ impl EventWriter<'_> {
         let Some((from, state)) = since.filter(|(from, _)| *from < to) else {
             return;
         };
+        // A role that the system names itself may have an epoch, where one of Raft's has a term.
         let (name, args) = match state.own {
             Some(own) if reported.epochs => (
                 format!("{} E{}", state.name(), own.epoch),
@@ -259,21 +263,23 @@ impl EventWriter<'_> {
 
     /// Writes an arrow from the slice of each send to that of its arrival.
     fn write_arrows(&mut self, slice_starts: &[Option<u64>]) {
-        let passages = self.chronicle.passages();
-        for (id, passage) in passages.iter().enumerate().filter(|(_, passage)| !passage.lost) {
-            let Some(ended) = passage.ended else { continue };
-            let (Some(from), Some(to)) = (slice_starts[passage.sent], slice_starts[ended]) else {
+        // A duplicated message has several copies. One that was lost or is still in flight gets no arrow.
+        let copies = self.chronicle.passages();
+        for (id, copy) in copies.iter().enumerate().filter(|(_, copy)| !copy.lost) {
+            let Some(ended) = copy.ended else { continue };
+            let (Some(from), Some(to)) = (slice_starts[copy.sent], slice_starts[ended]) else {
                 continue;
             };
             // Laying slices end to end can push a send past its arrival, and an arrow cannot point back in time.
             if from >= to {
                 continue;
             }
-            for (phase, row, at) in [("s", passage.sent, from), ("f", ended, to)] {
+            for (phase, row, at) in [("s", copy.sent, from), ("f", ended, to)] {
                 let lane = self
                     .chronicle
                     .lane_of(&self.chronicle.events[row])
                     .expect("it has a slice");
+                // `bp` binds the arrow to the enclosing slice, not to the next one.
                 let more = json!({ "id": id, "cat": "message", "bp": "e" });
                 self.push(phase, "message", self.process_of_lane(lane), MESSAGES, at, more);
             }
@@ -303,6 +309,7 @@ impl EventWriter<'_> {
                 if named.insert(process) {
                     self.name_thread(process, OWN, "own");
                 }
+                // The scope (`s`) of the instant is its thread.
                 let more = json!({ "s": "t", "cat": category, "args": args });
                 self.push("i", &name, process, OWN, event.t, more);
             }

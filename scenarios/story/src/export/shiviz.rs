@@ -19,7 +19,8 @@ type VectorClock = Vec<(usize, u64)>;
 pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "{PATTERN}\n")?;
     let mut clocks = vec![VectorClock::new(); chronicle.lanes.len()];
-    // The clock of a send is kept only until the last event that it causes.
+    // To save memory, the clock of a send is kept only until the last event that it causes. This has the index (`row`)
+    // of that event for each one, or 0 if it causes none: the first event cannot be an effect.
     let mut last_effects = vec![0; chronicle.events.len()];
     for row in 0..chronicle.events.len() {
         if let Some(cause) = chronicle.cause(row) {
@@ -52,7 +53,7 @@ pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()
     Ok(())
 }
 
-/// Describes an event on one line, with what its node says of itself.
+/// Describes an event on one line, with the system's own name for it, its changes of state and its log records.
 fn describe(chronicle: &Chronicle, event: &Event) -> String {
     let message_type = event.fields.text("type").unwrap_or_default();
     let peer = chronicle

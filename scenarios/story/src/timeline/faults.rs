@@ -48,6 +48,7 @@ enum FaultKey {
 }
 
 /// Returns the lasting fault that an event begins.
+/// Here and for its end, a node or an id that a damaged trace lacks counts as the largest number.
 fn fault_begun_by(event: &Event) -> Option<FaultKey> {
     let node = event.node.unwrap_or(u16::MAX);
     Some(match &*event.kind {
@@ -199,7 +200,7 @@ fn list_names(endpoints: &[Endpoint]) -> String {
     ranged(&names).join(" ")
 }
 
-/// Describes which messages are held back on which links.
+/// Describes which messages are held back on which links, and returns the affected lanes.
 fn describe_hold(chronicle: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
     let chosen = event
         .fields
@@ -251,7 +252,7 @@ fn affected_lanes(chronicle: &Chronicle, event: &TraceEvent) -> Vec<usize> {
     }
 }
 
-/// Describes which links are impaired and how.
+/// Describes which links are impaired and how, and returns the affected lanes.
 fn describe_impairment(chronicle: &Chronicle, event: &TraceEvent) -> (String, Vec<usize>) {
     let one_way = event.fields.get("one_way");
     let links = match (event.node, one_way.and_then(Value::as_str)) {

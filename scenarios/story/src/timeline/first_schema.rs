@@ -3,6 +3,8 @@
 //! The reader has migrated what it can event by event. This module owns what takes the whole trace: the violation,
 //! whose rule is in the footer; the terms of a log, which follow from the entries delivered; and the length of a
 //! recovered log, which its next change tells. `caveats` tells the user where the trace is silent.
+//!
+//! A *lane* is the index of a node, and `focus` is the index of the event that is being explained.
 
 use super::Row;
 use super::life::Life;
@@ -88,6 +90,7 @@ fn apply_event(node: &mut Node, event: &Event, cause: Option<&Event>) {
             node.state.vote = vote;
         }
         NO_VOTE => node.state.vote = None,
+        // The node has lost its disk, so nothing but its status remains.
         "wiped" => {
             node.log = RetainedLog::default();
             node.state = NodeState {
@@ -121,6 +124,7 @@ fn apply_event(node: &mut Node, event: &Event, cause: Option<&Event>) {
             let Some(last) = event.fields.number("last") else {
                 return;
             };
+            // The event says only where the log ends now. The terms before that come from the message that caused it.
             let entries = cause.and_then(Delivered::read).map(|delivered| delivered.entries);
             let entries = entries.unwrap_or_default();
             for entry in &entries {
@@ -136,6 +140,7 @@ fn apply_event(node: &mut Node, event: &Event, cause: Option<&Event>) {
             }
             state::truncate(&mut node.log, last);
         }
+        // Messages, timers and syncs change nothing here, so they need not be unpacked.
         _ if state::is_traffic(event) => {}
         _ => node.take(&event.restore()),
     }

@@ -93,7 +93,9 @@ impl Life {
     fn note_log(&mut self, row: u32, log: &RetainedLog) {
         match self.logs.last().zip(self.log_bases.last()) {
             Some((change, base)) if is_alike(base, log) && change.last == log.last() => return,
+            // Only the end has moved, so the base still serves.
             Some((_, base)) if is_alike(base, log) => {}
+            // A log is empty until its first change.
             None if *log == RetainedLog::default() => return,
             _ => self.log_bases.push(log.clone()),
         }
@@ -122,7 +124,7 @@ impl Life {
         known.iter().map(|change| (change.row as Row, self.expand(change)))
     }
 
-    /// Like [`states_until`](Self::states_until), for the versions of the log.
+    /// Returns each version of the log up to and including an event, with the event at which it took effect.
     pub(crate) fn logs_until(&self, row: Row) -> impl DoubleEndedIterator<Item = (Row, RetainedLog)> {
         let known = &self.logs[..self.logs.partition_point(|change| change.row as Row <= row)];
         known.iter().map(|change| (change.row as Row, self.expand_log(change)))

@@ -2,7 +2,8 @@
 //!
 //! A [`Timeline`] shows a trace that is in memory with the order, lanes and causes of its chronicle. Each submodule
 //! derives one kind of interval from that chronicle. The explanation, the page and the exports are built from these,
-//! not the raw lines, so they agree.
+//! not the raw lines, so they agree. A *row* is the index of an event in time order, and a *lane* is the index of a
+//! node or a client.
 
 pub mod faults;
 #[doc(hidden)]

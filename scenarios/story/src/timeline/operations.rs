@@ -43,7 +43,7 @@ pub enum RefusalRole {
 /// One operation of a client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TracedOperation {
-    /// The client's lane.
+    /// The client's lane, which is its index among the trace's nodes and clients.
     pub lane: usize,
     /// The client's process id in the history. It changes after an unknown outcome.
     pub process: u32,
@@ -99,13 +99,15 @@ pub(crate) fn build_history(chronicle: &Chronicle) -> Option<History> {
     let mut history = History::new();
     for operation in pair_calls_with_returns(chronicle) {
         let event = &chronicle.events[operation.call].restore();
+        // The operator's commands, such as changes of membership, are no part of a history.
         let Some(key) = read_key(event).filter(|_| event.kind == "invoke") else {
             continue;
         };
         let Some(op) = read_op(event, &key) else { continue };
         let returned = operation.returned.map(|row| chronicle.events[row].restore());
         let returned = returned.as_ref();
-        // A client returns a refusal only if it takes it as final, and the operation is then no part of the history.
+        // A rejected request had no effect. A client reports the rejection only if it will not retry, so the operation
+        // can be left out.
         let reply = returned.and_then(|event| event.fields.get("reply"));
         if reply.is_some_and(|reply| reply == "refused" || reply.get("not-leader").is_some()) {
             continue;
@@ -217,11 +219,12 @@ fn add_verdict(chronicle: &Chronicle, found: &mut Operations) {
     let places: BTreeMap<u64, usize> = calls
         .map(|(index, operation)| (chronicle.events[operation.call].seq, index))
         .collect();
+    // There is one linearization for each object.
     for order in &judged.orders {
         let indices = order.iter().filter_map(|call| places.get(call).copied());
         add_points(chronicle, &mut found.list, indices);
     }
-    // An operation may be in several of these lists, and the most important comes last.
+    // An operation may be in several of these lists. The most important comes last, and overwrites the others.
     let parts = [
         (RefusalRole::Context, &judged.context[..]),
         (RefusalRole::Core, &judged.core[..]),

@@ -14,10 +14,12 @@ impl Timeline<'_> {
 }
 
 impl Chronicle {
-    /// Like [`Timeline::state_at`].
+    /// Rebuilds the state that the node with index `lane` shows after the event with index `row`. Returns `None` if the
+    /// node is down or shows none, or if the trace does not tell.
     pub(crate) fn state_at(&self, lane: usize, row: Row) -> Option<Value> {
         let node = self.lanes.get(lane)?.node()?.0;
-        // Most updates hold only changes. Go back to one that has the whole state, or to a gap, and replay from there.
+        // Most updates hold only changes. Go back to one that has the whole state, and apply them forward from there.
+        // Also stop at a gap, where the trace had no room for the state, since nothing before it helps.
         let mut updates = Vec::new();
         for event in self.events.get(..=row)?.iter().rev() {
             if event.node != Some(node) {

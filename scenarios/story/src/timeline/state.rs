@@ -178,12 +178,13 @@ impl ReportedState {
         Self::detect(&timeline.chronicle)
     }
 
-    /// Like [`of`](Self::of).
+    /// Detects which kinds of state the nodes report, from the kinds of their events.
     pub(crate) fn detect(chronicle: &Chronicle) -> Self {
         let mut reported = Self::default();
         for event in &chronicle.events {
             match &*event.kind {
-                // Such a trace has no `recovered`, and its nodes report their logs even if none has an entry yet.
+                // The oldest format has no `recovered`. There, nodes with roles have logs too, even if these are still
+                // empty.
                 "role" if chronicle.header.is_first_schema() => {
                     reported.roles = true;
                     reported.log = true;
@@ -194,6 +195,7 @@ impl ReportedState {
                     reported.log = true;
                 }
                 "append" | "truncate" | "compact" | "snapshot" | "install" | "commit" | "apply" => reported.log = true,
+                // A node reports its role in the system's own words.
                 "stand" => {
                     if let Some(status) = event.read::<StatusChanged>() {
                         reported.words |= status.word.is_some();
@@ -422,7 +424,7 @@ pub(super) fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
             continue;
         }
         match log.terms.last_mut() {
-            Some((of, end)) if *of == term => *end = last,
+            Some((last_term, end)) if *last_term == term => *end = last,
             _ => log.terms.push((term, last)),
         }
     }
@@ -440,6 +442,7 @@ pub(super) fn truncate(log: &mut RetainedLog, last: u64) {
     if let Some((_, end)) = log.terms.last_mut() {
         *end = last;
     }
+    // The entries up to the start have been compacted away, so none is left.
     if last <= log.start.index {
         log.terms.clear();
     }
@@ -477,19 +480,19 @@ pub fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
         .collect()
 }
 
-/// Like [`lives`].
+/// Replays each node's events and returns its state changes, indexed by lane: its position among the nodes.
 pub(crate) fn list_lives(chronicle: &Chronicle) -> Vec<Life> {
     if chronicle.header.is_first_schema() {
+        // The oldest format of traces reports less, so some of the state must be inferred.
         return first_schema::lives(chronicle);
     }
     let mut lives = vec![Life::default(); chronicle.nodes()];
     let mut nodes = vec![Node::default(); lives.len()];
-    for (row, event) in chronicle
-        .events
-        .iter()
-        .enumerate()
-        .filter(|(_, event)| !is_traffic(event))
-    {
+    for (row, event) in chronicle.events.iter().enumerate() {
+        if is_traffic(event) {
+            continue;
+        }
+        // The lanes beyond the nodes belong to clients.
         let Some(lane) = chronicle.lane_of(event).filter(|lane| *lane < lives.len()) else {
             continue;
         };

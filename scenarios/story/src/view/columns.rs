@@ -3,6 +3,9 @@
 //! Lanes, kinds and types are table indices. Times and sequence numbers are deltas from the previous row, and a cause
 //! is a row offset. `details` has the remaining fields, `remarks` what the system says itself, and `lives` the states
 //! of the nodes.
+//!
+//! A *lane* is a node or a client. An event has three indices: its `row` in its trace, its number (`at`) among the
+//! events that the page keeps of that trace, and its `place` on the page, which may interleave two traces.
 
 use super::compare::DivergencePoint;
 use super::contents::{Contents, Rows, shortened};
@@ -87,6 +90,7 @@ impl Serialize for Data<'_> {
             let lives = side.contents.lives.iter();
             lives.map(move |life| LifeColumns { side, life })
         });
+        // Why a history is not linearizable, and which kinds of state the nodes of either trace report.
         let refusal = all().find_map(|contents| contents.operations.refusal.as_ref());
         let tells = all().fold(first.tells, |tells, contents| tells.or(contents.tells));
         let mut map = serializer.serialize_map(None)?;
@@ -124,9 +128,13 @@ impl Serialize for Data<'_> {
 #[derive(serde::Serialize)]
 struct Compared<'a> {
     differs: bool,
+    /// The time at which each trace ends.
     ends: Vec<u64>,
+    /// The number of nodes in the first trace.
     nodes: usize,
+    /// The time at which the traces diverge.
     parts: u64,
+    /// The trace that each event belongs to.
     side: &'a [u8],
 }
 
@@ -157,12 +165,14 @@ impl<'a> Data<'a> {
     /// Returns the events in the order of the page.
     fn list_shown(&self) -> impl Iterator<Item = Shown<'a>> {
         let count = self.sides.iter().map(|side| side.rows.kept.len()).sum();
+        // For each side, the number of its next kept event.
         let mut next = [0, 0];
         (0..count).map(move |place: usize| {
             let side = self.order.get(place).map_or(0, |side| usize::from(*side));
             let at = next[side];
             next[side] += 1;
-            let (timeline, row) = (self.sides[side].contents.timeline, self.sides[side].rows.kept[at]);
+            let timeline = self.sides[side].contents.timeline;
+            let row = self.sides[side].rows.kept[at];
             Shown {
                 side,
                 at,
@@ -185,6 +195,29 @@ impl<'a> Data<'a> {
         }
     }
 
+    /// Returns the lane on the page as a column holds it, with -1 for none.
+    fn encode_lane(&self, side: usize, lane: Option<usize>) -> i64 {
+        lane.map_or(-1, |lane| self.move_lane(side, lane) as i64)
+    }
+
+    /// Returns for each event how many places before it its cause is, or 0 if the page has no cause for it.
+    fn encode_causes(&self) -> impl Iterator<Item = usize> {
+        self.list_shown().enumerate().map(|(place, shown)| {
+            let side = &self.sides[shown.side];
+            let cause = shown.timeline.cause(shown.row).and_then(|row| side.rows.exactly(row));
+            cause.map_or(0, |at| place - side.place(at))
+        })
+    }
+
+    /// Returns for each event how much its `value` differs from that of the one before.
+    fn encode_deltas(&self, value: fn(&Event) -> u64) -> impl Iterator<Item = i128> {
+        let mut previous = 0;
+        self.list_shown().map(move |shown| {
+            let current = i128::from(value(shown.event));
+            current - std::mem::replace(&mut previous, current)
+        })
+    }
+
     fn name_lanes(&self) -> Vec<String> {
         let mut names = BTreeMap::new();
         for (number, (side, mark)) in self.sides.iter().zip(["", PRIME]).enumerate() {
@@ -194,6 +227,7 @@ impl<'a> Data<'a> {
         names.into_values().collect()
     }
 
+    /// Encodes the interval (*band*) of each fault whose first event is on the page, in the order of the page.
     fn encode_bands(&self) -> impl Iterator<Item = Value> {
         let mut bands = Vec::new();
         for (number, side) in self.sides.iter().enumerate() {
@@ -210,13 +244,14 @@ impl<'a> Data<'a> {
         })
     }
 
+    /// Encodes each operation whose call or return is on the page, as a list that `page/data.js` reads by position.
     fn encode_operations(&self) -> impl Iterator<Item = Value> {
         let time = |side: usize, row: Row| self.sides[side].contents.timeline.events[row].t;
         let mut operations = Vec::new();
         for (number, side) in self.sides.iter().enumerate() {
-            let inside = |row: Row| side.rows.exactly(row).is_some();
+            let is_kept = |row: Row| side.rows.exactly(row).is_some();
             let all = side.contents.operations.list.iter();
-            let seen = all.filter(|operation| inside(operation.call) || operation.returned.is_some_and(inside));
+            let seen = all.filter(|operation| is_kept(operation.call) || operation.returned.is_some_and(is_kept));
             operations.extend(seen.map(|operation| (number, operation)));
         }
         sort::by_any_key(&mut operations, |(side, operation)| time(*side, operation.call));
@@ -226,6 +261,7 @@ impl<'a> Data<'a> {
                 OperationStatus::Unknown => 1,
                 OperationStatus::Open => 2,
             };
+            // The operation's position in the linearization and its time there. Positions count from 1, so 0 is none.
             let (number, point) = operation.point.unwrap_or((0, 0));
             json!([
                 self.move_lane(side, operation.lane),
@@ -250,41 +286,48 @@ struct EventColumns<'d, 'a>(&'d Data<'a>);
 impl Serialize for EventColumns<'_, '_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let data = self.0;
-        let all = || data.list_shown();
-        let cause = |(place, shown): (usize, Shown<'_>)| {
-            let side = &data.sides[shown.side];
-            let cause = shown.timeline.cause(shown.row).and_then(|row| side.rows.exactly(row));
-            cause.map_or(0, |cause| place - side.place(cause))
-        };
-        let number = |side: usize, lane: Option<usize>| lane.map_or(-1, |lane| data.move_lane(side, lane) as i64);
-        let lane = |shown: Shown<'_>| number(shown.side, shown.timeline.lane_of(shown.event));
+        let mut map = serializer.serialize_map(None)?;
+        map.serialize_entry("cause", &stream(data.encode_causes()))?;
+
+        // Unpacking events is costly, so writing their details also collects their kinds, peers and types of message.
         let mut details: Vec<Details> = data.sides.iter().map(|_| Details::default()).collect();
-        let of_side = data.sides.iter();
-        let mut remarks: Vec<_> = of_side
+        let texts = data
+            .list_shown()
+            .map(|shown| details[shown.side].take(shown.timeline, shown.row));
+        map.serialize_entry("detail", &stream(texts))?;
+        let collected = || {
+            data.list_shown()
+                .map(|shown| (shown.side, details[shown.side].found[shown.at]))
+        };
+        // In the table of names, those of the second trace follow those of the first.
+        let name_index = |side: usize, name: u16| i64::from(name) + (side * details[0].names().len()) as i64;
+
+        let kinds = collected().map(|(side, found)| name_index(side, found.kind));
+        map.serialize_entry("kind", &stream(kinds))?;
+        let lanes = data
+            .list_shown()
+            .map(|shown| data.encode_lane(shown.side, shown.timeline.lane_of(shown.event)));
+        map.serialize_entry("lane", &stream(lanes))?;
+        map.serialize_entry("names", &stream(details.iter().flat_map(Details::names)))?;
+        let peers = collected().map(|(side, found)| data.encode_lane(side, found.peer.map(|lane| lane as usize)));
+        map.serialize_entry("peer", &stream(peers))?;
+
+        // Each side's iterator has one item for each of its kept events.
+        let mut remarks_by_side: Vec<_> = data
+            .sides
+            .iter()
             .map(|side| list_remarks(side.contents.timeline, &side.rows))
             .collect();
-        let deltas = |value: fn(&Event) -> u64| {
-            let values = all().map(move |shown| i128::from(value(shown.event)));
-            stream(values.scan(0, |before, value| Some(value - std::mem::replace(before, value))))
-        };
-        let mut map = serializer.serialize_map(None)?;
-        map.serialize_entry("cause", &stream(all().enumerate().map(cause)))?;
-        let detail = |shown: Shown<'_>| details[shown.side].take(shown.timeline, shown.row);
-        map.serialize_entry("detail", &stream(all().map(detail)))?;
-        // The names of the second trace follow those of the first.
-        let shift = |side: usize, name: u16| i64::from(name) + (side * details[0].names().len()) as i64;
-        let found = || all().map(|shown| (shown.side, details[shown.side].found[shown.at]));
-        let kinds = found().map(|(side, found)| shift(side, found.kind));
-        let sorts = found().map(|(side, found)| found.sort.map_or(-1, |sort| shift(side, sort)));
-        let peers = found().map(|(side, found)| number(side, found.peer.map(|lane| lane as usize)));
-        map.serialize_entry("kind", &stream(kinds))?;
-        map.serialize_entry("lane", &stream(all().map(lane)))?;
-        map.serialize_entry("names", &stream(details.iter().flat_map(Details::names)))?;
-        map.serialize_entry("peer", &stream(peers))?;
-        map.serialize_entry("remarks", &stream(all().map(|it| remarks[it.side].next().flatten())))?;
-        map.serialize_entry("seq", &deltas(|event| event.seq))?;
-        map.serialize_entry("sort", &stream(sorts))?;
-        map.serialize_entry("t", &deltas(|event| event.t))?;
+        let remarks = data
+            .list_shown()
+            .map(|shown| remarks_by_side[shown.side].next().flatten());
+        map.serialize_entry("remarks", &stream(remarks))?;
+
+        map.serialize_entry("seq", &stream(data.encode_deltas(|event| event.seq)))?;
+        // The page calls the type of a message its `sort`. An event without one has -1.
+        let types = collected().map(|(side, found)| found.message_type.map_or(-1, |name| name_index(side, name)));
+        map.serialize_entry("sort", &stream(types))?;
+        map.serialize_entry("t", &stream(data.encode_deltas(|event| event.t)))?;
         map.end()
     }
 }

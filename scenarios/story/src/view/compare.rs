@@ -18,7 +18,7 @@ pub(crate) struct DivergencePoint {
     /// Whether there is a differing event.
     pub differs: bool,
     /// Whether a trace is truncated at this point, which leaves the comparison inconclusive.
-    pub is_open: bool,
+    pub is_inconclusive: bool,
 }
 
 /// Finds the point at which two traces diverge.
@@ -27,20 +27,19 @@ pub(crate) fn divergence(a: &Chronicle, b: &Chronicle) -> DivergencePoint {
         .zip(list_in_file(b))
         .take_while(|(a, b)| a.restore() == b.restore())
         .count();
-    let next = |trace: &Chronicle| list_in_file(trace).nth(equal).map(|event| event.t);
-    let t = match (next(a), next(b)) {
-        (Some(a), Some(b)) => Some(a.min(b)),
-        (one, other) => one.or(other),
-    };
+    // The earlier of the two events after the common prefix. Either trace may have ended there.
+    let next_events = [a, b].into_iter().filter_map(|trace| list_in_file(trace).nth(equal));
+    let t = next_events.map(|event| event.t).min();
     let end = list_in_file(a).last().map_or(0, |event| event.t);
-    let is_open = [a, b]
+    // A trace without a footer is truncated, and might have gone on just like the other.
+    let is_inconclusive = [a, b]
         .iter()
         .any(|trace| trace.footer.is_missing() && trace.events.len() == equal);
     DivergencePoint {
         equal,
         t: t.unwrap_or(end),
-        differs: t.is_some() && !is_open,
-        is_open,
+        differs: t.is_some() && !is_inconclusive,
+        is_inconclusive,
     }
 }
 
@@ -63,6 +62,7 @@ pub(crate) fn data<'a>(contents: &'a [Contents<'a>; 2], keep: [&[bool]; 2], dive
 
 /// Places the events of both sides in time order, and returns the side of each. On ties, the first trace comes first.
 fn merge(sides: &mut [Side<'_>; 2]) -> Vec<u8> {
+    // A side has one place for each event that has been merged, so their count is the index of its next event.
     let next_time = |side: &Side<'_>| Some(side.contents.timeline.events[*side.rows.kept.get(side.places.len())?].t);
     let mut order = Vec::new();
     loop {
@@ -79,17 +79,21 @@ fn merge(sides: &mut [Side<'_>; 2]) -> Vec<u8> {
 /// Returns the first differing event, or else the failure. The first trace takes precedence in both cases.
 fn focus(sides: &[Side<'_>; 2], divergence: DivergencePoint) -> Option<usize> {
     let shown = || sides.iter().filter(|side| !side.rows.kept.is_empty());
-    let parted = |side: &Side<'_>| {
+    let first_difference = |side: &Side<'_>| {
         let timeline = side.contents.timeline;
         let event = list_in_file(timeline).nth(divergence.equal)?;
         Some(side.place_row(timeline.events.iter().position(|one| one.seq == event.seq)?))
     };
     let failed = |side: &Side<'_>| Some(side.place_row(side.contents.focus()?));
-    shown().find_map(parted).or_else(|| shown().find_map(failed))
+    shown().find_map(first_difference).or_else(|| shown().find_map(failed))
 }
 
 /// Returns the page header's data about the two traces and their divergence.
 pub(crate) fn head(a: &Chronicle, b: &Chronicle, divergence: DivergencePoint) -> Value {
+    let first_differing = [a, b]
+        .into_iter()
+        .find_map(|trace| list_in_file(trace).nth(divergence.equal));
+    // A trace is untrusted, so its texts may have any length.
     let short = |text: &str| shortened(text.to_owned(), 200);
     let verdict = |trace: &Chronicle| {
         format!(
@@ -102,8 +106,8 @@ pub(crate) fn head(a: &Chronicle, b: &Chronicle, divergence: DivergencePoint) ->
         "b": short(&verdict(b)),
         "equal": divergence.equal,
         "differs": divergence.differs,
-        "open": divergence.is_open,
+        "open": divergence.is_inconclusive,
         "t": divergence.t,
-        "seq": list_in_file(a).nth(divergence.equal).or_else(|| list_in_file(b).nth(divergence.equal)).map(|event| event.seq),
+        "seq": first_differing.map(|event| event.seq),
     })
 }

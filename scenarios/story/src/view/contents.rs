@@ -1,6 +1,6 @@
 //! What a page can show of one trace, and which of its events it keeps.
 
-use crate::chronicle::{Chronicle, Event};
+use crate::chronicle::Chronicle;
 use crate::timeline::Row;
 use crate::timeline::faults::{self, Band};
 use crate::timeline::life::Life;
@@ -34,28 +34,28 @@ impl<'a> Contents<'a> {
     }
 
     /// Returns the event that the page opens at: the violation, the operation that cannot be linearized, or else the
-    /// end.
+    /// end. A run that passed has none.
     pub(crate) fn focus(&self) -> Option<Row> {
-        let stuck = || {
-            let stuck = self
-                .operations
-                .list
-                .iter()
-                .find(|operation| operation.part == RefusalRole::Stuck)?;
-            stuck.returned
-        };
-        let is_told = |event: &Event| !matches!(&*event.kind, "verdict" | "history" | "violation");
-        let last = || self.timeline.events.iter().rposition(is_told);
-        let failed = || (!self.timeline.passed()).then(last).flatten();
-        // Prefer a node's violation event if it directly follows the violating step or has the same time.
-        let judged = self.timeline.failing().map(|row| {
-            let events = &self.timeline.events;
-            (row..events.len())
+        let events = &self.timeline.events;
+        if let Some(row) = self.timeline.failing() {
+            // Prefer a node's violation event if it directly follows the violating step or has the same time.
+            let violation = (row..events.len())
                 .take_while(|next| *next == row + 1 || events[*next].t == events[row].t)
-                .find(|next| events[*next].kind == "violation" && events[*next].node.is_some())
-                .unwrap_or(row)
-        });
-        judged.or_else(stuck).or_else(failed)
+                .find(|next| events[*next].kind == "violation" && events[*next].node.is_some());
+            return Some(violation.unwrap_or(row));
+        }
+        let mut operations = self.operations.list.iter();
+        let stuck = operations.find(|operation| operation.part == RefusalRole::Stuck);
+        if let Some(returned) = stuck.and_then(|operation| operation.returned) {
+            return Some(returned);
+        }
+        if self.timeline.passed() {
+            return None;
+        }
+        // These kinds are notes on the result, and nothing that happened in the run.
+        events
+            .iter()
+            .rposition(|event| !matches!(&*event.kind, "verdict" | "history" | "violation"))
     }
 }
 

@@ -16,12 +16,16 @@ use std::io::{BufWriter, IntoInnerError};
 const SAMPLE: usize = 20_000;
 /// The longest chain of causes that is kept.
 const CHAIN_MAX: usize = 5_000;
+/// If the important events leave room for fewer others than this, they lose their priority.
+const STRETCH_MIN: usize = 200;
 
 /// Encodes the data as base64 in at most `room` bytes. Also returns which events were kept.
 pub(crate) fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
     let total = contents.timeline.events.len();
+    // The stretch goes a hundredth of the trace beyond the failure, to show what came of it.
     let end = contents.focus().map_or(total, |row| (row + 1 + total / 100).min(total));
-    let mut size = guessed(contents, end);
+    let mut size = estimate_size(contents, end);
+    // The estimate is rough, so try the whole trace unless it is far too large.
     if size <= room.saturating_mul(2) {
         let all = vec![true; total];
         let whole = packed(&Data::new(contents, &all));
@@ -30,16 +34,17 @@ pub(crate) fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
         }
         size = whole.len();
     }
-    let mut important = important(contents);
+    let mut important = flag_important(contents);
     let mut stretch = total;
     loop {
         // Aim slightly below the proportional size, so that few attempts are needed.
         stretch = (stretch as u128 * room as u128 / size as u128 * 9 / 10) as usize;
-        if stretch < 200 && important.iter().any(|keep| *keep) {
+        if stretch < STRETCH_MIN && important.iter().any(|keep| *keep) {
+            // The important events alone nearly fill the page. Start over with nothing but a stretch.
             important = vec![false; total];
             stretch = total / 2;
         }
-        let keep = kept(&important, end, stretch);
+        let keep = flag_kept(&important, end, stretch);
         let data = packed(&Data::new(contents, &keep));
         if data.len() <= room || stretch == 0 {
             return (data, keep);
@@ -49,17 +54,18 @@ pub(crate) fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
 }
 
 /// Estimates the encoded size of all events. Returns 0 if there are few enough to simply encode them.
-fn guessed(contents: &Contents<'_>, end: Row) -> usize {
+fn estimate_size(contents: &Contents<'_>, end: Row) -> usize {
     let total = contents.timeline.events.len();
     if total <= 5 * SAMPLE {
         return 0;
     }
-    let sample = kept(&vec![false; total], end.max(SAMPLE), SAMPLE);
+    let sample = flag_kept(&vec![false; total], end.max(SAMPLE), SAMPLE);
     let size = packed(&Data::new(contents, &sample)).len() as u128;
     usize::try_from(size * total as u128 / SAMPLE as u128).unwrap_or(usize::MAX)
 }
 
-fn kept(important: &[bool], end: Row, stretch: usize) -> Vec<bool> {
+/// Flags the events to keep: the important ones, and the last `stretch` before `end`.
+fn flag_kept(important: &[bool], end: Row, stretch: usize) -> Vec<bool> {
     let from = end.saturating_sub(stretch);
     let inside = |row: Row| (from..end).contains(&row);
     important
@@ -69,7 +75,8 @@ fn kept(important: &[bool], end: Row, stretch: usize) -> Vec<bool> {
         .collect()
 }
 
-fn important(contents: &Contents<'_>) -> Vec<bool> {
+/// Flags the events that are kept however far they are from the failure.
+fn flag_important(contents: &Contents<'_>) -> Vec<bool> {
     const KINDS: [&str; 17] = [
         "boot",
         "crash",
@@ -93,11 +100,17 @@ fn important(contents: &Contents<'_>) -> Vec<bool> {
     let mut keep: Vec<bool> = events.iter().map(|event| KINDS.contains(&&*event.kind)).collect();
     for operation in &contents.operations.list {
         keep[operation.call] = true;
-        operation.returned.into_iter().for_each(|row| keep[row] = true);
+        if let Some(row) = operation.returned {
+            keep[row] = true;
+        }
     }
-    contents.bands.iter().for_each(|band| keep[band.row] = true);
+    for fault in &contents.bands {
+        keep[fault.row] = true;
+    }
     let chain = std::iter::successors(contents.focus(), |row| contents.timeline.cause(*row));
-    chain.take(CHAIN_MAX).for_each(|row| keep[row] = true);
+    for row in chain.take(CHAIN_MAX) {
+        keep[row] = true;
+    }
     keep
 }
 

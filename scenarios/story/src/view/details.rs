@@ -34,8 +34,8 @@ pub(super) struct Found {
     /// The position of its kind among the names.
     pub kind: u16,
     /// The position of its message's type among the names.
-    pub sort: Option<u16>,
-    /// The lane at the other end of its message.
+    pub message_type: Option<u16>,
+    /// The index of the node or client at the other end of its message.
     pub peer: Option<u32>,
 }
 
@@ -48,24 +48,22 @@ pub(super) struct Details {
 }
 
 impl Details {
-    /// Takes the next event, and returns its detail.
+    /// Adds the columns of the event with index `row` to `found`, and returns its *detail*: its other fields as JSON
+    /// text.
     pub(super) fn take(&mut self, timeline: &Chronicle, row: Row) -> Option<String> {
         let event = &timeline.events[row];
-        let own = event.fields.unpack();
-        let said = own.texts();
-        let text = |name: &str| {
-            let (_, value) = said.iter().rfind(|field| field.0 == name)?;
-            serde_json::from_str::<String>(value).ok()
-        };
-        let peer = || timeline.lane(text(name_peer_field(&event.kind)?)?.parse().ok()?);
+        let unpacked = event.fields.unpack();
+        let fields = unpacked.texts();
+        // If the system named the event itself, `type` is a field like any other.
+        let message_type = read_string(&fields, "type").filter(|_| !event.is_own());
+        let peer_name = name_peer_field(&event.kind).and_then(|field| read_string(&fields, field));
+        let peer = peer_name.and_then(|name| timeline.lane(name.parse().ok()?));
         self.found.push(Found {
-            kind: self.names.of(&event.kind),
-            sort: text("type")
-                .filter(|_| !event.is_own())
-                .map(|sort| self.names.of(&sort)),
-            peer: peer().map(narrow),
+            kind: self.names.intern(&event.kind),
+            message_type: message_type.map(|name| self.names.intern(&name)),
+            peer: peer.map(narrow),
         });
-        format_detail(timeline, row, &own, said)
+        format_detail(timeline, row, &unpacked, fields)
     }
 
     /// Returns the kinds and types of the events so far.
@@ -74,37 +72,51 @@ impl Details {
     }
 }
 
-/// Returns an event's fields that are in neither its columns nor its send, or `None` if there are none. `said`
-/// lists all of `own`.
-fn format_detail(timeline: &Chronicle, row: Row, own: &Fields, mut said: Vec<Field<'_>>) -> Option<String> {
+/// Returns a field that is a string. If the name occurs twice, the last counts, as when JSON is parsed.
+fn read_string(fields: &[Field<'_>], name: &str) -> Option<String> {
+    let (_, value) = fields.iter().rfind(|field| field.0 == name)?;
+    serde_json::from_str(value).ok()
+}
+
+/// Returns an event's fields that are in neither its columns nor its send, or `None` if there are none. `fields`
+/// lists all of `unpacked`.
+fn format_detail(timeline: &Chronicle, row: Row, unpacked: &Fields, mut fields: Vec<Field<'_>>) -> Option<String> {
     let event = &timeline.events[row];
-    let is_end = matches!(&*event.kind, "deliver" | "request" | "response" | "drop");
-    let sent = timeline.cause(row).map(|cause| &timeline.events[cause]);
-    if let (true, Some(sent)) = (is_end, sent.filter(|sent| sent.kind == "send")) {
-        let sent = sent.fields.unpack();
-        if own.line().is_some() && own.line() == sent.line() {
+    let is_arrival_or_drop = matches!(&*event.kind, "deliver" | "request" | "response" | "drop");
+    let cause = timeline.cause(row).map(|cause| &timeline.events[cause]);
+    if is_arrival_or_drop && let Some(send) = cause.filter(|cause| cause.kind == "send") {
+        let sent = send.fields.unpack();
+        // Equal texts have equal fields, which saves splitting them.
+        if unpacked.line().is_some() && unpacked.line() == sent.line() {
             return None;
         }
-        let sent = sent.texts();
-        said.retain(|field| !sent.contains(field));
+        let sent_fields = sent.texts();
+        fields.retain(|field| !sent_fields.contains(field));
     }
+    // Columns have the type of a message and the event's own location, which is the sender or the receiver.
     let has_column = |name: &str| match name {
         "type" => !event.is_own(),
         "from" => event.kind == "send",
-        "to" => is_end,
+        "to" => is_arrival_or_drop,
         _ => false,
     };
-    said.retain(|(name, _)| !has_column(name));
-    let is_time = |name: &str| TIMES.iter().any(|time| *time == (&*event.kind, name));
-    let field = |(name, value): &Field<'_>| match value.parse::<i64>() {
-        Ok(ns) if is_time(name) => {
+    fields.retain(|(name, _)| !has_column(name));
+    let members: Vec<String> = fields
+        .iter()
+        .map(|(name, value)| format_field(&event.kind, name, value))
+        .collect();
+    (!members.is_empty()).then(|| shortened(format!("{{{}}}", members.join(",")), DETAIL_MAX))
+}
+
+/// Formats a field of an event of this `kind` as a member of a JSON object. Nanoseconds become seconds.
+fn format_field(kind: &str, name: &str, value: &str) -> String {
+    match value.parse::<i64>() {
+        Ok(ns) if TIMES.contains(&(kind, name)) => {
             let sign = if ns < 0 { "-" } else { "" };
             format!(r#""{name}":"{sign}{}""#, seconds(ns.unsigned_abs()))
         }
         _ => format!(r#""{name}":{value}"#),
-    };
-    let fields: Vec<String> = said.iter().map(field).collect();
-    (!fields.is_empty()).then(|| shortened(format!("{{{}}}", fields.join(",")), DETAIL_MAX))
+    }
 }
 
 #[derive(Debug, Default)]
@@ -114,7 +126,9 @@ struct Names {
 }
 
 impl Names {
-    fn of(&mut self, name: &str) -> u16 {
+    /// Returns the position of a name in the list, adding it if it is new. A trace may have any number of names, so all
+    /// beyond `NAMES_MAX` share one last entry, `(other)`.
+    fn intern(&mut self, name: &str) -> u16 {
         if let Some(number) = self.numbers.get(name) {
             return *number;
         }

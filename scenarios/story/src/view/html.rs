@@ -39,6 +39,12 @@ const SCRIPTS: &[&str] = &[
 const STEP_MAX: usize = 1_000;
 /// The maximum size of the scenario or any other text in the page header, in bytes.
 const TEXT_MAX: usize = 64 << 10;
+/// The maximum size of a one-line text in the page header, in bytes. A trace is untrusted, so everything has a bound.
+const LINE_MAX: usize = 2_000;
+/// The most counters of the run that the page header lists.
+const COUNTS_MAX: usize = 200;
+/// The most events in the summary's chain of causes.
+const CAUSES_MAX: usize = 40;
 
 /// A page without its event data.
 #[derive(Debug)]
@@ -51,8 +57,9 @@ pub(crate) struct Frame {
 impl Frame {
     /// Builds the frame for one trace.
     pub(crate) fn new(contents: &Contents<'_>) -> Self {
-        let (header, footer) = (&contents.timeline.header, &contents.timeline.footer);
-        let short = |text: &str| shortened(text.to_owned(), 2_000);
+        let header = &contents.timeline.header;
+        let footer = &contents.timeline.footer;
+        let short = |text: &str| shortened(text.to_owned(), LINE_MAX);
         let cut_short = contents.timeline.cut_short();
         let verdict = match (contents.timeline.passed(), &cut_short) {
             (true, _) => "PASS",
@@ -60,11 +67,11 @@ impl Frame {
             (false, None) => "FAIL",
         };
         let run = header.run.as_ref();
-        let said = |name: &str| run.and_then(|run| run.get(name)).and_then(Value::as_str);
+        let run_field = |name: &str| run.and_then(|run| run.get(name)).and_then(Value::as_str);
         let counts: Vec<_> = footer
             .counts
             .iter()
-            .take(200)
+            .take(COUNTS_MAX)
             .map(|(name, count)| json!([short(name), count]))
             .collect();
         let head = json!({
@@ -75,9 +82,9 @@ impl Frame {
             "seed": short(&header.seed),
             "digest": short(&footer.digest),
             "tool": short(&header.tool),
-            "bug": said("bug").map(short),
+            "bug": run_field("bug").map(short),
             "replay": contents.replay().map(|line| short(&line)),
-            "toml": said("toml").map(|toml| shortened(toml.to_owned(), TEXT_MAX)),
+            "toml": run_field("toml").map(|toml| shortened(toml.to_owned(), TEXT_MAX)),
             "counts": counts,
             "story": story(contents),
         });
@@ -95,10 +102,11 @@ impl Frame {
 
     /// Returns the size of the page without its data, in bytes.
     pub(crate) fn size(&self) -> usize {
+        // No count of events has more digits than this one.
         self.page("", usize::MAX).len()
     }
 
-    /// Renders the complete HTML file.
+    /// Renders the complete HTML file around `data`, which encodes `shown` events.
     pub(crate) fn page(&self, data: &str, shown: usize) -> String {
         let script = format!("(() => {{\n\"use strict\";\n{}}})();\n", SCRIPTS.concat());
         let policy = format!(
@@ -196,8 +204,19 @@ fn json_in_html(value: &Value) -> String {
         .replace('&', "\\u0026")
 }
 
+/// Quotes a word for a POSIX shell, unless it needs no quotes.
+fn quoted(text: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._/:=-".contains(c);
+    if !text.is_empty() && text.chars().all(is_plain) {
+        text.to_owned()
+    } else {
+        format!("'{}'", text.replace('\'', r"'\''"))
+    }
+}
+
 impl Contents<'_> {
-    /// Returns the failure message.
+    /// Returns the failure message: why the history is not linearizable, or else what the run noted last. A trace in
+    /// the oldest format gets a warning about what it lacks.
     fn message(&self) -> Option<String> {
         let events = self.timeline.events.iter().rev();
         let noted = events
@@ -216,21 +235,13 @@ impl Contents<'_> {
     fn replay(&self) -> Option<String> {
         let header = &self.timeline.header;
         let run = header.run.as_ref()?;
-        let quoted = |text: &str| {
-            let plain = |c: char| c.is_ascii_alphanumeric() || "._/:=-".contains(c);
-            if !text.is_empty() && text.chars().all(plain) {
-                text.to_owned()
-            } else {
-                format!("'{}'", text.replace('\'', r"'\''"))
-            }
-        };
         let program = quoted(run.get("program").and_then(Value::as_str).unwrap_or("squall"));
         let mut options = String::new();
         for pair in run.get("options").and_then(Value::as_array).into_iter().flatten() {
             let (name, value) = (pair.get(0)?.as_str()?, pair.get(1)?.as_str()?);
             options += &format!(" {} {}", quoted(&format!("--{name}")), quoted(value));
         }
-        // No seed reproduces a capsule's run.
+        // A capsule is a file that lists a run's faults and random outcomes. No seed reproduces its run.
         if run.get("capsule").is_some() {
             let file = run.get("file")?.as_str()?;
             return Some(format!("{program} replay {}{options}", quoted(file)));
@@ -252,7 +263,8 @@ impl Contents<'_> {
 
     /// Returns the summary that is shown when scripts are disabled.
     fn summary(&self) -> String {
-        let (header, footer) = (&self.timeline.header, &self.timeline.footer);
+        let header = &self.timeline.header;
+        let footer = &self.timeline.footer;
         let mut lines = vec![
             format!(
                 "verdict   {}",
@@ -267,13 +279,16 @@ impl Contents<'_> {
         lines.extend(self.message().map(|message| format!("\n{message}")));
         let chain = std::iter::successors(self.focus(), |row| self.timeline.cause(*row));
         let chain: Vec<String> = chain
-            .take(40)
+            .take(CAUSES_MAX)
             .map(|row| {
                 let event = &self.timeline.events[row];
-                let sort = event.fields.get("type").unwrap_or_default();
-                let sort = sort.as_str().unwrap_or("");
+                let type_field = event.fields.get("type").unwrap_or_default();
+                let message = type_field.as_str().unwrap_or("");
                 let at = event.place().map_or_else(String::new, |place| place.to_string());
-                format!("{:>10}  {:>16} ns  {at:<4}  {} {sort}", event.seq, event.t, event.kind)
+                format!(
+                    "{:>10}  {:>16} ns  {at:<4}  {} {message}",
+                    event.seq, event.t, event.kind
+                )
             })
             .collect();
         if !chain.is_empty() {

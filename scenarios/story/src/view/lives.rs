@@ -1,4 +1,6 @@
 //! Encodes the states and logs of a node for a page.
+//!
+//! A page of a large trace keeps only some of its events. A `Side` knows which, and their positions on the page.
 
 use super::columns::{Side, stream};
 use crate::timeline::Row;
@@ -16,10 +18,12 @@ pub(super) struct LifeColumns<'d, 'a> {
 
 impl Serialize for LifeColumns<'_, '_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        // Changes after the last kept event are left out, and all of them if no event is kept.
         let last = self.side.rows.kept.last().copied();
         let states = last.into_iter().flat_map(|last| self.life.states_until(last));
         let states: Vec<(usize, NodeState)> = place_changes(states, self.side).collect();
         let logs = last.into_iter().flat_map(|last| self.life.logs_until(last));
+        // A column has one value for each state. The keys are those that the page's scripts read.
         let column = |value: fn(&NodeState) -> Value| stream(states.iter().map(move |(_, state)| value(state)));
         let mut map = serializer.serialize_map(None)?;
         map.serialize_entry("applied", &column(|state| state.applied.into()))?;

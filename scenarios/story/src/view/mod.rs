@@ -54,45 +54,46 @@ pub fn comparison(a: &Trace, b: &Trace, size_max: usize) -> Page {
 }
 
 impl Chronicle {
-    /// Like [`page`].
+    /// Renders the trace as a page of at most `size_max` bytes, or `SIZE_LEAST` if that is more.
     pub fn render_page(&self, size_max: usize) -> Page {
         let contents = Contents::new(self);
-        let around = html::Frame::new(&contents);
-        let room = size_max.max(SIZE_LEAST).saturating_sub(around.size());
+        let frame = html::Frame::new(&contents);
+        let room = size_max.max(SIZE_LEAST).saturating_sub(frame.size());
         let (data, keep) = cut::fit(&contents, room);
-        let shown = kept(&keep);
+        let shown = count_kept(&keep);
         Page {
-            html: around.page(&data, shown),
+            html: frame.page(&data, shown),
             events: self.events.len(),
             shown,
         }
     }
 
-    /// Like [`comparison`].
+    /// Renders both traces on one page that opens where they diverge, leaving out events to fit `size_max` bytes.
     pub fn render_comparison(&self, other: &Self, size_max: usize) -> Page {
         let contents = [self, other].map(Contents::new);
         let divergence = compare::divergence(self, other);
-        let around = html::Frame::comparing(&contents[0], compare::head(self, other, divergence));
-        let room = size_max.max(SIZE_LEAST).saturating_sub(around.size());
-        let mut each = room / 2;
+        let frame = html::Frame::comparing(&contents[0], compare::head(self, other, divergence));
+        let room = size_max.max(SIZE_LEAST).saturating_sub(frame.size());
+        let mut room_each = room / 2;
         loop {
-            let [keep_a, keep_b] = [0, 1].map(|side: usize| cut::fit(&contents[side], each).1);
+            let [keep_a, keep_b] = [0, 1].map(|side: usize| cut::fit(&contents[side], room_each).1);
             let data = cut::packed(&compare::data(&contents, [&keep_a, &keep_b], divergence));
-            let shown = kept(&keep_a) + kept(&keep_b);
-            // Each trace fits in half of the space, but merging adds some overhead.
-            if data.len() <= room || shown == 0 || each < 1_000 {
+            let shown = count_kept(&keep_a) + count_kept(&keep_b);
+            // Each trace fits in its part of the space, but merging adds some overhead. If that is too much, try again
+            // with a fifth less, unless there is next to nothing left to cut.
+            if data.len() <= room || shown == 0 || room_each < 1_000 {
                 return Page {
-                    html: around.page(&data, shown),
+                    html: frame.page(&data, shown),
                     events: self.events.len() + other.events.len(),
                     shown,
                 };
             }
-            each = each / 10 * 8;
+            room_each = room_each / 10 * 8;
         }
     }
 }
 
-fn kept(keep: &[bool]) -> usize {
+fn count_kept(keep: &[bool]) -> usize {
     keep.iter().filter(|keep| **keep).count()
 }
 

@@ -53,7 +53,8 @@ impl Followed {
     }
 }
 
-/// Returns the remarks of each kept event.
+/// Returns one item for each event that the page keeps (`rows`): its remarks, or `None` if it has none. The other
+/// events are followed too, since they change the states.
 pub(crate) fn list_remarks(timeline: &Chronicle, rows: &Rows) -> impl Iterator<Item = Option<Remarks>> {
     let mut nodes: BTreeMap<u16, Followed> = BTreeMap::new();
     let mut kept = rows.kept.iter().peekable();
@@ -61,6 +62,7 @@ pub(crate) fn list_remarks(timeline: &Chronicle, rows: &Rows) -> impl Iterator<I
         let mut node = event.node.map(|node| nodes.entry(node).or_default());
         let update = node.as_mut().and_then(|node| node.take(event));
         if kept.next_if_eq(&&row).is_none() {
+            // The page will miss this update, so the node's next kept event must bring the whole state.
             if let Some(node) = node {
                 node.is_stale |= update.is_some();
             }
