@@ -160,10 +160,11 @@ impl Decision {
         }
     }
 
-    /// Returns the violation of deciding this after `first`. Both have `len` entries.
+    /// Describes the violation that this log differs from `first`, the earliest that was decided with `len` entries.
     #[cold]
     fn contradict(&self, first: &Self, len: u64) -> Broken {
         let node = self.node;
+        // Messages count indexes from 0.
         let index = len.saturating_sub(1);
         let other = match first.node {
             same if same == node => "it had itself".to_owned(),
@@ -179,6 +180,7 @@ impl Decision {
                 format!("{node} installs a snapshot up to index {index} that differs from what {other} decided")
             }
         };
+        // `of` names a node that is involved, and `witness` an event that the report shows as evidence.
         let broken = Broken::new("another-entry", message)
             .of(node)
             .witness(first.event, first.describe(index))
@@ -199,18 +201,22 @@ impl DecidedAgrees {
 
     /// Compares what `node` has decided since it was last compared with what was decided first.
     fn compare(&mut self, node: NodeId, decided: &Decided, event: u64) -> Result<(), Broken> {
-        let now = decided.len();
+        let decided_len = decided.len();
         let compared = self.compared.entry(node).or_default();
-        if now < *compared {
-            let message = format!("{node} had decided {compared} entries, but has undone those from index {now} on");
+        if decided_len < *compared {
+            let message =
+                format!("{node} had decided {compared} entries, but has undone those from index {decided_len} on");
             let broken = Broken::new("moved-back", message).of(node);
-            return Err(match self.first.get(&(now + 1)) {
-                Some(undone) => broken.witness(undone.event, undone.describe(now)),
+            // As evidence, show where the first undone entry was decided. It ends the log that is one entry longer.
+            return Err(match self.first.get(&(decided_len + 1)) {
+                Some(undone) => broken.witness(undone.event, undone.describe(decided_len)),
                 None => broken,
             });
         }
-        let from = (*compared).max(decided.start);
-        for (len, hash) in (from..).zip(&decided.chain[(from - decided.start) as usize..]) {
+        // Logs shorter than the node's snapshot have no digests left to compare.
+        let from_len = (*compared).max(decided.start);
+        let hashes = &decided.chain[(from_len - decided.start) as usize..];
+        for (len, hash) in (from_len..).zip(hashes) {
             let decision = || Decision {
                 node,
                 event,
@@ -222,7 +228,7 @@ impl DecidedAgrees {
                 return Err(decision().contradict(first, len));
             }
         }
-        *compared = now;
+        *compared = decided_len;
         Ok(())
     }
 }

@@ -75,6 +75,8 @@ pub const PROPERTIES: [&str; 13] = [
 /// A node's unreported observations, plus enough of its state to detect changes.
 #[derive(Clone, Debug)]
 pub struct Logbook {
+    /// The observations that `Logbook::tell` has yet to pass to the checkers. Events for the trace do not wait here:
+    /// `ctx.tell` writes them at once.
     notes: Vec<Note>,
     role: Role,
     term: u64,
@@ -85,11 +87,12 @@ pub struct Logbook {
     log: HeldLog,
     durable_last: u64,
     /// The place in `notes` of a `Dropped` whose entries may still be appended again.
-    dropped: Option<usize>,
-    /// With a durable log, which holds messages back, the latest durable term.
+    dropped_note: Option<usize>,
+    /// The latest term on disk. It is tracked only after `hiding_lone_wins`; with `None`, no win is hidden.
     durable_term: Option<u64>,
-    /// The place in `notes` of a sole voter's win. They wait from there on, since a crash would undo it without trace.
-    hidden: Option<usize>,
+    /// The position in `notes` of a *hidden win*: an election that this node has won as the only voter, in a term that
+    /// is not on disk yet. A crash would undo that win without trace, so the notes from there on are held back.
+    hidden_from: Option<usize>,
     /// The indexes of the snapshots that have replaced the whole log, and are not durable yet.
     replaced: BTreeSet<u64>,
     /// The configurations in the log and the snapshot, by index, and the active one.
@@ -191,9 +194,9 @@ impl Logbook {
             applied: snapshot.index,
             durable_last: log.last(),
             log,
-            dropped: None,
+            dropped_note: None,
             durable_term: None,
-            hidden: None,
+            hidden_from: None,
             replaced: BTreeSet::new(),
             configurations: BTreeMap::new(),
             members: Members::default(),
@@ -219,7 +222,7 @@ impl Logbook {
     /// Records that other nodes could learn of this node's leadership now. A [durable log](crate::kit::DurableLog)
     /// otherwise reports a sole voter's win only with its durable term, its first commit or its first message.
     pub fn reveal_win(&mut self) {
-        self.hidden = None;
+        self.hidden_from = None;
     }
 
     pub(crate) fn is_sole_voter(&self, node: NodeId) -> bool {
@@ -273,11 +276,12 @@ impl Logbook {
             observation,
             Observation::ReadAsked { .. } | Observation::ReadServed { .. }
         );
-        match &mut self.hidden {
-            // A read is judged when it is served, whether or not the node's win counts by then.
-            Some(hidden) if is_read && self.dropped.is_none() => {
-                self.notes.insert(*hidden, Note::Plain(observation));
-                *hidden += 1;
+        match &mut self.hidden_from {
+            // A read must be judged when it happens, so it goes ahead of the notes that are held back. That is not done
+            // while `dropped_note` is set, because an insertion could shift the note that it points to.
+            Some(hidden_from) if is_read && self.dropped_note.is_none() => {
+                self.notes.insert(*hidden_from, Note::Plain(observation));
+                *hidden_from += 1;
             }
             _ => self.notes.push(Note::Plain(observation)),
         }
@@ -294,17 +298,18 @@ impl Logbook {
                 role == Role::Leader && self.durable_term.is_some_and(|durable| durable < term);
             if wins_before_term_is_durable && self.is_sole_voter(ctx.id()) {
                 // Nobody else knows of this win, and a crash would undo it. So its report waits.
-                self.hidden.get_or_insert(self.notes.len());
+                self.hidden_from.get_or_insert(self.notes.len());
             }
             self.note(Observation::Role { role, term });
-            let role = match role {
+            let traced = match role {
                 Role::Follower | Role::Learner => TracedRole::Follower,
                 Role::PreCandidate => TracedRole::PreCandidate,
                 Role::Candidate => TracedRole::Candidate,
                 Role::Leader => TracedRole::Leader,
             };
-            ctx.tell(|| RoleChanged { role, term });
+            ctx.tell(|| RoleChanged { role: traced, term });
         }
+        // A vote for the same candidate in a new term is a new vote.
         if vote.is_some() && (vote != self.vote || is_new_term) {
             let candidate = vote.map(u64::from);
             ctx.tell(|| Vote { term, candidate });
@@ -314,8 +319,9 @@ impl Logbook {
         self.vote = vote;
     }
 
-    /// Like [`set_role`](Self::set_role), for a library without pre-votes. `legal-roles` expects a pre-candidate and a
-    /// candidate before each leader, so this passes through them.
+    /// Records the role, term and vote, in place of [`set_role`](Self::set_role), for a library without pre-votes. The
+    /// property `legal-roles` expects a node to be pre-candidate and candidate before it leads, so this reports those
+    /// two roles first when an election begins.
     pub fn set_role_without_pre_vote<P: Process>(
         &mut self,
         role: Role,
@@ -323,7 +329,10 @@ impl Logbook {
         vote: Option<u32>,
         ctx: &mut Context<'_, P>,
     ) {
-        if matches!(role, Role::Candidate | Role::Leader) && (self.role == Role::Follower || self.term != term) {
+        let begins_election =
+            matches!(role, Role::Candidate | Role::Leader) && (self.role == Role::Follower || self.term != term);
+        if begins_election {
+            // A pre-candidate has not raised its term yet.
             self.note(Observation::Role {
                 role: Role::PreCandidate,
                 term: self.term,
@@ -345,8 +354,8 @@ impl Logbook {
         }
     }
 
-    /// For a library that does not say how it has changed its log, and activates a configuration when it appends it:
-    /// compares that log with the one reported so far, and records the difference.
+    /// Compares a library's log with the one reported so far, and records the difference. This is for a library that
+    /// does not say how it has changed its log, and in which a configuration is active as soon as it is appended.
     ///
     /// The log ends at `last`. `entry_at` returns an entry with the configuration in it, or `None` if it is compacted.
     /// Report a leader's snapshot before, as [installed](Self::installed) and [configured](Self::configured).
@@ -357,18 +366,13 @@ impl Logbook {
         ctx: &mut Context<'_, P>,
     ) {
         let start = self.log.start.index;
-        let active = self.configuration_index();
-        // Search backwards for the last entry that both logs have. One that is compacted was committed, and so is kept.
-        let kept = (start + 1..=last.min(self.log.last()))
-            .rev()
-            .find(|index| {
-                entry_at(*index)
-                    .is_none_or(|(entry, _)| entry.term == self.log.entries[(index - start) as usize - 1].term)
-            })
-            .unwrap_or(start);
+        let active_before = self.configuration_index();
+        let kept = self.find_last_common_index(last, &entry_at);
         self.truncated(kept, ctx);
-        // The entries that were recovered at boot are known, but their configurations are not.
-        let first = std::mem::replace(&mut self.mirrored, last).clamp(start, kept) + 1;
+        // The entries after `kept` are new. The first call also reads those that were recovered at boot, because their
+        // configurations have not been reported.
+        let first = self.mirrored.clamp(start, kept) + 1;
+        self.mirrored = last;
         let mut entries = Vec::new();
         let mut configurations = Vec::new();
         for (entry, members) in (first..=last).filter_map(&entry_at) {
@@ -380,14 +384,31 @@ impl Logbook {
             }
         }
         self.appended(&entries, ctx);
-        // The truncation has removed the active configuration, so the one before it is active again.
-        if self.configuration_index() != active && configurations.is_empty() {
+        // If the truncation has removed the active configuration and no new one follows, the one before it is active
+        // again.
+        if self.configuration_index() != active_before && configurations.is_empty() {
             let previous = self.configurations.values().next_back().cloned();
             self.acts_under(self.configuration_index(), &previous.unwrap_or_default(), ctx);
         }
         for (index, members) in configurations {
             self.configured(index, &members, ctx);
         }
+    }
+
+    /// Returns the last index at which the reported log agrees with a library's, which is given as for `mirror`.
+    fn find_last_common_index(
+        &self,
+        last: u64,
+        entry_at: &impl Fn(u64) -> Option<(EntryMark, Option<Members>)>,
+    ) -> u64 {
+        let start = self.log.start.index;
+        let mut in_both_logs = start + 1..=last.min(self.log.last());
+        let last_common = in_both_logs.rfind(|index| match entry_at(*index) {
+            Some((entry, _)) => entry.term == self.log.entries[(index - start) as usize - 1].term,
+            // The library has compacted this entry, so it was committed and cannot have changed.
+            None => true,
+        });
+        last_common.unwrap_or(start)
     }
 
     /// Records that the in-memory log now ends with these consecutive entries.
@@ -402,7 +423,8 @@ impl Logbook {
         assert!(first > 0, "entries count from 1: add 1 to the indexes of this library");
         self.truncated(first - 1, ctx);
         for entry in entries {
-            if !self.take_back(entry) {
+            // If a snapshot has just dropped this very entry, the checkers hear of neither the drop nor the append.
+            if !self.undo_drop(entry) {
                 self.note(Observation::Appended(*entry));
             }
             self.log.entries.push(*entry);
@@ -414,17 +436,19 @@ impl Logbook {
         });
     }
 
-    /// Returns whether `entry` is the next of those that a snapshot has just dropped, which then has never left.
-    fn take_back(&mut self, entry: &EntryMark) -> bool {
-        let is_back = match self.dropped.map(|at| &mut self.notes[at]) {
+    /// Takes `entry` off the list of those that a snapshot has just dropped, and returns whether it was the next there.
+    /// After any other entry, the rest of the list stays dropped.
+    fn undo_drop(&mut self, entry: &EntryMark) -> bool {
+        let is_back = match self.dropped_note.map(|at| &mut self.notes[at]) {
             Some(Note::Dropped(tail)) => tail.pop_front_if(|next| next == entry).is_some(),
             _ => false,
         };
-        self.dropped = self.dropped.filter(|_| is_back);
+        self.dropped_note = self.dropped_note.filter(|_| is_back);
         is_back
     }
 
-    /// Like [`appended`](Self::appended), for one atomic write: the entries that the node holds already never leave.
+    /// Records that one atomic write makes the log end with `entries`. Unlike [`appended`](Self::appended), it does not
+    /// report those that the node already holds as truncated and appended again.
     #[track_caller]
     pub(crate) fn rewritten<P: Process>(&mut self, entries: &[EntryMark], ctx: &mut Context<'_, P>) {
         let is_held = |entry: &&EntryMark| self.log.get(entry.index) == Some(entry);
@@ -456,7 +480,7 @@ impl Logbook {
         let LogMark { index, term } = last;
         self.note(Observation::Installed { term, index });
         let dropped = self.log.install(last, terms);
-        self.dropped = Some(self.notes.len());
+        self.dropped_note = Some(self.notes.len());
         self.notes.push(Note::Dropped(dropped));
         self.applied = index;
         let log = self.log.to_trace();
@@ -538,20 +562,27 @@ impl Logbook {
     /// Records that a sync has covered this write and all earlier ones.
     pub fn durable(&mut self, written: LogWrite) {
         if let Some((term, voted_for)) = written.hard {
-            self.durable_term = self.durable_term.map(|_| term);
-            // A win stays hidden only until its term is durable.
-            self.hidden = self.hidden.filter(|_| term < self.term);
+            if let Some(durable_term) = &mut self.durable_term {
+                *durable_term = term;
+            }
+            // Once the current term is on disk, a crash can no longer undo an election in it without trace.
+            if term >= self.term {
+                self.reveal_win();
+            }
             self.note(Observation::DurableHardState { term, voted_for });
         }
         if let Some(LogMark { index, term }) = written.installed {
             self.note(Observation::DurableInstalled { term, index });
             self.durable_last = self.durable_last.max(index);
             // A snapshot that replaces the whole log also takes the entries after it off the disk.
-            if self.replaced.remove(&index) && std::mem::replace(&mut self.durable_last, index) > index {
+            let replaces_whole_log = self.replaced.remove(&index);
+            if replaces_whole_log && self.durable_last > index {
+                self.durable_last = index;
                 self.note(Observation::DurableTruncated { from: index + 1 });
             }
         }
         for entry in written.entries {
+            // Overwriting an entry on disk discards it and all after it.
             if entry.index <= self.durable_last {
                 self.note(Observation::DurableTruncated { from: entry.index });
             }
@@ -565,13 +596,18 @@ impl Logbook {
     /// # Errors
     /// Returns the reporter's first error. The remaining observations are discarded.
     pub fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
-        self.dropped = None;
-        // The notes from a hidden win on stay, and are then at the front.
-        let due = self.hidden.as_mut().map_or(self.notes.len(), std::mem::take);
+        // The event is over, so the entries that a snapshot has dropped in it can no longer come back.
+        self.dropped_note = None;
+        let due = match &mut self.hidden_from {
+            // The notes from there on are held back. Once the earlier ones are drained, they begin at position 0.
+            Some(hidden_from) => std::mem::replace(hidden_from, 0),
+            None => self.notes.len(),
+        };
         self.notes.drain(..due).try_for_each(|note| match &note {
             Note::Plain(observation) => tell.observation(observation),
             Note::Dropped(tail) => match tail.front() {
                 Some(first) => tell.observation(&Observation::Truncated { from: first.index }),
+                // The snapshot dropped nothing, or all of it was appended again.
                 None => Ok(()),
             },
             Note::Fact(fact) => tell.fact(fact),

@@ -20,7 +20,7 @@ use simulator::{Context, DiskImage, Process, SyncToken};
 use std::marker::PhantomData;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// The size in bytes of a record's header, which holds the length and checksum.
+/// The size in bytes of a record's header: 4 for the length of the body, and then 8 for the checksum.
 const HEAD: usize = 12;
 
 /// A writer for a record file. It tracks the end of the file and which writes are durable.
@@ -60,8 +60,11 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
     pub fn recover(image: &DiskImage<'_>) -> (Self, Vec<T>) {
         let image = image.synced();
         let bytes = image.read(0, usize::try_from(image.len()).unwrap_or(usize::MAX));
-        let (mut end, mut chain, mut found) = (0, 0, Vec::new());
-        while let Some((record, len, checksum)) = whole(&bytes[end..], chain) {
+        let mut found = Vec::new();
+        let mut end = 0;
+        // Each checksum is seeded with the one before it, and the first with 0.
+        let mut chain = 0;
+        while let Some((record, len, checksum)) = decode_first(&bytes[end..], chain) {
             found.push(record);
             end += len;
             chain = checksum;
@@ -97,6 +100,7 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
     pub fn append<P: Process>(&mut self, record: &T, ctx: &mut Context<'_, P>) {
         let bytes = &mut self.buffer;
         bytes.clear();
+        // Leave room for the header, which depends on the encoded body.
         bytes.resize(HEAD, 0);
         crate::encoding::encode_into(record, bytes);
         let (head, body) = bytes.split_at_mut(HEAD);
@@ -134,7 +138,7 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
 /// Decodes the first record in `bytes` if it is intact and follows checksum `chain`. Also returns its length and
 /// checksum.
 #[track_caller]
-fn whole<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64)> {
+fn decode_first<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64)> {
     let len = u32::from_le_bytes(bytes.get(..4)?.try_into().ok()?) as usize;
     let checksum = u64::from_le_bytes(bytes.get(4..HEAD)?.try_into().ok()?);
     let body = bytes.get(HEAD..HEAD.checked_add(len)?)?;

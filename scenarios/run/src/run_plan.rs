@@ -4,6 +4,7 @@
 use crate::system::System;
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
+use crate::workloads::operator::RandomOperator;
 use crate::workloads::tasks::Tasks;
 use serde::{Deserialize, Serialize};
 use simulator::{Decisions, FaultAction, PlannedFault, Target, Time};
@@ -34,7 +35,8 @@ pub struct RunPlan {
     /// The settings that upgrades flip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flips: Option<Flips>,
-    /// The random decisions that differ from their neutral default.
+    /// The other random choices, such as each message's latency. One that is not listed takes its neutral default:
+    /// minimum latency, no loss, no failure.
     #[serde(default)]
     pub decisions: Arc<Decisions>,
 }
@@ -63,26 +65,32 @@ impl RunPlan {
     ///
     /// `damageable` and `flips` keep their defaults: they are fixed before the run, and the world does not know them.
     pub fn of<S: System>(world: &WorldOf<S>, struck: Option<usize>) -> Self {
-        let is_no_healing = |action: &FaultAction| *action != FaultAction::Heal;
         let applied = world.applied();
-        let (faults, losses) = applied.split_at(struck.unwrap_or(applied.len()));
-        // If a node panics during healing, the run is still in its first phase.
-        let faults = faults.iter().filter(|applied| is_no_healing(&applied.fault.action));
-        let fault = |applied: &simulator::Applied| ScheduledFault {
-            at: applied.fault.at,
-            after: applied.after,
-            action: applied.fault.action.clone(),
-        };
+        let (in_fault_phase, afterwards) = applied.split_at(struck.unwrap_or(applied.len()));
+        // `Heal` ends all faults. Every run does that by itself, so a plan omits it. It can be in either part: if a
+        // node panics during healing, the fault phase never counts as ended.
+        let faults = in_fault_phase
+            .iter()
+            .filter(|applied| applied.fault.action != FaultAction::Heal)
+            .map(|applied| ScheduledFault {
+                at: applied.fault.at,
+                after: applied.after,
+                action: applied.fault.action.clone(),
+            });
+        let losses = afterwards
+            .iter()
+            .map(|applied| applied.fault.action.clone())
+            .filter(|action| *action != FaultAction::Heal);
+        // To the simulator, the operators that administer the cluster are clients too.
         let actors = || world.clients().map(|client| world.client(client));
-        let losses = losses.iter().map(|applied| applied.fault.action.clone());
-        // Scripted commands are already in the scenario.
-        let orders = actors().find_map(|actor| actor.operator().map(crate::workloads::operator::RandomOperator::tasks));
+        // Only the random operator's commands are listed. Those at fixed times are already in the scenario.
+        let orders = actors().find_map(|actor| actor.operator().map(RandomOperator::tasks));
         let mut decisions = world.decisions();
-        // The clients' tasks already capture the workload decisions.
+        // The draws of the topic `Work` chose the operations and pauses, which the plan lists as tasks instead.
         decisions.retain(|subject, _, _| subject.topic != simulator::Topic::Work);
         Self {
-            faults: faults.map(fault).collect(),
-            losses: losses.filter(is_no_healing).collect(),
+            faults: faults.collect(),
+            losses: losses.collect(),
             clients: actors().filter_map(|actor| actor.client()).map(Client::tasks).collect(),
             orders,
             decisions: Arc::new(decisions),
@@ -132,6 +140,7 @@ impl RunPlan {
 /// Returns whether `action` only ends an earlier fault.
 pub fn ends_a_fault(action: &FaultAction) -> bool {
     match action {
+        // A drift that lasts for no time is the way to end an earlier drift of the same rate.
         FaultAction::Mend { .. }
         | FaultAction::Release { .. }
         | FaultAction::Restore { .. }
@@ -144,6 +153,7 @@ pub fn ends_a_fault(action: &FaultAction) -> bool {
             ..
         }
         | FaultAction::Heal => true,
+        // This sets the clock of one node back to the true rate for good.
         FaultAction::ClockDrift {
             ppm: 0,
             target,

@@ -24,7 +24,7 @@ pub struct WorldInputs<'a> {
     pub seed: u64,
     /// The source of the world's random decisions.
     pub chance: &'a DecisionSource,
-    /// An explicit run plan to follow instead of drawing from the seed.
+    /// The faults and operations of a stored run, to replay instead of drawing them from the seed.
     pub run_plan: Option<&'a RunPlan>,
     /// The planted bug to enable, if any.
     pub bug: Option<&'static PlantedBug>,
@@ -34,8 +34,9 @@ pub struct WorldInputs<'a> {
     pub digest: DigestAlgorithm,
 }
 
-/// Builds the world for one run with the given fault plan. If `sink` is set, it receives the trace regardless of
-/// `inputs.trace`.
+/// Builds the world for one run: its network, disks, nodes and clients. `draw` has the sizes that the seed has chosen
+/// among those that the scenario allows, and `plan` the timed faults. If `sink` is set, it receives the trace
+/// regardless of `inputs.trace`.
 ///
 /// # Errors
 /// Fails if the simulator rejects the configuration. This cannot happen for anything that scenario validation checks.
@@ -46,36 +47,16 @@ pub fn world<S: System>(
     inputs: WorldInputs<'_>,
     sink: Option<Box<dyn TraceSink>>,
 ) -> Result<WorldOf<S>, ConfigError> {
-    let WorldInputs {
-        seed, run_plan, bug, ..
-    } = inputs;
-    let mut config = WorldConfig::new(seed);
-    config.chance = inputs.chance.clone();
-    config.network = network(scenario);
-    config.disk = disk(scenario);
-    // Drift is part of the plan, so that a fault that changes it can be undone.
-    config.clocks = ClockConfig {
-        offset_max: Duration(scenario.clock.offset_max_ns),
-        drift_max_ppm: 0,
-    };
+    let WorldInputs { run_plan, bug, .. } = inputs;
     let replaced = replaced(&plan);
-    config.plan = plan;
-    config.work = latency(scenario.cluster.apply);
-    config.max_down = match run_plan {
-        None => small(scenario.max_down(draw.all_nodes().into())),
-        // A plan lists only the faults that were applied, so none of them may be skipped.
-        Some(_) => draw.all_nodes(),
-    };
-    if run_plan.is_some_and(RunPlan::replays_old) {
-        config.network.links.memory = MEMORY;
-    }
-    config.trace = inputs.trace;
-    config.digest = inputs.digest;
+    let config = world_config(scenario, draw, plan, inputs);
     let cluster = Cluster {
         flips: flips(scenario, run_plan),
         bug,
         ..Cluster::new(scenario, draw)
     };
+    // A system that hosts other programs has hooks, with which it may configure all nodes at once, generate the
+    // operations (`own_workload`) or carry them out (`own_client`). For other systems these return `None`.
     let hooks = system.host_hooks();
     let nodes = hooks.boot_all(&cluster).unwrap_or_else(|| {
         (0..cluster.nodes())
@@ -84,7 +65,8 @@ pub fn world<S: System>(
             .collect()
     });
 
-    // To the simulator all actors are clients. Their IDs follow this order: clients, the operator, scripted commands.
+    // An actor is a client, or an operator that administers the cluster. The simulator numbers them all as clients, in
+    // this order: the clients, the operator of random commands, and one operator for each command at a fixed time.
     let mut actors = Vec::with_capacity(usize::from(draw.clients) + 1 + scenario.orders.len());
     let own_workload = hooks.own_workload(scenario);
     let has_clients = system.shape().has_clients();
@@ -95,6 +77,7 @@ pub fn world<S: System>(
         });
         client.configure(scenario);
         if !has_clients {
+            // A world always has a client, even if its system takes no requests.
             client.make_idle();
         } else if let Some(own) = &own_workload {
             client.follow(own.script(ClientId(id), draw));
@@ -121,6 +104,39 @@ pub fn world<S: System>(
     World::with_disk_model(config, scenario.disk_model(), nodes, actors, sink)
 }
 
+/// Returns the simulator's configuration for a run with the timed faults of `plan`.
+fn world_config(
+    scenario: &Scenario,
+    draw: &Parameters,
+    plan: Vec<PlannedFault>,
+    inputs: WorldInputs<'_>,
+) -> WorldConfig {
+    let mut config = WorldConfig::new(inputs.seed);
+    config.chance = inputs.chance.clone();
+    config.network = network(scenario);
+    config.disk = disk(scenario);
+    config.clocks = ClockConfig {
+        offset_max: Duration(scenario.clock.offset_max_ns),
+        // The simulator draws no drift. `plan` sets it, so that a fault that changes it can be undone.
+        drift_max_ppm: 0,
+    };
+    config.plan = plan;
+    // A node's background work is to apply a batch of entries to its state machine.
+    config.work = latency(scenario.cluster.apply);
+    // The simulator skips a fault that would take down more nodes than this at once.
+    config.max_down = match inputs.run_plan {
+        None => small(scenario.max_down(draw.all_nodes().into())),
+        // A stored run lists only the faults that were applied, so none of them may be skipped.
+        Some(_) => draw.all_nodes(),
+    };
+    if inputs.run_plan.is_some_and(RunPlan::replays_old) {
+        config.network.links.memory = OLD_MESSAGES_KEPT;
+    }
+    config.trace = inputs.trace;
+    config.digest = inputs.digest;
+    config
+}
+
 /// Returns the network configuration for the fault phase.
 pub fn network(scenario: &Scenario) -> NetworkConfig {
     let from = &scenario.network;
@@ -138,7 +154,7 @@ pub fn network(scenario: &Scenario) -> NetworkConfig {
 }
 
 /// The number of old messages that the network keeps if a fault replays them.
-const MEMORY: u32 = 256;
+const OLD_MESSAGES_KEPT: u32 = 256;
 
 fn links(scenario: &Scenario) -> LinkConfig {
     let from = &scenario.network.links;
@@ -154,11 +170,16 @@ fn links(scenario: &Scenario) -> LinkConfig {
         slow_factor: from.slow_factor,
         huge: Ratio::from_ppm(from.huge_ppm),
         huge_max: Duration(from.huge_max_ns),
+        // To the simulator, 0 means no limit.
         bandwidth: from.bandwidth.unwrap_or(0),
         queue_messages: from.queue,
         queue_bytes: from.queue_bytes,
         corrupt: Ratio::from_ppm(from.corrupt_ppm),
-        memory: if scenario.faults.iter().any(replays) { MEMORY } else { 0 },
+        memory: if scenario.faults.iter().any(replays) {
+            OLD_MESSAGES_KEPT
+        } else {
+            0
+        },
     }
 }
 

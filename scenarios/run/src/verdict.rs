@@ -133,12 +133,16 @@ impl Failure {
 
     /// Returns what to call the failure, such as `safety violation` or `behaviour changed`.
     pub fn label(&self) -> &'static str {
-        match self.is_conformance() {
-            true => names::BEHAVIOUR_CHANGED,
-            false if self.property == LINE_PROTOCOL => "protocol error",
-            false if self.is_missed_threshold() => "missed threshold",
-            false if self.is_unsupported() => "no verdict",
-            false => self.kind.name(),
+        if self.is_conformance() {
+            names::BEHAVIOUR_CHANGED
+        } else if self.property == LINE_PROTOCOL {
+            "protocol error"
+        } else if self.is_missed_threshold() {
+            "missed threshold"
+        } else if self.is_unsupported() {
+            "no verdict"
+        } else {
+            self.kind.name()
         }
     }
 
@@ -184,9 +188,11 @@ const CONFORMANCE: &str = "conformance";
 
 impl Serialize for Failure {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        // `conformance` follows from the property, so a format that has no names for fields does without it.
+        // A binary format has no names for fields, and so cannot have an optional one. Nothing is lost there, since
+        // `conformance` can be derived from `kind` and `property`.
         let is_marked = serializer.is_human_readable() && self.is_conformance();
-        let mut fields = serializer.serialize_struct("Failure", 11 + usize::from(is_marked))?;
+        let field_count = 11 + usize::from(is_marked);
+        let mut fields = serializer.serialize_struct("Failure", field_count)?;
         fields.serialize_field("kind", &self.kind)?;
         if is_marked {
             fields.serialize_field(CONFORMANCE, &true)?;

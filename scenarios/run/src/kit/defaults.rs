@@ -150,9 +150,12 @@ pub fn scenarios_with_peers() -> Vec<(&'static str, &'static str)> {
     generic.map(|(name, text)| (*name, with_peers(text))).collect()
 }
 
-/// Implements [`System::can_do_without`](crate::system::System::can_do_without), whose arguments it takes, for majority
-/// quorums that change. A majority must remain of each configuration that a node has `held`, and of each set of voters
-/// that an operator has asked for. No node may be lost if the scenario scripts a change.
+/// Returns whether a cluster whose voters change can go on if the nodes in `lost` never come back. This implements
+/// [`System::can_do_without`](crate::system::System::can_do_without), whose arguments it takes.
+///
+/// A majority must remain of every set of voters that may yet be in force: those of the configurations that `held`
+/// finds in a running node, and those that the simulated operator has `asked` for. The answer is no if one of the
+/// `scripted` commands, which the scenario issues at fixed times, changes the members.
 pub fn can_lose<P: Process>(
     lost: &BTreeSet<NodeId>,
     all: &Survivors<'_, P>,
@@ -162,18 +165,19 @@ pub fn can_lose<P: Process>(
     let mut voter_sets: Vec<Vec<u16>> = asked.iter().cloned().collect();
     // Where one node founds the cluster, only that node knows of it until the first entry is replicated. So a node
     // that stays must know some configuration.
-    let mut is_founded = false;
+    let mut survivor_knows_voters = false;
     for (node, process) in all.up() {
         for members in held(process) {
             for voters in [members.voters, members.outgoing] {
+                // `outgoing` is empty unless the configuration is joint.
                 if !voters.is_empty() {
-                    is_founded |= !lost.contains(&node);
+                    survivor_knows_voters |= !lost.contains(&node);
                     voter_sets.push(voters.into_iter().map(|voter| voter as u16).collect());
                 }
             }
         }
     }
-    is_founded
+    survivor_knows_voters
         && !scripted.iter().any(Operation::changes_members)
         && voter_sets
             .iter()

@@ -1,5 +1,6 @@
 //! Raft's persistent state on disk, and the reports of it that the checkers need.
 
+use super::journal::NO_SYNC;
 use super::{Change, Journal, MemoryLog, Mistake, Options, Storable, encode};
 use crate::logbook::{LogWrite, Logbook, RecoveredState, Role};
 use checker::properties::Observation;
@@ -38,9 +39,11 @@ pub struct DurableLog<P: Storable, T = ()> {
     /// The node's logbook. Roles, the commit index and configurations are the caller's to report.
     pub book: Logbook,
     journal: Journal<Change<P>, P::Message, (Vec<LogWrite>, T)>,
-    /// The changes that are not written yet, and the reports of those that are in no batch yet.
+    /// The changes that are not written yet.
     staged: Vec<Change<P>>,
+    /// What to tell the logbook once the next batch is durable. A batch is the messages that wait for one flush.
     reports: Vec<LogWrite>,
+    /// The bug that is planted on purpose in this run, to see whether the checkers find it.
     mistake: Option<Mistake>,
 }
 
@@ -70,6 +73,8 @@ impl<P: Storable, T> DurableLog<P, T> {
             commit: hard.commit,
         };
         let log = Self {
+            // The only voter of a cluster wins its election before it has written or sent anything. A crash would undo
+            // that win without trace, so the logbook holds back its report.
             book: Logbook::new(found, ctx)
                 .with_founders(options.founders)
                 .hiding_lone_wins(),
@@ -104,25 +109,39 @@ impl<P: Storable, T> DurableLog<P, T> {
         report.entries.retain(|entry| !covered.contains(&entry.index));
         self.book.rewritten(&report.entries, ctx);
         self.reports.push(report);
-        // A sole voter whose storage blocks commits an entry in the same write. If that write outlasted a crash, the
-        // node would recover a commit that was never reported, so the disk gets the reported one.
+        self.limit_stored_commit(&mut change, ctx.id());
+        // This comes after the report, because a node with such a bug believes that it has stored everything.
+        self.omit_by_mistake(&mut change);
+        if change.hard.is_some() || change.snapshot.is_some() || !change.entries.is_empty() {
+            self.staged.push(change);
+        }
+    }
+
+    /// Keeps a leader that is the only voter from storing a commit index that the logbook has not reported.
+    ///
+    /// If its library takes writes for durable at once, such a leader stores an entry and its commit in one write,
+    /// while the commit is reported only after the sync. If that write survived a crash before the sync, the node would
+    /// recover a commit that the checkers have never heard of.
+    fn limit_stored_commit(&self, change: &mut Change<P>, node: NodeId) {
         if let Some((_, _, commit)) = &mut change.hard
             && *commit > self.book.durable_index()
             && self.book.role() == Role::Leader
-            && self.book.is_sole_voter(ctx.id())
+            && self.book.is_sole_voter(node)
         {
-            *commit = self.book.progress().decided.min(*commit);
+            let reported_commit = self.book.progress().decided;
+            *commit = reported_commit.min(*commit);
         }
-        // A driver that makes one of these mistakes believes in the report all the same.
+    }
+
+    /// Removes from `change` what the planted bug, if there is one, forgets to write.
+    fn omit_by_mistake(&self, change: &mut Change<P>) {
         match self.mistake {
             Some(Mistake::TermForgotten) => change.hard = None,
+            // A stored vote of 0 means none.
             Some(Mistake::VoteForgotten) => change.hard = change.hard.map(|(term, _, commit)| (term, 0, commit)),
             Some(Mistake::OwnEntriesForgotten) if self.book.role() == Role::Leader => change.entries.clear(),
             Some(Mistake::SnapshotNotWritten) => change.snapshot = None,
             _ => {}
-        }
-        if change.hard.is_some() || change.snapshot.is_some() || !change.entries.is_empty() {
-            self.staged.push(change);
         }
     }
 
@@ -139,10 +158,11 @@ impl<P: Storable, T> DurableLog<P, T> {
     #[track_caller]
     pub fn defer(&mut self, messages: Vec<(NodeId, P::Message)>, receipt: T, ctx: &mut Context<'_, P>) {
         self.write(ctx);
-        self.queue(SyncToken(0), messages, receipt, ctx);
+        self.queue(NO_SYNC, messages, receipt, ctx);
     }
 
-    /// Like [`Journal::release`], and reports that the batch's changes are durable.
+    /// Reports that the changes of the oldest batch are durable, sends its messages and returns its receipt, unless it
+    /// must still wait. Call this until it returns `None`, as with [`Journal::release`].
     pub fn release(&mut self, ctx: &mut Context<'_, P>) -> Option<T> {
         let batch = self.journal.pop()?;
         let (reports, receipt) = batch.receipt;
@@ -156,7 +176,8 @@ impl<P: Storable, T> DurableLog<P, T> {
     /// Sends messages that need not wait, and reports the votes and acknowledgements among them.
     pub fn send(&mut self, messages: Vec<(NodeId, P::Message)>, ctx: &mut Context<'_, P>) {
         for (to, message) in messages {
-            // Once a message leaves, others may know that this node leads, and so must the checkers.
+            // The logbook holds back the election of a cluster's only voter while nobody else can know of it. Once a
+            // message leaves, others may know, and so must the checkers.
             self.book.reveal_win();
             if let Some(vote) = P::find_vote(&message) {
                 let (term, candidate) = match vote {
@@ -179,6 +200,7 @@ impl<P: Storable, T> DurableLog<P, T> {
     /// Panics if the snapshot covers entries that the node never held.
     #[track_caller]
     pub fn compact(&mut self, snapshot: &P::Snapshot, ctx: &mut Context<'_, P>) {
+        // Only the trace shows the size, so a run without one saves the encoding.
         let bytes = if ctx.tracing() { encode(snapshot).len() } else { 0 };
         let last = P::last_covered(snapshot);
         let held = self.book.progress().has;
@@ -189,7 +211,9 @@ impl<P: Storable, T> DurableLog<P, T> {
             last.index
         );
         if last.index == self.book.start() {
-            // It is a leader's, which `Logbook::installed_before` has reported, and the disk may lack its entries.
+            // The reported log already starts here, so this is a leader's snapshot, which the caller has reported with
+            // `Logbook::installed_before`. The disk may lack the entries that it covers, so the checkers must learn
+            // when it is durable.
             self.reports.push(LogWrite {
                 installed: Some(last),
                 ..LogWrite::default()
@@ -222,22 +246,25 @@ impl<P: Storable, T> DurableLog<P, T> {
         self.journal.sync_failed(token, ctx);
     }
 
-    /// Rejects the orders of calls for which the checkers would blame the library.
+    /// Panics if the caller of `stage` reports things in the wrong order. The checkers would otherwise blame the
+    /// library under test for that.
     #[track_caller]
     fn check_order(&self, report: &LogWrite) {
         let installed = report.installed.map(|last| last.index);
         assert!(installed != Some(0), "{NO_ENTRY_COVERED}");
+        // A change of the term or vote alone may come in any order.
         let Some(last) = report.entries.last().map(|entry| entry.index).or(installed) else {
             return;
         };
         let term = report.hard.map_or(0, |(term, _)| term);
         let progress = self.book.progress();
+        let new_indexes = progress.has + 1..=last;
         assert!(
             term <= self.book.term(),
             "`stage` got a change of term {term} before `set_role` reported that term: call `set_role` first"
         );
         assert!(
-            !(progress.has + 1..=last).contains(&progress.decided),
+            !new_indexes.contains(&progress.decided),
             "entry {} was reported as committed or applied before `stage` got it: call `stage` first",
             progress.decided
         );

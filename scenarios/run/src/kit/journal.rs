@@ -7,6 +7,9 @@ use serde::de::DeserializeOwned;
 use simulator::{Context, DiskImage, Duration, NodeId, Process, SyncToken};
 use std::collections::VecDeque;
 
+/// The token of a batch that waits for no sync. Syncs count from 1, so this one always counts as completed.
+pub(super) const NO_SYNC: SyncToken = SyncToken(0);
+
 /// A node's [`Records`] of type `R`, with a queue of batches that wait until the records before them are durable.
 ///
 /// A batch holds messages `M` to send, and a receipt `T` that the caller gets back, such as the number by which the
@@ -53,7 +56,7 @@ impl<R: Serialize + DeserializeOwned, M, T> Journal<R, M, T> {
 
     /// Queues a batch that waits only for the batches before it, and starts no sync.
     pub fn defer<P: Process<Message = M>>(&mut self, messages: Vec<(NodeId, M)>, receipt: T, ctx: &mut Context<'_, P>) {
-        send(self.queue(SyncToken(0), messages, receipt), ctx);
+        send(self.queue(NO_SYNC, messages, receipt), ctx);
     }
 
     /// Sends the messages of the oldest batch and returns its receipt, unless it must still wait. Call this until it

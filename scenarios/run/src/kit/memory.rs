@@ -157,13 +157,15 @@ impl<P: Storable> MemoryLog<P> {
     /// checkers report it.
     pub fn apply(&mut self, change: &Change<P>) {
         match change.snapshot.clone() {
+            // The node's own snapshot drops just the entries that it covers. A leader's replaces the whole log.
             Some(snapshot) if change.is_own => self.compact(snapshot, 0),
             Some(snapshot) => self.install(snapshot),
             None => {}
         }
         for entry in &change.entries {
             let EntryMark { index, term, .. } = P::mark(entry);
-            if self.entries_from(index).is_some() {
+            let connects = self.entries_from(index).is_some();
+            if connects {
                 self.truncate(index);
                 self.entries.push(entry.clone());
                 self.terms.push(term);
@@ -188,6 +190,7 @@ impl<P: Storable> MemoryLog<P> {
         }
         let dropped = (covered.index - self.start.index).saturating_sub(tail) as usize;
         self.entries.drain(..dropped);
+        // The last dropped entry, if there is one, is now the one before the first retained entry.
         if let Some(term) = self.terms.drain(..dropped).next_back() {
             let index = self.start.index + dropped as u64;
             self.start = LogMark { index, term };

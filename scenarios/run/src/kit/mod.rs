@@ -102,6 +102,7 @@ impl Options {
     /// Reads the options, in [`System::boot`](crate::system::System::boot).
     pub fn of(cluster: &Cluster<'_>) -> Self {
         let times = &cluster.scenario.cluster;
+        // A setting may differ between nodes. If `cluster` names no node, take that of the first.
         let node = cluster.node.map_or(0, |node| node.0);
         Self {
             founders: cluster.founders(),

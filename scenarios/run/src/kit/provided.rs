@@ -74,7 +74,8 @@ pub fn assume(cluster: &Cluster<'_>) -> Assumptions {
     }
 }
 
-/// Describes mistakes, each with its second name, for a system that checks these log properties.
+/// Describes the `listed` mistakes, or all if none is listed, as bugs that `--bug` can switch on. A name beside a
+/// mistake replaces its usual one. `properties` are those that the system checks.
 pub fn list_mistakes(listed: &[(Mistake, Option<&'static str>)], properties: &[&str]) -> Vec<PlantedBug> {
     let describe = |(mistake, name): &(Mistake, Option<&'static str>)| {
         let bug = Mistake::PLANTED[*mistake as usize];
@@ -86,11 +87,11 @@ pub fn list_mistakes(listed: &[(Mistake, Option<&'static str>)], properties: &[&
         _ => listed.iter().map(describe).collect(),
     };
     for bug in &mut bugs {
-        // If the system does not check the property that a mistake breaks first, its clients still see the harm.
-        bug.breaks = bug
-            .breaks
-            .filter(|name| properties.contains(name))
-            .or(Some(LINEARIZABLE));
+        // `breaks` names the check that should catch the bug. If the system lacks that check, its clients still see the
+        // harm, as a history that is not linearizable.
+        if !bug.breaks.is_some_and(|name| properties.contains(&name)) {
+            bug.breaks = Some(LINEARIZABLE);
+        }
     }
     bugs
 }

@@ -132,8 +132,8 @@ impl<K: Ord> Service<K> {
             decided: Decided::default(),
             waiting: BTreeMap::new(),
             reads: BTreeMap::new(),
-            // A leader confirms the reads of all nodes, and its confirmation may arrive after a restart.
-            // So the IDs of reads begin with the node and the number of its boot.
+            // A leader confirms the reads of all nodes, and its confirmation may arrive after a restart, so the ID of a
+            // read must be unique in the run. It has 16 bits for the node, 24 for its boot, and 24 that count.
             next_read: u64::from(ctx.id().0) << 48 | u64::from(ctx.boots()) << 24,
         }
     }
@@ -214,6 +214,7 @@ impl<K: Ord> Service<K> {
     where
         P: Process<Response = Response>,
     {
+        // The first two arms are bugs that are planted on purpose: they answer without waiting for the log.
         match (self.options.mistake, &request.operation) {
             (Some(Mistake::AnsweredBeforeCommit), Operation::Write { .. }) => {
                 self.respond(client, &request, Reply::Done, ctx);
@@ -254,6 +255,7 @@ impl<K: Ord> Service<K> {
     {
         let reply = match request.operation {
             Operation::Read { .. } => Some(self.state.store.carry_out(&request.operation)),
+            // The store takes the command for a duplicate, and returns the reply that it has kept.
             _ => self.execute(&request.command()),
         };
         if let Some(reply) = reply {
@@ -278,6 +280,7 @@ impl<K: Ord> Service<K> {
     pub fn read(&mut self, client: ClientId, request: Request, book: &mut Logbook) -> u64 {
         let read = self.next_read;
         self.next_read += 1;
+        // With this planted bug the read needs no confirmation, since index 0 is always applied.
         let index = (self.makes(Mistake::ReadOnLeadersWord) && book.role() == Role::Leader).then_some(0);
         self.reads.retain(|_, read| read.client != client);
         self.reads.insert(read, Read { client, request, index });

@@ -24,7 +24,9 @@ impl HeldLog {
         RetainedLog::new(self.start, self.entries.iter().map(|entry| entry.term))
     }
 
-    /// Starts anew at a snapshot, with entries of these `terms`. Returns the other entries that followed it.
+    /// Restarts the log at a snapshot whose last entry is `last`. The node says that it keeps one entry after the
+    /// snapshot for each of `terms`. Returns the further entries that continued the snapshot, which the node has
+    /// dropped.
     pub(super) fn install(&mut self, last: LogMark, terms: Vec<u64>) -> VecDeque<EntryMark> {
         // The entries after a snapshot continue it only if the log has its last entry (Raft paper, section 7).
         let is_held = last == self.start || self.get(last.index).is_some_and(|entry| entry.term == last.term);
@@ -35,9 +37,10 @@ impl HeldLog {
             .collect();
         self.start = last;
         for (index, term) in (last.index + 1..).zip(terms) {
-            // A library that keeps entries of another history breaks `index-order` at its next append.
-            self.entries
-                .push(tail.pop_front().unwrap_or(EntryMark { index, term, digest: 0 }));
+            // If the node claims an entry that does not continue the snapshot, a placeholder stands for it. The
+            // property `index-order` reports that mistake at the node's next append.
+            let placeholder = EntryMark { index, term, digest: 0 };
+            self.entries.push(tail.pop_front().unwrap_or(placeholder));
         }
         tail
     }

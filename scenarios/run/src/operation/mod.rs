@@ -97,6 +97,7 @@ impl Operation {
         match self {
             Self::Change { voters, learners } => Some((voters.clone(), learners.clone())),
             Self::Join { node, learner } => {
+                // The node may be a member already, in either role.
                 let mut voters: Vec<u16> = without(voters, node);
                 let mut learners: Vec<u16> = without(learners, node);
                 if *learner {

@@ -24,6 +24,13 @@ pub(super) fn first_nodes(count: usize) -> NodeMask {
     !NodeMask::MAX.unbounded_shl(count as u32)
 }
 
+/// Returns those of the nodes `0..count` for which `is_selected` holds.
+pub(super) fn select_nodes(count: usize, is_selected: impl Fn(usize) -> bool) -> NodeMask {
+    (0..count)
+        .filter(|node| is_selected(*node))
+        .fold(0, |set, node| set | bit(node))
+}
+
 /// Which links between nodes are cut.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Connectivity {
@@ -110,8 +117,10 @@ const OF_LEADERS: [Situation; 5] = [
 /// The conditions that held at the last update.
 #[derive(Clone, Debug, Default)]
 pub(super) struct States {
+    /// For each of `OF_LEADERS`, the leaders for which it held.
     of_leaders: [NodeMask; OF_LEADERS.len()],
     partial: bool,
+    /// Whether a quorum of the voters was up. `None` before the first update.
     has_quorum: Option<bool>,
     all_down: bool,
 }
@@ -126,11 +135,13 @@ impl States {
         members: MemberMasks,
         mut reached: impl FnMut(Situation, Option<usize>),
     ) {
-        for (state, situation) in self.of_leaders.iter_mut().zip(OF_LEADERS) {
-            let now = (0..views.len())
-                .filter(|node| views[*node].leads() && links.any && holds_for_leader(situation, *node, views, links))
-                .fold(0, |set, node| set | bit(node));
-            let begun = now & !std::mem::replace(state, now);
+        for (holders, situation) in self.of_leaders.iter_mut().zip(OF_LEADERS) {
+            let held_before = *holders;
+            // All of these conditions are about partitions, so none counts unless a link is cut.
+            *holders = select_nodes(views.len(), |node| {
+                views[node].leads() && links.any_cut() && holds_for_leader(situation, node, views, links)
+            });
+            let begun = *holders & !held_before;
             for node in (0..views.len()).filter(|node| begun & bit(*node) != 0) {
                 reached(situation, Some(node));
             }
@@ -140,8 +151,8 @@ impl States {
             reached(Situation::PartialPartition, None);
         }
         self.partial = partial;
-        let up = (0..views.len()).filter(|node| views[*node].up);
-        let up = up.fold(0, |set, node| set | bit(node));
+
+        let up = select_nodes(views.len(), |node| views[node].up);
         let has_quorum = members.is_quorum(up);
         let had_quorum = self.has_quorum.replace(has_quorum);
         match (had_quorum, has_quorum) {
@@ -160,15 +171,16 @@ impl States {
 /// Returns whether one of [`OF_LEADERS`] holds for the leader `node`, by its own configuration.
 fn holds_for_leader(situation: Situation, node: usize, views: &[NodeView], links: &Connectivity) -> bool {
     let members = views[node].members();
-    let sends = members.is_quorum(links.sends_to(node));
-    let hears = members.is_quorum(links.hears(node));
+    let sends_to_quorum = members.is_quorum(links.sends_to(node));
+    let hears_quorum = members.is_quorum(links.hears(node));
     let reaches = links.reaches(node);
     match situation {
         Situation::LeaderIsolated => !members.is_quorum(reaches),
-        Situation::LeaderMute => hears && !sends,
-        Situation::LeaderDeaf => sends && !hears,
+        Situation::LeaderMute => hears_quorum && !sends_to_quorum,
+        Situation::LeaderDeaf => sends_to_quorum && !hears_quorum,
         Situation::LeaderReachesOne => {
             let others = members.all_voters() & !bit(node);
+            // With fewer voters, the leader and one other would still be a majority.
             others.count_ones() >= 3 && (others & reaches).count_ones() == 1
         }
         Situation::JointUnderPartition => members.is_joint() && members.all_voters() & !reaches != 0,

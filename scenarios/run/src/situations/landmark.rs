@@ -47,28 +47,41 @@ impl ClusterShape {
     /// Larger counts are not told apart.
     const MANY: usize = 3;
 
+    fn cap(count: usize) -> u8 {
+        count.min(Self::MANY) as u8
+    }
+
     /// Returns the shape of a cluster whose newest leader is `leader`, of `term`.
     pub(super) fn of(views: &[NodeView], leader: usize, term: u64) -> Self {
         let leader = &views[leader];
-
-        let rivals = || views.iter().filter(|view| is_unknown_to(leader, view, view.last));
-        // A bit set counts distinct terms without allocating. That terms 64 apart share a bit does no harm.
-        let terms = rivals().fold(0_u64, |set, view| set | 1 << (last_term(view) % 64));
-        let capped = |count: usize| count.min(Self::MANY) as u8;
         let members = leader.members();
+        let rivals = views.iter().filter(|view| is_unknown_to(leader, view, view.last));
+
+        let mut rival_count = 0;
+        // A bit set counts distinct terms without allocating. Terms that are 64 apart share a bit, which does no harm.
+        let mut rival_terms = 0_u64;
+        let mut differing_voters_max = 0;
+        let mut is_joint = members.is_joint();
+        for rival in rivals {
+            let rival_members = rival.members();
+            rival_count += 1;
+            rival_terms |= 1 << (last_term(rival) % 64);
+            is_joint |= rival_members.is_joint();
+            if is_unknown_to(leader, rival, rival_members.index) {
+                let differing_voters = rival_members.all_voters() ^ members.all_voters();
+                differing_voters_max = differing_voters.count_ones().max(differing_voters_max);
+            }
+        }
+        let holders_of_term = views.iter().filter(|view| last_term(view) == term).count();
         Self {
-            leaders: capped(views.iter().filter(|view| view.leads()).count()),
-            rivals: capped(rivals().count()),
-            rival_terms: capped(terms.count_ones() as usize),
-            rival_voters: rivals()
-                .filter(|view| is_unknown_to(leader, view, view.members().index))
-                .map(|view| capped((view.members().all_voters() ^ members.all_voters()).count_ones() as usize))
-                .max()
-                .unwrap_or(0),
-            is_joint: members.is_joint() || rivals().any(|view| view.members().is_joint()),
+            leaders: Self::cap(views.iter().filter(|view| view.leads()).count()),
+            rivals: Self::cap(rival_count),
+            rival_terms: Self::cap(rival_terms.count_ones() as usize),
+            rival_voters: Self::cap(differing_voters_max as usize),
+            is_joint,
             has_reconfigured: leader.terms.at(members.index) == Some(term),
             has_committed: leader.terms.at(leader.commit) == Some(term),
-            is_little_known: 2 * views.iter().filter(|view| last_term(view) == term).count() <= views.len(),
+            is_little_known: 2 * holders_of_term <= views.len(),
         }
     }
 }

@@ -4,6 +4,9 @@
 use super::cluster::{NodeMask, mask};
 use checker::properties::Role;
 
+/// The most configurations that are remembered of a node. A truncation makes only a recent one active again.
+const CONFIGURATIONS_MAX: usize = 8;
+
 /// A log's terms, run-length encoded.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Terms {
@@ -90,7 +93,9 @@ pub(super) struct NodeView {
     /// The term in which it holds its role.
     pub role_term: u64,
     pub term: u64,
+    /// The last index of its log in memory.
     pub last: u64,
+    /// The last index of its log on disk.
     pub durable: u64,
     pub commit: u64,
     pub terms: Terms,
@@ -98,7 +103,8 @@ pub(super) struct NodeView {
     pub configurations: Vec<MemberMasks>,
     /// Index of the active configuration.
     pub active: u64,
-    /// For a leader, the last entry from an earlier term, if it was not known to be committed at the election.
+    /// For a leader, the index and term of its last entry at the election, if that was from an earlier term and not
+    /// known to be committed.
     pub inherited: Option<(u64, u64)>,
     pub lease: Option<Lease>,
     /// Whether it held a lease when it was paused.
@@ -107,8 +113,10 @@ pub(super) struct NodeView {
     pub receiving: Option<u64>,
     /// The time at which the node was last deposed, and the term that it led.
     pub deposed: Option<(u64, u64)>,
-    /// The term of the votes received, and their senders.
-    pub votes: (u64, NodeMask),
+    /// The latest term for which it has received a vote.
+    pub votes_term: u64,
+    /// The senders of the votes of that term.
+    pub votes_from: NodeMask,
     /// True time of the latest restart.
     pub restarted: Option<u64>,
     /// Every node that has ever been a member according to this node's log.
@@ -138,7 +146,8 @@ impl NodeView {
             paused_with_lease: false,
             receiving: None,
             deposed: None,
-            votes: (0, 0),
+            votes_term: 0,
+            votes_from: 0,
             restarted: None,
             seen_members: founders,
         }
@@ -155,15 +164,14 @@ impl NodeView {
     }
 
     /// Records the configuration at `index`. Returns the previous configuration and the new one.
-    pub(crate) fn configuration(
+    pub(crate) fn add_configuration(
         &mut self,
         index: u64,
         voters: &[u32],
         outgoing: &[u32],
         learners: &[u32],
     ) -> (MemberMasks, MemberMasks) {
-        // Later configurations are gone, and only a few earlier ones can become active again.
-        const KEPT: usize = 8;
+        // The new entry replaces whatever the log held from `index` on.
         self.configurations.retain(|members| members.index < index);
         let before = self.configurations.last().copied().unwrap_or_default();
         let members = MemberMasks {
@@ -172,7 +180,8 @@ impl NodeView {
             outgoing: mask(outgoing),
             learners: mask(learners),
         };
-        if self.configurations.len() >= KEPT {
+        if self.configurations.len() >= CONFIGURATIONS_MAX {
+            // Forget the oldest but one. The first stays for `members` to fall back on.
             self.configurations.remove(1);
         }
         self.configurations.push(members);

@@ -1,6 +1,10 @@
-//! Detects situations from the nodes' observations and signals and the world's steps.
+//! Detects *situations*: noteworthy states of a Raft cluster, such as a split vote, which reports count and faults can
+//! wait for. `catalog` says when each counts as reached.
+//!
+//! The watcher keeps a view of each node, which it updates from what the node reports and what the simulator does to
+//! it. All times are *true time*: the simulator's clock in nanoseconds, and not a node's, which may drift.
 
-use super::cluster::{Connectivity, NodeMask, States, bit, first_nodes};
+use super::cluster::{Connectivity, NodeMask, States, bit, first_nodes, select_nodes};
 use super::landmark::{ClusterShape, Landmark, Sighting, Trail};
 use super::view::{Lease, MemberMasks, NodeView};
 use super::{ServiceSignal, Situation, Situations};
@@ -28,17 +32,18 @@ pub struct Watcher {
     latest: Option<(usize, u64)>,
     /// The most recent elections.
     elections: [Election; TERMS],
-    /// A lower bound on the next time that a lease is half spent.
+    /// A lower bound on the next time that a lease is half spent, or `u64::MAX` if none is awaited.
     next_half: u64,
     /// The bit set of situations whose occurrences are queued for [`take`](Self::take).
     wanted: u128,
-    fresh: Vec<(Situation, Option<u32>)>,
+    queued: Vec<(Situation, Option<u32>)>,
     /// The bit set of situations that must not be reached at or after `forbidden_from`.
     forbidden: u128,
     forbidden_from: u64,
     /// The first forbidden situation that was reached.
     broken: Option<(Situation, Option<u32>)>,
-    /// The sightings so far, if they are recorded.
+    /// The *sightings* so far, if they are recorded: each situation, and each new *shape*, which is a coarse summary of
+    /// how far the nodes disagree. A search for bugs uses them to tell which runs reach something new.
     trail: Option<Trail>,
     /// The situations that are still awaited, the next one last.
     awaited: Vec<Situation>,
@@ -67,7 +72,7 @@ impl Watcher {
             elections: [Election::default(); TERMS],
             next_half: u64::MAX,
             wanted: 0,
-            fresh: Vec::new(),
+            queued: Vec::new(),
             forbidden: 0,
             forbidden_from: 0,
             broken: None,
@@ -142,7 +147,7 @@ impl Watcher {
 
     /// Notes that the shape may have changed, if `is_so` holds of the nodes.
     #[inline]
-    fn reshaped_if(&mut self, is_so: impl FnOnce(&[NodeView]) -> bool) {
+    fn mark_shape_stale_if(&mut self, is_so: impl FnOnce(&[NodeView]) -> bool) {
         if let Some(trail) = &mut self.trail {
             trail.is_stale |= is_so(&self.views);
         }
@@ -151,13 +156,13 @@ impl Watcher {
     /// Removes and returns the oldest queued occurrence, with its node if it has one.
     #[inline]
     pub fn take(&mut self) -> Option<(Situation, Option<u32>)> {
-        (!self.fresh.is_empty()).then(|| self.fresh.remove(0))
+        (!self.queued.is_empty()).then(|| self.queued.remove(0))
     }
 
     /// Returns whether [`take`](Self::take) has an occurrence.
     #[inline]
     pub(crate) fn has_news(&self) -> bool {
-        !self.fresh.is_empty()
+        !self.queued.is_empty()
     }
 
     /// Returns the counts so far.
@@ -188,6 +193,7 @@ impl Watcher {
                     self.reached(Situation::LeaseHalfSpent, node);
                 }
                 Some(half) => self.next_half = self.next_half.min(half),
+                // This lease has been counted already.
                 None => {}
             }
         }
@@ -204,7 +210,8 @@ impl Watcher {
         }
     }
 
-    /// Counts a situation, and tells all that wait for it: a search, a gated bug, `[expect] never` and triggers.
+    /// Counts a situation, and passes it on to whoever has asked with `record_sightings`, `wait_for`, `forbid` or
+    /// `want`.
     fn count(&mut self, situation: Situation, node: Option<usize>) {
         self.situations.reached(situation, 1);
         self.record_sighting(Landmark::Situation(situation));
@@ -213,23 +220,24 @@ impl Watcher {
             self.broken.get_or_insert((situation, node.map(|node| node as u32)));
         }
         if self.wanted & situation.bit() != 0 {
-            self.fresh.push((situation, node.map(|node| node as u32)));
+            self.queued.push((situation, node.map(|node| node as u32)));
         }
     }
 
     /// Updates connectivity after links were cut or healed.
     pub fn links(&mut self, links: Connectivity) {
         self.links = links;
-        self.refresh();
+        self.update_cluster_conditions();
     }
 
     /// Counts the cluster-wide conditions that have started to hold.
-    fn refresh(&mut self) {
-        self.reshaped_if(|_| true);
+    fn update_cluster_conditions(&mut self) {
+        self.mark_shape_stale_if(|_| true);
+        // These fields are moved out for a moment, because the callback borrows all of `self`.
         let mut states = std::mem::take(&mut self.states);
         let views = std::mem::take(&mut self.views);
         let links = std::mem::take(&mut self.links);
-        let members = self.members_by(&views);
+        let members = self.latest_members(&views);
         states.update(&views, &links, members, |situation, node| self.count(situation, node));
         self.states = states;
         self.views = views;
@@ -237,7 +245,7 @@ impl Watcher {
     }
 
     /// Returns the latest leader's configuration.
-    fn members_by(&self, views: &[NodeView]) -> MemberMasks {
+    fn latest_members(&self, views: &[NodeView]) -> MemberMasks {
         match self.latest {
             Some((leader, _)) => views[leader].members(),
             None => MemberMasks {
@@ -273,13 +281,14 @@ impl Watcher {
             return;
         }
         let term = view.role_term;
-        let within = view.lease.is_some_and(|lease| lease.until > self.now);
+        let is_lease_valid = view.lease.is_some_and(|lease| lease.until > self.now);
         self.reached_if(term < self.latest_term(), Situation::PausedLeaderSuperseded, node);
-        self.reached_if(with_lease && within, Situation::LeaseAcrossPause, node);
-        self.reached_if(with_lease && !within, Situation::LeaseRanOutInPause, node);
+        self.reached_if(with_lease && is_lease_valid, Situation::LeaseAcrossPause, node);
+        self.reached_if(with_lease && !is_lease_valid, Situation::LeaseRanOutInPause, node);
     }
 
-    /// Processes one observation. Leases must be in true time.
+    /// Updates the view of `node` with a change that it reports, and counts the situations that this reaches. The end
+    /// of a lease must already be converted to true time.
     #[inline]
     pub fn observe(&mut self, node: u32, observation: &Observation<'_>) {
         let node = node as usize;
@@ -293,9 +302,10 @@ impl Watcher {
             Observation::Crashed => self.crashed(node),
             Observation::Term { term } => {
                 let before = std::mem::replace(&mut self.views[node].term, term);
+                // A node enters a term in memory, before its disk has it.
                 self.reached_if(term > before, Situation::TermNotDurable, node);
             }
-            Observation::Role { role, term } => self.role(node, role, term),
+            Observation::Role { role, term } => self.role_changed(node, role, term),
             Observation::Truncated { from } => self.truncated(node, from),
             Observation::Appended(entry) => self.appended(node, entry),
             Observation::DurableAppended(entry) => self.views[node].durable = entry.index,
@@ -303,6 +313,7 @@ impl Watcher {
             Observation::Installed { index, term } => self.installed(node, index, term),
             Observation::DurableInstalled { index, .. } => {
                 let view = &mut self.views[node];
+                // The snapshot may have replaced a longer log, whose entries no longer count as durable.
                 view.durable = view.durable.max(index).min(view.last);
             }
             Observation::ConfigurationAppended {
@@ -310,13 +321,13 @@ impl Watcher {
                 voters,
                 outgoing,
                 learners,
-            } => self.configuration(node, index, voters, outgoing, learners),
-            Observation::ConfigurationActive { index } => self.active(node, index),
+            } => self.configuration_appended(node, index, voters, outgoing, learners),
+            Observation::ConfigurationActive { index } => self.configuration_activated(node, index),
             Observation::VoteCast { candidate, .. } => {
                 self.reached_if(candidate as usize != node, Situation::VoteGranted, node);
             }
             Observation::TransferReceived { .. } => self.reached(Situation::TransferReceived, node),
-            Observation::LeaseHeld { until } => self.lease(node, until),
+            Observation::LeaseHeld { until } => self.lease_held(node, until),
             Observation::LeaseDropped => {
                 self.views[node].lease = None;
                 self.reached(Situation::LeaseDropped, node);
@@ -326,29 +337,19 @@ impl Watcher {
         }
     }
 
-    /// Processes one signal.
+    /// Counts the situations of a signal, which is an event that a node reports for this purpose alone.
     pub fn signal(&mut self, node: u32, signal: ServiceSignal) {
         let node = node as usize;
         match signal {
             ServiceSignal::Vote { from, term } => self.vote_arrived(node, from, term),
             ServiceSignal::StaleAppend => self.reached(Situation::StaleAppendRefused, node),
             ServiceSignal::SnapshotChunk { term } => {
+                // Only the first chunk from the leader of `term` counts.
                 let before = self.views[node].receiving.replace(term);
                 self.reached_if(before != Some(term), Situation::SnapshotBeingSent, node);
             }
             ServiceSignal::ReadForwarded => self.reached(Situation::ReadForwarded, node),
-            ServiceSignal::ReadRefused => {
-                self.reached(Situation::ReadRefused, node);
-                let view = &self.views[node];
-                let term = match view.deposed {
-                    _ if view.leads() => Some(view.role_term),
-                    // A leader refuses its waiting reads in the event in which it steps down.
-                    Some((at, term)) if at == self.now => Some(term),
-                    _ => None,
-                };
-                let stale = term.is_some_and(|term| term < self.latest_term());
-                self.reached_if(stale, Situation::StaleLeaderRefusedRead, node);
-            }
+            ServiceSignal::ReadRefused => self.read_refused(node),
             ServiceSignal::UpdateHeldUp => self.reached(Situation::UpdateHeldUp, node),
             ServiceSignal::ChangeRefused => self.reached(Situation::ChangeRefused, node),
             ServiceSignal::TransferStarted => self.reached(Situation::TransferStarted, node),
@@ -360,52 +361,72 @@ impl Watcher {
         }
     }
 
+    /// Counts a refused read, and detects that it was refused by a leader that a later one has superseded.
+    fn read_refused(&mut self, node: usize) {
+        self.reached(Situation::ReadRefused, node);
+        let view = &self.views[node];
+        let led_term = if view.leads() {
+            Some(view.role_term)
+        } else {
+            // A leader refuses its waiting reads as it steps down, so one deposed at this instant counts too.
+            view.deposed.filter(|(at, _)| *at == self.now).map(|(_, term)| term)
+        };
+        let is_superseded = led_term.is_some_and(|term| term < self.latest_term());
+        self.reached_if(is_superseded, Situation::StaleLeaderRefusedRead, node);
+    }
+
     /// Detects a vote that comes after its election, or for the second time.
     fn vote_arrived(&mut self, node: usize, from: u32, term: u64) {
         let view = &mut self.views[node];
         let is_over = view.term > term || view.role != Role::Candidate;
-        let (of, voters) = view.votes;
-        let before = if of == term { voters } else { 0 };
-        if of <= term {
-            view.votes = (term, before | bit(from as usize));
+        let voter = bit(from as usize);
+        let earlier_voters = if view.votes_term == term { view.votes_from } else { 0 };
+        // Only the votes of the latest term are remembered.
+        if view.votes_term <= term {
+            view.votes_term = term;
+            view.votes_from = earlier_voters | voter;
         }
         self.reached_if(is_over, Situation::LateVote, node);
-        self.reached_if(before & bit(from as usize) != 0, Situation::DuplicateVote, node);
+        self.reached_if(earlier_voters & voter != 0, Situation::DuplicateVote, node);
     }
 
     /// Rebuilds the view of a node from what it has recovered, and detects the situations of a restart.
+    /// `snapshot` is the last index that its snapshot covers, and `entries` follow that.
     #[cold]
     fn booted(&mut self, node: usize, term: u64, snapshot: u64, entries: &[EntryMark]) {
         let view = &mut self.views[node];
         // A view begins as up, and every later boot follows a crash.
-        let is_first = view.up;
+        let is_restart = !view.up;
         let mut fresh = NodeView::new(self.founders);
         fresh.seen_members = view.seen_members;
-        fresh.restarted = (!is_first).then_some(self.now);
+        fresh.restarted = is_restart.then_some(self.now);
         fresh.term = term;
         fresh.role_term = term;
         let last = entries.last().map_or(snapshot, |entry| entry.index);
         fresh.last = last;
         fresh.durable = last;
         fresh.commit = snapshot;
+        // A boot does not report the snapshot's term, so 0 stands for it.
         fresh.terms.reset(snapshot, 0);
         for entry in entries {
             fresh.terms.append(entry.index, entry.term);
         }
         *view = fresh;
-        if !is_first {
+        if is_restart {
             self.reached_if(last > self.committed, Situation::RestartedWithTail, node);
-            self.reached_if(term + 2 <= self.latest_term(), Situation::StaleNodeRejoined, node);
-            let restarted = self
+            let is_two_terms_behind = term + 2 <= self.latest_term();
+            self.reached_if(is_two_terms_behind, Situation::StaleNodeRejoined, node);
+            let recent_restarts = self
                 .views
                 .iter()
                 .filter(|view| view.restarted.is_some_and(|at| at + MASS_RESTART_WINDOW > self.now))
                 .count();
-            let all = self.views.len();
+            let node_count = self.views.len();
             // Count each mass restart once, on the node that completes the majority.
-            self.reached_if(all > 1 && restarted == all / 2 + 1, Situation::MassRestart, node);
+            let completes_majority = node_count > 1 && recent_restarts == node_count / 2 + 1;
+            self.reached_if(completes_majority, Situation::MassRestart, node);
         }
-        self.refresh();
+        self.update_cluster_conditions();
     }
 
     /// Detects what a crash has interrupted, and forgets what the node had only in memory.
@@ -435,12 +456,12 @@ impl Watcher {
         // Only the durable entries are certain to survive.
         view.last = durable.min(last);
         view.terms.truncate(view.last + 1);
-        self.refresh();
+        self.update_cluster_conditions();
     }
 
     /// Detects the situations of leaving the old role, and then those of taking the new one.
     #[cold]
-    fn role(&mut self, node: usize, role: Role, term: u64) {
+    fn role_changed(&mut self, node: usize, role: Role, term: u64) {
         let view = &mut self.views[node];
         let before = view.role;
         let before_term = view.role_term;
@@ -463,8 +484,9 @@ impl Watcher {
             Role::Candidate | Role::PreCandidate => self.campaigned(node, role, term),
             Role::Follower | Role::Learner => {}
         }
+        // Of all roles, the cluster-wide conditions depend only on who leads.
         if role == Role::Leader || before == Role::Leader {
-            self.refresh();
+            self.update_cluster_conditions();
         }
     }
 
@@ -495,7 +517,7 @@ impl Watcher {
             let is_second = candidates.count_ones() == 2;
             self.reached_if(is_second, Situation::TwoCandidates, node);
         }
-        let is_left_out = self.latest.is_some() && self.members_by(&self.views).all() & bit(node) == 0;
+        let is_left_out = self.latest.is_some() && self.latest_members(&self.views).all() & bit(node) == 0;
         self.reached_if(is_left_out, Situation::RemovedNodeCampaigned, node);
     }
 
@@ -503,22 +525,26 @@ impl Watcher {
     fn elected(&mut self, node: usize, term: u64) {
         self.reached(Situation::LeaderElected, node);
         self.election(term).is_won = true;
-        let others = self.views.iter().filter(|view| view.leads()).count();
-        self.reached_if(others > 1, Situation::TwoLeaders, node);
+        let leader_count = self.views.iter().filter(|view| view.leads()).count();
+        self.reached_if(leader_count > 1, Situation::TwoLeaders, node);
         self.reached_if(self.links.any_cut(), Situation::ElectedUnderPartition, node);
         if term >= self.latest_term() {
             self.latest = Some((node, term));
         }
         let view = &mut self.views[node];
-        let last_term = view.terms.at(view.last).filter(|_| view.last > view.commit);
-        view.inherited = last_term.filter(|last| *last < term).map(|last| (view.last, last));
+        let has_uncommitted = view.last > view.commit;
+        view.inherited = match view.terms.at(view.last) {
+            Some(last_term) if has_uncommitted && last_term < term => Some((view.last, last_term)),
+            _ => None,
+        };
         let inherits = view.inherited.is_some();
         let joint = view.members().is_joint();
         self.reached_if(inherits, Situation::InheritedTail, node);
         self.reached_if(joint, Situation::JointInherited, node);
+        // The election interrupts each snapshot that an earlier leader was sending.
         for receiver in 0..self.views.len() {
             let receiving = &mut self.views[receiver].receiving;
-            if receiving.is_some_and(|of| of < term) {
+            if receiving.is_some_and(|sender_term| sender_term < term) {
                 *receiving = None;
                 self.reached(Situation::SnapshotDuringLeaderChange, receiver);
             }
@@ -540,14 +566,16 @@ impl Watcher {
         view.deposed = Some((self.now, term));
     }
 
-    /// Checks whether a deposed or crashed leader left the state shown in figure 8 of the Raft paper.
+    /// Checks whether a deposed or crashed leader left the state shown in figure 8 of the Raft paper: an entry of an
+    /// earlier term is on a majority, and yet not committed.
     fn leader_ended(&mut self, node: usize) {
         let Some((index, term)) = self.views[node].inherited.take() else {
             return;
         };
-        let has_it = |view: &NodeView| view.last >= index && view.terms.at(index) == Some(term);
-        let holders = (0..self.views.len()).filter(|holder| has_it(&self.views[*holder]));
-        let holders = holders.fold(0, |set, holder| set | bit(holder));
+        let holders = select_nodes(self.views.len(), |holder| {
+            let view = &self.views[holder];
+            view.last >= index && view.terms.at(index) == Some(term)
+        });
         let on_majority = self.views[node].members().is_quorum(holders);
         self.reached_if(on_majority && self.committed < index, Situation::FigureEight, node);
     }
@@ -555,13 +583,14 @@ impl Watcher {
     /// Follows the removal of a node's entries from the index `from` on.
     #[cold]
     fn truncated(&mut self, node: usize, from: u64) {
-        self.reshaped_if(|_| true);
+        self.mark_shape_stale_if(|_| true);
         let view = &mut self.views[node];
         let removed = (view.last + 1).saturating_sub(from);
         let was_durable = view.durable >= from;
         view.last = from - 1;
         view.durable = view.durable.min(view.last);
         view.terms.truncate(from);
+        // Index 0 is the founding configuration, which is in no entry.
         view.configurations
             .retain(|members| members.index < from || members.index == 0);
         self.reached(Situation::EntriesTruncated, node);
@@ -571,24 +600,26 @@ impl Watcher {
 
     /// Follows a new entry in a node's memory.
     fn appended(&mut self, node: usize, entry: EntryMark) {
-        self.reshaped_if(|views| views[node].terms.at(entry.index) != Some(entry.term));
-        let latest = self.latest_term();
+        // The shape depends on the terms in which logs end, so only the first entry of a term counts.
+        self.mark_shape_stale_if(|views| views[node].terms.at(entry.index) != Some(entry.term));
+        let latest_term = self.latest_term();
         let view = &mut self.views[node];
-        let before = std::mem::replace(&mut view.last, entry.index);
+        let previous_last = std::mem::replace(&mut view.last, entry.index);
         view.terms.append(entry.index, entry.term);
-        let synced = view.durable == before;
-        let clean = view.commit == before;
+        // A stretch of unsynced or uncommitted entries is counted once, at its first entry.
+        let was_all_durable = view.durable == previous_last;
+        let was_all_committed = view.commit == previous_last;
         let leads = view.leads();
         let term = view.term;
         let role_term = view.role_term;
-        self.reached_if(synced, Situation::BetweenAppendAndSync, node);
-        self.reached_if(leads && clean, Situation::TailUncommitted, node);
-        self.reached_if(leads && role_term < latest, Situation::StaleLeaderAppended, node);
+        self.reached_if(was_all_durable, Situation::BetweenAppendAndSync, node);
+        self.reached_if(leads && was_all_committed, Situation::TailUncommitted, node);
+        self.reached_if(leads && role_term < latest_term, Situation::StaleLeaderAppended, node);
         self.reached_if(!leads && entry.term < term, Situation::EarlierEntryAppended, node);
     }
 
     fn committed(&mut self, node: usize, index: u64) {
-        self.reshaped_if(|views| views[node].terms.at(index) != views[node].terms.at(views[node].commit));
+        self.mark_shape_stale_if(|views| views[node].terms.at(index) != views[node].terms.at(views[node].commit));
         self.committed = self.committed.max(index);
         let view = &mut self.views[node];
         view.commit = index;
@@ -599,12 +630,13 @@ impl Watcher {
         self.reached_if(leads && inherited, Situation::InheritedTailCommitted, node);
     }
 
-    /// Follows the installation of a leader's snapshot. A log that has its last entry is kept.
+    /// Follows the installation of a leader's snapshot, whose last entry has this `index` and `term`.
     #[cold]
     fn installed(&mut self, node: usize, index: u64, term: u64) {
         self.committed = self.committed.max(index);
         let view = &mut self.views[node];
-        let had_tail = view.last > view.commit;
+        let had_uncommitted = view.last > view.commit;
+        // The node keeps its log only if that contains the snapshot's last entry (Raft paper, section 7).
         if view.last < index || view.terms.at(index) != Some(term) {
             view.last = index;
             view.terms.reset(index, term);
@@ -612,16 +644,16 @@ impl Watcher {
         view.commit = index;
         view.receiving = None;
         self.reached(Situation::SnapshotInstalled, node);
-        self.reached_if(had_tail, Situation::SnapshotReplacedTail, node);
+        self.reached_if(had_uncommitted, Situation::SnapshotReplacedTail, node);
         self.reached_if(self.links.any_cut(), Situation::SnapshotUnderPartition, node);
     }
 
     /// Follows a new configuration in a node's log. A change of members is counted once, at the leader.
     #[cold]
-    fn configuration(&mut self, node: usize, index: u64, voters: &[u32], outgoing: &[u32], learners: &[u32]) {
+    fn configuration_appended(&mut self, node: usize, index: u64, voters: &[u32], outgoing: &[u32], learners: &[u32]) {
         let view = &mut self.views[node];
-        let known = view.seen_members;
-        let (before, members) = view.configuration(index, voters, outgoing, learners);
+        let ever_members = view.seen_members;
+        let (before, members) = view.add_configuration(index, voters, outgoing, learners);
         let leads = view.leads();
         self.reached_if(members.is_joint(), Situation::JointConfiguration, node);
         if leads {
@@ -629,20 +661,20 @@ impl Watcher {
             self.reached_if(promoted != 0, Situation::LearnerPromoted, node);
             let demoted = before.all_voters() & members.learners;
             self.reached_if(demoted != 0, Situation::VoterDemoted, node);
-            let returned = members.all() & !before.all() & known;
+            let returned = members.all() & !before.all() & ever_members;
             self.reached_if(returned != 0, Situation::NodeReturned, node);
         }
     }
 
     #[cold]
-    fn active(&mut self, node: usize, index: u64) {
+    fn configuration_activated(&mut self, node: usize, index: u64) {
         let before = std::mem::replace(&mut self.views[node].active, index);
         self.reached_if(index < before, Situation::ConfigurationRolledBack, node);
-        self.refresh();
+        self.update_cluster_conditions();
     }
 
     /// Follows a lease that lasts until the true time `until`. A renewal does not count as a new one.
-    fn lease(&mut self, node: usize, until: u64) {
+    fn lease_held(&mut self, node: usize, until: u64) {
         let half = self.now + until.saturating_sub(self.now) / 2;
         let lease = Lease {
             until,

@@ -1,12 +1,12 @@
-//! A simulated client. It issues the operations of its [`Script`] and records the replies.
+//! A simulated client. It issues the operations that its [`Script`] generates, and records the replies.
 //!
 //! One operation is in flight at a time. The client tries one node after another with the same sequence number, until
 //! it gets a reply or times out. After a timeout the outcome stays *unknown*, and the client continues with a new
 //! process ID, as in Jepsen. A refusal does not prove that the operation has no effect, because a copy of the request
 //! may still be in flight. Only that of a first attempt over a connection does, and a client may take it as final.
 //!
-//! After the faults end, each client enters the *serve* phase: it exercises its share of the objects and never gives
-//! up.
+//! A run begins with the *fault phase*, in which faults are injected. Then each client enters the *serve phase*, which
+//! shows that the cluster serves again: it reads and changes its part of the keys, and never gives up.
 
 mod own;
 
@@ -45,7 +45,8 @@ pub struct ClientConfig {
     pub sticky: bool,
     /// When the faults end: the last moment at which an ordinary operation starts.
     pub faults_end: Time,
-    /// Explicit operations for the fault phase, used instead of drawing from the script.
+    /// The operations and pauses of the fault phase, if a stored run is replayed. Nothing is then drawn from the
+    /// script.
     pub given: Option<Tasks>,
 }
 
@@ -55,30 +56,35 @@ pub struct Client {
     config: ClientConfig,
     /// Whether the refusal of a first attempt ends an operation of the fault phase.
     is_refusal_final: bool,
-    /// The share of attempts in the fault phase that stall on their way.
+    /// The probability that an attempt in the fault phase is held up on its way.
     late_requests: Ratio,
     edge_values: EdgeValues,
     /// The node to send requests to.
     node: NodeId,
     /// The round-robin position, which ignores redirects.
     round_robin: u16,
+    /// The ID by which nodes recognise this client's retries. It never changes.
     session: u32,
+    /// The client's ID in the history. It changes after each unknown outcome.
     process: u32,
+    /// The number of the latest operation, counting from 1. All attempts at it carry this number.
     sequence: u64,
     current: Option<InFlight>,
+    /// The number of operations begun in the fault phase.
     started: u32,
     /// The operation that the script requested in response to the last reply.
     follow_up: Option<Operation>,
     history: Vec<OperationRecord>,
     /// The pauses taken in the fault phase, starting with the one before the first operation.
     pauses: Vec<Duration>,
-    /// The remaining operations of the serve phase, in reverse order.
+    /// The remaining operations of the serve phase, with the next one last. `None` before that phase.
     to_serve: Option<Vec<Operation>>,
     /// Whether any operation has completed in the serve phase.
     served_fresh: bool,
     /// The number of operations in the serve phase that got no response and could not be retried.
-    abandoned: u32,
-    /// Present if the system brings its own workload.
+    serve_timeouts: u32,
+    /// Present if the system under test brings its own workload: a generator of operations that takes the place of
+    /// `config.script`. Such operations are sent once, and never retried.
     own: Option<Box<own::OwnPart>>,
 }
 
@@ -95,21 +101,25 @@ struct InFlight {
     unanswered: bool,
     /// The number of redirects followed since the client last chose a node itself; at most [`REDIRECTS_MAX`].
     redirects: u16,
-    /// The number of refusals since the last attempt; at most [`ANSWERS_MAX`].
-    answers: u16,
+    /// The number of refusals since the last attempt; at most [`REFUSALS_MAX`].
+    refusals: u16,
     /// The number of attempts that got no response.
     timeouts: u32,
     attempts: u32,
 }
 
 /// The maximum number of refusals handled per attempt, including stale duplicates. Further ones are ignored.
-const ANSWERS_MAX: u16 = 32;
+const REFUSALS_MAX: u16 = 32;
 
 /// The maximum number of consecutive redirects to follow. Removed nodes can bounce a client between former leaders.
 const REDIRECTS_MAX: u16 = 3;
 
 /// The number of operations that a client abandons in the serve phase before it waits longer for the next.
 const ABANDONED_MAX: u32 = 24;
+
+/// The bounds of the random wait between a failed attempt and the next.
+const RETRY_DELAY_MIN: Duration = Duration::from_millis(1);
+const RETRY_DELAY_MAX: Duration = Duration::from_millis(20);
 
 /// Event handlers.
 impl Client {
@@ -124,27 +134,28 @@ impl Client {
 
     /// Ends the operation in flight with a node's answer, or tries it again.
     pub(super) fn on_answer<S: System>(&mut self, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
-        if self.current.is_none() || answer.sequence != self.sequence {
-            return; // late, or a second copy
+        // An answer to any operation but the one in flight is late, or a second copy.
+        let Some(current) = &self.current else { return };
+        if answer.sequence != self.sequence {
+            return;
         }
         if self.own.is_some() {
             return self.take_own_reply(answer.reply, ctx);
         }
-        let is_first = |current: &InFlight| current.attempts == 1 && current.give_up.is_some();
-        let is_final = self.is_refusal_final && self.current.as_ref().is_some_and(is_first);
+        // After a retry a refusal proves nothing, since an earlier attempt may still take effect. Nor does it end an
+        // operation of the serve phase, which has no time to `give_up`.
+        let is_final = self.is_refusal_final && current.attempts == 1 && current.give_up.is_some();
         match answer.reply {
-            reply @ (Reply::NotLeader { .. } | Reply::Refused) if is_final => self.refused(reply, ctx),
-            // A flood of duplicates must not postpone the next attempt forever.
-            Reply::NotLeader { .. } | Reply::Refused
-                if self
-                    .current
-                    .as_ref()
-                    .is_some_and(|current| current.answers >= ANSWERS_MAX) => {}
-            Reply::NotLeader { leader } => self.redirected(leader, ctx),
-            Reply::Refused => self.redirected(None, ctx),
+            reply @ (Reply::NotLeader { .. } | Reply::Refused) if is_final => self.end_as_refused(reply, ctx),
+            // Each refusal resets the timer, and a flood of duplicates must not postpone the next attempt forever.
+            Reply::NotLeader { .. } | Reply::Refused if current.refusals >= REFUSALS_MAX => {}
+            Reply::NotLeader { leader } => self.retry_soon(leader, ctx),
+            Reply::Refused => self.retry_soon(None, ctx),
+            // The node cannot tell whether the attempt takes effect, and asks for a retry.
             Reply::Unknown => self.attempt(ctx),
-            Reply::Expired => self.reissue(ctx),
-            reply => self.returned(reply, answer.applied, ctx),
+            // The nodes have forgotten the session, so no retry can find out what happened.
+            Reply::Expired => self.abandon(ctx),
+            reply => self.end_with_result(reply, answer.applied, ctx),
         }
     }
 
@@ -152,30 +163,35 @@ impl Client {
     pub(super) fn lose_attempt<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         match &self.current {
             None => {}
-            Some(current) if self.own.is_none() && ctx.may_repeat(&current.operation) => self.redirected(None, ctx),
-            Some(_) => self.reissue(ctx),
+            Some(current) if self.own.is_none() && ctx.may_repeat(&current.operation) => self.retry_soon(None, ctx),
+            Some(_) => self.abandon(ctx),
         }
     }
 
     /// Begins the next operation after a pause, or else retries or gives up the one in flight.
     pub(super) fn on_timer<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
-        match &self.current {
-            None => self.next_operation(ctx),
-            Some(current) if current.give_up.is_some_and(|give_up| ctx.now() >= give_up) => self.outcome_unknown(ctx),
-            Some(current) if current.unanswered && !ctx.may_repeat(&current.operation) => match current.give_up {
-                // The request may still be in flight.
-                Some(give_up) => ctx.set_timer(Some(give_up)),
-                None => {
-                    self.abandoned += 1;
-                    self.reissue(ctx);
-                }
-            },
-            Some(current) => {
-                if current.unanswered {
-                    self.count_timeout();
-                    self.move_on(ctx);
-                }
-                self.attempt(ctx);
+        let Some(current) = &self.current else {
+            return self.next_operation(ctx);
+        };
+        if current.give_up.is_some_and(|give_up| ctx.now() >= give_up) {
+            return self.end_as_unknown(ctx);
+        }
+        if !current.unanswered {
+            // The short wait after a failed attempt is over, and `retry_soon` has chosen the node.
+            return self.attempt(ctx);
+        }
+        if ctx.may_repeat(&current.operation) {
+            self.count_timeout();
+            self.move_on(ctx);
+            return self.attempt(ctx);
+        }
+        // The attempt has timed out, but may still be in flight, and a retry could make it take effect twice.
+        match current.give_up {
+            Some(give_up) => ctx.set_timer(Some(give_up)),
+            // The serve phase has no deadline to wait for.
+            None => {
+                self.serve_timeouts += 1;
+                self.abandon(ctx);
             }
         }
     }
@@ -201,7 +217,7 @@ impl Client {
             pauses: Vec::new(),
             to_serve: None,
             served_fresh: false,
-            abandoned: 0,
+            serve_timeouts: 0,
             own: None,
         }
     }
@@ -278,6 +294,7 @@ impl Client {
         let Some(operation) = self.draw(ctx) else {
             return self.wake(self.config.faults_end, ctx);
         };
+        // A system's own workload may tie each client to one node.
         if let Some(home) = self.own.as_ref().and_then(|own| own.script.home()) {
             self.node = home;
         }
@@ -286,7 +303,8 @@ impl Client {
         self.invoke(operation, Some(give_up), ctx);
     }
 
-    /// Returns the next operation of the fault phase, if any.
+    /// Returns the next operation of the fault phase, or `None` once the client has begun them all. It comes from the
+    /// stored run that is replayed, or else from the system's own workload, or else from the script.
     fn draw<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
         if let Some(given) = &self.config.given {
             let task = given.tasks.get(self.started as usize)?;
@@ -298,24 +316,28 @@ impl Client {
         if let Some(own) = &mut self.own {
             return Some(own.script.draw(ctx.stream()));
         }
+        if let Some(follow_up) = self.follow_up.take() {
+            return Some(follow_up);
+        }
         let unique = Unique::new(ctx.id(), self.started + 1);
-        let follow_up = self.follow_up.take();
-        Some(follow_up.unwrap_or_else(|| {
-            let now = ctx.now();
-            let mut operation = self.config.script.draw(unique, &mut Ctx::new(now, ctx.stream()));
-            self.edge_values.apply(&mut operation, ctx.id(), ctx.stream());
-            operation
-        }))
+        let now = ctx.now();
+        let mut operation = self.config.script.draw(unique, &mut Ctx::new(now, ctx.stream()));
+        // The script writes values that are unique in the run. The scenario may want some to be zero or empty instead.
+        self.edge_values.apply(&mut operation, ctx.id(), ctx.stream());
+        Some(operation)
     }
 
-    /// Starts the next operation of the serve phase.
+    /// Starts the next operation of the serve phase, if one is left. The first call enters that phase.
     fn serve_next<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if self.to_serve.is_none() {
             // Drop any follow-up left over from the fault phase.
             self.follow_up = None;
+            // A stored run lists the operations of the fault phase in place of the draws that made them. The draws from
+            // here on must be stored, so they are recorded under another topic.
             ctx.stream().topic(Topic::Serve);
-            let share = self.config.script.share(ctx.id(), self.config.clients);
-            self.to_serve = Some(share.into_iter().rev().collect());
+            let operations = self.config.script.share(ctx.id(), self.config.clients);
+            // Reversed, so that `pop` yields them in order.
+            self.to_serve = Some(operations.into_iter().rev().collect());
         }
         let next = self
             .follow_up
@@ -330,6 +352,7 @@ impl Client {
     fn invoke<S: System>(&mut self, operation: Operation, give_up: Option<Time>, ctx: &mut ActorContext<'_, '_, S>) {
         self.sequence += 1;
         let process = self.process.into();
+        // `tell` adds an event to the run's trace, and returns its number.
         let event = ctx.tell(|| Invoke {
             process,
             operation: self.show_operation(&operation),
@@ -341,7 +364,7 @@ impl Client {
             give_up,
             unanswered: false,
             redirects: 0,
-            answers: 0,
+            refusals: 0,
             timeouts: 0,
             attempts: 0,
         });
@@ -352,24 +375,18 @@ impl Client {
     fn attempt<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.as_mut().expect("an operation is in flight");
         current.unanswered = true;
-        current.answers = 0;
+        current.refusals = 0;
         current.attempts = current.attempts.saturating_add(1);
+        let timeouts = current.timeouts;
         let operation = current.operation.clone();
         let attempt = Attempt {
             session: self.session,
             sequence: self.sequence,
         };
-        let mut stall = Duration::ZERO;
-        if !self.late_requests.is_zero() && ctx.now() < self.config.faults_end {
-            // Long enough that the client may give up, and complete a few more operations, before it arrives.
-            let longest = Duration(2 * (self.config.timeout.0 + self.config.think.1.0));
-            // Like any other fault, it ends with the fault phase.
-            let left = Duration(self.config.faults_end.0 - ctx.now().0);
-            stall = ctx.draw_stall(self.late_requests, longest).min(left);
-        }
+        let stall = self.draw_stall(ctx);
         let is_supported = ctx.ask_stalled(self.node, operation, attempt, stall);
         assert!(is_supported, "a system must support every operation of its workloads");
-        let timeouts = current.timeouts;
+        // Only the serve phase backs off, because there the operation must complete in the end.
         let patience = if self.to_serve.is_some() {
             self.back_off(timeouts, ctx.nodes().len() as u32, ctx.own.is_some())
         } else {
@@ -379,18 +396,35 @@ impl Client {
         self.wake(until, ctx);
     }
 
+    /// Returns how long a request is held up on its way: zero, unless it is drawn as one of the `late_requests`.
+    #[inline]
+    fn draw_stall<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Duration {
+        if self.late_requests.is_zero() || ctx.now() >= self.config.faults_end {
+            return Duration::ZERO;
+        }
+        // Long enough that the client may give up, and complete a few more operations, before the request arrives.
+        let (_, think_max) = self.config.think;
+        let longest = Duration(2 * (self.config.timeout.0 + think_max.0));
+        // Like any other fault, the stall ends with the fault phase.
+        let left = Duration(self.config.faults_end.0 - ctx.now().0);
+        ctx.draw_stall(self.late_requests, longest).min(left)
+    }
+
     /// Returns how long an attempt of the serve phase waits, after `timeouts` earlier ones have had no answer.
+    /// `has_own_client` says that the system's own client library carries out the attempt, in place of one request.
     fn back_off(&self, timeouts: u32, nodes: u32, has_own_client: bool) -> Duration {
         // Back off once every node has been tried. The operation may just be queued behind others in the log, and
         // retries would lengthen that queue.
-        let by_timeouts = timeouts.saturating_sub(nodes);
-        // An operation that cannot be retried has one attempt, which may be too short for any answer.
+        let doublings_for_timeouts = timeouts.saturating_sub(nodes);
+        // An operation that cannot be retried never has earlier timeouts, and its one attempt may be too short for any
+        // answer. So also back off once too many such operations have been abandoned.
         let tolerated = if has_own_client { 0 } else { ABANDONED_MAX };
-        let by_abandoned = self.abandoned.saturating_sub(tolerated);
+        let doublings_for_abandoned = self.serve_timeouts.saturating_sub(tolerated);
         // A system's own client may need several round trips for one attempt, to connect and to find the leader.
         let round_trips = if has_own_client { 4 } else { 1 };
 
-        let doublings = by_timeouts.max(by_abandoned).min(20);
+        // The cap keeps the shift from overflowing.
+        let doublings = doublings_for_timeouts.max(doublings_for_abandoned).min(20);
         let longer = Duration(self.config.attempt.0.saturating_mul(1 << doublings));
         let longest = Duration(self.config.attempt_max.0.saturating_mul(round_trips));
         longer.min(longest).max(self.config.attempt)
@@ -403,7 +437,7 @@ impl Client {
     }
 
     /// Records the result of the operation in flight, shows it to the script, and pauses.
-    fn returned<S: System>(&mut self, reply: Reply, applied: Option<u64>, ctx: &mut ActorContext<'_, '_, S>) {
+    fn end_with_result<S: System>(&mut self, reply: Reply, applied: Option<u64>, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.take().expect("an operation is in flight");
         let process = self.process.into();
         let end = ctx.tell(|| Return {
@@ -423,7 +457,7 @@ impl Client {
     }
 
     /// Ends an operation whose only attempt was refused. The next one goes where a retry would have gone.
-    fn refused<S: System>(&mut self, reply: Reply, ctx: &mut ActorContext<'_, '_, S>) {
+    fn end_as_refused<S: System>(&mut self, reply: Reply, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.take().expect("an operation is in flight");
         let process = self.process.into();
         let end = ctx.tell(|| Return {
@@ -431,11 +465,13 @@ impl Client {
             reply: json(&reply),
         });
         // Former leaders may name each other for a long time, so every few operations the client picks a node itself.
-        let follows = !self.sequence.is_multiple_of(u64::from(REDIRECTS_MAX) + 1);
-        match reply {
-            _ if self.stays(matches!(reply, Reply::NotLeader { leader: Some(_) }), ctx.nodes().len()) => {}
-            Reply::NotLeader { leader: Some(leader) } if follows => self.node = NodeId(leader),
-            _ => self.next_node(ctx),
+        let follows_redirect = !self.sequence.is_multiple_of(u64::from(REDIRECTS_MAX) + 1);
+        let is_leader_named = matches!(reply, Reply::NotLeader { leader: Some(_) });
+        if !self.stays_after_refusal(is_leader_named, ctx.nodes().len()) {
+            match reply {
+                Reply::NotLeader { leader: Some(leader) } if follows_redirect => self.node = NodeId(leader),
+                _ => self.next_node(ctx),
+            }
         }
         self.history.push(OperationRecord {
             end: Some(end),
@@ -445,7 +481,7 @@ impl Client {
     }
 
     /// Abandons an operation that timed out. Its outcome will never be known, so the client takes a new process ID.
-    fn outcome_unknown<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn end_as_unknown<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.take().expect("an operation is in flight");
         let process = self.process.into();
         let end = ctx.tell(|| Return {
@@ -464,12 +500,12 @@ impl Client {
 
     /// Handles an operation that cannot be retried: records its outcome as unknown and, in the serve phase, queues a
     /// replacement.
-    fn reissue<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    fn abandon<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let operation = self.current.as_ref().map(|current| current.operation.clone());
         if let Some(left) = self.to_serve.as_mut().filter(|_| self.own.is_none()) {
             left.extend(operation);
         }
-        self.outcome_unknown(ctx);
+        self.end_as_unknown(ctx);
     }
 
     /// Returns the number of operations that the client has invoked.
@@ -477,6 +513,7 @@ impl Client {
         self.sequence
     }
 
+    /// Makes the record of an operation. The caller fills in `end` and `applied` if it knows them.
     fn record(&self, current: &InFlight, returned: Option<(Time, Reply)>) -> OperationRecord {
         let InFlight {
             event, operation, call, ..
@@ -499,36 +536,38 @@ impl Client {
         }
     }
 
-    /// Handles a `NotLeader` reply. After a few redirects, the client picks the next node itself.
-    fn redirected<S: System>(&mut self, leader: Option<u16>, ctx: &mut ActorContext<'_, '_, S>) {
-        let stays = self.stays(leader.is_some(), ctx.nodes().len());
+    /// Chooses the node for the next attempt after one that failed, and sets the timer for it. The client follows a
+    /// redirect to `leader`, but after a few in a row it picks the next node itself.
+    fn retry_soon<S: System>(&mut self, leader: Option<u16>, ctx: &mut ActorContext<'_, '_, S>) {
+        let stays = self.stays_after_refusal(leader.is_some(), ctx.nodes().len());
         let current = self.current.as_mut().expect("an operation is in flight");
         current.unanswered = false;
-        current.answers += 1;
-        match leader {
-            _ if stays => {}
-            Some(leader) if current.redirects < REDIRECTS_MAX => {
-                current.redirects += 1;
-                self.node = NodeId(leader);
-            }
-            _ => {
-                current.redirects = 0;
-                self.next_node(ctx);
+        current.refusals += 1;
+        if !stays {
+            match leader {
+                Some(leader) if current.redirects < REDIRECTS_MAX => {
+                    current.redirects += 1;
+                    self.node = NodeId(leader);
+                }
+                _ => {
+                    current.redirects = 0;
+                    self.next_node(ctx);
+                }
             }
         }
-        let soon = ctx.now() + Duration(ctx.range_about(Topic::RetryPolicy, 1_000_000, 20_000_000));
+        let soon = ctx.now() + Duration(ctx.range_about(Topic::RetryPolicy, RETRY_DELAY_MIN.0, RETRY_DELAY_MAX.0));
         self.wake(soon, ctx);
     }
 
     /// Returns whether a sticky client stays with a node that has refused it. In a large cluster it would hardly ever
     /// meet the leader, and the run would test nothing, so there every fourth operation follows a redirect.
-    fn stays(&self, is_leader_named: bool, nodes: usize) -> bool {
+    fn stays_after_refusal(&self, is_leader_named: bool, nodes: usize) -> bool {
         const FEW_NODES: usize = 10;
         let follows = nodes > FEW_NODES && is_leader_named && self.sequence % 4 == 1;
         self.config.sticky && self.to_serve.is_none() && !follows
     }
 
-    /// Switches away from an unresponsive node, unless a sticky client stays.
+    /// Switches away from an unresponsive node. In the fault phase, a sticky client does so only one time in four.
     fn move_on<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let leaves = !self.config.sticky || self.to_serve.is_some() || ctx.range_about(Topic::RetryPolicy, 0, 3) == 0;
         if leaves {
@@ -553,7 +592,9 @@ impl Client {
         ctx.set_timer(Some(wake));
     }
 
-    /// Returns the pause before the next operation: the run plan's, that of a system's own script, or a random one.
+    /// Returns the pause before the next operation: that of the stored run that is replayed, or else the one that the
+    /// system's own workload asks for, or else a random one. After its last operation, a stored run has the pause
+    /// `rest`.
     fn think<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Duration {
         let (min, max) = self.config.think;
         match &self.config.given {

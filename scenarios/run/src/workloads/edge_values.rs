@@ -13,7 +13,8 @@ use squall_scenario::scenario::Scenario;
 /// The edge values of one client. By default there are none.
 #[derive(Clone, Debug, Default)]
 pub(super) struct EdgeValues {
-    share_ppm: u32,
+    /// How many in a million operations get an edge value.
+    probability_ppm: u32,
     may_be_empty: bool,
     has_added_zero: bool,
 }
@@ -21,7 +22,7 @@ pub(super) struct EdgeValues {
 impl EdgeValues {
     pub(super) fn new(scenario: &Scenario) -> Self {
         Self {
-            share_ppm: scenario.strictness().edge_values_ppm,
+            probability_ppm: scenario.strictness().edge_values_ppm,
             // The model takes an absent key for an empty one. A correct store may tell them apart, which would show in
             // a compare-and-set from the empty value.
             may_be_empty: scenario.workload.mix.cas == 0,
@@ -32,7 +33,7 @@ impl EdgeValues {
     /// Changes the value of an operation that `client` has just drawn, or leaves it.
     pub(super) fn apply(&mut self, operation: &mut Operation, client: ClientId, stream: &mut Stream) {
         // Without edge values nothing is drawn, so that the seed's other operations stay the same.
-        if self.share_ppm == 0 || !stream.chance(Ratio::from_ppm(self.share_ppm)) {
+        if self.probability_ppm == 0 || !stream.chance(Ratio::from_ppm(self.probability_ppm)) {
             return;
         }
         match operation {
@@ -49,7 +50,8 @@ impl EdgeValues {
     fn apply_to_call(&mut self, call: &mut Call, client: ClientId) {
         match call {
             Call::Counter(CounterCall::Add(amount)) => *amount = 0,
-            // A long history of a collection can be decided only if its elements differ, so a run has one zero.
+            // The checker can decide a long history of a collection only if its elements differ. So a run adds zero at
+            // most once, which is left to the first client.
             Call::Set(SetCall::Add(element))
             | Call::Queue(QueueCall::Enqueue(element))
             | Call::Stack(StackCall::Push(element))

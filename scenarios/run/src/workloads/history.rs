@@ -1,7 +1,7 @@
 //! Builds a history from the clients' records and checks it against the scenario's model.
 
 use super::client::OperationRecord;
-use super::offsets;
+use super::offsets::{self, Place};
 use crate::operation::objects::{
     ACCOUNTS, BankCall, Call, CallResult, CounterCall, Datum, ListCall, LockCall, LogCall, OPENING_BALANCE, OrderCall,
     OrderState, PriorityQueueCall, QueueCall, RegistersCall, RegistersStep, SetCall, StackCall,
@@ -24,15 +24,16 @@ pub struct EffectIndexes {
     /// By session and sequence number; 0 for a command that has not taken effect.
     indexes: Vec<Vec<u64>>,
     /// Index of the entry that was applied last.
-    last: u64,
+    last_applied: u64,
 }
 
 impl EffectIndexes {
-    /// Processes an observation from a node.
+    /// Learns the log index of a command from two observations that a node makes in a row: that it has applied an
+    /// entry, and that the command in it has taken effect. A duplicate of a command has `effect: false`.
     #[inline]
     pub fn observe(&mut self, observation: &Observation<'_>) {
         match *observation {
-            Observation::Applied { entry, .. } => self.last = entry.index,
+            Observation::Applied { entry, .. } => self.last_applied = entry.index,
             Observation::SessionApplied {
                 session,
                 sequence,
@@ -48,9 +49,9 @@ impl EffectIndexes {
                 if indexes.len() <= sequence {
                     indexes.resize(sequence + 1, 0);
                 }
-                // Every node reports the command, right after the entry that holds it. The first report counts.
+                // Every node reports the command. Only the first report counts, and until then the index is 0.
                 if indexes[sequence] == 0 {
-                    indexes[sequence] = self.last;
+                    indexes[sequence] = self.last_applied;
                 }
             }
             _ => {}
@@ -60,6 +61,15 @@ impl EffectIndexes {
     /// Returns the index at which an operation changed the state, if it is known to have.
     pub(crate) fn find_update(&self, record: &OperationRecord) -> Option<u64> {
         self.index(record).filter(|_| !is_query(&record.operation))
+    }
+
+    /// Returns where an operation stands in the order of the log, if that is known.
+    fn find_place(&self, record: &OperationRecord) -> Option<Place> {
+        match record.applied {
+            // A query may bypass the log. It follows the last entry that the answering node had applied.
+            Some(applied) if is_query(&record.operation) => Some(Place::query_after(applied)),
+            _ => self.index(record).map(Place::entry),
+        }
     }
 
     /// Returns the log index at which an operation took effect, if a node has reported one.
@@ -93,33 +103,31 @@ impl ClientHistory {
     }
 }
 
-/// Builds a history from recorded operations, which may be in any order. Those that were refused are left out.
+/// Builds a history from recorded operations, which may be in any order, and suggests a linearization for the checker
+/// to try first. Operations that were refused must have had no effect, so they are left out.
 pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> ClientHistory {
     recorded.retain(|operation| !operation.is_refused());
     sort::by_any_key(&mut recorded, |operation| (operation.call, operation.process));
     let mut history = History::new();
     history.set_clock(Clock::Nanoseconds);
-    let mut order = Vec::with_capacity(recorded.len());
-    // If the nodes have reported no order, the answers of an event log still suggest one.
-    let by_offsets = effects.indexes.is_empty().then(|| offsets::find_places(&recorded));
-    for (number, operation) in recorded.iter().enumerate() {
-        let asked = CheckerOp::of(&operation.operation);
-        let id = history.invoke(operation.process, operation.call.0, asked.op());
-        if let Some((time, reply)) = &operation.returned {
+    let mut placed = Vec::with_capacity(recorded.len());
+    // If the nodes have reported no log indexes and the clients use an event log, the offsets in its answers still
+    // suggest an order.
+    let places_by_offset = effects.indexes.is_empty().then(|| offsets::find_places(&recorded));
+    for (number, record) in recorded.iter().enumerate() {
+        let asked = CheckerOp::of(&record.operation);
+        let id = history.invoke(record.process, record.call.0, asked.op());
+        if let Some((time, reply)) = &record.returned {
             history.complete(id, time.0, output(reply, &owned_value(reply)));
         }
-        // A place is a log index and whether it is a query's, which sorts after the command at that index.
-        let effect = effects.index(operation).map(|index| (index, false));
-        let place = if is_query(&operation.operation) {
-            operation.applied.map(|index| (index, true)).or(effect)
-        } else {
-            effect
-        };
-        let place = by_offsets.as_ref().and_then(|places| places[number]).or(place);
-        order.extend(place.map(|place| (place, id)));
+        let place_by_offset = places_by_offset.as_ref().and_then(|places| places[number]);
+        // An operation without a known place is in the history, but not in the suggested order.
+        if let Some(place) = place_by_offset.or(effects.find_place(record)) {
+            placed.push((place, id));
+        }
     }
-    sort::ascending(&mut order);
-    let order = order.into_iter().map(|(_, id)| id).collect();
+    sort::ascending(&mut placed);
+    let order = placed.into_iter().map(|(_, id)| id).collect();
     let events = recorded.iter().map(|operation| (operation.event, operation.end));
     ClientHistory {
         history,
@@ -184,6 +192,7 @@ impl<'a> CheckerOp<'a> {
     pub(super) fn of(operation: &'a Operation) -> Self {
         let (key, argument) = match operation {
             Operation::Call { key, call } => (*key, argument(call)),
+            // `op` borrows the strings of these from the operation itself.
             Operation::Read { key }
             | Operation::Write { key, .. }
             | Operation::Cas { key, .. }
@@ -220,10 +229,11 @@ fn name(key: Key) -> Cow<'static, str> {
         .map_or_else(|| spelled(key).into(), Cow::from)
 }
 
-/// Returns a call's arguments as one value.
+/// Returns a call's arguments as one value: an integer, a list, or null if there are none. The two states of an order's
+/// transition are left to `op`, which passes them separately.
 fn argument(call: &Call) -> OwnedValue {
     let integers = |items: &[i64]| OwnedValue::List(items.iter().copied().map(OwnedValue::Integer).collect());
-    OwnedValue::Integer(match *call {
+    match *call {
         Call::Counter(CounterCall::Add(value))
         | Call::Set(SetCall::Add(value) | SetCall::Remove(value) | SetCall::Contains(value))
         | Call::Queue(QueueCall::Enqueue(value))
@@ -232,12 +242,12 @@ fn argument(call: &Call) -> OwnedValue {
         | Call::List(ListCall::Append(value))
         | Call::Log(LogCall::Append(value) | LogCall::Fetch(value))
         | Call::Lock(LockCall::Release(value) | LockCall::Guard(value))
-        | Call::Bank(BankCall::Confirm(value) | BankCall::Cancel(value)) => value,
-        Call::Bank(BankCall::Transfer { from, to, amount }) => return integers(&[from, to, amount]),
-        Call::Bank(BankCall::Reserve { saga, from, to, amount }) => return integers(&[saga, from, to, amount]),
-        Call::Registers(RegistersCall::Txn(ref steps)) => return OwnedValue::List(steps.iter().map(step).collect()),
-        _ => return OwnedValue::Null,
-    })
+        | Call::Bank(BankCall::Confirm(value) | BankCall::Cancel(value)) => OwnedValue::Integer(value),
+        Call::Bank(BankCall::Transfer { from, to, amount }) => integers(&[from, to, amount]),
+        Call::Bank(BankCall::Reserve { saga, from, to, amount }) => integers(&[saga, from, to, amount]),
+        Call::Registers(RegistersCall::Txn(ref steps)) => OwnedValue::List(steps.iter().map(step).collect()),
+        _ => OwnedValue::Null,
+    }
 }
 
 /// Translates a step of a transaction into the checker's `["r", register]` or `["w", register, value]`.

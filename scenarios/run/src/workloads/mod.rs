@@ -40,11 +40,12 @@ pub struct Actor<S: System> {
     own: Option<Hosted<S>>,
 }
 
-/// A system's own client, which shares its actor's timer.
+/// A client that the system under test brings along, such as its client library. The actor still chooses the
+/// operations, and this client carries them out. The simulator has one timer for the two of them.
 #[derive(Debug)]
 struct Hosted<S: System> {
     client: Box<dyn OwnClient<Actor<S>>>,
-    /// The actor's own deadline.
+    /// When the actor wants to be woken. The system's client has a deadline of its own.
     alarm: Option<Time>,
 }
 
@@ -109,9 +110,11 @@ impl<S: System> ActorContext<'_, '_, S> {
         self.ask_stalled(node, operation, attempt, Duration::ZERO)
     }
 
-    /// Like [`ask`](Self::ask), but the request arrives `stall` later.
+    /// Sends an operation to a node, where it arrives `stall` later than usual. Returns `false` if the system does not
+    /// support it.
     fn ask_stalled(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration) -> bool {
         if let Some(own) = &mut self.own {
+            // The system's client makes its own messages. The request is built only to see whether there is one.
             let is_supported = self.system.request(operation.clone(), attempt).is_some();
             if is_supported {
                 own.client.call(node, operation, attempt, stall, self.ctx);
@@ -176,8 +179,12 @@ impl<S: System> simulator::Client for Actor<S> {
             self.act(ctx, ActorKind::take_outcome);
         }
         let now = ctx.now();
-        let is_due = |own: &mut Hosted<S>| own.alarm.take_if(|alarm| *alarm <= now).is_some();
-        if self.own.as_mut().is_none_or(is_due) {
+        let is_actor_due = match &mut self.own {
+            // The shared timer may have fired for the system's client alone.
+            Some(own) => own.alarm.take_if(|alarm| *alarm <= now).is_some(),
+            None => true,
+        };
+        if is_actor_due {
             self.act(ctx, |kind, ctx| match kind {
                 ActorKind::Client(client) => client.on_timer(ctx),
                 ActorKind::Operator(operator) => operator.on_timer(ctx),
@@ -186,7 +193,8 @@ impl<S: System> simulator::Client for Actor<S> {
         }
     }
 
-    /// Returns whether the timer needs an event. A system's own client may only have to let time pass.
+    /// Returns whether the expired timer needs a call of `on_timer`, or else the next deadline. It needs none if the
+    /// actor is not due yet, and the system's own client only had to let time pass.
     fn poll_timer(&mut self, now: Time) -> Polled<Time> {
         match &mut self.own {
             Some(own) if own.alarm.is_none_or(|alarm| alarm > now) => {
@@ -272,7 +280,8 @@ impl<S: System> Actor<S> {
         Self::scripted_among(system, order, &[], faults_end)
     }
 
-    /// Like [`scripted_of`](Self::scripted_of), for one of `all` the commands of a scenario.
+    /// Creates an operator that issues the scripted command `order`. It looks at `all` the commands of the scenario to
+    /// see whether another races with it.
     pub(crate) fn scripted_among(
         system: &'static S,
         order: &ScriptedOrder,

@@ -8,8 +8,25 @@ use crate::operation::objects::{Call, CallResult, Datum, LogCall};
 use crate::operation::{Key, Operation, Reply};
 use std::collections::BTreeMap;
 
-/// Where an operation stands: the length of its log afterwards, and whether it is a fetch, which follows the append.
-pub(super) type Place = (u64, bool);
+/// Where an operation stands in a suggested order. A query sorts after the entry of the same index.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Place {
+    /// The index of a log entry, counting from 1.
+    index: u64,
+    is_query: bool,
+}
+
+impl Place {
+    /// Returns the place of the operation that made the entry at `index`.
+    pub(super) fn entry(index: u64) -> Self {
+        Self { index, is_query: false }
+    }
+
+    /// Returns the place of a query that saw the entries up to `index`.
+    pub(super) fn query_after(index: u64) -> Self {
+        Self { index, is_query: true }
+    }
+}
 
 /// What the answers show of one log.
 #[derive(Default)]
@@ -30,38 +47,34 @@ pub(super) fn find_places(recorded: &[&OperationRecord]) -> Vec<Option<Place>> {
     }
     let mut gaps = BTreeMap::new();
     gaps.extend(logs.iter().map(|(key, log)| (*key, log.list_gaps().into_iter())));
-    let find = |record: &&OperationRecord| {
+    let places = recorded.iter().map(|record| {
         let (key, call) = as_call(record)?;
         let log = logs.get(&key)?;
-        match (call, as_answer(record)) {
-            // An append without an answer has no deadline, so the earliest are best for offsets that nobody has seen.
-            (LogCall::Append(value), _) => {
+        match call {
+            LogCall::Append(value) => {
+                // If no answer shows this record, it may fill a gap: an offset whose record nobody has seen. Such an
+                // append can take effect at any time after its call, so the earliest calls get the first gaps.
                 let offset = log.offsets.get(value).copied().or_else(|| gaps.get_mut(&key)?.next())?;
-                Some((offset + 1, false))
+                // Offsets count from 0, and indexes from 1.
+                Some(Place::entry(offset + 1))
             }
-            (LogCall::Fetch(from), Some((_, Datum::List(records)))) if !records.is_empty() => {
-                Some((from.unsigned_abs() + records.len() as u64, true))
-            }
-            // An empty answer shows only that the log was short, so it stands as early as it may.
-            (LogCall::Fetch(_), Some(_)) => {
-                let before = log.lengths.iter().filter(|(_, time)| *time < record.call.0);
-                Some((before.map(|(length, _)| *length).max().unwrap_or(0), true))
-            }
-            (LogCall::Fetch(_), None) => None,
+            LogCall::Fetch(from) => log.find_length_at_fetch(*from, record).map(Place::query_after),
         }
-    };
-    recorded.iter().map(find).collect()
+    });
+    places.collect()
 }
 
 impl Shown {
     /// Learns offsets and a length from one answer, which arrived at `time`.
     fn add(&mut self, call: &LogCall, answer: &Datum, time: u64) {
+        // Both kinds of answer show consecutive records from the offset `first` on. An ill-formed one shows nothing.
         let (first, records) = match (call, answer) {
             (LogCall::Append(value), Datum::Number(offset)) => (*offset, &[Datum::Number(*value)][..]),
             (LogCall::Fetch(from), Datum::List(records)) => (*from, &records[..]),
             _ => return,
         };
-        // No run has that many operations, and a wrong answer must not make the gaps endless.
+        // An offset outside `u32` is a wrong answer, since no run has that many operations. Believing it would leave
+        // billions of gaps before it.
         let Ok(first) = u32::try_from(first).map(u64::from) else {
             return;
         };
@@ -73,6 +86,20 @@ impl Shown {
         if !records.is_empty() {
             self.lengths.push((first + records.len() as u64, time));
         }
+    }
+
+    /// Returns how long the log presumably was when `fetch` read it from the offset `from`, unless it got no answer.
+    fn find_length_at_fetch(&self, from: i64, fetch: &OperationRecord) -> Option<u64> {
+        let (_, answer) = as_answer(fetch)?;
+        if let Datum::List(records) = answer
+            && !records.is_empty()
+        {
+            return Some(from.unsigned_abs() + records.len() as u64);
+        }
+        // An empty answer shows only that the log ended before `from`. Take the shortest log possible, which is the
+        // longest that any answer had proved before this call.
+        let proved_before = self.lengths.iter().filter(|(_, time)| *time < fetch.call.0);
+        Some(proved_before.map(|(length, _)| *length).max().unwrap_or(0))
     }
 
     /// Returns the first offsets below the end whose records nobody has seen.

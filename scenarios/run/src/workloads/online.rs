@@ -15,7 +15,8 @@ use checker::properties::Observation;
 use checker::sort;
 use squall_scenario::scenario;
 
-/// The maximum number of configurations kept per key when checking without the log order.
+/// The maximum number of configurations kept per key when checking without the log order. A configuration is a state
+/// that the key may be in, together with the pending operations that have led to it.
 const CONFIGURATIONS_MAX: usize = 256;
 
 /// The online linearizability check of one run.
@@ -23,24 +24,36 @@ pub struct Online {
     checker: Box<dyn IncrementalCheck>,
     clients: Vec<ClientTracker>,
     /// Index of the entry that was applied last.
-    last: u64,
+    last_applied: u64,
     is_broken: bool,
 }
 
 /// The check's state for one client. The client's number is also its session ID.
 #[derive(Clone, Debug, Default)]
 struct ClientTracker {
-    /// The client's operations in sequence order, starting at 1, and whether each has taken effect.
-    operations: Vec<(usize, bool)>,
+    /// The client's operations. Sequence numbers count from 1, so number `n` is at position `n - 1`.
+    operations: Vec<TrackedOperation>,
     /// The number of operations that have ended.
-    recorded: usize,
+    ended: usize,
+}
+
+#[derive(Clone, Debug)]
+struct TrackedOperation {
+    /// The operation's index in the history.
+    id: usize,
+    has_taken_effect: bool,
 }
 
 /// A strategy for checking a history incrementally. Operations are identified by their index in the history.
 trait IncrementalCheck {
     fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> usize;
+    /// Records that an operation has taken effect at the log index `index`. Returns `false` if that cannot be
+    /// explained.
     fn take_effect(&mut self, operation: usize, index: u64) -> bool;
+    /// Records a reply, and returns `false` if it cannot be explained. For a query, `asked_at` is the last log index
+    /// that the answering node had applied.
     fn complete(&mut self, operation: usize, time: u64, output: Output<Value<'_>>, asked_at: Option<u64>) -> bool;
+    /// Records that an operation will never get a reply.
     fn lose(&mut self, operation: usize);
     /// Returns a check of the same history that ignores the log order, or `None` if this one already does.
     fn without_order(&self) -> Option<Box<dyn IncrementalCheck>>;
@@ -84,7 +97,8 @@ impl<M: Steps> WithoutOrder<M> {
             check: OnlineCheck::with_configurations(model, CONFIGURATIONS_MAX),
             calls: Vec::new(),
         };
-        // Sorting puts calls before returns of the same time, so such operations count as concurrent.
+        // An event is `(time, is_return, id)`. Sorting puts calls before returns of the same time, so such operations
+        // count as concurrent.
         let mut events = Vec::new();
         for id in history.ids() {
             let operation = history.operation(id);
@@ -92,6 +106,7 @@ impl<M: Steps> WithoutOrder<M> {
             events.extend(operation.returned.map(|returned| (returned, true, id)));
         }
         sort::ascending(&mut events);
+        // A history stores each value once, and its operations hold atoms, which are handles to those values.
         for (time, is_return, id) in events {
             let operation = history.operation(id);
             if is_return {
@@ -133,85 +148,91 @@ impl<M: Steps> IncrementalCheck for WithoutOrder<M> {
     }
 }
 
+/// Returns a check that follows the log order. The model is boxed so that the check is compiled once for all models.
+fn check_in_log_order(model: impl Model + 'static) -> Box<dyn IncrementalCheck> {
+    Box::new(InOrder::new(BoxedModel::new(model)))
+}
+
 impl Online {
     /// Creates a check for `clients` clients with an empty history.
     pub fn new(model: scenario::Model, clients: u16) -> Self {
-        fn in_order(model: impl Model + 'static) -> Box<dyn IncrementalCheck> {
-            Box::new(InOrder::new(BoxedModel::new(model)))
-        }
         let checker: Box<dyn IncrementalCheck> = match model {
-            // Most runs have this model, so it alone gets a check of its own.
+            // Most runs have this model, so it alone is spared the cost of boxing.
             scenario::Model::Kv | scenario::Model::Register => Box::new(InOrder::new(KeyValue)),
-            scenario::Model::Counter => in_order(Counter),
-            scenario::Model::Set => in_order(Set),
-            scenario::Model::Queue => in_order(Collection::Queue),
-            scenario::Model::Stack => in_order(Collection::Stack),
-            scenario::Model::PriorityQueue => in_order(Collection::PriorityQueue),
-            scenario::Model::AppendList => in_order(AppendList),
-            scenario::Model::EventLog => in_order(EventLog),
-            scenario::Model::Transactions => in_order(Transactions::default()),
-            scenario::Model::Bank => in_order(bank()),
-            scenario::Model::Lock => in_order(Lock),
-            scenario::Model::Orders => in_order(Orders::default()),
+            scenario::Model::Counter => check_in_log_order(Counter),
+            scenario::Model::Set => check_in_log_order(Set),
+            scenario::Model::Queue => check_in_log_order(Collection::Queue),
+            scenario::Model::Stack => check_in_log_order(Collection::Stack),
+            scenario::Model::PriorityQueue => check_in_log_order(Collection::PriorityQueue),
+            scenario::Model::AppendList => check_in_log_order(AppendList),
+            scenario::Model::EventLog => check_in_log_order(EventLog),
+            scenario::Model::Transactions => check_in_log_order(Transactions::default()),
+            scenario::Model::Bank => check_in_log_order(bank()),
+            scenario::Model::Lock => check_in_log_order(Lock),
+            scenario::Model::Orders => check_in_log_order(Orders::default()),
         };
         Self {
             checker,
             clients: vec![ClientTracker::default(); clients.into()],
-            last: 0,
+            last_applied: 0,
             is_broken: false,
         }
     }
 
-    /// Processes an observation from a node.
+    /// Learns the log index of a command from two observations that a node makes in a row: that it has applied an
+    /// entry, and that the command in it has taken effect. A duplicate of a command has `effect: false`.
     #[inline]
     pub fn observe(&mut self, observation: &Observation<'_>) {
         match *observation {
-            Observation::Applied { entry, .. } => self.last = entry.index,
+            Observation::Applied { entry, .. } => self.last_applied = entry.index,
             Observation::SessionApplied {
                 session,
                 sequence,
                 effect: true,
                 ..
             } => {
-                let client = self.clients.get_mut(session as usize);
-                let place = (sequence as usize).checked_sub(1);
-                let known = client
-                    .zip(place)
-                    .and_then(|(client, place)| client.operations.get_mut(place));
                 // Every node reports the command, and only the first report counts.
-                if let Some((operation, took_effect)) = known
-                    && !std::mem::replace(took_effect, true)
+                if let Some(tracker) = self.clients.get_mut(session as usize)
+                    && let Some(position) = (sequence as usize).checked_sub(1)
+                    && let Some(operation) = tracker.operations.get_mut(position)
+                    && !operation.has_taken_effect
                 {
-                    self.is_broken |= !self.checker.take_effect(*operation, self.last);
+                    operation.has_taken_effect = true;
+                    self.is_broken |= !self.checker.take_effect(operation.id, self.last_applied);
                 }
             }
             _ => {}
         }
     }
 
-    /// Processes the invocations and responses of `client` since the previous call.
+    /// Feeds the check with what `client`, whose ID is `number`, has done since the previous call: first the operations
+    /// that have ended, and then the one that it has begun. Call this after each step of the client.
     pub fn look(&mut self, number: u16, client: &Client) {
-        let Some(known) = self.clients.get_mut(usize::from(number)) else {
+        let Some(tracker) = self.clients.get_mut(usize::from(number)) else {
             return;
         };
-        for recorded in &client.recorded()[known.recorded..] {
-            let place = recorded.command.1 as usize - 1;
-            let &(operation, _) = known
+        for recorded in &client.recorded()[tracker.ended..] {
+            let (_, sequence) = recorded.command;
+            let id = tracker
                 .operations
-                .get(place)
-                .expect("a client is looked at after each of its steps");
+                .get(sequence as usize - 1)
+                .expect("a client is looked at after each of its steps")
+                .id;
             match &recorded.returned {
                 Some((time, reply)) => {
                     let value = owned_value(reply);
+                    // A query may bypass the log, so it is placed by how far the answering node had applied it.
                     let asked_at = recorded.applied.filter(|_| is_query(&recorded.operation));
                     let output = output(reply, &value);
-                    self.is_broken |= !self.checker.complete(operation, time.0, output, asked_at);
+                    self.is_broken |= !self.checker.complete(id, time.0, output, asked_at);
                 }
-                None => self.checker.lose(operation),
+                // The client has given up, and the outcome stays unknown.
+                None => self.checker.lose(id),
             }
-            known.recorded += 1;
+            tracker.ended += 1;
         }
-        if client.invoked() as usize > known.operations.len()
+        let has_new_operation = client.invoked() as usize > tracker.operations.len();
+        if has_new_operation
             && let Some(OperationRecord {
                 process,
                 call,
@@ -220,8 +241,11 @@ impl Online {
             }) = client.in_flight()
         {
             let asked = CheckerOp::of(&operation);
-            let operation = self.checker.invoke(process, call.0, asked.op());
-            known.operations.push((operation, false));
+            let id = self.checker.invoke(process, call.0, asked.op());
+            tracker.operations.push(TrackedOperation {
+                id,
+                has_taken_effect: false,
+            });
         }
     }
 

@@ -27,7 +27,7 @@ pub struct OperatorConfig {
     pub faults_end: Time,
     /// The nodes that are permanently lost, and when. The operator replaces them with nodes that were never members.
     pub replaced: Vec<(Time, NodeId)>,
-    /// Explicit commands, used instead of random ones.
+    /// The commands and pauses of a stored run that is replayed, used instead of random ones.
     pub given: Option<Tasks>,
 }
 
@@ -44,12 +44,12 @@ pub struct RandomOperator {
     /// Whether the last command was answered with `Done`.
     was_obeyed: bool,
     /// The commands issued so far. `pauses` holds the pause before each.
-    done: Vec<Operation>,
+    issued: Vec<Operation>,
     pauses: Vec<Duration>,
     /// The voters of the last acknowledged change; initially the founders.
     voters: Vec<u16>,
     /// Every node ever requested as a member.
-    known: BTreeSet<u16>,
+    ever_members: BTreeSet<u16>,
     /// Every voter set ever requested, since a delayed command may take effect at any time.
     asked: BTreeSet<Vec<u16>>,
 }
@@ -64,10 +64,10 @@ impl RandomOperator {
             sequence: 0,
             current: None,
             was_obeyed: false,
-            done: Vec::new(),
+            issued: Vec::new(),
             pauses: Vec::new(),
             voters: (0..founders).collect(),
-            known: (0..founders).collect(),
+            ever_members: (0..founders).collect(),
             asked: BTreeSet::new(),
         }
     }
@@ -79,12 +79,12 @@ impl RandomOperator {
 
     /// Returns the commands issued so far, with their pauses.
     pub fn tasks(&self) -> Tasks {
-        Tasks::new(&self.pauses, self.done.iter().cloned())
+        Tasks::new(&self.pauses, self.issued.iter().cloned())
     }
 
     /// Returns the command that awaits its answer, and its number.
     pub(crate) fn in_flight(&self) -> Option<(usize, &Operation)> {
-        self.current.as_ref().map(|(command, _)| (self.done.len(), command))
+        self.current.as_ref().map(|(command, _)| (self.issued.len(), command))
     }
 
     /// Returns whether the last command has been answered with [`Reply::Done`].
@@ -106,7 +106,8 @@ impl RandomOperator {
         if self.current.take().is_some() {
             // No answer: perhaps another node leads.
             self.node = NodeId((self.node.0 + 1) % ctx.nodes().len() as u16);
-            // The next command follows a timeout at once, unless a run plan has a pause before it.
+            // The next command follows a timeout at once, unless a replayed run has a pause before it. Even a pause of
+            // zero is recorded, so that `pauses` has one for each command.
             match self.next_task() {
                 Some(task) if task.pause > Duration::ZERO => return self.pause(ctx),
                 _ => self.pauses.push(Duration::ZERO),
@@ -116,10 +117,10 @@ impl RandomOperator {
             && let Some(operation) = self.next(ctx)
         {
             if let Operation::Change { voters, learners } = &operation {
-                self.known.extend(voters.iter().chain(learners));
+                self.ever_members.extend(voters.iter().chain(learners));
                 self.asked.insert(voters.clone());
             }
-            self.done.push(operation.clone());
+            self.issued.push(operation.clone());
             self.was_obeyed = false;
             ctx.tell(|| Order {
                 operation: json(&operation),
@@ -131,6 +132,7 @@ impl RandomOperator {
 
     /// Follows a redirect, or ends the command with the node's reply.
     pub(super) fn on_answer<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
+        // Ignore an answer to an earlier attempt, or to a command that has ended.
         if answer.sequence != self.sequence || self.current.is_none() {
             return;
         }
@@ -139,7 +141,8 @@ impl RandomOperator {
                 self.node = NodeId(*leader);
                 self.send_command(ctx);
             }
-            Reply::NotLeader { .. } => {} // the timer goes on
+            // There is no redirect to follow. The command times out, and the next goes to another node.
+            Reply::NotLeader { .. } => {}
             reply => {
                 if let (Reply::Done, Some((Operation::Change { voters, .. }, _))) = (reply, &self.current) {
                     self.voters.clone_from(voters);
@@ -174,13 +177,14 @@ impl RandomOperator {
         ctx.set_timer(Some(until));
     }
 
-    /// Sets the timer for the next command, and records the pause for the run plan.
+    /// Sets the timer for the next command, and records the pause so that the run can be replayed.
     fn pause<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let (min, max) = self.config.every;
         let pause = match &self.config.given {
             None => Some(Duration(ctx.range(min.0, max.0))),
-            // After the last task, pause once more as the recorded operator did. The faults will have ended by then.
             Some(given) => {
+                // After the last command, pause once more as the recorded operator did; the faults will have ended by
+                // then. A `rest` of zero means that it made no such pause, and no timer is set.
                 let rest = Some(given.rest).filter(|rest| *rest > Duration::ZERO);
                 self.next_task().map(|task| task.pause).or(rest)
             }
@@ -192,13 +196,13 @@ impl RandomOperator {
 
     /// Returns the next explicit task, if any.
     fn next_task(&self) -> Option<&Task> {
-        self.config.given.as_ref()?.tasks.get(self.done.len())
+        self.config.given.as_ref()?.tasks.get(self.issued.len())
     }
 
     /// Returns the next command, if any.
     fn next<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
         match &self.config.given {
-            None => Some(self.replacement(ctx).unwrap_or_else(|| self.draw(ctx))),
+            None => Some(self.replace_lost_voters(ctx).unwrap_or_else(|| self.draw(ctx))),
             Some(_) => self.next_task().map(|task| task.operation.clone()),
         }
     }
@@ -214,16 +218,17 @@ impl RandomOperator {
         } = self.config.mix;
         let draw = ctx.range(0, u64::from(self.config.mix.total()) - 1) as u32;
         if draw < change {
-            self.any_members(ctx)
+            self.draw_any_members(ctx)
         } else if draw < change + replace {
-            self.other_members(ctx)
+            self.draw_other_voters(ctx)
         } else if draw < change + replace + transfer {
             let at = ctx.range(0, self.voters.len() as u64 - 1) as usize;
             Operation::Transfer { to: self.voters[at] }
         } else if draw < change + replace + transfer + campaign {
             Operation::Campaign
         } else {
-            self.one_more_or_less(ctx)
+            // What remains of the total is the weight `single`.
+            self.draw_single_change(ctx)
         }
     }
 
@@ -236,8 +241,8 @@ impl RandomOperator {
         ctx.nodes().filter(|node| !is_gone(node)).map(|node| node.0).collect()
     }
 
-    /// Returns a change that replaces lost voters, preferring nodes that were never members.
-    fn replacement<S: System>(&self, ctx: &ActorContext<'_, '_, S>) -> Option<Operation> {
+    /// Returns a change that replaces the permanently lost voters, or `None` if none is lost or no node is left.
+    fn replace_lost_voters<S: System>(&self, ctx: &ActorContext<'_, '_, S>) -> Option<Operation> {
         let remaining_nodes = self.remaining_nodes(ctx);
         let mut voters = self.voters.clone();
         voters.retain(|voter| remaining_nodes.contains(voter));
@@ -246,7 +251,8 @@ impl RandomOperator {
             .into_iter()
             .filter(|node| !voters.contains(node))
             .collect();
-        sort::by_any_key(&mut others, |node| self.known.contains(node));
+        // `false` sorts first, so nodes that were never members are preferred.
+        sort::by_any_key(&mut others, |node| self.ever_members.contains(node));
         voters.extend(others.into_iter().take(missing));
         (missing > 0 && !voters.is_empty()).then_some(Operation::Change {
             voters,
@@ -254,8 +260,9 @@ impl RandomOperator {
         })
     }
 
-    /// Returns a change that adds one voter, or removes one if enough remain.
-    fn one_more_or_less<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
+    /// Returns a change that adds or removes one voter. A coin decides if both are possible. If neither is, the change
+    /// names the same voters.
+    fn draw_single_change<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut voters = self.voters.clone();
         let mut outside = self.remaining_nodes(ctx);
         outside.retain(|id| !voters.contains(id));
@@ -273,14 +280,15 @@ impl RandomOperator {
     }
 
     /// Returns a change that randomly makes each node a voter, a learner or a non-member.
-    fn any_members<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
+    fn draw_any_members<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut nodes = self.remaining_nodes(ctx);
         ctx.stream().shuffle(&mut nodes);
         let most = nodes.len() as u64;
         let least = u64::from(self.config.min_voters).clamp(1, most);
-        let count = ctx.range(least, most) as usize;
+        let voter_count = ctx.range(least, most) as usize;
+        // The first nodes become the voters, and a coin decides for each other whether it becomes a learner.
         let learners = nodes
-            .split_off(count)
+            .split_off(voter_count)
             .into_iter()
             .filter(|_| ctx.range(0, 1) == 0)
             .collect();
@@ -291,9 +299,10 @@ impl RandomOperator {
     }
 
     /// Returns a change that keeps the number of voters but replaces as many of them as possible.
-    fn other_members<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
+    fn draw_other_voters<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut nodes = self.remaining_nodes(ctx);
         ctx.stream().shuffle(&mut nodes);
+        // The current voters sort last, so they are the first to be cut off.
         sort::by_any_key(&mut nodes, |id| self.voters.contains(id));
         nodes.truncate(self.voters.len().max(usize::from(self.config.min_voters)));
         Operation::Change {

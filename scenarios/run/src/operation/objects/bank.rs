@@ -106,11 +106,12 @@ impl Bank {
         }
     }
 
-    /// Ends a saga. Returns whether it had a reservation.
-    fn settle(&mut self, saga: i64, to: impl FnOnce(Reservation) -> i64) -> bool {
+    /// Ends a saga, and pays its reserved amount to the account that `payee` picks. Returns whether it had a
+    /// reservation.
+    fn settle(&mut self, saga: i64, payee: impl FnOnce(Reservation) -> i64) -> bool {
         let held = self.sagas.get_mut(&saga).and_then(Option::take);
         if let Some(held) = held {
-            self.credit(to(held), held.amount);
+            self.credit(payee(held), held.amount);
         }
         held.is_some()
     }

@@ -56,10 +56,14 @@ impl ObjectState for Lock {
             }
             LockCall::Release(token) => {
                 let holds = self.held && token == self.last;
-                self.held &= !holds;
+                if holds {
+                    self.held = false;
+                }
                 CallResult::Done(holds)
             }
             LockCall::Guard(token) => {
+                // The token must have been issued, but need not hold the lock: the resource knows only the tokens that
+                // it has seen.
                 let admitted = (1..=self.last).contains(&token) && token >= self.used;
                 if admitted {
                     self.used = token;

@@ -1,4 +1,7 @@
 //! What a client does differently if it follows the script of a system's [own workload](crate::system::own_workload).
+//!
+//! That script is a generator of operations which the system under test supplies, and it also interprets the replies.
+//! After the faults have ended, it yields the *last operations*, each of which is invoked anew until it has a result.
 
 use super::{ActorContext, Client, OperationRecord, json};
 use crate::operation::{Operation, Reply};
@@ -15,9 +18,9 @@ const PAUSE: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub(super) struct OwnPart {
     pub script: Box<dyn OwnScript>,
-    /// Whether the last operation that was invoked has had no result, and no pause has followed it.
-    has_failed: bool,
-    /// What was wrong with a response.
+    /// Set when one of the last operations is invoked. Cleared by its result, or by the pause before the next try.
+    must_pause: bool,
+    /// Why a response was no valid answer to its operation.
     misfit: Option<String>,
 }
 
@@ -25,7 +28,7 @@ impl Clone for OwnPart {
     fn clone(&self) -> Self {
         Self {
             script: self.script.copy(),
-            has_failed: self.has_failed,
+            must_pause: self.must_pause,
             misfit: self.misfit.clone(),
         }
     }
@@ -37,7 +40,7 @@ impl Client {
         self.config.attempt = self.config.timeout;
         self.own = Some(Box::new(OwnPart {
             script,
-            has_failed: false,
+            must_pause: false,
             misfit: None,
         }));
     }
@@ -49,14 +52,12 @@ impl Client {
 
     /// Describes the operation that the client is waiting for, in words that can follow "to".
     pub(crate) fn describe_request(&self) -> Option<String> {
-        let operation = self.waits_for().or_else(|| {
-            // Between two tries of one of its last operations, it is still waiting.
-            let last = self
-                .history
-                .last()
-                .filter(|_| self.own.is_some() && !self.has_served())?;
-            Some(&last.operation)
-        })?;
+        let operation = match self.waits_for() {
+            Some(operation) => operation,
+            // Between two tries of one of the last operations nothing is in flight, but the client is still waiting.
+            None if self.own.is_some() && !self.has_served() => &self.history.last()?.operation,
+            None => return None,
+        };
         Some(match &self.own {
             Some(_) => self.name_kind(operation).into_owned(),
             None => operation.to_string(),
@@ -67,6 +68,7 @@ impl Client {
     #[inline]
     pub(crate) fn name_kind(&self, operation: &Operation) -> Cow<'static, str> {
         if let Some(own) = &self.own {
+            // Only the script knows what its operations mean. It shows each as a JSON object with the kind in `op`.
             let shown = own.script.show_operation(operation);
             return Cow::Owned(shown["op"].as_str().unwrap_or("?").to_owned());
         }
@@ -94,14 +96,16 @@ impl Client {
         };
         match own.script.read_reply(&current.operation, reply) {
             Err(misfit) => own.misfit = Some(misfit),
-            Ok(Reply::Unknown | Reply::Expired) => self.outcome_unknown(ctx),
-            Ok(reply @ (Reply::Refused | Reply::NotLeader { .. })) => self.refused(reply, ctx),
+            Ok(Reply::Unknown | Reply::Expired) => self.end_as_unknown(ctx),
+            Ok(reply @ (Reply::Refused | Reply::NotLeader { .. })) => self.end_as_refused(reply, ctx),
             Ok(reply) => {
-                own.has_failed = false;
+                own.must_pause = false;
                 let end = ctx.tell(|| Return {
                     process: self.process.into(),
                     reply: own.script.show_reply(&reply),
                 });
+                // `to_serve` is set once the last operations have begun. A result then shows that the cluster serves
+                // again.
                 self.served_fresh = self.to_serve.is_some();
                 let record = self.record(current, Some((ctx.now(), reply)));
                 self.history.push(OperationRecord {
@@ -118,16 +122,21 @@ impl Client {
     pub(super) fn serve_own<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let Some(own) = &mut self.own else { return };
         let now = ctx.now();
+        // The script may give the cluster time to settle after the faults. A try without a result is followed by a
+        // pause too.
         let begin = self.config.faults_end + own.script.wait();
-        if now < begin || std::mem::take(&mut own.has_failed) {
+        if now < begin || std::mem::take(&mut own.must_pause) {
             return ctx.set_timer(Some(begin.max(now + PAUSE)));
         }
-        if self.to_serve.replace(Vec::new()).is_none() {
+        // A list in `to_serve` marks that the last operations have begun. It stays empty, since the script holds them.
+        let is_first = self.to_serve.replace(Vec::new()).is_none();
+        if is_first {
+            // Record the random draws from here on apart from those of the fault phase, which a stored run omits.
             ctx.stream().topic(Topic::Serve);
         }
         if let Some((operation, node)) = own.script.draw_last() {
-            // Until a result says otherwise.
-            own.has_failed = true;
+            // `take_own_reply` clears this if the operation gets a result.
+            own.must_pause = true;
             self.node = node.unwrap_or(self.node);
             self.invoke(operation, Some(now + self.config.timeout), ctx);
         }

@@ -1,4 +1,4 @@
-//! Transfers and sagas.
+//! Transfers and sagas. A saga is a transfer in two steps: it reserves the money, and is then confirmed or cancelled.
 //!
 //! A client reserves a saga and confirms or cancels it as soon as the reply arrives. Without a reply it abandons the
 //! saga, and a client that later guesses the ID cancels it. Compensation goes through the log like any other operation
@@ -23,10 +23,11 @@ impl BankScript {
         self.banks
     }
 
-    /// Draws a transfer, a reservation or a read, three times in ten each, or cancels a saga that may be abandoned.
+    /// Draws a transfer, a reservation or a read (30% each), or the cancellation of a saga that may be abandoned (10%).
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         let key = key(self.banks, ctx);
         let from = ctx.range(0, ACCOUNTS as u64 - 1) as i64;
+        // Any account but `from`.
         let to = (from + ctx.range(1, ACCOUNTS as u64 - 1) as i64) % ACCOUNTS;
         // Often more than the account has.
         let amount = ctx.range(1, OPENING_BALANCE as u64) as i64;
@@ -38,16 +39,17 @@ impl BankScript {
                 to,
                 amount,
             },
-            6 => BankCall::Cancel(self.found(unique, ctx)),
+            6 => BankCall::Cancel(self.guess_saga(unique, ctx)),
             _ => BankCall::Read,
         };
         call(key, Call::Bank(asked))
     }
 
     /// Guesses the ID of a saga that some client may have abandoned.
-    fn found(&self, unique: Unique, ctx: &mut Ctx<'_>) -> i64 {
+    fn guess_saga(&self, unique: Unique, ctx: &mut Ctx<'_>) -> i64 {
         let client = ctx.range(0, u64::from(unique.client.0) + 2) as i64 + 1;
         let number = ctx.range(1, u64::from(unique.number)) as i64;
+        // The same layout as in `Unique::number`, which makes the IDs.
         client * 1_000_000 + number
     }
 

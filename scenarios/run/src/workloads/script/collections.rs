@@ -29,24 +29,27 @@ impl CollectionScript {
         self.keys
     }
 
-    /// Draws an operation on a random key. `tenth` chooses its kind.
+    /// Draws an operation on a random key. An element that it adds comes from `unique`, and so occurs once in the run.
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         let key = key(self.keys, ctx);
         let number = unique.number();
-        let tenth = ctx.range(0, 9);
+        // This chooses the kind of operation. Each of its ten values has a chance of 10%.
+        let roll = ctx.range(0, 9);
         call(
             key,
             match self.model {
-                Model::Counter if tenth < 6 => Call::Counter(CounterCall::Add(1 + number % 9)),
+                // An amount from 1 to 9.
+                Model::Counter if roll < 6 => Call::Counter(CounterCall::Add(1 + number % 9)),
                 Model::Counter => Call::Counter(CounterCall::Read),
-                Model::Set => Call::Set(self.of_set(key, number, tenth)),
+                Model::Set => Call::Set(self.choose_set_call(key, number, roll)),
                 // Insertions and removals are equally likely.
-                Model::Queue if tenth < 5 => Call::Queue(QueueCall::Enqueue(number)),
+                Model::Queue if roll < 5 => Call::Queue(QueueCall::Enqueue(number)),
                 Model::Queue => Call::Queue(QueueCall::Dequeue),
-                Model::Stack if tenth < 5 => Call::Stack(StackCall::Push(number)),
+                Model::Stack if roll < 5 => Call::Stack(StackCall::Push(number)),
                 Model::Stack => Call::Stack(StackCall::Pop),
-                // The high bits are a random priority, and the low bits keep elements distinct.
-                _ if tenth < 5 => {
+                // The only model left is the priority queue.
+                _ if roll < 5 => {
+                    // The high bits are a random priority. `number` fits below them, and keeps elements distinct.
                     let priority = ctx.range(0, 99) as i64;
                     Call::PriorityQueue(PriorityQueueCall::Insert(priority << 40 | number))
                 }
@@ -56,8 +59,8 @@ impl CollectionScript {
     }
 
     /// Chooses a call on a set. Removals and look-ups name an element that was seen, so that they often find it.
-    fn of_set(&self, key: Key, number: i64, tenth: u64) -> SetCall {
-        match (tenth, self.seen[usize::from(key)]) {
+    fn choose_set_call(&self, key: Key, number: i64, roll: u64) -> SetCall {
+        match (roll, self.seen[usize::from(key)]) {
             (0..4, _) | (4..8, None) => SetCall::Add(number),
             (4..6, Some(element)) => SetCall::Remove(element),
             (6..8, Some(element)) => SetCall::Contains(element),
@@ -90,6 +93,7 @@ impl CollectionScript {
             Model::Set => [SetCall::Read, SetCall::Add(number), SetCall::Read].map(Call::Set),
             Model::Queue => [QueueCall::Dequeue, QueueCall::Enqueue(number), QueueCall::Dequeue].map(Call::Queue),
             Model::Stack => [StackCall::Pop, StackCall::Push(number), StackCall::Pop].map(Call::Stack),
+            // The only model left is the priority queue.
             _ => [
                 PriorityQueueCall::PopMin,
                 PriorityQueueCall::Insert(number),

@@ -8,16 +8,17 @@ use crate::operation::{Key, Operation, Reply};
 #[derive(Clone, Debug)]
 pub struct ListScript {
     keys: u16,
-    logs: bool,
+    /// Whether each key is an event log, which is read from an offset, rather than a list, which is read whole.
+    is_event_log: bool,
     /// The highest offset seen in each log.
     latest: Vec<i64>,
 }
 
 impl ListScript {
-    pub(super) fn new(keys: u16, logs: bool) -> Self {
+    pub(super) fn new(keys: u16, is_event_log: bool) -> Self {
         Self {
             keys,
-            logs,
+            is_event_log,
             latest: vec![0; keys.into()],
         }
     }
@@ -30,17 +31,20 @@ impl ListScript {
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         let key = key(self.keys, ctx);
         let appends = ctx.range(0, 9) < 5;
-        // Rewind a little, to check that records read the same every time.
+        // A fetch starts a little before the highest offset seen, to check that records read the same every time.
         let back = ctx.range(0, 8) as i64;
-        call(
-            key,
-            match (self.logs, appends) {
-                (false, true) => Call::List(ListCall::Append(unique.number())),
-                (false, false) => Call::List(ListCall::Read),
-                (true, true) => Call::Log(LogCall::Append(unique.number())),
-                (true, false) => Call::Log(LogCall::Fetch((self.latest[usize::from(key)] - back).max(0))),
-            },
-        )
+        let asked = if self.is_event_log {
+            Call::Log(if appends {
+                LogCall::Append(unique.number())
+            } else {
+                LogCall::Fetch((self.latest[usize::from(key)] - back).max(0))
+            })
+        } else if appends {
+            Call::List(ListCall::Append(unique.number()))
+        } else {
+            Call::List(ListCall::Read)
+        };
+        call(key, asked)
     }
 
     /// Remembers the highest offset of a log that a reply has shown.
@@ -66,7 +70,7 @@ impl ListScript {
     /// Returns the operations after the faults: read everything, append, and read everything again.
     pub(super) fn serve(&self, key: Key, unique: Unique) -> Vec<Operation> {
         let number = unique.number();
-        let calls = if self.logs {
+        let calls = if self.is_event_log {
             [LogCall::Fetch(0), LogCall::Append(number), LogCall::Fetch(0)].map(Call::Log)
         } else {
             [ListCall::Read, ListCall::Append(number), ListCall::Read].map(Call::List)

@@ -41,6 +41,7 @@ impl LockView {
 
     /// Records the answer to a release of `token`.
     fn released(&mut self, token: i64, succeeded: bool) {
+        // If the release of the client's own token fails, the token no longer holds the lock either.
         if succeeded || self.held.is_some() {
             *self = Self {
                 latest: self.latest.max(token),
@@ -69,11 +70,15 @@ impl LockScript {
     pub(super) fn draw(&mut self, ctx: &mut Ctx<'_>) -> Operation {
         let key = key(self.keys(), ctx);
         let view = self.locks[usize::from(key)];
-        let tenth = ctx.range(0, 9);
+        // Each of the ten values has a chance of 10%.
+        let roll = ctx.range(0, 9);
         let asked = match view.held {
-            Some(token) if tenth < 6 => LockCall::Guard(token),
+            // `Guard` uses the resource that the lock protects.
+            Some(token) if roll < 6 => LockCall::Guard(token),
             Some(token) => LockCall::Release(token),
-            None if tenth == 0 && view.latest > 0 => LockCall::Guard(view.latest),
+            // Try a stale token, if the client has ever had one. Tokens count from 1.
+            None if roll == 0 && view.latest > 0 => LockCall::Guard(view.latest),
+            // Presume the holder dead, and break its lock.
             None if view.refused >= PATIENCE => LockCall::Release(view.guess()),
             None => LockCall::Acquire,
         };
@@ -103,7 +108,9 @@ impl LockScript {
             }
             (LockCall::Acquire, _) => view.refused += 1,
             (LockCall::Release(token), _) => view.released(*token, *answer == CallResult::Done(true)),
+            // The resource has rejected the client's token, so another client has taken the lock since.
             (LockCall::Guard(token), CallResult::Done(false)) if view.held == Some(*token) => view.held = None,
+            // An accepted use, or the rejection of a token that was known to be stale, tells nothing new.
             (LockCall::Guard(_), _) => {}
         }
     }

@@ -47,7 +47,7 @@ pub struct Unique {
     number: u32,
 }
 
-/// The first draw number reserved for the serve phase.
+/// The first draw number reserved for the serve phase, which is the part of a run after the faults.
 const SERVED: u32 = 900_000;
 
 impl Unique {
@@ -110,8 +110,10 @@ impl Script {
             Model::Counter | Model::Set | Model::Queue | Model::Stack | Model::PriorityQueue => {
                 Self::Collection(collections::CollectionScript::new(settings.model, keys))
             }
-            Model::AppendList => Self::Lists(lists::ListScript::new(keys, false)),
-            Model::EventLog => Self::Lists(lists::ListScript::new(keys, true)),
+            Model::AppendList | Model::EventLog => {
+                let is_event_log = settings.model == Model::EventLog;
+                Self::Lists(lists::ListScript::new(keys, is_event_log))
+            }
             Model::Transactions => Self::Registers(registers::RegisterScript::new(keys)),
             Model::Bank => Self::Bank(bank::BankScript::new(keys)),
             Model::Lock => Self::Lock(lock::LockScript::new(keys)),
@@ -157,29 +159,35 @@ impl Script {
 
     /// Returns the operations that `client` runs after the faults. The objects are divided by key among all `clients`.
     pub fn share(&self, client: ClientId, clients: u16) -> Vec<Operation> {
-        let own = |keys: u16| {
-            (0..keys)
-                .rev()
-                .filter(move |key| key % clients == client.0)
-                .enumerate()
-                .map(move |(number, key)| (key, Unique::served(client, number)))
-        };
+        // Any order of the keys would do, but another would change the run of every seed.
+        let own_keys = (0..self.keys()).rev().filter(|key| key % clients == client.0);
+        let mut operations = Vec::new();
+        for (number, key) in own_keys.enumerate() {
+            let unique = Unique::served(client, number);
+            // `serve` returns a few operations that show whether one object still works.
+            match self {
+                Self::Texts(script) => operations.extend(script.serve(key)),
+                Self::Collection(script) => operations.extend(script.serve(key, unique)),
+                Self::Lists(script) => operations.extend(script.serve(key, unique)),
+                Self::Registers(script) => operations.extend(script.serve(key, unique)),
+                Self::Bank(script) => operations.extend(script.serve(key, unique)),
+                Self::Lock(script) => operations.extend(script.serve(key)),
+                Self::Orders(script) => operations.extend(script.serve(key)),
+            }
+        }
+        operations
+    }
+
+    /// Returns the number of objects that the script uses.
+    fn keys(&self) -> u16 {
         match self {
-            Self::Texts(script) => own(script.keys()).flat_map(|(key, _)| script.serve(key)).collect(),
-            Self::Collection(script) => own(script.keys())
-                .flat_map(|(key, unique)| script.serve(key, unique))
-                .collect(),
-            Self::Lists(script) => own(script.keys())
-                .flat_map(|(key, unique)| script.serve(key, unique))
-                .collect(),
-            Self::Registers(script) => own(script.keys())
-                .flat_map(|(key, unique)| script.serve(key, unique))
-                .collect(),
-            Self::Bank(script) => own(script.keys())
-                .flat_map(|(key, unique)| script.serve(key, unique))
-                .collect(),
-            Self::Lock(script) => own(script.keys()).flat_map(|(key, _)| script.serve(key)).collect(),
-            Self::Orders(script) => own(script.keys()).flat_map(|(key, _)| script.serve(key)).collect(),
+            Self::Texts(script) => script.keys(),
+            Self::Collection(script) => script.keys(),
+            Self::Lists(script) => script.keys(),
+            Self::Registers(script) => script.keys(),
+            Self::Bank(script) => script.keys(),
+            Self::Lock(script) => script.keys(),
+            Self::Orders(script) => script.keys(),
         }
     }
 }

@@ -40,16 +40,19 @@ impl OrderScript {
 
     /// Draws a read of an order that is open now, or a transition from the state in which the client last saw it.
     pub(super) fn draw(&mut self, ctx: &mut Ctx<'_>) -> Operation {
+        // Each epoch opens the next `open` keys. A very long run wraps around to the first ones.
         let epoch = ctx.now().0 / EPOCH.0;
         let nth = ctx.range(0, u64::from(self.open) - 1);
         let key = ((epoch * u64::from(self.open) + nth) % u64::from(self.orders)) as Key;
         let from = self.seen.get(&key).copied().unwrap_or_default();
-        let tenth = ctx.range(0, 9);
+        // Each of the ten values has a chance of 10%.
+        let roll = ctx.range(0, 9);
         let asked = match from.next() {
             // Occasionally try an illegal transition.
-            _ if tenth == 0 => OrderCall::Transition(OrderState::Shipped, OrderState::Paid),
+            _ if roll == 0 => OrderCall::Transition(OrderState::Shipped, OrderState::Paid),
+            // A final state has no successor.
             [] => OrderCall::Read,
-            _ if tenth < 4 => OrderCall::Read,
+            _ if roll < 4 => OrderCall::Read,
             next => {
                 let to = next[ctx.range(0, next.len() as u64 - 1) as usize];
                 OrderCall::Transition(from, to)

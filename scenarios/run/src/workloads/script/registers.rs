@@ -25,8 +25,8 @@ impl RegisterScript {
 
     /// Draws a transaction. The last digit of a written value is its step, so that all values differ.
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
-        let steps = ctx.range(1, STEPS_MAX);
-        let steps = (0..steps).map(|step| {
+        let step_count = ctx.range(1, STEPS_MAX);
+        let steps = (0..step_count).map(|step| {
             let register = ctx.range(0, u64::from(self.registers) - 1) as i64;
             if ctx.range(0, 1) == 0 {
                 RegistersStep::Read(register)

@@ -7,7 +7,7 @@ use crate::operation::{Key, Operation, Reply, Value};
 #[derive(Clone, Debug)]
 pub struct TextScript {
     mix: [u32; 4],
-    /// Dashes, as many as a written value has bytes at least.
+    /// As many dashes as the minimum length of a written value.
     padding: String,
     /// Reused to spell each value.
     buffer: String,
@@ -52,6 +52,7 @@ impl TextScript {
         } else {
             Operation::Append {
                 key,
+                // The `+` separates the appended parts, which are not padded.
                 value: self.spell_value(unique, "+", 0),
             }
         }
