@@ -16,10 +16,12 @@ pub(crate) enum Operation {
     List,
     /// Is refused if the file does not exist.
     Measure(FileId),
+    /// With an offset and a length.
     Read(FileId, u64, u64),
+    /// With an offset.
     Write(FileId, u64, Vec<u8>),
     Rename(FileId, FileId),
-    /// Gives the second file the content of the first, which is shorter.
+    /// Gives the second file the content of the first, which is shorter. Is refused while either is being synced.
     Exchange(FileId, FileId),
     Remove(FileId),
     /// Syncs a file, or the names of all.
@@ -91,6 +93,7 @@ impl Controller {
             Operation::Read(file, offset, len) => {
                 let file = ctx.file(file);
                 let end = (offset + len).min(file.len());
+                // A read fails as a whole if it overlaps a damaged range.
                 outcome = if file.unreadable().iter().any(|bad| bad.start < end && offset < bad.end) {
                     Err(FileError::Io)
                 } else {
@@ -115,6 +118,7 @@ impl Controller {
                     Some(file) => ctx.file(file).sync(token),
                     None => ctx.sync_directory(token),
                 }
+                // Only a sync takes simulated time. `Device::complete` delivers its outcome in a later event.
                 slot.sync = Some(token);
                 return false;
             }

@@ -92,11 +92,14 @@ pub struct Opening {
 
 /// A name in a directory.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Place(Directory, String);
+struct Place {
+    parent: Directory,
+    name: String,
+}
 
 impl Place {
     fn is_tmp(&self) -> bool {
-        self.0 == Directory::ROOT && self.1 == "tmp"
+        self.parent == Directory::ROOT && self.name == "tmp"
     }
 }
 
@@ -116,8 +119,13 @@ pub fn normalize(path: &str) -> Vec<&str> {
 /// The numbers of the copies that are made to shorten a file. Views that may do so at once need one each.
 pub const SCRATCH: [FileId; 2] = [FileId(u16::MAX - 1), FileId(u16::MAX)];
 
-/// What exists at a place: its number, and its identity if it is a directory.
-type Found = (FileId, Option<Directory>);
+/// What exists at a place.
+#[derive(Clone, Copy)]
+struct Found {
+    id: FileId,
+    /// Its identity if it is a directory, and `None` if it is a file.
+    directory: Option<Directory>,
+}
 
 /// One task's view of a node's files.
 #[derive(Clone, Debug)]
@@ -187,22 +195,26 @@ impl Files {
     pub async fn open(&self, base: Directory, path: &str, how: Opening) -> Result<Entry> {
         let (mut above, place) = self.resolve(base, path).await?;
         let Some(place) = place else {
+            // The path is empty or ends in `.` or `..`, and so stands for the last directory on the way.
             return Ok(Entry::Directory(above.pop().unwrap_or(base)));
         };
         let (id, directory) = match self.find(&place).await {
             Some(_) if how.creates && how.is_exclusive => return Err(FileError::Exists),
-            Some((_, None)) if how.needs_directory => return Err(FileError::NoDirectory),
-            Some((_, Some(_))) if how.creates || how.truncates => return Err(FileError::IsDirectory),
+            Some(Found { directory: None, .. }) if how.needs_directory => return Err(FileError::NoDirectory),
+            Some(Found { directory: Some(_), .. }) if how.creates || how.truncates => {
+                return Err(FileError::IsDirectory);
+            }
             // A crash has kept the name, but not the hidden sector.
-            Some((id, None)) if how.creates && self.measure_stored(id).await == Some(0) => {
+            Some(Found { id, directory: None }) if how.creates && self.measure_stored(id).await == Some(0) => {
                 self.create(id, Vec::new()).await?;
                 (id, None)
             }
-            Some(found) => found,
+            Some(Found { id, directory }) => (id, directory),
             None if place.is_tmp() && !how.creates => return Ok(Entry::Directory(Directory::TMP)),
             None if how.creates => {
-                self.touch(&Entry::Directory(place.0));
-                let id = self.number(place, None, path).await?;
+                self.touch(&Entry::Directory(place.parent));
+                let id = self.assign_number(place, None, path).await?;
+                // An earlier file of this name had the same number, but the new one must not have its inode.
                 self.names().inodes.remove(&id);
                 self.create(id, Vec::new()).await?;
                 let entry = self.names().open(id, None);
@@ -212,7 +224,9 @@ impl Files {
             None => return Err(FileError::Missing),
         };
         let entry = self.names().open(id, directory);
-        if let (Entry::File(file), true) = (&entry, how.truncates) {
+        if how.truncates
+            && let Entry::File(file) = &entry
+        {
             self.resize(file, 0).await?;
         }
         Ok(entry)
@@ -256,9 +270,12 @@ impl Files {
     pub async fn write(&self, file: &Handle, offset: Option<u64>, bytes: Vec<u8>) -> Result<u64> {
         let size = self.measure(&Entry::File(file.clone())).await;
         let offset = offset.unwrap_or(size);
-        let end = Some(offset.saturating_add(bytes.len() as u64)).filter(|end| *end <= FILE_BYTES_MAX);
-        let end = end.ok_or(FileError::TooLarge)?;
+        let end = offset.saturating_add(bytes.len() as u64);
+        if end > FILE_BYTES_MAX {
+            return Err(FileError::TooLarge);
+        }
         if !bytes.is_empty() {
+            // A write beyond the end also counts the gap that it fills with zeros.
             self.names().count_write(end - offset.min(size))?;
             self.touch(&Entry::File(file.clone()));
             self.device
@@ -279,18 +296,19 @@ impl Files {
 
     /// Extends a file with zeros, or shortens it by exchanging its content with a durable copy of the part that stays.
     pub async fn resize(&self, file: &Handle, size: u64) -> Result<()> {
-        let now = self.measure(&Entry::File(file.clone())).await;
+        let old_size = self.measure(&Entry::File(file.clone())).await;
         self.touch(&Entry::File(file.clone()));
-        if size > now {
+        if size > old_size {
             self.write(file, Some(size - 1), vec![0]).await?;
-        } else if size < now {
-            // Without room for a copy, reading the file would be work that costs the program nothing.
+        } else if size < old_size {
+            // If the node has used up its writes, fail before the costly read, which the program could repeat for free.
             self.names().count_write(0)?;
             let kept = self.read(file, 0, size).await?;
             self.device.ask(Operation::Remove(self.scratch)).await?;
             self.create(self.scratch, kept).await?;
             self.device.ask(Operation::Sync(Some(self.scratch))).await?;
-            // The names must stay as volatile as they are, or a missing sync of the directory would go unnoticed.
+            // An exchange, unlike a rename, leaves the file's name as durable as it was, so a program that forgets to
+            // sync the directory is still caught. It is refused while the file is being synced, so wait and try again.
             while let Outcome::Refused = self.device.ask(Operation::Exchange(self.scratch, file.id())).await? {
                 self.device.ask(Operation::Sync(Some(file.id()))).await?;
             }
@@ -301,7 +319,9 @@ impl Files {
 
     /// Creates a directory's marker file, and syncs it, since the disk would forget an empty file in a power cut.
     pub async fn create_directory(&self, base: Directory, path: &str) -> Result<()> {
-        let place = self.resolve(base, path).await?.1.ok_or(FileError::Exists)?;
+        let (_, place) = self.resolve(base, path).await?;
+        // A path without a last name, such as `.`, is a directory that exists.
+        let place = place.ok_or(FileError::Exists)?;
         if self.find(&place).await.is_some() {
             return Err(FileError::Exists);
         }
@@ -310,9 +330,9 @@ impl Files {
         } else {
             Directory(self.names().allocate()?.0)
         };
-        self.touch(&Entry::Directory(place.0));
+        self.touch(&Entry::Directory(place.parent));
         self.touch(&Entry::Directory(identity));
-        let id = self.number(place, Some(identity), path).await?;
+        let id = self.assign_number(place, Some(identity), path).await?;
         self.create(id, Vec::new()).await?;
         let synced = self.device.ask(Operation::Sync(Some(id))).await;
         if synced.is_err() {
@@ -321,15 +341,21 @@ impl Files {
         synced.map(drop)
     }
 
-    /// Returns the entries of a directory, sorted by their numbers, which removals do not change.
+    /// Returns each entry of a directory with its number and its name. They are sorted by number, so a listing can be
+    /// continued from one even if entries were removed meanwhile.
     pub async fn list(&self, directory: Directory) -> Vec<(u64, String, Entry)> {
         let Ok(Outcome::Files(existing)) = self.device.ask(Operation::List).await else {
             return Vec::new();
         };
         let mut names = self.names();
-        let places = names.numbers.range(Place(directory, String::new())..);
+        // `numbers` has every name that was ever used, sorted by directory. The disk says which of them exist now.
+        let first = Place {
+            parent: directory,
+            name: String::new(),
+        };
+        let places = names.numbers.range(first..);
         let mut found = Vec::new();
-        for (Place(_, name), numbers) in places.take_while(|(place, _)| place.0 == directory) {
+        for (Place { name, .. }, numbers) in places.take_while(|(place, _)| place.parent == directory) {
             let there = numbers.iter().filter(|(_, id)| existing.contains(id));
             found.extend(there.map(|(identity, id)| (*id, name.clone(), *identity)));
         }
@@ -345,51 +371,58 @@ impl Files {
         let place = self.resolve(base, path).await?.1.ok_or(FileError::BadName)?;
         let found = self.find(&place).await.ok_or(FileError::Missing)?;
         self.vacate(found, is_directory).await?;
-        self.touch(&Entry::Directory(place.0));
-        self.device.ask(Operation::Remove(found.0)).await.map(drop)
+        self.touch(&Entry::Directory(place.parent));
+        self.device.ask(Operation::Remove(found.id)).await.map(drop)
     }
 
     /// Moves an entry, and replaces the one that has the new name. Open handles follow it.
     pub async fn rename(&self, from_base: Directory, from: &str, to_base: Directory, to: &str) -> Result<()> {
-        let place = self.resolve(from_base, from).await?.1.ok_or(FileError::BadName)?;
-        let (id, identity) = self.find(&place).await.ok_or(FileError::Missing)?;
-        let (above, other) = self.resolve(to_base, to).await?;
-        let other = other.ok_or(FileError::BadName)?;
-        if other == place {
+        let (_, source) = self.resolve(from_base, from).await?;
+        let source = source.ok_or(FileError::BadName)?;
+        let moved = self.find(&source).await.ok_or(FileError::Missing)?;
+        let (above_target, target) = self.resolve(to_base, to).await?;
+        let target = target.ok_or(FileError::BadName)?;
+        if target == source {
             return Ok(());
-        } else if identity.is_some_and(|moved| above.contains(&moved)) {
+        }
+        // A directory cannot move into itself.
+        if moved.directory.is_some_and(|it| above_target.contains(&it)) {
             return Err(FileError::BadName);
         }
-        if let Some(replaced) = self.find(&other).await {
-            self.vacate(replaced, identity.is_some()).await?;
-            // A file is replaced by the rename itself, but an empty directory has another number.
-            if identity.is_some() {
-                self.device.ask(Operation::Remove(replaced.0)).await?;
+        if let Some(replaced) = self.find(&target).await {
+            let is_directory = moved.directory.is_some();
+            self.vacate(replaced, is_directory).await?;
+            // All files of one name have the same number, so the rename itself replaces a file. Each directory has a
+            // number of its own, so the old one must be removed.
+            if is_directory {
+                self.device.ask(Operation::Remove(replaced.id)).await?;
             }
         }
-        self.touch(&Entry::Directory(place.0));
-        self.touch(&Entry::Directory(other.0));
-        let target = self.number(other, identity, to).await?;
-        self.names().follow(id, target);
-        self.device.ask(Operation::Rename(id, target)).await.map(drop)
+        self.touch(&Entry::Directory(source.parent));
+        self.touch(&Entry::Directory(target.parent));
+        let new_id = self.assign_number(target, moved.directory, to).await?;
+        self.names().follow(moved.id, new_id);
+        self.device.ask(Operation::Rename(moved.id, new_id)).await.map(drop)
     }
 
-    /// Checks that an entry may go, and gives those who have it open a copy.
-    async fn vacate(&self, (id, identity): Found, is_directory: bool) -> Result<()> {
-        match identity {
+    /// Prepares to remove or replace an entry, which must be an empty directory if `is_directory`, and else a file.
+    /// An open file must stay usable without its name, so its handles are moved to a nameless copy, an orphan.
+    async fn vacate(&self, found: Found, is_directory: bool) -> Result<()> {
+        match found.directory {
             None if is_directory => return Err(FileError::NoDirectory),
             Some(_) if !is_directory => return Err(FileError::IsDirectory),
             Some(directory) if !self.list(directory).await.is_empty() => return Err(FileError::NotEmpty),
             _ => {}
         }
-        let shared = self.names().open.get(&id).and_then(Weak::upgrade);
+        let shared = self.names().open.get(&found.id).and_then(Weak::upgrade);
         if let Some(file) = shared.map(Handle) {
+            // If the node has used up its writes, fail before the costly read.
             self.names().count_write(0)?;
             let bytes = self.read(&file, 0, FILE_BYTES_MAX).await?;
             let orphan = self.names().allocate()?;
             self.create(orphan, bytes).await?;
             self.names().orphans.insert(orphan);
-            self.names().follow(id, orphan);
+            self.names().follow(found.id, orphan);
         }
         Ok(())
     }
@@ -402,17 +435,25 @@ impl Files {
         let mut above = vec![base];
         let mut last = None;
         for name in path.split('/').filter(|name| !name.is_empty()) {
+            // Another name follows, so the previous one must be a directory.
             if let Some(place) = last.take() {
                 above.push(match self.find(&place).await {
-                    Some((_, identity)) => identity.ok_or(FileError::NoDirectory)?,
+                    Some(found) => found.directory.ok_or(FileError::NoDirectory)?,
                     None if place.is_tmp() => Directory::TMP,
                     None => return Err(FileError::Missing),
                 });
             }
             match name {
                 "." => {}
+                // This never leads above `base`.
                 ".." => above.truncate((above.len() - 1).max(1)),
-                _ => last = Some(Place(above[above.len() - 1], name.to_owned())),
+                _ => {
+                    let parent = above[above.len() - 1];
+                    last = Some(Place {
+                        parent,
+                        name: name.to_owned(),
+                    });
+                }
             }
         }
         Ok((above, last))
@@ -421,16 +462,17 @@ impl Files {
     /// Returns what exists at a place now: of the numbers that it has had, the one that is on the disk.
     async fn find(&self, place: &Place) -> Option<Found> {
         let numbers = self.names().numbers.get(place)?.clone();
-        for (identity, id) in numbers.into_iter().rev() {
+        for (directory, id) in numbers.into_iter().rev() {
             if self.measure_stored(id).await.is_some() {
-                return Some((id, identity));
+                return Some(Found { id, directory });
             }
         }
         None
     }
 
-    /// Returns the number of a file or directory at `place`, which the program has called `path`.
-    async fn number(&self, place: Place, identity: Option<Directory>, path: &str) -> Result<FileId> {
+    /// Returns the number that `place` has as the directory `identity`, or as a file for `None`, and allocates it on
+    /// first use. `path` only labels a new number in the trace.
+    async fn assign_number(&self, place: Place, identity: Option<Directory>, path: &str) -> Result<FileId> {
         let known = self
             .names()
             .numbers
@@ -441,7 +483,11 @@ impl Files {
         }
         let id = self.names().allocate()?;
         if let Some(directory) = identity {
-            self.names().parents.entry(directory).or_default().push((id, place.0));
+            self.names()
+                .parents
+                .entry(directory)
+                .or_default()
+                .push((id, place.parent));
         }
         self.names().numbers.entry(place).or_default().insert(identity, id);
         self.device.ask(Operation::Name(id, path.to_owned())).await?;

@@ -31,21 +31,25 @@ pub struct Names {
 }
 
 impl Names {
-    /// Returns whether the node has ever created something at `path`, which starts at the root, or in it if it is `.`.
-    /// `/` and `/tmp` do not count, since every machine has them.
+    /// Returns whether the node has ever created something at `path`, which starts at the root. `/` and `/tmp` do not
+    /// count, since every machine has them.
     pub fn knows(&self, path: &str) -> bool {
         let mut names = normalize(path);
         if names == ["tmp"] {
             return false;
         }
         let Some(last) = names.pop() else {
+            // The path is the root. Spelled as `.`, the node's working directory, it counts once anything was created.
             return path.starts_with('.') && !self.numbers.is_empty();
         };
-        // Several directories can have had one name, one after the other.
+        // Several directories can have had one name, one after the other, so each step follows all of them.
         let mut parents = BTreeSet::from([Directory::ROOT]);
         for name in names {
             for parent in std::mem::take(&mut parents) {
-                let place = Place(parent, name.to_owned());
+                let place = Place {
+                    parent,
+                    name: name.to_owned(),
+                };
                 if place.is_tmp() {
                     parents.insert(Directory::TMP);
                 }
@@ -54,9 +58,12 @@ impl Names {
                 }
             }
         }
-        parents
-            .into_iter()
-            .any(|parent| self.numbers.contains_key(&Place(parent, last.to_owned())))
+        parents.into_iter().any(|parent| {
+            self.numbers.contains_key(&Place {
+                parent,
+                name: last.to_owned(),
+            })
+        })
     }
 
     /// Returns a number that no name has had in this run.

@@ -34,7 +34,7 @@ impl<'a> Last<'a> {
         if path.contains('\0') {
             return Err(PathError::Invalid);
         }
-        // The parent of `log` is the empty path, and cannot be opened.
+        // Linux finds nothing at the empty path, which a program gets as the parent of a bare name such as `log`.
         if path.is_empty() {
             return Err(FileError::Missing.into());
         }
@@ -71,7 +71,7 @@ impl<'a> Last<'a> {
         let Ok(Entry::Directory(outer)) = files.open(other.parent, other.name, Opening::default()).await else {
             return false;
         };
-        // A crash that keeps only some renames could leave a circle of directories.
+        // Climb to the root, but stop at a repeat: a crash that keeps only some renames could leave a circle.
         let mut above = BTreeSet::new();
         let mut next = Some(self.parent);
         while let Some(directory) = next
@@ -145,7 +145,7 @@ pub async fn rename(
     to_base: Directory,
     to: &str,
 ) -> Result<(), PathError> {
-    // `std` rejects this before Linux looks at either path.
+    // Rust's standard library rejects a zero byte before Linux looks at either path. `walk` checks `from` for one.
     if to.contains('\0') {
         return Err(PathError::Invalid);
     }
@@ -159,9 +159,11 @@ pub async fn rename(
     if is_file && (source.has_slash || target.has_slash) {
         return Err(FileError::NoDirectory.into());
     }
+    // A directory cannot move into itself.
     if target.is_below(files, &source).await {
         return Err(PathError::Invalid);
     }
+    // Nor can anything replace a directory that holds it.
     if source.is_below(files, &target).await {
         return Err(FileError::NotEmpty.into());
     }

@@ -111,6 +111,7 @@ impl System for Program {
         workload::to_answer(response.body())
     }
 
+    /// Says which faults a program is expected to survive.
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
         let usual = Assumptions::usual(cluster.scenario).survive_directory_sync().require(
             cluster.scenario.network.client_connections,
@@ -119,6 +120,7 @@ impl System for Program {
             "set it to \"connections\"",
         );
         if Settings::read(cluster.scenario).is_ok_and(|settings| settings.service.asks_every_node()) {
+            // Each node must answer a request at the end of the run, so none may be lost for good.
             usual.lose_at_most(0, (0..cluster.nodes()).map(NodeId))
         } else {
             usual

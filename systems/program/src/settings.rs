@@ -168,6 +168,7 @@ pub(crate) struct Settings {
     /// Requests a second. If there is a rate, the clients and the start of the nodes imitate Maelstrom's.
     pub rate: Option<u64>,
     pub is_strict: bool,
+    /// Whether Maelstrom's services have the latency of clients, and not that of other nodes.
     pub has_near_services: bool,
     /// In parts per million.
     pub availability: Option<u64>,
@@ -250,6 +251,7 @@ impl Settings {
             has_client_per_node: scenario.workload.clients.largest() >= scenario.cluster.nodes.largest(),
             rate: read_optional(scenario, &RATE),
             is_strict: scenario.setting(&STRICT) == SettingValue::Flag(true),
+            // `bind` turns `auto` into `far` for a new run. It remains only in old stored runs, which had them near.
             has_near_services: read_word(scenario, &SERVICES) != "far",
             availability: read_optional(scenario, &AVAILABILITY),
             thresholds,
@@ -279,20 +281,23 @@ impl Settings {
     }
 }
 
-/// Applies the command line's options to a scenario, loads its program, and records the hash of that.
-pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
-    let mut other_arguments = None;
-    if let Some(given) = binding::find_given(PROGRAM.name) {
-        let stored = Some(read_word(scenario, &PROGRAM)).filter(|_| origin != Origin::Scenario);
-        let (program, differs) = source::keep_arguments(given, stored.unwrap_or_default());
-        other_arguments = stored.filter(|_| differs).map(|stored| {
-            format!(
-                "this was recorded with `{}`, whose arguments differ, so the run may too",
-                plain::line(stored)
-            )
-        });
-        set_word(scenario, &PROGRAM, &program);
-    }
+/// Puts `--program` into the scenario. Returns a warning if it was recorded with other arguments.
+fn bind_program(scenario: &mut Scenario, origin: Origin) -> Option<String> {
+    let given = binding::find_given(PROGRAM.name)?;
+    let is_recorded = origin != Origin::Scenario;
+    let recorded = if is_recorded { read_word(scenario, &PROGRAM) } else { "" };
+    let (program, arguments_differ) = source::keep_arguments(given, recorded);
+    set_word(scenario, &PROGRAM, &program);
+    (is_recorded && arguments_differ).then(|| {
+        format!(
+            "this was recorded with `{}`, whose arguments differ, so the run may too",
+            plain::line(recorded)
+        )
+    })
+}
+
+/// Puts `--workload` into the scenario. A built-in exercise and a recorded run accept only the one that they have.
+fn bind_workload(scenario: &mut Scenario, origin: Origin) -> Result<(), String> {
     let recorded = read_word(scenario, &WORKLOAD);
     match binding::find_given(WORKLOAD.name) {
         Some(workload) if exercises::find_workload(&scenario.name) == Some(recorded) && workload != recorded => {
@@ -308,8 +313,20 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
                 "this was recorded with the workload {recorded}: omit --workload"
             ));
         }
+        // None is given, or the recorded one.
         _ => {}
     }
+    Ok(())
+}
+
+/// Applies the command line's options to a scenario, loads its program, and records the program's hash. Returns a
+/// warning if the program is not the one that was recorded.
+///
+/// `origin` tells a fresh scenario (`Origin::Scenario`) from one that was recorded, with a run or with a sweep of many
+/// seeds that is now continued.
+pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+    let arguments_warning = bind_program(scenario, origin);
+    bind_workload(scenario, origin)?;
     // A stored run that does not say where its services are is older than the setting, and had them near.
     if origin == Origin::Scenario && read_word(scenario, &SERVICES) == "auto" {
         set_word(scenario, &SERVICES, "far");
@@ -319,7 +336,7 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
     let found = Source::load(program)?;
     set_word(scenario, &SHA256, &found.sha256);
     if recorded.is_empty() || recorded == found.sha256 {
-        return Ok(other_arguments);
+        return Ok(arguments_warning);
     }
     let short = |hash: &str| plain::line(hash).chars().take(12).collect::<String>();
     let hashes = format!(

@@ -37,7 +37,7 @@ impl Source {
             return known.clone();
         }
         let source = Self::read(text).map(Arc::new).map_err(|what| {
-            // What is wrong with a module has nothing to do with its arguments.
+            // The error names a command in full, but a module without its arguments, which cannot be at fault.
             let first = split(text).and_then(|words| words.into_iter().next());
             let module = first.filter(|first| is_module(Path::new(first)));
             format!("{}: {what}", plain::line(module.as_deref().unwrap_or(text)))
@@ -58,6 +58,7 @@ impl Source {
                 form: Form::Module(wasm::Module::compile(&bytes, arguments)?),
             });
         }
+        // A command that comes from a scenario or a stored run, and not from the command line, is not trusted.
         if binding::find_given("program") != Some(text) {
             return Err(format!(
                 "this is a command and no WASI module, so it would run outside any sandbox; to allow that, add \
@@ -86,13 +87,14 @@ impl Source {
     }
 }
 
-/// Runs an ordinary node in Python or JavaScript in a wrapper, and any other command in lock-step.
+/// Chooses how to run a command. An ordinary node in Python or JavaScript gets a wrapper that simulates its clocks. Any
+/// other must speak lock-step: it is told the time with each line, and says when it is done with it.
 fn open_command(command: Vec<String>) -> Result<Form, String> {
     let finding = Invocation::recognise(&command).map_or(Finding::Lockstep, wrapped::examine);
     match finding {
         Finding::Ordinary(program) => Ok(Form::Wrapped(program)),
         Finding::Lockstep => lockstep::Pool::open(command).map(Form::Command),
-        // A node in lock-step may do what no wrapper allows, so it gets its chance without one.
+        // It ended in the wrapper. A node in lock-step may do what no wrapper allows, so it is tried without one.
         Finding::Unclear(otherwise) => match lockstep::Pool::open(command) {
             Ok(pool) => Ok(Form::Command(pool)),
             Err(_) => otherwise.map(Form::Wrapped),
@@ -148,8 +150,10 @@ fn read_module(path: &Path) -> Result<Vec<u8>, String> {
     }
     let bytes = std::fs::read(path).map_err(unread)?;
     let what = match bytes.as_slice() {
+        // WebAssembly's magic number is followed by a version, and by 0 for a module or 1 for a component.
         [0, b'a', b's', b'm', 1, 0, 0, 0, ..] => return Ok(bytes),
         [0, b'a', b's', b'm', _, _, 1, 0, ..] => "a component, not a module for WASI preview 1",
+        // Linux, macOS and Windows.
         [0x7f, b'E', b'L', b'F', ..] | [0xcf, 0xfa, 0xed, 0xfe, ..] | [b'M', b'Z', ..] => {
             "a native executable, not a WebAssembly module"
         }

@@ -1,4 +1,6 @@
 //! A process that Squall talks to over its standard streams. What the lines mean is left to `lockstep` and `wrapped`.
+//!
+//! They talk in steps: Squall writes one line, and collects output until the child says that it is done.
 
 use super::{Ending, OUTPUT_MAX, Output};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -44,12 +46,12 @@ pub(super) struct Child {
 impl Child {
     pub(super) fn spawn(command: &mut Command) -> io::Result<Self> {
         let mut process = command
-            // Otherwise the order of a set of strings differs from child to child.
+            // Otherwise Python's order of a set of strings differs from child to child.
             .env("PYTHONHASHSEED", "0")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            // Ctrl-C would end the child too, and that would look like a failure of the run.
+            // In Squall's own group, Ctrl-C would end the child too, and that would look like a failure of the run.
             .process_group(0)
             .spawn()?;
         let (Some(stdin), Some(stdout), Some(stderr)) =
@@ -64,6 +66,7 @@ impl Child {
 
     /// Takes charge of a running process, given the other ends of its three standard streams.
     pub(super) fn adopt(id: u32, streams: [OwnedFd; 3]) -> io::Result<Self> {
+        // Make them non-blocking, so that only `wait` ever waits.
         for stream in &streams {
             rustix::io::ioctl_fionbio(stream, true)?;
         }
@@ -105,6 +108,7 @@ impl Child {
         if let Some(stdin) = self.stdin.as_mut().filter(|_| !unsent.is_empty()) {
             match stdin.write(unsent) {
                 Ok(sent) => *unsent = &unsent[sent..],
+                // The next call tries again.
                 Err(error) if is_transient(&error) => {}
                 // The child has closed its input. Its output or its exit will say why.
                 Err(_) => *unsent = &[],
@@ -112,7 +116,7 @@ impl Child {
         }
         let waited = self.wait(!unsent.is_empty());
         self.is_stdout_open = read_some(&mut self.stdout, &mut output.stdout);
-        // In this order, because whatever the child has logged before the end of its step is in the pipe by now.
+        // Standard error comes second: if the end of the step was just read, all that the step logged is in the pipe.
         self.is_stderr_open = read_some(&mut self.stderr, &mut output.stderr);
         waited
     }
@@ -132,6 +136,7 @@ impl Child {
     pub(super) fn signal(&mut self, signal: Signal) {
         let is_running = match &mut self.process {
             Some(process) => matches!(process.try_wait(), Ok(None)),
+            // Only a parent can ask for the status, so an open output is taken as the sign of life.
             None => self.is_stdout_open && read_some(&mut self.stdout, &mut Vec::new()),
         };
         if is_running && let Some(group) = Pid::from_raw(self.id.cast_signed()) {
@@ -151,12 +156,15 @@ impl Child {
         }
         let read_clock = || Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default();
         let start = read_clock();
+        // The caller tries all pipes anyway, so it does not matter which is ready, or whether the poll was interrupted.
         let _ = poll(&mut pipes, Timespec::try_from(SLICE).ok().as_ref());
         read_clock().saturating_sub(start).min(2 * SLICE)
     }
 
-    /// Tells how a child has ended that has closed its standard output. It may still be writing why.
+    /// Waits for the exit of a child whose standard output has closed, and describes it. Meanwhile it collects standard
+    /// error, where the child may still be writing why.
     fn describe_exit(&mut self, output: &mut Output) -> Ending {
+        // An adopted child's status cannot be read. It would have reported an orderly exit itself.
         let Some(process) = &mut self.process else {
             return Ending::Exit("was ended by a signal or by native code".to_owned());
         };
@@ -201,6 +209,7 @@ fn read_some(pipe: &mut impl Read, bytes: &mut Vec<u8>) -> bool {
             Ok(0) => return false,
             Ok(count) => {
                 bytes.extend(&buffer[..count]);
+                // A short read has emptied the pipe.
                 if count < buffer.len() {
                     break;
                 }

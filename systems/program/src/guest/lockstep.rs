@@ -38,9 +38,11 @@ impl Pool {
         );
         let mut child = spawn(&command).map_err(|error| format!("cannot be started ({error}). {remedy}"))?;
         let mut output = Output::default();
+        // These are all the ways in which a step can fail.
         if let Err(Ending::Exit(what) | Ending::Endless(what) | Ending::Flood(what) | Ending::Unfit(what)) =
             take_step(&mut child, &write_first_line(), PATIENCE, &mut output)
         {
+            // If its input was closed for taking too long, its exit is only a consequence of that.
             let what = if child.has_input() {
                 &what
             } else {
@@ -49,13 +51,14 @@ impl Pool {
             let last = describe_last_words(&String::from_utf8_lossy(&output.stderr));
             return Err(format!("when told to boot, it {what}. {remedy}{last}"));
         }
+        // A child that answered only after its input was closed has passed, but cannot be used again.
         let idle = Mutex::new(if child.has_input() { vec![child] } else { Vec::new() });
         Ok(Arc::new(Self { command, idle }))
     }
 
     /// Begins a boot, with an idle child if there is one. Nothing is sent before the first step.
     pub(crate) fn start(self: &Arc<Self>, boot: &Boot) -> Lockstep {
-        // Every JSON parser keeps 53 bits.
+        // The seed is cut to 53 bits, which even a parser that reads numbers as floats keeps exactly.
         let seed = boot.random.clone().next_u64() >> 11;
         Lockstep {
             child: self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop(),
@@ -218,19 +221,23 @@ impl Done {
     }
 }
 
-/// Removes the line `done` from the whole lines after `scanned`, if it is among them.
+#[derive(Deserialize)]
+struct Message {
+    dest: String,
+    body: Done,
+}
+
+/// Removes the line `done` from the whole lines after the offset `scanned`, if it is among them. Moves `scanned` past
+/// the lines before it, so that the next call skips them.
 fn take_done(stdout: &mut Vec<u8>, scanned: &mut usize) -> Option<Done> {
-    #[derive(Deserialize)]
-    struct Message {
-        dest: String,
-        body: Done,
-    }
     while let Some(length) = stdout[*scanned..].iter().position(|byte| *byte == b'\n') {
         let line = *scanned..*scanned + length + 1;
         let text = std::str::from_utf8(&stdout[line.clone()]).unwrap_or_default();
-        let message = text.contains("\"done\"").then(|| serde_json::from_str::<Message>(text));
-        if let Some(Ok(Message { dest, body })) = message
-            && (&*dest, &*body.kind) == ("squall", "done")
+        // The search for the word saves parsing most lines.
+        if text.contains("\"done\"")
+            && let Ok(Message { dest, body }) = serde_json::from_str(text)
+            && dest == "squall"
+            && body.kind == "done"
         {
             stdout.drain(line);
             return Some(body);

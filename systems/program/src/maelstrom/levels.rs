@@ -17,11 +17,11 @@ pub(crate) struct Level {
 impl Level {
     /// Returns whether this level is known to forbid an anomaly that the stronger one does.
     pub(crate) fn forbids(&self, anomaly: &str) -> bool {
-        // Of the cycles that real time closes, it allows only those with two anti-dependencies in a row.
-        let is_of_snapshots = ["G0", "G1", "G-single", "G-nonadjacent"]
+        // Strong snapshot isolation allows only cycles with two anti-dependencies in a row. These kinds have none.
+        let breaks_snapshots = ["G0", "G1", "G-single", "G-nonadjacent"]
             .iter()
             .any(|kind| anomaly.starts_with(kind));
-        self.weaker == self.stronger || self.name == "strong-snapshot-isolation" && is_of_snapshots
+        self.weaker == self.stronger || self.name == "strong-snapshot-isolation" && breaks_snapshots
     }
 }
 

@@ -38,13 +38,16 @@ fn format_latency(millis: u64) -> String {
 ///
 /// Maelstrom cuts and heals in turn, on average once an interval. So the network is split for half of the time, and for
 /// up to two intervals at a stretch. The first cut here has a fixed time, so that even a short run has one.
+/// `limit_ms` is the length of the test.
 fn format_partitions(interval_ms: u64, limit_ms: u64) -> String {
     let shortest = (interval_ms.min(limit_ms) / 10).max(1);
+    // `fires="off"` drops the demand that a cut has an effect, since a program's nodes need not talk to each other.
     let partition = format!(
         "kind=\"partition\",fires=\"off\",for=\"{shortest}ms..{}ms\"",
         2 * interval_ms
     );
     let first = format!("{{{partition},at=\"{shortest}ms\"}}");
+    // Further cuts come every one to three intervals, so a test this short has none.
     if limit_ms <= interval_ms {
         return format!("[{first}]");
     }

@@ -1,4 +1,7 @@
 //! The options of `maelstrom test`, as shorthands for `--set`.
+//!
+//! A *test* here is a built-in scenario that stands for such a command: `maelstrom`, which has that tool's defaults, or
+//! an exercise of Gossip Glomers. The options apply to other scenarios too.
 
 use super::{
     LEAST_LATENCY, NEMESIS_INTERVAL_MS, OPERATIONS_MAX, RATE_MAX, TOPOLOGIES, exercises, format_latency,
@@ -66,7 +69,7 @@ const OPTIONS: &[Shorthand] = &[
         "Levels that transactions must have, such as read-committed",
     ),
     of_any("key-count", "N", "Number of keys in use at a time"),
-    // The rest are only answered with our equivalent.
+    // The rest are accepted only to tell the user what to do instead.
     Shorthand::new("test-count", Some("N")),
     Shorthand::new("nodes", Some("NAMES")),
     Shorthand::new("max-txn-length", Some("N")),
@@ -86,6 +89,7 @@ pub(crate) static SHORTHANDS: Shorthands = {
 };
 
 const MILLION: u64 = 1_000_000;
+const NANOS_PER_MILLI: u64 = 1_000_000;
 
 /// The overrides for one scenario, as they are collected.
 struct Expansion<'a> {
@@ -95,7 +99,7 @@ struct Expansion<'a> {
 
 /// Turns the options that the user gave into overrides for `scenario`.
 fn expand(scenario: &Scenario) -> Result<Overrides, String> {
-    answer_others()?;
+    check_unsupported()?;
     let mut expansion = Expansion {
         scenario,
         overrides: Vec::new(),
@@ -109,7 +113,7 @@ fn expand(scenario: &Scenario) -> Result<Overrides, String> {
 }
 
 /// Rejects the options that have no equivalent here, and warns of those that are harmless.
-fn answer_others() -> Result<(), String> {
+fn check_unsupported() -> Result<(), String> {
     for (name, remedy) in [
         ("test-count", "use `sweep` with --seeds 0..N"),
         (
@@ -154,6 +158,7 @@ impl Expansion<'_> {
             self.set("cluster.nodes", nodes);
         }
         if let Some(text) = find_given("concurrency") {
+            // `2n` means two clients for each node.
             let (digits, factor) = text.strip_suffix('n').map_or((text, 1), |digits| (digits, nodes));
             let count = digits.parse::<u16>().ok().filter(|count| *count > 0);
             let count = count.ok_or_else(|| complain("concurrency", "write a number of clients, such as 10 or 2n"))?;
@@ -187,6 +192,7 @@ impl Expansion<'_> {
         }
         if let Some(rate) = read_count("rate", 1..=RATE_MAX.into())? {
             self.set("system.rate", rate);
+            // Lift the cap on operations, so that the rate and the time alone decide how many there are.
             if self.scenario.workload.operations.largest() < OPERATIONS_MAX {
                 self.set("workload.operations", OPERATIONS_MAX);
             }
@@ -207,25 +213,27 @@ impl Expansion<'_> {
                 return Err(complain("latency-dist", remedy));
             }
         };
-        let mean = match read_count("latency", 0..=5_000)? {
-            Some(mean) => mean,
-            None if is_uniform => self.scenario.network.latency.max_ns / MILLION,
+        let mean_ms = match read_count("latency", 0..=5_000)? {
+            Some(given) => given,
+            // With only a distribution given, the scenario's own latency becomes the mean.
+            None if is_uniform => self.scenario.network.latency.max_ns / NANOS_PER_MILLI,
             None => return Ok(()),
         };
-        if is_uniform && mean > 0 {
-            self.set("network.latency", format!("{LEAST_LATENCY}..{}ms", 2 * mean));
+        if is_uniform && mean_ms > 0 {
+            self.set("network.latency", format!("{LEAST_LATENCY}..{}ms", 2 * mean_ms));
         } else {
-            self.set("network.latency", format_latency(mean));
+            self.set("network.latency", format_latency(mean_ms));
         }
-        // A correct node may need several round trips for one request.
-        if 20 * mean * MILLION > self.scenario.workload.timeout_ns {
-            self.set("workload.timeout", format!("{}ms", 20 * mean));
+        // A correct node may need several round trips for one request, so clients wait for ten.
+        if 20 * mean_ms * NANOS_PER_MILLI > self.scenario.workload.timeout_ns {
+            self.set("workload.timeout", format!("{}ms", 20 * mean_ms));
         }
-        // The deadlines of recovery are multiples of this timeout, and must grow with the latency.
-        if 10 * mean * MILLION > self.scenario.cluster.election.min_ns {
+        // A program never sees the election timeout. But the deadlines for recovering from the faults are multiples of
+        // it, and must grow with the latency, as must `time.settle`, the time for all of the recovery.
+        if 10 * mean_ms * NANOS_PER_MILLI > self.scenario.cluster.election.min_ns {
             self.set(
                 "cluster.election",
-                format!("{}ms..{}ms", 4 * mean, (30 * mean).min(60_000)),
+                format!("{}ms..{}ms", 4 * mean_ms, (30 * mean_ms).min(60_000)),
             );
             self.set("time.settle", "600s");
         }
@@ -238,13 +246,14 @@ impl Expansion<'_> {
         let limit = read_seconds("time-limit")?;
         let is_test = exercises::is_test(&self.scenario.name);
         let had_faults = !self.scenario.faults.is_empty();
+        // The empty arms are the cases in which the faults are replaced below.
         match find_given("nemesis") {
             Some("partition") => {}
             Some(_) => {
                 let remedy = "write partition; for other faults, name the scenario crashes, pauses, clocks or storm";
                 return Err(complain("nemesis", remedy));
             }
-            // An exercise's own partitions follow the other options.
+            // An exercise that has partitions needs them rewritten for another interval, time limit or a single node.
             None if is_test && had_faults && (interval.or(limit).is_some() || self.count_nodes()? == 1) => {}
             None if interval.is_some() => return Err(complain("nemesis-interval", "add --nemesis partition")),
             None => return Ok(()),
@@ -254,12 +263,13 @@ impl Expansion<'_> {
             self.set("fault", "[]");
             return Ok(());
         }
-        let limit = limit.unwrap_or(self.scenario.time.chaos_ns / MILLION);
+        let limit = limit.unwrap_or(self.scenario.time.chaos_ns / NANOS_PER_MILLI);
         self.set(
             "fault",
             format_partitions(interval.unwrap_or(NEMESIS_INTERVAL_MS), limit),
         );
         if !is_test {
+            // The scenario may demand that its own faults take effect, and those are gone. A test demands none.
             self.set("expect.fired", "[]");
         } else if ["glomers-3d", "glomers-3e"].contains(&&*self.scenario.name) {
             binding::warn_once("the exercise's targets are for a network without faults, so they are not checked");
@@ -273,14 +283,14 @@ impl Expansion<'_> {
     /// Expands `--availability` and `--consistency-models`.
     fn add_checks(&mut self) -> Result<(), String> {
         if let Some(text) = find_given("availability") {
-            let share = match text.strip_suffix('%') {
+            let ppm = match text.strip_suffix('%') {
                 _ if text == "total" => Some(MILLION),
-                Some(percent) => parse_millionths(percent).map(|share| share / 100),
+                Some(percent) => parse_millionths(percent).map(|millionths| millionths / 100),
                 None => parse_millionths(text),
             };
-            let share = share.filter(|share| *share <= MILLION);
-            let share = share.ok_or_else(|| complain("availability", "write total, or a share from 0 to 1"))?;
-            self.set("system.availability", text::format_share(share));
+            let ppm = ppm.filter(|ppm| *ppm <= MILLION);
+            let ppm = ppm.ok_or_else(|| complain("availability", "write total, or a share from 0 to 1"))?;
+            self.set("system.availability", text::format_share(ppm));
         }
         if let Some(names) = find_given("consistency-models") {
             levels::parse_list(names)?;

@@ -6,9 +6,9 @@ use serde_json::value::RawValue;
 use squall_base::plain;
 use std::collections::BTreeMap;
 
-/// Returns what Maelstrom objects to in the `body` of a reply of this `kind`, in words that follow the kind.
+/// Returns what Maelstrom objects to in the `body` of a reply of this `kind`, such as "lacks the field `id`".
 pub(crate) fn find_objection(service: Service, kind: &str, body: &str) -> Option<String> {
-    let own_field = match kind {
+    let result_field = match kind {
         "echo_ok" => Some("echo"),
         "generate_ok" => Some("id"),
         "read_ok" if service == Service::Broadcast => Some("messages"),
@@ -24,18 +24,20 @@ pub(crate) fn find_objection(service: Service, kind: &str, body: &str) -> Option
     let fields: BTreeMap<String, &RawValue> = serde_json::from_str(body).ok()?;
     for (name, value) in &fields {
         match name.as_str() {
+            // Any reply may have these.
             "type" | "in_reply_to" => {}
             "msg_id" if value.get().parse::<i128>().is_ok() => {}
             "msg_id" => return Some("has a `msg_id` that is no integer".to_owned()),
-            other if Some(other) != own_field => {
+            other if Some(other) != result_field => {
                 let name: String = plain::line(other).chars().take(40).collect();
                 return Some(format!("has the spare field `{name}`"));
             }
             // Null passes for an empty list, but not for an empty object.
             "msgs" | "offsets" if value.get() == "null" => return Some(format!("has null in `{name}`, and not {{}}")),
+            // This is the result's field.
             _ => {}
         }
     }
-    let missing = own_field.filter(|name| !fields.contains_key(*name))?;
+    let missing = result_field.filter(|name| !fields.contains_key(*name))?;
     Some(format!("lacks the field `{missing}`"))
 }

@@ -1,4 +1,4 @@
-//! A node's requests to the services, and their replies, while they are on their way.
+//! A node's requests to Maelstrom's services, such as `lin-kv`, and their replies, while they are on their way.
 //!
 //! They do not cross the simulator's network, so no partition reaches them. They wait for the node's own timer, and are
 //! lost if it crashes.
@@ -11,6 +11,10 @@ use crate::workload::figures::SERVICE_REQUEST;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
+// How often a delay covers the distance between a node and a service.
+const ONE_WAY: u32 = 1;
+const THERE_AND_BACK: u32 = 2;
+
 #[derive(Default)]
 pub(super) struct Calls {
     /// By their arrival on the monotonic clock, and their number.
@@ -21,7 +25,7 @@ pub(super) struct Calls {
 enum Call {
     Request(Request),
     Reply {
-        /// A whole line for the guest.
+        /// A whole line for the program.
         line: String,
         /// What the service really held, if it answered from an old state.
         newer: Option<Value>,
@@ -41,7 +45,7 @@ impl Calls {
 }
 
 impl Node {
-    /// Sends the guest's request on its way to a service.
+    /// Sends the program's request on its way to a service.
     pub(super) fn ask_service(&mut self, envelope: &Envelope<'_>, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         let request = Request {
             service: envelope.dest.to_string(),
@@ -60,16 +64,16 @@ impl Node {
         self.config.shared().has_messages = true;
         let (min, max) = self.config.latency;
         // If all requests take equally long, they arrive in the order in which they were sent. Carrying each out at
-        // once then gives the same replies, and saves an event.
-        if min == max
-            || self
-                .config
-                .settings()
-                .is_some_and(|settings| settings.has_near_services)
-        {
-            return self.serve(&request, 2, ctx);
+        // once then gives the same replies, and saves an event. With `system.services = "near"` that is always done,
+        // so that no request is overtaken.
+        let has_near_services = self
+            .config
+            .settings()
+            .is_some_and(|settings| settings.has_near_services);
+        if min == max || has_near_services {
+            return self.serve(&request, THERE_AND_BACK, ctx);
         }
-        self.dispatch(Call::Request(request), 1);
+        self.dispatch(Call::Request(request), ONE_WAY);
         Ok(())
     }
 
@@ -78,7 +82,7 @@ impl Node {
         let now = self.clocks.monotonic;
         while let Some(due) = self.calls.under_way.first_entry().filter(|call| call.key().0 <= now) {
             match due.remove() {
-                Call::Request(request) => self.serve(&request, 1, ctx)?,
+                Call::Request(request) => self.serve(&request, ONE_WAY, ctx)?,
                 Call::Reply { line, newer } => {
                     ctx.trace("reply", || show_reply(&line, newer));
                     self.push(&line);
@@ -98,8 +102,9 @@ impl Node {
             .handle(service, ctx.id(), body, &mut self.random);
         let newer = self.config.shared().services.find_newer(service, body, &reply);
         let line = numbers::restore(&write_reply(service, source, body["msg_id"].clone(), reply));
+        // The reply's bytes count towards the node's limit on traffic, but it is no line that the node wrote.
         self.count_traffic(line.len(), 0)?;
-        // A node may pass a client's request on as it is.
+        // A node may forward a client's request with the client still as its `src`. The reply then goes to the client.
         if parse_name(source, 'c', self.config.clients).is_some() {
             return self.route(line.as_bytes(), ctx);
         }
@@ -127,7 +132,7 @@ fn show_reply(line: &str, newer: Option<Value>) -> Value {
     shown
 }
 
-/// Returns a request or a reply for the trace: the service in `field`, and the body without its numbers.
+/// Returns a request or a reply for the trace: the service in `field`, and the body without its message IDs.
 fn show_exchange(field: &str, service: &str, mut body: Value) -> Value {
     strip_numbers(&mut body);
     json!({ field: service, "with": body })

@@ -1,4 +1,5 @@
-//! A node's dealings with clients: it passes replies on, keeps the ledger, and tells what Maelstrom would reject.
+//! A node's dealings with clients: it passes replies on, and tells what Maelstrom would reject. It also records what
+//! became of each request in the ledger, from which the run's availability is computed.
 
 use super::failure::Fault;
 use super::line::{Envelope, Line, parse_name};
@@ -50,7 +51,8 @@ impl Node {
         if is_numbered {
             self.note_reply(client, reply, ctx);
         }
-        // Clients ignore a message that answers nothing, so only a reply that never does better is at fault.
+        // Clients ignore a message without `in_reply_to`, so a stray one is harmless. Only types that end in `_ok` are
+        // counted, and a single proper reply clears its type for good (`None`).
         let count = self.unnumbered.entry(reply.kind).or_insert(Some(0));
         *count = match *count {
             Some(so_far) if reply.kind.ends_with("_ok") && !is_numbered => Some(so_far + 1),
@@ -76,6 +78,7 @@ impl Node {
             warn(reply.kind, &format!("sent a reply `{}` that {objection}", reply.kind));
         }
         ledger.note_reply(reply.kind, objection.as_ref());
+        // Unless availability is demanded, only errors are worth parsing: a failure's report quotes the last one.
         if settings.availability.is_none() && reply.kind != "error" {
             return;
         }
@@ -95,9 +98,10 @@ impl Node {
         ledger.note_answer(id, ctx.now(), answer);
     }
 
-    /// Objects to a message with which Maelstrom ends the whole test.
+    /// Looks for three mistakes that would abort a test in Maelstrom: an unknown `src`, an extra field beside the body,
+    /// and a malformed `topology_ok`. `text` is the whole line.
     pub(super) fn check_envelope(&self, envelope: &Envelope<'_>, text: &str, ctx: &Ctx<'_>) -> Result<(), Fault> {
-        // Squall's own addresses do not exist there at all.
+        // Maelstrom does not have these addresses, so its rules do not apply to them.
         if matches!(&*envelope.dest, "squall" | "disk") {
             return Ok(());
         }
@@ -107,14 +111,14 @@ impl Node {
             || source == setup::name_client(self.config.clients)
             || services::NAMES.contains(&source);
         if !is_known {
-            self.object(
+            self.fail_or_warn(
                 "src",
                 &format!("sent a message whose `src` is \"{}\"", quote(source)),
                 text,
             )?;
         }
         if envelope.has_spare_field {
-            self.object(
+            self.fail_or_warn(
                 "envelope",
                 "sent a message with a field beside `src`, `dest`, `body` and an integer `id`",
                 text,
@@ -124,7 +128,7 @@ impl Node {
             && envelope.body()["type"] == "topology_ok"
             && let Some(objection) = schema::find_objection(Service::Broadcast, "topology_ok", envelope.body_text())
         {
-            self.object(
+            self.fail_or_warn(
                 "topology_ok",
                 &format!("sent a reply `topology_ok` that {objection}"),
                 text,
@@ -134,7 +138,7 @@ impl Node {
     }
 
     /// Fails with `what` under `system.strict`, and otherwise warns of it.
-    fn object(&self, subject: &'static str, what: &str, line: &str) -> Result<(), Fault> {
+    fn fail_or_warn(&self, subject: &'static str, what: &str, line: &str) -> Result<(), Fault> {
         if self.config.settings().is_some_and(|settings| settings.is_strict) {
             let what = format!("{what}, which Maelstrom rejects (`system.strict`): {}", quote(line));
             return Err(Fault::of_protocol("rejected", what));

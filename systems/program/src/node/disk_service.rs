@@ -56,7 +56,7 @@ struct Task {
     id: Value,
     device: Device,
     is_sync: bool,
-    body: Pin<Box<dyn Future<Output = Value>>>,
+    reply: Pin<Box<dyn Future<Output = Value>>>,
 }
 
 /// The requests that are not answered yet, oldest first.
@@ -72,11 +72,12 @@ impl DiskService {
                 format!("has more than {WAITING_MAX} requests waiting for `disk`"),
             ));
         }
+        // Truncating needs a scratch file. The program's own file calls use the other one.
         let files = Files::new(names, SCRATCH[1]);
         let id = body["msg_id"].clone();
         let is_sync = body["type"] == "sync";
         let device = files.device.clone();
-        let body = Box::pin(async move {
+        let reply = Box::pin(async move {
             match serde_json::from_value(body) {
                 Ok(request) => carry_out(request, &files).await.unwrap_or_else(describe),
                 Err(error) => write_error(MALFORMED, &error.to_string()),
@@ -86,7 +87,7 @@ impl DiskService {
             id,
             device,
             is_sync,
-            body,
+            reply,
         });
         Ok(())
     }
@@ -107,12 +108,14 @@ impl DiskService {
         loop {
             let task = self.0.get_mut(next)?;
             match task
-                .body
+                .reply
                 .as_mut()
                 .poll(&mut std::task::Context::from_waker(Waker::noop()))
             {
                 Poll::Ready(reply) => return self.0.remove(next).map(|task| (task.id, reply)),
+                // The disk has answered at once, so the same task is polled again.
                 Poll::Pending if disk.serve(&task.device, ctx) => {}
+                // Later requests may pass a `sync` that waits, but no other request.
                 Poll::Pending if task.is_sync => next += 1,
                 Poll::Pending => return None,
             }
@@ -123,9 +126,14 @@ impl DiskService {
 /// Does what a request asks, and returns the body of its reply.
 async fn carry_out(request: Request, files: &Files) -> Result<Value, FileError> {
     let root = Directory::ROOT;
+    let creating = Opening {
+        creates: true,
+        ..Opening::default()
+    };
     Ok(match request {
         Request::Read { file, offset, length } => {
-            let file = open(files, &file, false).await?;
+            let file = open(files, &file, Opening::default()).await?;
+            // One byte beyond the limit shows whether the reply would be too long.
             let data = files
                 .read(&file, offset, length.unwrap_or(u64::MAX).min(READ_MAX + 1))
                 .await?;
@@ -141,14 +149,15 @@ async fn carry_out(request: Request, files: &Files) -> Result<Value, FileError> 
             let Ok(data) = STANDARD.decode(data.unwrap_or_default()) else {
                 return Ok(write_error(MALFORMED, "`data` must be in Base64"));
             };
-            let end = files.write(&open(files, &file, true).await?, offset, data).await?;
+            let end = files.write(&open(files, &file, creating).await?, offset, data).await?;
             json!({ "type": "write_ok", "end": end })
         }
         Request::Truncate { file, length } => {
-            files.resize(&open(files, &file, true).await?, length).await?;
+            files.resize(&open(files, &file, creating).await?, length).await?;
             json!({ "type": "truncate_ok" })
         }
         Request::Sync { file } => {
+            // This may be a directory too. Without `file`, it is the root.
             files.sync(&files.open(root, &file, Opening::default()).await?).await?;
             json!({ "type": "sync_ok" })
         }
@@ -157,7 +166,8 @@ async fn carry_out(request: Request, files: &Files) -> Result<Value, FileError> 
             json!({ "type": "rename_ok" })
         }
         Request::Remove { file } => {
-            files.remove(root, &file, false).await?;
+            let is_directory = false;
+            files.remove(root, &file, is_directory).await?;
             json!({ "type": "remove_ok" })
         }
         Request::List => {
@@ -168,11 +178,7 @@ async fn carry_out(request: Request, files: &Files) -> Result<Value, FileError> 
     })
 }
 
-async fn open(files: &Files, path: &str, creates: bool) -> Result<Handle, FileError> {
-    let opening = Opening {
-        creates,
-        ..Opening::default()
-    };
+async fn open(files: &Files, path: &str, opening: Opening) -> Result<Handle, FileError> {
     match files.open(Directory::ROOT, path, opening).await? {
         Entry::File(file) => Ok(file),
         Entry::Directory(_) => Err(FileError::IsDirectory),

@@ -1,4 +1,5 @@
-//! Turns a guest's end, or a line that it must not write, into the failure of the run.
+//! Turns the end of a guest (a running copy of the user's program), or a line that it must not write, into the failure
+//! of the run.
 
 use super::Node;
 use super::reports::Objection;
@@ -26,17 +27,19 @@ pub(super) struct LastWords(VecDeque<String>);
 impl LastWords {
     /// Keeps a line. Returns an exception with its place, if this line ends a traceback of Python.
     pub(super) fn push(&mut self, line: &str) -> Option<String> {
+        // The frames of a traceback are indented. The first line after them that is not names the exception.
         let frame = if line.starts_with(' ') {
             None
         } else {
             self.find_own_frame()
         };
         let exception = frame.map(|frame| format!("{} ({})", quote(line), quote(frame.trim())));
-        // The oldest line's memory is reused. A little more than is shown is kept, so that `quote` sees the cut.
+        // Once the queue is full, the oldest line's memory is reused.
         let mut kept = match self.0.len() {
             LINES_KEPT => self.0.pop_front().unwrap_or_default(),
             _ => String::new(),
         };
+        // Keep one character (up to 4 bytes) more than is shown, so that `quote` still marks a long line as cut.
         line[..line.floor_char_boundary(CHARS_SHOWN + 4)].clone_into(&mut kept);
         self.0.push_back(kept);
         exception
@@ -139,7 +142,7 @@ impl Fault {
 impl Node {
     /// Adds the errors and exceptions of all nodes to a run's failure. A node survives those, so no verdict names them.
     pub(crate) fn explain_errors(&self, failure: &mut Failure) {
-        // The end of a program comes with its last words.
+        // A failure of that property already shows the node's standard error.
         if failure.property != PROGRAM {
             failure.details += &self
                 .config
@@ -165,10 +168,12 @@ impl Node {
             "{id} called {}, but in a module `net` reaches no other node and no client",
             call.place
         );
+        // If the nodes also exchange ordinary messages, the failure stands, and the socket is only a hint.
         if self.config.shared().has_messages {
             failure.details += &format!("{note}.\n");
             return true;
         }
+        // Otherwise they seem to rely on sockets, which are not simulated, so the failure proves no bug.
         let message = format!(
             "the nodes sent each other nothing. {note}. Exchange messages as lines on standard input and output"
         );

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// The most words of a guest that one run may use as names, and their greatest length. Names are never freed.
+/// The most words of the program that one run may use as names, and their greatest length. Names are never freed.
 const WORDS_MAX: usize = 64;
 const WORD_BYTES_MAX: usize = 40;
 
@@ -21,7 +21,8 @@ const WORD_BYTES_MAX: usize = 40;
 pub(super) struct Words(BTreeSet<&'static str>);
 
 impl Words {
-    /// Returns `word` as a name, or `otherwise` if it is unfit for one.
+    /// Interns `word`, to name something in a trace. Returns `otherwise` if it has odd characters, is empty or too
+    /// long, or if the run has used up its names.
     pub(super) fn admit(&mut self, word: &str, otherwise: &'static str) -> &'static str {
         if let Some(known) = self.0.get(word) {
             return known;
@@ -38,7 +39,7 @@ impl Words {
     }
 }
 
-/// A line as a guest wrote it.
+/// A line as the program wrote it.
 #[derive(Debug, Deserialize)]
 pub(super) struct Envelope<'a> {
     #[serde(borrow)]
@@ -72,6 +73,7 @@ impl<'a> Envelope<'a> {
         if !line.starts_with('{') {
             return Err("it is no JSON object".to_owned());
         }
+        // A line that only the lenient parse accepts has a field that Maelstrom would reject.
         let envelope = match serde_json::from_str(line) {
             Ok(ExactEnvelope { src, dest, body, .. }) => Self {
                 src,
@@ -105,7 +107,8 @@ impl<'a> Envelope<'a> {
     }
 }
 
-/// Skipping over JSON allows any depth, but building it does not. Such a body is still delivered.
+/// Parses a body, or returns a placeholder. An envelope accepts a body that is nested too deeply to become a `Value`,
+/// and such a message is still delivered.
 fn parse_body(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|_| serde_json::json!({ "unreadable": text.len() }))
 }
@@ -119,14 +122,16 @@ pub(crate) struct Line {
     is_of_client: bool,
 }
 
+/// The `type` of a body, for reading it without the other fields.
+#[derive(Deserialize)]
+struct Head<'a> {
+    #[serde(borrow, rename = "type")]
+    kind: Cow<'a, str>,
+}
+
 impl Line {
-    /// Wraps a line, of which `envelope` was parsed.
+    /// Wraps the line `text`, from which `envelope` must have been parsed.
     pub(super) fn new(text: &str, envelope: &Envelope<'_>, words: &mut Words) -> Self {
-        #[derive(Deserialize)]
-        struct Head<'a> {
-            #[serde(borrow, rename = "type")]
-            kind: Cow<'a, str>,
-        }
         let body = envelope.body.get();
         // `body` is a slice of `text`, so the addresses give its place.
         let start = body.as_ptr().addr() - text.as_ptr().addr();
@@ -177,7 +182,8 @@ impl Line {
 }
 
 impl Serialize for Line {
-    /// The trace has the kind and both ends already, and pairs a client's requests with their responses.
+    /// Writes the body for the trace, without what that shows anyway: the type, and the IDs that pair a client's
+    /// request with its response.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut body = self.body();
         if let Some(fields) = body

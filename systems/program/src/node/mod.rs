@@ -1,4 +1,5 @@
-//! The simulator's process around a guest: it turns events into lines and time, and the guest's lines into effects.
+//! The simulator's process around a guest, which is one running copy of the user's program. It turns events into lines
+//! and time for the guest, and the guest's lines into effects.
 //!
 //! | module | owns |
 //! |---|---|
@@ -49,13 +50,15 @@ const RESTART_AFTER: Duration = Duration::from_millis(500);
 /// The most bytes that a node may write or get from services in a second, and the most messages. They all take memory.
 const BYTES_A_SECOND_MAX: usize = 64 << 20;
 const LINES_A_SECOND_MAX: usize = 200_000;
+/// The length beyond which a line of standard error is logged without waiting for its end.
+const LOG_LINE_BYTES_MAX: usize = 1 << 16;
 
 /// What the nodes of one run have in common.
 #[derive(Clone)]
 pub(crate) struct NodeConfig {
     program: Result<(Settings, Arc<Source>), String>,
     clients: u16,
-    /// The shortest and longest way to a service.
+    /// The least and greatest latency between a node and a service, such as Maelstrom's key-value stores.
     latency: (Duration, Duration),
     shared: Arc<Mutex<Shared>>,
 }
@@ -71,19 +74,18 @@ struct Shared {
     has_messages: bool,
     /// The nodes that have reported a log.
     with_logs: BTreeSet<NodeId>,
-    /// The first decision for each index.
+    /// For each index, the first node that has reported a decided value, and that value.
     decided: BTreeMap<u64, (NodeId, Value)>,
 }
 
 impl NodeConfig {
     pub(crate) fn new(cluster: &Cluster<'_>) -> Self {
         let settings = Settings::read(cluster.scenario);
-        let latency = match settings {
-            Ok(Settings {
-                has_near_services: true,
-                ..
-            }) => cluster.scenario.network.client_latency,
-            _ => cluster.scenario.network.latency,
+        // Near services are as far away as the clients. Otherwise they are as far as other nodes.
+        let latency = if settings.as_ref().is_ok_and(|settings| settings.has_near_services) {
+            cluster.scenario.network.client_latency
+        } else {
+            cluster.scenario.network.latency
         };
         let shared = Shared {
             ledger: Ledger::new(Duration(cluster.scenario.workload.timeout_ns)),
@@ -119,7 +121,7 @@ pub(crate) struct Node {
     /// The guest's clocks, and the node's own reading at which they were set.
     clocks: Clocks,
     read_at: LocalTime,
-    /// The requests of the setup that are not answered yet. The first has been sent.
+    /// The unanswered requests of the setup, which is `init` and perhaps `topology`. The first has been sent.
     setup: VecDeque<Value>,
     /// The clients' requests that wait for the setup.
     held: Vec<String>,
@@ -131,9 +133,9 @@ pub(crate) struct Node {
     disk: Controller,
     disk_service: DiskService,
     traffic: Traffic,
-    /// The number of replies of each type, as long as none of that type has said what it answers.
+    /// For each type of reply to clients, how many have lacked `in_reply_to`. `None` once that type is not suspect.
     unnumbered: BTreeMap<&'static str, Option<u32>>,
-    /// The situations that were reached in this event.
+    /// What has happened in this event that the run counts, such as a message to a peer.
     reached: Vec<&'static str>,
     pub reports: Reports,
     last_words: LastWords,
@@ -155,12 +157,14 @@ impl Process for Node {
     type Response = Line;
 
     fn boot(config: &NodeConfig, _: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
-        // A shrunk run may give every node the same seed, so the streams are also named after the node and the boot.
+        // When a failing run is minimized, `ctx.random()` may give every node the same number. The node's ID and the
+        // count of its boots then keep the streams apart.
         let id = ctx.id();
         let seed = ctx.random();
-        let stream = |name| Stream::new(seed, name, u64::from(id.0) << 32 | u64::from(ctx.boots()));
-        let mut random = stream("program-node");
+        let stream_index = u64::from(id.0) << 32 | u64::from(ctx.boots());
+        let mut random = Stream::new(seed, "program-node", stream_index);
         let names = Arc::clone(config.shared().names.entry(id).or_default());
+        // Truncating needs a scratch file. The service `disk` uses the other one.
         let files = Files::new(&names, SCRATCH[0]);
         let mut node = Self {
             config: config.clone(),
@@ -192,7 +196,7 @@ impl Process for Node {
             Ok((settings, source)) => {
                 node.guest = Some(source.start(Boot {
                     name: id.to_string(),
-                    random: stream("program-guest"),
+                    random: Stream::new(seed, "program-guest", stream_index),
                     files,
                     limits: settings.limits,
                 }));
@@ -202,6 +206,7 @@ impl Process for Node {
             Err(why) => node.end(Ending::Unavailable(format!("could not be started: {why}")), ctx),
         }
         config.shared().ledger.note_boot(id);
+        // A scenario with a rate of requests imitates Maelstrom, whose nodes do not all start at the same moment.
         let delay = match config.settings().and_then(|settings| settings.rate) {
             Some(_) => node.random.duration(Duration::ZERO, START_SPREAD),
             None => Duration::ZERO,
@@ -216,6 +221,7 @@ impl Process for Node {
         self.advance(ctx);
     }
 
+    /// Gives a client's request to the guest, or holds it back until the guest has answered its setup.
     fn on_request(&mut self, from: ClientId, request: Line, ctx: &mut Ctx<'_>) {
         let line = format!(r#"{{"src":"{from}","dest":"{}","body":{}}}"#, ctx.id(), request.text());
         self.reached.push(CLIENT_REQUEST.name);
@@ -321,7 +327,8 @@ impl Node {
                 self.count_traffic(line.len(), 0)?;
                 self.push(&line);
             }
-            if !self.disk.serve(&self.device, ctx) && !self.has_new_input {
+            let has_file_result = self.disk.serve(&self.device, ctx);
+            if !has_file_result && !self.has_new_input {
                 let next = deadline.into_iter().chain(self.calls.next_arrival()).min();
                 // Nothing that is due after a year can matter, and the sum must not overflow.
                 let wait = next.map(|at| at.saturating_sub(self.clocks.monotonic));
@@ -336,13 +343,13 @@ impl Node {
     /// Handles the guest's end: a restart if its disk has just failed, and otherwise a fault of the program.
     fn end(&mut self, ending: Ending, ctx: &mut Ctx<'_>) {
         self.guest = None;
-        let has_cause = self
+        let has_disk_just_failed = self
             .disk
             .failed_at
             .is_some_and(|at| ctx.now().0.abs_diff(at.0) <= SECOND);
         match ending {
             // Stopping is the right answer to an error of the disk.
-            Ending::Exit(_) | Ending::Trap(_) if has_cause => ctx.restart(RESTART_AFTER),
+            Ending::Exit(_) | Ending::Trap(_) if has_disk_just_failed => ctx.restart(RESTART_AFTER),
             ending => self.fault = Some(Fault::of_ending(ending, &self.last_words)),
         }
     }
@@ -350,7 +357,7 @@ impl Node {
     /// Logs the whole lines of standard error, and an unfinished one too if it is very long or the guest's last.
     fn take_stderr(&mut self, is_last: bool, ctx: &mut Ctx<'_>) {
         let stderr = &mut self.output.stderr;
-        let whole = if is_last || stderr.len() > 1 << 16 {
+        let whole = if is_last || stderr.len() > LOG_LINE_BYTES_MAX {
             stderr.len()
         } else {
             measure_lines(stderr)
@@ -364,7 +371,8 @@ impl Node {
         stderr.drain(..whole);
     }
 
-    /// Routes the whole lines. There is no line feed among the first `old` bytes.
+    /// Routes the whole lines of standard output, and keeps an unfinished one. The first `old` bytes are left from the
+    /// last call, and so have no line feed.
     fn take_stdout(&mut self, old: usize, ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         let mut stdout = std::mem::take(&mut self.output.stdout);
         let whole = match measure_lines(&stdout[old..]) {
@@ -418,25 +426,27 @@ impl Node {
         let text = str::from_utf8(line).map_err(|_| malformed("it is not UTF-8".to_owned()))?;
         let envelope = Envelope::parse(text).map_err(malformed)?;
         self.check_envelope(&envelope, text, ctx)?;
-        let wrap = || Line::new(text, &envelope, &mut self.config.shared().words);
         if let Some(node) = parse_name(&envelope.dest, 'n', ctx.nodes().len() as u16) {
-            let message = wrap();
+            let message = Line::new(text, &envelope, &mut self.config.shared().words);
             self.config.shared().ledger.count_message(message.kind);
             ctx.send(NodeId(node), message);
             self.reached.push(PEER_MESSAGE.name);
             self.config.shared().has_messages = true;
             self.reports.note_message();
             return Ok(());
-        } else if let Some(client) = parse_name(&envelope.dest, 'c', self.config.clients) {
-            let reply = wrap().for_client();
+        }
+        if let Some(client) = parse_name(&envelope.dest, 'c', self.config.clients) {
+            let reply = Line::new(text, &envelope, &mut self.config.shared().words).for_client();
             return self.respond(ClientId(client), &reply, ctx);
         }
         match &*envelope.dest {
+            // A report to the harness, such as the node's role or an entry of its log.
             "squall" => {
                 let taken = self.reports.take(envelope.body(), &mut self.config.shared(), ctx);
                 taken.map_err(|objection| Fault::of_objection(objection, text))?;
             }
             "disk" => self.disk_service.submit(envelope.body(), &self.names)?,
+            // The made-up client that has sent `init` and `topology`.
             client if client == setup::name_client(self.config.clients) => {
                 let reply = envelope.body();
                 if self
@@ -504,7 +514,8 @@ fn write_reply(from: &str, to: &str, id: Value, mut body: Value) -> String {
     json!({ "src": from, "dest": to, "body": body }).to_string()
 }
 
-/// Returns a node that has not answered its setup, or a member that has not got as far as its leader.
+/// Says why the cluster has not recovered from the faults yet: a node has not answered its setup, or a member has
+/// applied less of the log than its leader.
 pub(crate) fn find_obstacle(all: &Survivors<'_, Node>) -> Option<Obstacle> {
     if let Some((id, request)) = all.up().find_map(|(id, node)| Some((id, node.setup.front()?))) {
         let asked = request["type"].as_str().unwrap_or_default();
@@ -518,18 +529,17 @@ pub(crate) fn find_obstacle(all: &Survivors<'_, Node>) -> Option<Obstacle> {
             is_late: false,
         });
     }
+    // A deposed leader may not know it yet, so the highest term counts. Without a leader, nobody can be behind.
     let leaders = all.up().filter(|(_, node)| node.is_primary());
     let (leader, leader_node) = leaders.max_by_key(|(_, node)| node.reports.status.map(|status| status.epoch))?;
-    let is_member = |node: &NodeId| {
-        let members = leader_node.reports.members();
-        members.is_none_or(|it| {
-            it.voters
-                .iter()
-                .chain(&it.learners)
-                .any(|member| *member == u32::from(node.0))
-        })
-    };
-    let members = all.each().map(|(node, _)| node).filter(is_member);
-    let applied = |node: &Node| node.reports.progress().applied;
-    all.member_behind((leader, applied(leader_node)), members, applied)
+    // Unless the leader has reported who the members are, all nodes are.
+    let reported = leader_node.reports.members();
+    let members = all.each().map(|(id, _)| id).filter(|id| {
+        let id = u32::from(id.0);
+        reported.is_none_or(|members| members.voters.contains(&id) || members.learners.contains(&id))
+    });
+    let leader_applied = leader_node.reports.progress().applied;
+    all.member_behind((leader, leader_applied), members, |node| {
+        node.reports.progress().applied
+    })
 }

@@ -12,10 +12,11 @@ const EXACT_DIGITS: usize = 15;
 pub(super) fn protect(json: &str) -> String {
     let mut protected = String::with_capacity(json.len());
     let mut rest = json;
+    // Strings are tokens too, so that the digits inside them are left alone.
     while let Some(start) = rest.find(|next: char| matches!(next, '"' | '-' | '0'..='9')) {
         protected += &rest[..start];
-        let token;
-        (token, rest) = rest[start..].split_at(measure_token(&rest[start..]));
+        let (token, after) = rest[start..].split_at(measure_token(&rest[start..]));
+        rest = after;
         if token.starts_with('"')
             || token.len() <= EXACT_DIGITS
             || token.parse::<i64>().is_ok()

@@ -1,6 +1,7 @@
 //! What a node may tell `squall`: its role, its state, its events, its decisions and its log.
 //!
-//! `docs/reference/programs.md` is the specification. The reports about a log go into a [`Logbook`].
+//! `docs/reference/programs.md` is the specification. The reports about a log go into a [`Logbook`], which turns them
+//! into observations for the checkers of replicated logs.
 
 use super::Shared;
 use super::line::parse_name;
@@ -105,7 +106,7 @@ fn hash(value: &Value) -> u64 {
     logbook::digest(value.to_string().as_bytes(), 0)
 }
 
-/// Converts entries, which must follow each other from one of the indexes `first`.
+/// Converts entries. Their indexes must be consecutive, and the lowest must lie in the range `first`.
 fn to_entries(marks: &[Mark], first: std::ops::RangeInclusive<u64>) -> Result<Vec<EntryMark>, Objection> {
     let entries: Vec<EntryMark> = marks.iter().map(Mark::to_entry).collect::<Result<_, _>>()?;
     let follows = entries.windows(2).all(|pair| pair[0].index + 1 == pair[1].index);
@@ -141,6 +142,7 @@ pub(crate) struct Reports {
     book: Option<Logbook>,
     /// The writes that are not durable yet, each with the number of its sync.
     unsynced: VecDeque<(u64, LogWrite)>,
+    /// The last index in the node's snapshot, or 0 if it has none.
     snapshot: u64,
     /// Whether the checkers have been told of this boot.
     is_announced: bool,
@@ -189,8 +191,10 @@ impl Reports {
             Report::Fail { text } => return Err(Objection::Failed(text)),
             Report::Decide { index, value } => {
                 self.reached = self.reached.max(index);
+                // Without a value, the report only shows progress, and there is nothing to compare with other nodes.
                 return value.map_or(Ok(()), |value| shared.decide(index, &value, ctx));
             }
+            // All others are about the log, except that a role may be just a label.
             report => {
                 if let Report::Role { role, term, .. } = &report {
                     self.status = Some(NodeStatus {
@@ -204,20 +208,15 @@ impl Reports {
                     }
                 }
                 shared.with_logs.insert(ctx.id());
-                return self.take_of_log(report, ctx);
+                return self.take_log_report(report, ctx);
             }
         }
         Ok(())
     }
 
     /// Checks a report about the log and enters it into the logbook. A write then waits for the report of its sync.
-    fn take_of_log<P: Process>(&mut self, report: Report, ctx: &mut Context<'_, P>) -> Result<(), Objection> {
-        let count = ctx.nodes().len() as u16;
-        let to_id = |name: String| {
-            let id = parse_name(&name, 'n', count).map(u32::from);
-            id.ok_or_else(|| Objection::Unfit("it names a node that does not exist".to_owned()))
-        };
-        let to_vote = |vote: Option<String>| vote.filter(|name| !name.is_empty()).map(to_id).transpose();
+    fn take_log_report<P: Process>(&mut self, report: Report, ctx: &mut Context<'_, P>) -> Result<(), Objection> {
+        let node_count = ctx.nodes().len() as u16;
         if let Report::Recovered {
             term,
             vote,
@@ -231,7 +230,7 @@ impl Reports {
             self.snapshot = snapshot.index;
             let found = RecoveredState {
                 term,
-                vote: to_vote(vote)?,
+                vote: parse_vote(vote, node_count)?,
                 snapshot: if snapshot.index == 0 {
                     LogMark::default()
                 } else {
@@ -241,8 +240,10 @@ impl Reports {
                 commit: snapshot.index,
             };
             // The checkers may have been told of an empty boot. If there was something to recover, tell them again.
-            self.is_announced &= found.term == 0 && found.entries.is_empty() && snapshot.index == 0;
-            self.book = Some(Logbook::new(found, ctx).hiding_lone_wins());
+            if found.term > 0 || !found.entries.is_empty() || snapshot.index > 0 {
+                self.is_announced = false;
+            }
+            self.book = Some(open_logbook(found, ctx));
             return Ok(());
         }
         if self.book.is_none() && self.owes_recovery {
@@ -251,18 +252,21 @@ impl Reports {
         }
         let book = self
             .book
-            .get_or_insert_with(|| Logbook::new(RecoveredState::default(), ctx).hiding_lone_wins());
+            .get_or_insert_with(|| open_logbook(RecoveredState::default(), ctx));
+        // The first three kinds of report are writes, and may name the sync that will make them durable.
         let mut write = LogWrite::default();
         let sync = match report {
             Report::Role { role, term, vote, sync } => {
                 let term = term.unwrap_or(0);
-                let vote = to_vote(vote)?;
+                let vote = parse_vote(vote, node_count)?;
                 book.set_role(parse_role(&role).unwrap_or(Role::Follower), term, vote, ctx);
                 write.hard = Some((term, vote));
                 sync
             }
             Report::Append { entries, sync } => {
-                write.entries = to_entries(&entries, self.snapshot + 1..=book.progress().has + 1)?;
+                // They may replace any entries after the snapshot, but must leave no gap at the end of the log.
+                let last_index = book.progress().has;
+                write.entries = to_entries(&entries, self.snapshot + 1..=last_index + 1)?;
                 book.appended(&write.entries, ctx);
                 sync
             }
@@ -273,8 +277,8 @@ impl Reports {
                 sync
             }
             Report::Synced { sync } => {
-                while let Some((_, write)) = self.unsynced.pop_front_if(|(number, _)| *number <= sync) {
-                    book.durable(write);
+                while let Some((_, synced)) = self.unsynced.pop_front_if(|(number, _)| *number <= sync) {
+                    book.durable(synced);
                 }
                 return Ok(());
             }
@@ -295,9 +299,9 @@ impl Reports {
                 learners,
             } => {
                 let members = Members {
-                    voters: voters.into_iter().map(to_id).collect::<Result<_, _>>()?,
+                    voters: parse_nodes(&voters, node_count)?,
                     outgoing: Vec::new(),
-                    learners: learners.into_iter().flatten().map(to_id).collect::<Result<_, _>>()?,
+                    learners: parse_nodes(&learners.unwrap_or_default(), node_count)?,
                 };
                 book.configured(index, &members, ctx);
                 return Ok(());
@@ -327,6 +331,28 @@ impl Reports {
             }),
         }
     }
+}
+
+/// Begins the logbook of a boot. A sole voter elects itself before its term is durable, so its win counts only once it
+/// syncs, commits or sends a message.
+fn open_logbook<P: Process>(recovered: RecoveredState, ctx: &mut Context<'_, P>) -> Logbook {
+    Logbook::new(recovered, ctx).hiding_lone_wins()
+}
+
+fn parse_node(name: &str, node_count: u16) -> Result<u32, Objection> {
+    let id = parse_name(name, 'n', node_count).map(u32::from);
+    id.ok_or_else(|| Objection::Unfit("it names a node that does not exist".to_owned()))
+}
+
+fn parse_nodes(names: &[String], node_count: u16) -> Result<Vec<u32>, Objection> {
+    names.iter().map(|name| parse_node(name, node_count)).collect()
+}
+
+/// An empty name stands for no vote, as a missing one does.
+fn parse_vote(vote: Option<String>, node_count: u16) -> Result<Option<u32>, Objection> {
+    vote.filter(|name| !name.is_empty())
+        .map(|name| parse_node(&name, node_count))
+        .transpose()
 }
 
 fn parse_role(role: &str) -> Option<Role> {
@@ -371,7 +397,7 @@ impl<T: Reporter> Reporter for BootOnce<'_, T> {
 }
 
 impl Shared {
-    /// Records that the node of `ctx` has decided on `value` for `index`.
+    /// Records that the node of `ctx` has decided on `value` for `index`. Fails if an earlier decision differs.
     fn decide<P: Process>(&mut self, index: u64, value: &Value, ctx: &mut Context<'_, P>) -> Result<(), Objection> {
         ctx.trace("decide", || serde_json::json!({ "index": index, "value": value }));
         let (first, before) = self.decided.entry(index).or_insert_with(|| (ctx.id(), value.clone()));
@@ -380,13 +406,13 @@ impl Shared {
         }
         let value = value.to_string();
         let before = before.to_string();
-        let same = value
+        let common_prefix = value
             .chars()
             .zip(before.chars())
             .take_while(|(one, other)| one == other)
             .count();
         // Long values are shown from shortly before the place where they differ.
-        let skipped = same.saturating_sub(40);
+        let skipped = common_prefix.saturating_sub(40);
         let value = excerpt(&value, skipped);
         let before = excerpt(&before, skipped);
         Err(Objection::Differs(format!(

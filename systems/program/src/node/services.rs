@@ -41,6 +41,7 @@ impl Services {
             }
             "seq-kv" => self.sequential.handle(node, key, request, random),
             "lww-kv" => self.handle_on_replica(key, request, random),
+            // Only `lin-tso` is left, whose timestamps count from 0.
             _ if request["type"] == "ts" => {
                 self.timestamp += 1;
                 json!({ "type": "ts_ok", "ts": self.timestamp - 1 })
@@ -56,33 +57,45 @@ impl Services {
             "seq-kv" => self.sequential.latest.get(&key)?,
             "lww-kv" => {
                 let versions = self.replicas.iter().filter_map(|replica| replica.versions.get(&key));
-                &versions.max_by_key(|(time, _)| *time)?.1
+                &versions.max_by_key(|version| version.stamp)?.value
             }
             _ => return None,
         };
-        // A request that has written would now be judged against its own value.
-        let has_written = reply["type"] == "cas_ok";
-        (!has_written && decide(request, Some(newest)).0 != *reply).then(|| newest.clone())
+        // The reply is stale if the newest value would give another. A successful swap cannot be tested that way,
+        // since it would be compared with the value that it has just written.
+        if reply["type"] == "cas_ok" {
+            return None;
+        }
+        let (fresh_reply, _) = decide(request, Some(newest));
+        (fresh_reply != *reply).then(|| newest.clone())
     }
 
-    /// Lets one replica learn from another, and then any of them answer.
+    /// Serves `lww-kv`, where the last write wins. One random replica first learns from another, so that they converge
+    /// over many requests. Then a random replica answers from its own state.
     fn handle_on_replica(&mut self, key: String, request: &Value, random: &mut Stream) -> Value {
         let [from, to, serving] = [(); 3].map(|()| random.below(REPLICAS as u64) as usize);
-        if let Ok([from, to]) = self.replicas.get_disjoint_mut([from, to]) {
-            to.clock = to.clock.max(from.clock);
-            for (key, version) in &from.versions {
-                if to.versions.get(key).is_none_or(|own| own.0 < version.0) {
-                    to.versions.insert(key.clone(), version.clone());
+        // This fails if the same replica was drawn twice, and then there is nothing to learn.
+        if let Ok([sender, receiver]) = self.replicas.get_disjoint_mut([from, to]) {
+            receiver.clock = receiver.clock.max(sender.clock);
+            for (sent_key, version) in &sender.versions {
+                if receiver
+                    .versions
+                    .get(sent_key)
+                    .is_none_or(|own| own.stamp < version.stamp)
+                {
+                    receiver.versions.insert(sent_key.clone(), version.clone());
                 }
             }
         }
         let replica = &mut self.replicas[serving];
-        let (reply, written) = decide(request, replica.versions.get(&key).map(|(_, value)| &**value));
+        let (reply, written) = decide(request, replica.versions.get(&key).map(|version| &*version.value));
         if let Some(value) = written {
             replica.clock += 1;
-            replica
-                .versions
-                .insert(key, ((replica.clock, serving), Arc::new(value.clone())));
+            let version = Version {
+                stamp: (replica.clock, serving),
+                value: Arc::new(value.clone()),
+            };
+            replica.versions.insert(key, version);
         }
         reply
     }
@@ -105,20 +118,29 @@ fn decide<'r>(request: &'r Value, held: Option<&Value>) -> (Value, Option<&'r Va
     }
 }
 
-/// One copy of `lww-kv`. A value wins by its Lamport time, and then by the replica that wrote it.
+/// One copy of `lww-kv`.
 #[derive(Debug, Default)]
 struct Replica {
     clock: u64,
-    versions: BTreeMap<String, ((u64, usize), Arc<Value>)>,
+    versions: BTreeMap<String, Version>,
+}
+
+#[derive(Clone, Debug)]
+struct Version {
+    /// The Lamport time of the write, and the replica that took it. The greater stamp wins.
+    stamp: (u64, usize),
+    value: Arc<Value>,
 }
 
 /// `seq-kv`. A request that changes nothing may act on a past state, but on none older than its node has seen.
 #[derive(Debug, Default)]
 struct Sequential {
     latest: Store,
+    /// The number of changes so far.
     version: u64,
     /// The key of each recent change with the value before it, oldest first.
     undo: VecDeque<(String, Option<Value>)>,
+    /// The version from which each node was last answered.
     seen: BTreeMap<NodeId, u64>,
 }
 
@@ -127,7 +149,7 @@ impl Sequential {
     fn handle(&mut self, node: NodeId, key: String, request: &Value, random: &mut Stream) -> Value {
         let seen = self.seen.entry(node).or_default();
         let lag = random.range(0, (self.version - *seen).min(self.undo.len() as u64));
-        // `lag` changes ago, the key held what the first change since then has replaced.
+        // Find the key's value as of `lag` changes ago. If it has changed since, the first such change has saved it.
         let mut since = self.undo.range(self.undo.len() - lag as usize..);
         let past = since.find(|(changed, _)| *changed == key);
         let held = past.map_or(self.latest.get(&key), |(_, before)| before.as_ref());
@@ -136,6 +158,7 @@ impl Sequential {
             *seen = self.version - lag;
             return reply;
         }
+        // The past cannot be changed, so the request is decided again on the latest state.
         let (reply, written) = decide(request, self.latest.get(&key));
         if let Some(value) = written {
             let before = self.latest.insert(key.clone(), value.clone());

@@ -11,30 +11,32 @@ pub(super) fn name_client(clients: u16) -> &'static str {
     if clients <= 100 { "c100" } else { "c1000" }
 }
 
-/// Returns the bodies, in order.
+/// Returns the bodies of the requests for `node`, in a cluster of `count` nodes, in the order of sending.
 pub(super) fn list_requests(settings: &Settings, node: NodeId, count: u16) -> VecDeque<Value> {
-    let name = |node: u16| NodeId(node).to_string();
-    let all: Vec<String> = (0..count).map(name).collect();
-    let init = json!({ "type": "init", "msg_id": 1, "node_id": name(node.0), "node_ids": all });
+    let all: Vec<String> = (0..count).map(name_node).collect();
+    let init = json!({ "type": "init", "msg_id": 1, "node_id": name_node(node.0), "node_ids": all });
     let mut requests = VecDeque::from([init]);
     if settings.service == Service::Broadcast {
         let mut topology = Map::new();
-        for node in 0..count {
-            topology.insert(
-                name(node),
-                list_neighbours(settings, count, node).into_iter().map(name).collect(),
-            );
+        for member in 0..count {
+            let neighbours = list_neighbours(settings, count, member);
+            topology.insert(name_node(member), neighbours.into_iter().map(name_node).collect());
         }
         requests.push_back(json!({ "type": "topology", "msg_id": 2, "topology": topology }));
     }
     requests
 }
 
+fn name_node(number: u16) -> String {
+    NodeId(number).to_string()
+}
+
 fn list_neighbours(settings: &Settings, count: u16, node: u16) -> Vec<u16> {
     let mut neighbours: Vec<u16> = (0..count)
         .filter(|other| are_neighbours(settings.topology, count, node, *other))
         .collect();
-    // Maelstrom's order is down, up, right, left. It shapes the spanning tree that a program may build.
+    // A scenario with a rate imitates Maelstrom, whose order is down, up, right, left. That shapes the spanning tree
+    // that a program may build.
     if settings.topology == "grid" && settings.rate.is_some() {
         neighbours.sort_by_key(|other| std::cmp::Reverse((other.abs_diff(node), *other)));
     }
@@ -46,17 +48,24 @@ fn list_neighbours(settings: &Settings, count: u16, node: u16) -> Vec<u16> {
 fn are_neighbours(topology: &str, count: u16, one: u16, other: u16) -> bool {
     let low = one.min(other);
     let high = one.max(other);
-    let side = (count - 1).isqrt() + 1;
-    let is_parent = |children: u16| (high - 1) / children == low;
-    low != high
-        && match topology {
-            "grid" => high - low == side || high - low == 1 && !high.is_multiple_of(side),
-            "line" => high - low == 1,
-            "tree" | "tree2" => is_parent(2),
-            "tree3" => is_parent(3),
-            "tree4" => is_parent(4),
-            _ => true,
+    if low == high {
+        return false;
+    }
+    match topology {
+        "grid" => {
+            let side = (count - 1).isqrt() + 1;
+            let is_below = high - low == side;
+            let is_next_in_row = high - low == 1 && !high.is_multiple_of(side);
+            is_below || is_next_in_row
         }
+        "line" => high - low == 1,
+        // With k children to a node, the parent of node n is (n - 1) / k.
+        "tree" | "tree2" => (high - 1) / 2 == low,
+        "tree3" => (high - 1) / 3 == low,
+        "tree4" => (high - 1) / 4 == low,
+        // `total` links all nodes.
+        _ => true,
+    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use squall_engine::run::activity::Counter;
 use squall_engine::situations::{Situation, Situations, Sometimes};
 use squall_engine::system::own_workload::{Figures, MeasuredRun};
 
-// The nodes report these situations, and their counts give the figures.
+// The run counts how often the nodes report each of these situations, and the counts give the figures.
 pub(crate) const PEER_MESSAGE: Sometimes = Sometimes {
     name: "peer-message",
     about: "a program sends a message to a node",
@@ -54,10 +54,12 @@ impl Spread {
 pub(super) struct Costs {
     /// The requests that reached a node.
     delivered: u64,
-    /// The messages of nodes and services, and the operations among which they are shared. That is never 0.
+    /// The messages of nodes and services.
     pub messages: u64,
+    /// The number of operations that `messages` is divided by. It is never 0.
     pub operations: u64,
     pub latency: Option<Spread>,
+    /// For a set, how long it takes until all reads have a new element.
     pub stable: Option<Spread>,
 }
 
@@ -72,8 +74,8 @@ impl Costs {
         let delivered = count(situations, CLIENT_REQUEST);
         let mut operations = delivered;
         if settings.service == Service::Kafka && settings.rate.is_some() {
-            // For Maelstrom, a poll and the commit that follows it are one operation. Its last polls ask for all keys
-            // at once, and so are too few to count.
+            // A scenario with a rate imitates Maelstrom, where a poll and the commit that follows it are one operation.
+            // Our polls after the faults, one for each key, are left out too: Maelstrom needs only a few, for all keys.
             let last_polls = history
                 .operations()
                 .filter(|it| it.call >= settings.faults_end.0)
@@ -129,6 +131,7 @@ fn count(situations: &Situations, counted: Sometimes) -> u64 {
 pub(super) fn describe(settings: &Settings, run: &MeasuredRun<'_>) -> Option<Figures> {
     let costs = Costs::measure(settings, run.history, run.situations, run.activity);
     let latency = costs.latency?;
+    // A compare-and-set that found another value is `Mismatched`. The node has served it all the same.
     let results = Counter::Succeeded
         .list(run.activity)
         .chain(Counter::Mismatched.list(run.activity));
@@ -179,8 +182,8 @@ fn to_number(atom: Atom) -> Option<i64> {
     }
 }
 
-/// Returns, for each element, the time from when a client first knew it to the last read that began and missed it.
-fn list_stable_latencies(history: &History) -> Vec<Sample> {
+/// Returns the completed reads of a set, in the order of their calls.
+fn list_reads(history: &History) -> Vec<Read> {
     let mut reads = Vec::new();
     for operation in history.operations() {
         if let (Some(Output::Value(Atom::List(list))), Some(returned)) = (operation.output, operation.returned) {
@@ -193,12 +196,20 @@ fn list_stable_latencies(history: &History) -> Vec<Sample> {
             });
         }
     }
+    reads
+}
+
+/// Returns the stable latency of each element of a set: the time from when a client first knew that it was added, to
+/// the call of the last read that still missed it.
+fn list_stable_latencies(history: &History) -> Vec<Sample> {
+    let reads = list_reads(history);
     let mut samples = Vec::new();
     for add in history.operations().filter(|it| matches!(it.op, Op::Add { .. })) {
         let Some(element) = add.op.arguments().next().and_then(to_number) else {
             continue;
         };
-        // A read may show an element before it is acknowledged. Otherwise a late answer would hide the latency.
+        // An element is known once its add returns, or once a read shows it, if that is sooner. Otherwise a node could
+        // hide the latency by acknowledging late.
         let early = reads
             .iter()
             .filter(|read| read.returned >= add.call && add.returned.is_none_or(|end| read.returned < end));

@@ -1,4 +1,7 @@
 //! What a scenario can demand of a run whose history is correct: availability, and figures below their thresholds.
+//!
+//! The figures are messages per operation, latency, and *stable latency*: the time until all reads of a set have a new
+//! element. The ledger is the nodes' record of what they did with each request.
 
 use super::figures::{Costs, Sample};
 use super::ledger::Ledger;
@@ -26,7 +29,7 @@ pub(crate) fn grade(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>)
     }
     let unavailable = settings
         .availability
-        .and_then(|share| check_availability(share, ledger, run.records));
+        .and_then(|demanded| check_availability(demanded, ledger, run.records));
     unavailable
         .or_else(|| check_kinds(settings, run))
         .or_else(|| check_thresholds(settings, ledger, run))
@@ -34,10 +37,12 @@ pub(crate) fn grade(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>)
 
 /// As in Maelstrom, a test is no pass if a kind of request has never had a result.
 fn check_kinds(settings: &Settings, run: &FinishedRun<'_>) -> Option<Failure> {
-    // The runs of other scenarios are short, and a sweep decides this for all of them together.
+    // Strict scenarios stand for Maelstrom's long tests. Other runs are too short to demand this of each, so it is
+    // checked over all their seeds together.
     if !settings.is_strict {
         return None;
     }
+    // A compare-and-set that found another value is `Mismatched`, which is a result too.
     let (kind, tried) = Counter::Tried.list(run.activity).find(|(kind, _)| {
         Counter::Succeeded.get(run.activity, kind) + Counter::Mismatched.get(run.activity, kind) == 0
     })?;
@@ -56,23 +61,31 @@ fn check_availability(demanded: u64, ledger: &Ledger, records: &[OperationRecord
         let has_result = record.returned.is_some() && !record.is_refused();
         match ledger.find_blame(record.command, has_result) {
             Some(blame) => failed.push((record, blame)),
-            // Without a result, a fault has cut the client off or stopped its node, which counts neither way.
+            // With no blame and no result, a fault cut the client off or stopped its node. That counts neither way.
             None => succeeded += u64::from(has_result),
         }
     }
     let all = succeeded + failed.len() as u64;
-    let (first, blame) = failed.first().filter(|_| succeeded * TOTAL < demanded * all)?;
+    let (first, blame) = failed.first()?;
+    if succeeded * TOTAL >= demanded * all {
+        return None;
+    }
+    // Rounded down to a hundredth of a percent.
+    let achieved = succeeded * TOTAL / all / 100 * 100;
+    let (client, _) = first.command;
     let request = to_body(&first.operation).unwrap_or_default();
     let message = format!(
-        "{} of {} requests succeeded ({}), but `system.availability` demands {}. The first to fail was a `{}` of c{}: {blame}",
+        "{} of {} requests succeeded ({}), but `system.availability` demands {}. The first to fail was a `{}` of \
+         c{}: {blame}",
         grouped(succeeded),
         grouped(all),
-        format_share(succeeded * TOTAL / all / 100 * 100),
+        format_share(achieved),
         format_share(demanded),
         request["type"].as_str().unwrap_or_default(),
-        first.command.0,
+        client,
     );
-    // One request is enough to break total availability, so that failure can be shrunk.
+    // A missed threshold is a statistic of the whole run. But one request is enough to break total availability, so
+    // that failure has a name of its own, under which the run can be minimized.
     let failure = match demanded {
         TOTAL => Failure::new(FailureKind::Liveness, "availability", "total", message),
         _ => Failure::new(FailureKind::Liveness, THRESHOLD, "availability", message),
@@ -80,7 +93,7 @@ fn check_availability(demanded: u64, ledger: &Ledger, records: &[OperationRecord
     Some(point_at(first, failure))
 }
 
-/// Makes an operation the subject of a failure's story.
+/// Makes a failure cite this operation, and dates it to the operation's end.
 fn point_at(record: &OperationRecord, failure: Failure) -> Failure {
     Failure {
         event: record.end,
@@ -95,6 +108,45 @@ struct Miss {
     setting: &'static str,
     sentence: String,
     sample: Option<Sample>,
+}
+
+/// One of a run's latencies, with the bound that the scenario sets on it, if any.
+struct Latency {
+    setting: &'static str,
+    /// What messages call it.
+    figure: &'static str,
+    bound: Option<u64>,
+    /// `None` if no operation of the run shows it.
+    sample: Option<Sample>,
+}
+
+fn list_latencies(bounds: &Thresholds, costs: &Costs) -> [Latency; 4] {
+    [
+        Latency {
+            setting: "stable_median",
+            figure: "median stable latency",
+            bound: bounds.stable_median,
+            sample: costs.stable.map(|it| it.median),
+        },
+        Latency {
+            setting: "stable_max",
+            figure: "longest stable latency",
+            bound: bounds.stable_max,
+            sample: costs.stable.map(|it| it.max),
+        },
+        Latency {
+            setting: "latency_median",
+            figure: "median latency",
+            bound: bounds.latency_median,
+            sample: costs.latency.map(|it| it.median),
+        },
+        Latency {
+            setting: "latency_max",
+            figure: "longest latency",
+            bound: bounds.latency_max,
+            sample: costs.latency.map(|it| it.max),
+        },
+    ]
 }
 
 /// Names all figures that have reached their thresholds. A figure that the run does not show makes it inconclusive.
@@ -119,32 +171,13 @@ fn check_thresholds(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>)
             sample: None,
         });
     }
-    for (setting, figure, bound, sample) in [
-        (
-            "stable_median",
-            "median stable latency",
-            bounds.stable_median,
-            costs.stable.map(|it| it.median),
-        ),
-        (
-            "stable_max",
-            "longest stable latency",
-            bounds.stable_max,
-            costs.stable.map(|it| it.max),
-        ),
-        (
-            "latency_median",
-            "median latency",
-            bounds.latency_median,
-            costs.latency.map(|it| it.median),
-        ),
-        (
-            "latency_max",
-            "longest latency",
-            bounds.latency_max,
-            costs.latency.map(|it| it.max),
-        ),
-    ] {
+    for Latency {
+        setting,
+        figure,
+        bound,
+        sample,
+    } in list_latencies(&bounds, &costs)
+    {
         let Some(bound) = bound else { continue };
         let Some(Sample { time, .. }) = sample else {
             let message = format!("no operation of this run shows the {figure}: raise `time.chaos`");
@@ -188,6 +221,7 @@ fn check_thresholds(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>)
             sentences.join("; "),
         )
     };
+    // A latency belongs to one operation, which is found by the time of its call.
     let example = first
         .sample
         .and_then(|sample| run.records.iter().find(|record| record.call.0 == sample.call));
@@ -197,14 +231,16 @@ fn check_thresholds(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>)
     })
 }
 
-/// Only reads show a stable latency. One that looks short proves nothing if they ended too soon, or left nodes out.
+/// Makes a run inconclusive if it may have met a bound on stable latency only for lack of reads: because it was too
+/// short, or because no client read from some node.
 fn doubt_stable_latency(settings: &Settings) -> Option<Failure> {
     let Thresholds {
         stable_median,
         stable_max,
         ..
     } = settings.thresholds;
-    // Half of the elements come in the second half of the run, so the median needs the longer one.
+    // The clients must work for twice the bound on the maximum. The median needs twice that again, since half of the
+    // elements are only added in the second half of the run. Without either bound, there is nothing to doubt.
     let needed = stable_median
         .map(|bound| 4 * bound)
         .max(stable_max.map(|bound| 2 * bound))?;

@@ -25,7 +25,8 @@ impl Exchange {
     }
 }
 
-/// Returns a history with one operation for each record. The reads of a set or a counter after the faults are final.
+/// Returns a history with one operation for each record. The reads of a set or a counter after the faults are marked as
+/// final, which tells the checker that they must have converged.
 pub(super) fn record(settings: &Settings, records: &[&OperationRecord]) -> History {
     let service = settings.service;
     let mut history = History::new();
@@ -35,6 +36,7 @@ pub(super) fn record(settings: &Settings, records: &[&OperationRecord]) -> Histo
         let (name, argument, result) = translate(service, &exchange);
         let argument = to_owned(&argument);
         let result = result.as_ref().map(to_owned);
+        // The key is null: there is only one set or counter, and a transaction has its keys in its steps.
         let op = match name {
             Name::Read => Op::read(Atom::Null),
             Name::Add => Op::add(Atom::Null, argument.as_value()),
@@ -46,6 +48,7 @@ pub(super) fn record(settings: &Settings, records: &[&OperationRecord]) -> Histo
         }
         if let Some((time, _)) = record.returned {
             let output = match &result {
+                // This is how a history says that an operation has failed and had no effect.
                 _ if record.is_refused() => Output::Done(false),
                 Some(result) => Output::Value(result.as_value()),
                 None => Output::Ok,
@@ -62,7 +65,8 @@ enum Name {
     Txn,
 }
 
-/// Returns the operation, its argument and its result.
+/// Returns the checker's operation for an exchange, its argument and its result. The requests of `kafka` become
+/// transactions, as in Jepsen's histories.
 fn translate(service: Service, Exchange { request, response }: &Exchange) -> (Name, Value, Option<Value>) {
     let add = |field: &str| (Name::Add, request[field].clone(), None);
     let read = |result: Value| (Name::Read, Value::Null, Some(result));
@@ -75,35 +79,18 @@ fn translate(service: Service, Exchange { request, response }: &Exchange) -> (Na
         ("read", Service::Broadcast) => read(list_items(&response["messages"]).into()),
         ("read", Service::GSet) => read(list_items(&response["value"]).into()),
         ("read", _) => read(response["value"].clone()),
-        ("txn", _) => {
-            // The checker takes the steps without the results of the reads, and those as a list of their own.
-            let strip = |step: &Value| {
-                if step[0] == "r" {
-                    json!(["r", step[1]])
-                } else {
-                    step.clone()
-                }
-            };
-            let reads = list_items(&response["txn"]).iter().filter(|step| step[0] == "r");
-            (
-                Name::Txn,
-                list_items(&request["txn"]).iter().map(strip).collect(),
-                Some(
-                    reads
-                        .map(|step| match service {
-                            Service::TxnList => list_items(&step[2]).into(),
-                            _ => step[2].clone(),
-                        })
-                        .collect(),
-                ),
-            )
-        }
+        ("txn", _) => (
+            Name::Txn,
+            list_steps(request),
+            Some(list_read_results(service, response)),
+        ),
         ("send", _) => (
             Name::Txn,
             json!([["send", request["key"], request["msg"]]]),
             Some(json!([response["offset"]])),
         ),
-        // A poll names its offsets, so it owes nothing to the one before it.
+        // The checker expects a client's poll to go on where its last one ended. Ours name their own offsets, so each
+        // is preceded by an `assign` that rewinds its keys.
         ("poll", _) => {
             let keys: Vec<&String> = request["offsets"]
                 .as_object()
@@ -118,9 +105,35 @@ fn translate(service: Service, Exchange { request, response }: &Exchange) -> (Na
                 Some(json!(["seek-to-beginning", logs])),
             )
         }
-        // The checker has no rule for committed offsets.
+        // The checker has no rule for committed offsets, so those requests become an `assign` of no keys.
         _ => (Name::Txn, json!([["assign", []]]), Some(json!([null]))),
     }
+}
+
+/// Returns the steps of a transaction as the checker takes them: a read has no slot for its result.
+fn list_steps(request: &Value) -> Value {
+    list_items(&request["txn"])
+        .iter()
+        .map(|step| {
+            if step[0] == "r" {
+                json!(["r", step[1]])
+            } else {
+                step.clone()
+            }
+        })
+        .collect()
+}
+
+/// Returns what each read of a transaction has found. A step is `[kind, key, value]`.
+fn list_read_results(service: Service, response: &Value) -> Value {
+    let reads = list_items(&response["txn"]).iter().filter(|step| step[0] == "r");
+    reads
+        .map(|step| match service {
+            // This turns null into the empty list.
+            Service::TxnList => list_items(&step[2]).into(),
+            _ => step[2].clone(),
+        })
+        .collect()
 }
 
 fn to_owned(value: &Value) -> OwnedValue {

@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The most steps of a search for an order of transactions.
 const STEPS_MAX: u64 = 2_000_000;
 
+/// The most adds that a counter's history may have for a failure to point at them.
 const ADDS_SHOWN: usize = 6;
 
 /// What is wrong with a history, or why it was not decided.
@@ -25,7 +26,7 @@ struct Finding {
     rule: &'static str,
     message: String,
     details: String,
-    /// The places of the operations that show it.
+    /// The indexes in the history of the operations that show it.
     shown_by: Vec<usize>,
 }
 
@@ -51,19 +52,11 @@ impl Finding {
 /// Checks a history by its workload's rule, and points the failure at the operations that show it.
 pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: &History) -> Option<Failure> {
     let service = workload.settings.service;
-    let exchanges = || records.iter().map(|record| Exchange::read(record)).collect::<Vec<_>>();
     let mut finding = match service {
-        Service::Echo => find_wrong_echo(&exchanges()),
-        Service::UniqueIds => find_repeated_id(&exchanges()),
+        Service::Echo => find_wrong_echo(&read_exchanges(records)),
+        Service::UniqueIds => find_repeated_id(&read_exchanges(records)),
         Service::TxnRegister | Service::TxnList => judge_levels(workload, history),
-        Service::Kafka => {
-            let checked = kafka::check(history).map_err(|error| error.to_string());
-            let of_checker = read_report(checked, history);
-            match &of_checker {
-                Some(finding) if finding.kind == FailureKind::Safety => of_checker,
-                _ => find_misplaced_poll(&exchanges()).or(of_checker),
-            }
-        }
+        Service::Kafka => judge_kafka(records, history),
         _ => judge_eventual(service, records, history),
     }?;
     let mut shown_by: Vec<&OperationRecord> = finding.shown_by.iter().map(|place| records[*place]).collect();
@@ -74,7 +67,8 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
             squall_base::counts::grouped(workload.settings.wait().0 / 1_000_000)
         );
     }
-    // The run shows the anomaly once the last of them has returned.
+    // The failure is dated to the last of these operations to return, which is sorted to the front. Those with an
+    // unknown outcome go to the back.
     shown_by.sort_by_key(|record| std::cmp::Reverse(record.returned.as_ref().and(record.end)));
     let last = shown_by
         .first()
@@ -89,20 +83,39 @@ pub(super) fn judge(workload: &Workload, records: &[&OperationRecord], history: 
     })
 }
 
+fn read_exchanges(records: &[&OperationRecord]) -> Vec<Exchange> {
+    records.iter().map(|record| Exchange::read(record)).collect()
+}
+
+/// Checks the logs, and then where each poll began. A violation of either outweighs an undecided check.
+fn judge_kafka(records: &[&OperationRecord], history: &History) -> Option<Finding> {
+    let checked = kafka::check(history).map_err(|error| error.to_string());
+    match read_report(checked, history) {
+        Some(violation) if violation.kind == FailureKind::Safety => Some(violation),
+        doubt => find_misplaced_poll(&read_exchanges(records)).or(doubt),
+    }
+}
+
 /// Checks that a set or a counter has converged by the final reads.
 fn judge_eventual(service: Service, records: &[&OperationRecord], history: &History) -> Option<Finding> {
     let model = if service.is_set() { "set" } else { "counter" };
     let checked = eventual::check(history, Some(model), None, Some(history.import().final_reads()));
     let mut finding = read_report(checked.map_err(|error| error.to_string()), history)?;
-    // A wrong sum cites no add. Once a run is shrunk to a few, they all matter.
-    let is_add = |id: &OperationId| matches!(history.operation(*id).op, Op::Add { .. });
-    let adds: Vec<usize> = history.ids().filter(is_add).map(OperationId::index).collect();
+    // For a wrong sum, the checker cites only the read. If there are few adds, as in a minimized run, those that ended
+    // before the read are cited too.
+    let adds: Vec<usize> = history
+        .ids()
+        .filter(|id| matches!(history.operation(*id).op, Op::Add { .. }))
+        .map(OperationId::index)
+        .collect();
     if service.is_counter()
         && adds.len() <= ADDS_SHOWN
-        && let [read] = &finding.shown_by[..]
+        && let [read] = finding.shown_by[..]
+        && let Some(read_end) = records[read].end
     {
-        let is_earlier = |add: &usize| records[*add].end.is_some_and(|end| Some(end) < records[*read].end);
-        let earlier: Vec<usize> = adds.into_iter().filter(is_earlier).collect();
+        let earlier = adds
+            .into_iter()
+            .filter(|add| records[*add].end.is_some_and(|end| end < read_end));
         finding.shown_by.extend(earlier);
     }
     Some(finding)
@@ -131,6 +144,8 @@ fn find_repeated_id(exchanges: &[Exchange]) -> Option<Finding> {
 }
 
 /// Holds transactions to each level that is demanded. A violation of any outweighs doubt about another.
+///
+/// The checker lacks some isolation levels. So each comes with the nearest `stronger` and `weaker` one that it has.
 fn judge_levels(workload: &Workload, history: &History) -> Option<Finding> {
     let mut doubt = None;
     for level in levels::parse_list(workload.settings.isolation).expect("the settings have valid levels") {
@@ -155,9 +170,11 @@ fn judge_levels(workload: &Workload, history: &History) -> Option<Finding> {
     doubt
 }
 
-/// Returns the worst anomaly that `level` forbids. The message names `demanded`, a level that implies it.
+/// Returns the worst anomaly that `level` forbids. The message names `demanded`, the level that the user asked for.
 fn find_anomaly(history: &History, level: Isolation, demanded: &str) -> Option<Finding> {
-    let anomalies = match check_isolation(history, &[], level, STEPS_MAX, u64::MAX, None).map(|found| found.verdict) {
+    // No key has an initial value, and only steps limit the search: neither memory nor a signal to stop.
+    let checked = check_isolation(history, &[], level, STEPS_MAX, u64::MAX, None);
+    let anomalies = match checked.map(|found| found.verdict) {
         Ok(IsolationVerdict::Consistent) => return None,
         Ok(IsolationVerdict::Inconsistent(anomalies)) => anomalies,
         Ok(IsolationVerdict::Unknown(why)) => return Some(Finding::undecided(why)),
@@ -193,7 +210,7 @@ fn read_report(checked: Result<Report, String>, history: &History) -> Option<Fin
     }
     let worst = report.findings.into_iter().find(|finding| finding.is_forbidden)?;
     let example = worst.examples.into_iter().next().unwrap_or_default();
-    // The checker cites an operation by its client and its times.
+    // The example is only a sentence, so the operations in it are recognised by their clients and their times.
     let is_cited = |id: &OperationId| {
         let operation = history.operation(*id);
         let interval = history.clock().interval(operation.call, operation.returned);
@@ -208,6 +225,7 @@ fn read_report(checked: Result<Report, String>, history: &History) -> Option<Fin
 
 /// Finds a poll that does not begin at the first message from the offset that it asked for.
 fn find_misplaced_poll(exchanges: &[Exchange]) -> Option<Finding> {
+    // The key, offset and index of each acknowledged send, sorted so that a range of a key's offsets can be looked up.
     let sends = exchanges
         .iter()
         .enumerate()
@@ -222,13 +240,17 @@ fn find_misplaced_poll(exchanges: &[Exchange]) -> Option<Finding> {
             let first = list_items(&response["msgs"][key])
                 .first()
                 .and_then(|pair| pair[0].as_u64());
+            // A poll may return nothing for a key.
             let Some((from, first)) = from.as_u64().zip(first) else {
                 continue;
             };
             let poll = format!("a poll of key {key} from offset {from} began at offset {first}");
             if first < from {
                 return Some(Finding::new("poll-too-early", poll, vec![place]));
-            } else if let Some((_, offset, send)) = sends.range((&**key, from, 0)..(&**key, first, 0)).next() {
+            }
+            // Offsets may have gaps, so a later start is wrong only if a message is known to lie in between.
+            let mut skipped = sends.range((key.as_str(), from, 0)..(key.as_str(), first, 0));
+            if let Some((_, offset, send)) = skipped.next() {
                 let message = format!("{poll}, and passed over the message at offset {offset}");
                 return Some(Finding::new("poll-skip", message, vec![place, *send]));
             }

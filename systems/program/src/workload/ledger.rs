@@ -102,7 +102,8 @@ impl Ledger {
             .get_or_insert_with(|| format!("The first exception that was logged, by {node}: {exception}\n"));
     }
 
-    /// Returns lines for the details of a failure. Every node is asked for them, and only the first gets any.
+    /// Returns hints for the details of a failure. Every node is asked for them, and only the first gets any.
+    /// `is_unserved` says that the run has failed because a client got no result after the faults.
     pub(crate) fn take_remarks(&mut self, is_unserved: bool) -> String {
         if std::mem::replace(&mut self.has_remarked, true) {
             return String::new();
@@ -130,14 +131,16 @@ impl Ledger {
         format!("Messages between nodes: {}.\n", counts.join(", "))
     }
 
-    /// Says how the program has failed a request, if it has.
+    /// Says how the program has failed a request, if it has. `has_result` is whether the client got a result.
     pub(crate) fn find_blame(&self, id: RequestId, has_result: bool) -> Option<String> {
+        // A request is missing here if it never arrived, or if its node went down before answering.
         let Request { node, answer, .. } = self.requests.get(&id)?;
         match answer {
             Some(Answer::Rejected(objection)) => {
                 Some(format!("the reply of {node} {objection}, which Maelstrom rejects"))
             }
             _ if has_result => None,
+            // The node answered in time, so the reply was lost or delayed on its way.
             Some(Answer::Result) => None,
             Some(Answer::Error(body)) => Some(format!("{node} answered {}", quote(body))),
             None => Some(format!("{node} did not answer within {}", span(self.timeout.0.into()))),

@@ -36,6 +36,7 @@ const SWEPT_REQUESTS: u64 = 10_000;
 /// The workload of one run.
 pub(crate) struct Workload {
     settings: Settings,
+    /// How often a request has a value that programs tend to mishandle: zero, empty or repeated.
     edge_values: Ratio,
     /// For `kafka`, the highest offset of each key that any client has had acknowledged.
     acknowledged: Arc<Mutex<BTreeMap<String, u64>>>,
@@ -45,9 +46,9 @@ pub(crate) struct Workload {
 impl Workload {
     pub(crate) fn new(settings: Settings, scenario: &Scenario) -> Self {
         let edge_values_ppm = match scenario.strictness().edge_values_ppm {
-            // Maelstrom's registers hold small numbers that repeat, 0 among them.
+            // A scenario with a rate imitates Maelstrom, whose registers hold small numbers that repeat, 0 among them.
             0 if settings.rate.is_some() && settings.service == Service::LinKv => 200_000,
-            share => share,
+            ppm => ppm,
         };
         Self {
             settings,
@@ -80,6 +81,8 @@ impl OwnWorkload for Workload {
         Some((SWEPT_REQUESTS / requests.max(1)).clamp(2, 20))
     }
 
+    /// Returns the options with which `squall check` judges a saved history as the run does. There are none for a
+    /// workload whose rule only this crate has, or unless `system.isolation` is a single level that the checker knows.
     fn check_options(&self) -> Option<String> {
         let level = match self.settings.service {
             Service::Echo | Service::UniqueIds => return None,
@@ -126,7 +129,7 @@ pub(crate) fn to_body(operation: &Operation) -> Option<Value> {
         Operation::Read { key } => json!({ "type": "read", "key": key }),
         Operation::Write { key, value } => json!({ "type": "write", "key": key, "value": parse(value) }),
         Operation::Cas { key, from, to } => json!({ "type": "cas", "key": key, "from": parse(from), "to": parse(to) }),
-        // A capsule can be edited, and then its requests are whatever it says.
+        // A stored run can be edited, so this text need not be a JSON object.
         Operation::Append { value, .. } => Some(parse(value)).filter(Value::is_object).unwrap_or_else(|| json!({})),
         _ => return None,
     })

@@ -1,6 +1,6 @@
 //! A client that behaves like Maelstrom's, so that the figures of a run can be compared with that tool's.
 //!
-//! It keeps to a rate, stays with one node, and mixes its requests in the same shares. Logs and transactions use a few
+//! It keeps to a rate, stays with one node, and mixes its requests in the same ratios. Logs and transactions use a few
 //! keys at a time, and give each up after some writes, so no value grows with the length of the run.
 
 use super::Service;
@@ -20,7 +20,7 @@ const WRITES_PER_KEY: u32 = 16;
 /// What all clients of a run know of the keys.
 #[derive(Debug, Default)]
 pub(super) struct KeyPool {
-    /// The writes that each place has had, among the keys in use.
+    /// The writes to each place. With n keys in use at a time, place p holds the key p, then p + n, and so on.
     writes: Vec<u32>,
     /// For `kafka`, the keys with a message that no poll has returned, and the offset of the last.
     unpolled: BTreeMap<String, u64>,
@@ -81,10 +81,11 @@ impl Paced {
     }
 
     /// Draws a request of `kafka`, or returns `None` for a `send`.
-    pub(super) fn draw_of_consumer(&mut self, has_commits: bool, stream: &mut Stream) -> Option<Value> {
+    pub(super) fn draw_consumer_request(&mut self, has_commits: bool, stream: &mut Stream) -> Option<Value> {
         if !self.uncommitted.is_empty() {
             return Some(json!({ "type": "commit_offsets", "offsets": std::mem::take(&mut self.uncommitted) }));
         }
+        // Now and then the client turns to other keys, and first asks what has been committed of those.
         if self.assigned.is_empty() || stream.below(8) == 0 {
             self.assign_keys(stream);
             if has_commits {
@@ -124,7 +125,8 @@ impl Paced {
 
 /// Draws a request of a counter. Maelstrom draws those of both counters alike, and skips what would lower a grow-only
 /// one.
-pub(super) fn draw_of_counter(service: Service, stream: &mut Stream) -> Value {
+pub(super) fn draw_counter_request(service: Service, stream: &mut Stream) -> Value {
+    // Ten outcomes are reads. Each other one is a delta, from 4 down to 0 or to -5.
     let deltas = if service == Service::GCounter { 5 } else { 10 };
     match stream.below(10 + deltas).checked_sub(10) {
         None => json!({ "type": "read" }),

@@ -25,17 +25,17 @@ pub(super) fn find_lack(service: Service, request: &Value, response: &Value) -> 
             "`offsets` with an integer for each key",
         ),
         ("txn", _) => {
-            let asked = list_items(&request["txn"]);
-            let done = list_items(&response["txn"]);
-
-            let fits = asked.len() == done.len()
-                && asked
+            let asked_steps = list_items(&request["txn"]);
+            let done_steps = list_items(&response["txn"]);
+            let fits = asked_steps.len() == done_steps.len()
+                && asked_steps
                     .iter()
-                    .zip(done)
-                    .all(|(asked, done)| answers_step(service, asked, done));
+                    .zip(done_steps)
+                    .all(|(step, done)| answers_step(service, step, done));
             (fits, "the same steps in `txn`, with the reads filled in")
         }
-        _ => (true, ""),
+        // For any other request, the right type is enough.
+        _ => return None,
     };
     (!fits).then(|| lack.to_owned())
 }

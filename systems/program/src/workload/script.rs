@@ -1,4 +1,7 @@
 //! One client's requests, and what it makes of the replies.
+//!
+//! While there are faults, the client draws random requests. Afterwards it makes its *last operations*: a fixed list
+//! that visits nodes or keys, to show that the cluster works again and has lost nothing.
 
 use super::paced::{self, Paced};
 use super::replies::find_lack;
@@ -16,7 +19,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// The codes of errors after which a request has certainly had no effect. Any other leaves that open.
 const DEFINITE: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 
-/// The count from which the last operations take their values. A capsule's own lie below, and are not drawn again.
+/// Where the count of values restarts for the last operations. A replay takes the earlier requests from a file without
+/// counting them, so this must lie above any count that they have used.
 const LAST_COUNT: u64 = 900_000;
 
 /// A poll may come back empty although there are messages. So the last polls of a key go on until they have reached
@@ -31,9 +35,10 @@ pub(super) struct Script {
     has_commits: bool,
     client: u64,
     clients: u16,
-    /// Present if the scenario has a rate.
+    /// Present if the scenario sets a rate of requests. The client then imitates Maelstrom's.
     paced: Option<Paced>,
     keys: u16,
+    /// How long after the end of the faults the next of the last operations is due.
     wait: Duration,
     /// The number of values that this client has made up.
     count: u64,
@@ -41,11 +46,13 @@ pub(super) struct Script {
     seen: BTreeMap<u16, String>,
     /// For `kafka`, the offset from which each key is polled next.
     positions: BTreeMap<String, u64>,
-    /// The nodes or keys that this client is still to ask after the faults, and whether it has begun to.
+    /// The nodes or keys that the last operations have yet to visit. The next one is at the end.
     left: Vec<u32>,
+    /// Whether the last operations have begun.
     is_ending: bool,
+    /// How often a request has an edge value, which programs tend to mishandle: zero, empty or repeated.
     edge_values: Ratio,
-    /// See [`Workload::acknowledged`].
+    /// For `kafka`, the highest offset of each key that any client has had acknowledged.
     acknowledged: Arc<Mutex<BTreeMap<String, u64>>>,
     /// How often the last polls of the current key have come back empty too soon.
     empty_polls: u32,
@@ -56,42 +63,48 @@ pub(super) struct Script {
 }
 
 impl Script {
-    pub(super) fn new(workload: &Workload, client: ClientId, draw: &Parameters) -> Self {
+    pub(super) fn new(workload: &Workload, client: ClientId, parameters: &Parameters) -> Self {
         let settings = &workload.settings;
         let service = settings.service;
         // After the faults, the clients share out the nodes or the keys that must be asked.
-        let all = if service.asks_every_node() {
-            draw.all_nodes()
+        let target_count = if service.asks_every_node() {
+            parameters.all_nodes()
         } else {
-            draw.keys
+            parameters.keys
         };
-        let share = (0..all).rev().filter(|one| one % draw.clients == client.0);
-        // A key is read, and then written.
-        let twice = if service == Service::LinKv { 2 } else { 1 };
+        // They are reversed because `left` is taken from its end.
+        let own_targets = (0..target_count)
+            .rev()
+            .filter(|target| target % parameters.clients == client.0);
+        // A key of `lin-kv` is visited twice: it is read, and then written.
+        let visits = if service == Service::LinKv { 2 } else { 1 };
         let paced = settings.rate.map(|rate| {
-            let interval = Duration(1_000_000_000 * u64::from(draw.clients) / rate);
-            let home = NodeId(client.0 % draw.all_nodes());
-            Paced::new(home, interval, draw.keys, Arc::clone(&workload.key_pool))
+            // The rate is in requests a second, of all clients together.
+            let interval = Duration(1_000_000_000 * u64::from(parameters.clients) / rate);
+            let home = NodeId(client.0 % parameters.all_nodes());
+            Paced::new(home, interval, parameters.keys, Arc::clone(&workload.key_pool))
         });
         Self {
             service,
             has_cas: settings.has_cas,
             has_commits: settings.has_commits,
             client: client.0.into(),
-            clients: draw.clients,
+            clients: parameters.clients,
             paced,
-            keys: draw.keys,
+            keys: parameters.keys,
             wait: settings.wait(),
             count: 0,
             seen: BTreeMap::new(),
             positions: BTreeMap::new(),
-            left: share.flat_map(|one| std::iter::repeat_n(one.into(), twice)).collect(),
+            left: own_targets
+                .flat_map(|target| std::iter::repeat_n(target.into(), visits))
+                .collect(),
             is_ending: false,
             edge_values: workload.edge_values,
             acknowledged: Arc::clone(&workload.acknowledged),
             empty_polls: 0,
             empty_polls_max: EMPTY_POLLS_MAX,
-            nodes: draw.all_nodes(),
+            nodes: parameters.all_nodes(),
             polled_node: 0,
         }
     }
@@ -137,8 +150,9 @@ impl Script {
     }
 
     /// Draws an operation of `lin-kv`. A compare-and-set expects the value last seen, so that it often succeeds.
-    fn draw_of_store(&mut self, stream: &mut Stream) -> Operation {
+    fn draw_kv_operation(&mut self, stream: &mut Stream) -> Operation {
         let key = self.draw_key(stream);
+        // A read is twice as likely as each other kind.
         let kinds = if self.has_cas { 4 } else { 3 };
         match stream.below(kinds) {
             0 | 1 => Operation::Read { key },
@@ -169,6 +183,7 @@ impl Script {
             let mut key = self.draw_key(stream).into();
             let is_read = stream.below(2) == 0;
             if let Some(paced) = &self.paced {
+                // Maelstrom's clients choose among keys that change over time, so this replaces the key above.
                 key = paced.draw_key(!is_read, stream);
             }
             if is_read {
@@ -188,12 +203,13 @@ impl Script {
     }
 
     /// Draws a request of `kafka`. Without a rate, half are sends and most others polls, a few of them from the start.
-    fn draw_of_logs(&mut self, stream: &mut Stream) -> Value {
+    fn draw_kafka_request(&mut self, stream: &mut Stream) -> Value {
         if let Some(paced) = &mut self.paced {
-            if let Some(request) = paced.draw_of_consumer(self.has_commits, stream) {
+            if let Some(request) = paced.draw_consumer_request(self.has_commits, stream) {
                 return request;
             }
-            let key = paced.draw_key(true, stream);
+            let is_write = true;
+            let key = paced.draw_key(is_write, stream);
             return json!({ "type": "send", "key": key.to_string(), "msg": self.make_unique_value() });
         }
         let key = self.draw_key(stream);
@@ -201,6 +217,7 @@ impl Script {
         match stream.below(20) {
             0..10 => json!({ "type": "send", "key": key.to_string(), "msg": self.make_unique_value() }),
             10 | 11 if self.has_commits && !self.positions.is_empty() => {
+                // Commit the last offset that was polled of each key.
                 let polled = self
                     .positions
                     .iter()
@@ -208,6 +225,7 @@ impl Script {
                 json!({ "type": "commit_offsets", "offsets": polled.collect::<Map<_, _>>() })
             }
             12 if self.has_commits => json!({ "type": "list_committed_offsets", "keys": [key.to_string()] }),
+            // Forgetting the position makes the poll start at offset 0.
             13 => {
                 self.positions.remove(&key.to_string());
                 self.poll([key])
@@ -223,6 +241,7 @@ impl Script {
             let offsets = list_items(&response["msgs"][key])
                 .iter()
                 .filter_map(|pair| pair[0].as_u64());
+            // Messages before the offset that was asked for are not new, and must not move the position back.
             if let Some(last) = offsets.max().filter(|last| Some(*last) >= from.as_u64()) {
                 self.positions.insert(key.clone(), last + 1);
                 has_moved = true;
@@ -238,12 +257,14 @@ impl Script {
     fn finish_or_poll_again(&mut self) {
         if self.is_behind() && self.empty_polls < self.empty_polls_max {
             self.empty_polls += 1;
-            // With hundreds of keys, a pause for each that another node holds would add up to minutes.
+            // A paced client first tries each node without a pause. It has hundreds of keys, and a pause for each key
+            // that only another node holds would add up to minutes.
             if self.paced.is_none() || self.empty_polls > self.nodes.into() {
                 self.wait = self.wait + POLL_PAUSE;
             }
         } else {
-            // There may be hundreds of keys. After that long a wait for one, each node gets one try for the others.
+            // If the client is still behind, it gives this key up. Waiting as long for hundreds more would take too
+            // long, so a paced client retries each further key only once on each node.
             if self.paced.is_some() && self.is_behind() {
                 self.empty_polls_max = self.nodes.into();
             }
@@ -280,17 +301,19 @@ impl Script {
         acknowledged.get(&key).is_some_and(|highest| position <= *highest)
     }
 
-    /// Converts a response of `lin-kv` that has a result into the engine's reply.
-    fn read_of_store(&mut self, operation: &Operation, response: &Value) -> Reply {
+    /// Converts a response of `lin-kv` into the engine's reply, and remembers the key's value in `seen`. The only
+    /// errors that get here are results: the key was missing, or had another value.
+    fn take_kv_result(&mut self, operation: &Operation, response: &Value) -> Reply {
         let is_ok = response["type"] != "error";
         match operation {
             Operation::Read { key } => {
-                // An error may have any spare field, as when one struct serves for all bodies.
+                // Ignore the `value` of an error: a program with one struct for all bodies sends one anyway.
                 let value = Some(&response["value"]).filter(|value| is_ok && !value.is_null());
                 let value = value.map(Value::to_string);
                 if let Some(value) = &value {
                     self.seen.insert(*key, value.clone());
                 }
+                // The empty text stands for a missing key.
                 let value = value.unwrap_or_default().into();
                 Reply::Value { value }
             }
@@ -312,7 +335,7 @@ impl Script {
 impl OwnScript for Script {
     fn draw(&mut self, stream: &mut Stream) -> Operation {
         if self.paced.is_some() && self.service.is_counter() {
-            return to_operation(&paced::draw_of_counter(self.service, stream));
+            return to_operation(&paced::draw_counter_request(self.service, stream));
         }
         let is_read = (self.service.is_set() || self.service.is_counter()) && stream.below(2) == 0;
         to_operation(&match self.service {
@@ -325,9 +348,9 @@ impl OwnScript for Script {
             Service::GCounter if self.draws_edge_value(stream) => json!({ "type": "add", "delta": 0 }),
             Service::GCounter => json!({ "type": "add", "delta": stream.range(1, 9) }),
             Service::PnCounter => json!({ "type": "add", "delta": stream.range(0, 18) as i64 - 9 }),
-            Service::LinKv => return self.draw_of_store(stream),
+            Service::LinKv => return self.draw_kv_operation(stream),
             Service::TxnRegister | Service::TxnList => self.draw_transaction(stream),
-            Service::Kafka => self.draw_of_logs(stream),
+            Service::Kafka => self.draw_kafka_request(stream),
         })
     }
 
@@ -343,10 +366,13 @@ impl OwnScript for Script {
         self.wait
     }
 
-    /// Returns the request for the next node or key in `left`. It stays the next until `read_reply` moves on.
+    /// Returns the request for the next node or key in `left`, and the node that must answer it, if that matters. It
+    /// stays the next until `read_reply` moves on.
     fn draw_last(&mut self) -> Option<(Operation, Option<NodeId>)> {
-        if !std::mem::replace(&mut self.is_ending, true) {
+        if !self.is_ending {
+            self.is_ending = true;
             self.count = LAST_COUNT;
+            // The last polls read each log from its start.
             self.positions.clear();
             if self.paced.is_some() && self.service == Service::Kafka {
                 self.left = self.list_sent_keys();
@@ -357,6 +383,7 @@ impl OwnScript for Script {
             Service::Echo => json!({ "type": "echo", "echo": "goodbye" }),
             Service::UniqueIds => json!({ "type": "generate" }),
             Service::Broadcast | Service::GSet | Service::GCounter | Service::PnCounter => json!({ "type": "read" }),
+            // Each key is in `left` twice: first for a read, and then for a write.
             Service::LinKv if self.left.len().is_multiple_of(2) => {
                 return Some((Operation::Read { key: next as u16 }, None));
             }
@@ -364,7 +391,7 @@ impl OwnScript for Script {
             Service::TxnRegister | Service::TxnList => {
                 json!({ "type": "txn", "txn": [["r", next, null], self.write_step(next)] })
             }
-            // It is enough that some node has the message.
+            // After an empty poll, try the nodes in turn. It is enough that one of them has the message.
             Service::Kafka if self.empty_polls > 0 => {
                 self.polled_node = (self.polled_node + 1) % self.nodes;
                 return Some((to_operation(&self.poll([next])), Some(NodeId(self.polled_node))));
@@ -396,16 +423,18 @@ impl OwnScript for Script {
         } else if let Some(lack) = find_lack(self.service, &request, &response) {
             return Err(format!("must have {lack}, but is {}", format_value(&response, 200)));
         }
-        let has_more = request["type"] == "poll" && self.take_messages(&request, &response);
+        let has_new_messages = request["type"] == "poll" && self.take_messages(&request, &response);
         if request["type"] == "send" {
             self.note_sent(&request, &response);
         }
+        // Among the last operations, a poll is repeated for as long as it brings new messages. A paced client stops
+        // sooner, once it has seen all that were acknowledged.
         let has_caught_up = self.is_ending && self.paced.is_some() && !self.is_behind();
-        if self.is_ending && (!has_more || has_caught_up) {
+        if self.is_ending && (!has_new_messages || has_caught_up) {
             self.finish_or_poll_again();
         }
         Ok(match self.service {
-            Service::LinKv => self.read_of_store(operation, &response),
+            Service::LinKv => self.take_kv_result(operation, &response),
             _ => to_reply(response),
         })
     }
@@ -415,7 +444,7 @@ impl OwnScript for Script {
         match (operation, to_body(operation)) {
             (Operation::Append { .. }, Some(Value::Object(mut fields))) => {
                 let name = fields.remove("type").unwrap_or_default();
-                // Stories put the name before the fields, and would say `txn txn`.
+                // `squall explain` prints the name before the fields. A field of the same name would give `txn txn`.
                 if let Some(content) = name.as_str().and_then(|name| fields.remove(name)) {
                     fields.insert("value".to_owned(), content);
                 }
@@ -426,12 +455,18 @@ impl OwnScript for Script {
         }
     }
 
-    /// Unwraps a reply likewise. That of a read of a set becomes the plain list.
+    /// Returns a reply for the trace: the fields of its body without `type`, or for a read of a set just the elements.
     fn show_reply(&self, reply: &Reply) -> Value {
-        let Some(Value::Object(mut fields)) = (self.service != Service::LinKv).then(|| to_response(reply)) else {
+        // The replies of `lin-kv` are the engine's own, and wrap no JSON text.
+        if self.service == Service::LinKv {
+            return json!(reply);
+        }
+        // Nor does a refusal or an unknown outcome.
+        let Value::Object(mut fields) = to_response(reply) else {
             return json!(reply);
         };
-        if fields.remove("type").is_some_and(|kind| kind == "read_ok") && self.service.is_set() {
+        let kind = fields.remove("type");
+        if kind.is_some_and(|kind| kind == "read_ok") && self.service.is_set() {
             let list = if self.service == Service::Broadcast {
                 "messages"
             } else {

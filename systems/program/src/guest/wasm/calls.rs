@@ -1,4 +1,5 @@
-//! The functions of WASI preview 1, and among them those for arguments, clocks, randomness and waiting.
+//! The functions of WASI preview 1 that a guest, a running module, can call. Those for arguments, clocks, randomness
+//! and waiting are carried out here.
 
 use super::host::{Failed, Host, INVALID, NAP, NOT_SUPPORTED, State};
 use super::{descriptors, go};
@@ -14,6 +15,10 @@ const WALL_CLOCK: u64 = 0;
 const ON_CLOCK: u64 = 0;
 const ON_READ: u64 = 1;
 const STDIN: u64 = 0;
+
+const SUBSCRIPTIONS_MAX: u64 = 1_024;
+/// A deadline that has always passed.
+const ALREADY_DUE: u64 = 0;
 
 /// Each function with its parameters: `i` has 32 bits and `I` 64. All but `proc_exit` return an error number.
 const FUNCTIONS: [(&str, &str); 46] = [
@@ -93,13 +98,15 @@ pub(super) fn define(linker: &mut Linker<State>) -> Result<(), Error> {
         linker.func_new_async(MODULE, name, kind, move |caller, given, results| {
             let mut arguments = Arguments::default();
             for (argument, value) in arguments.iter_mut().zip(given) {
-                *argument = value
-                    .i32()
-                    .map_or_else(|| value.unwrap_i64() as u64, |it| u64::from(it as u32));
+                *argument = match value.i32() {
+                    Some(narrow) => u64::from(narrow as u32),
+                    None => value.unwrap_i64() as u64,
+                };
             }
             Box::new(async move {
                 let mut host = Host(caller);
                 let result = call(&mut host, name, arguments).await;
+                // Each call costs fuel, the guest's allowance of work. Running out ends it whatever the result.
                 let errno = match (result, host.settle_fuel()) {
                     (Err(Failed::Ended(error)), _) | (_, Err(Failed::Ended(error))) => return Err(error),
                     (Err(Failed::Errno(errno)), _) => errno,
@@ -133,6 +140,7 @@ async fn call(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(
         }
         "random_get" => {
             let [buffer, length, ..] = arguments;
+            // Go's socket functions were patched to announce themselves by asking for 0 random bytes.
             if host.state().is_go
                 && let Some(usage) = go::read_announcement(buffer, length)
             {
@@ -152,10 +160,12 @@ async fn call(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(
                     return Err(host.end(Ending::Endless(SPINS_IN_RUNTIME.to_owned())));
                 }
                 let until = host.read_clocks().monotonic + 1_000_000;
-                host.wait(Some(until), false).await;
+                let is_reading = false;
+                host.wait(Some(until), is_reading).await;
             }
             Ok(())
         }
+        // Each argument ends with a zero byte.
         "args_sizes_get" => {
             let [count_at, bytes_at, ..] = arguments;
             let all = &host.state().arguments;
@@ -195,59 +205,84 @@ enum Awaited {
     Nothing,
 }
 
-/// Does `poll_oneoff`: waits until one of the guest's subscriptions is ready, and writes an event for each that is.
-async fn poll(host: &mut Host<'_>, [subscriptions, events, count, result, ..]: Arguments) -> Result<(), Failed> {
-    if !(1..=1_024).contains(&count) {
-        return Err(INVALID);
-    }
+struct Subscription {
+    /// The guest's own label, which the event repeats.
+    user_data: u64,
+    kind: u8,
+    awaited: Awaited,
+}
+
+/// Reads the array of `count` subscriptions at the address `start`.
+fn read_subscriptions(host: &mut Host<'_>, start: u64, count: u64) -> Result<Vec<Subscription>, Failed> {
     let now = host.read_clocks();
-    let mut all = Vec::new();
+    let mut subscriptions = Vec::new();
     // A subscription has 48 bytes: user data, its kind, a clock or a descriptor, and for a clock a time and flags.
-    for at in (0..count).map(|number| subscriptions + 48 * number) {
-        let tag = host.get(at + 8, 1)?;
+    for at in (0..count).map(|number| start + 48 * number) {
+        let kind = host.get(at + 8, 1)?;
         let subject = host.get(at + 16, 4)?;
         let time = host.get(at + 24, 8)?;
         let is_absolute = host.get(at + 40, 2)? & 1 == 1;
-        let awaited = match (tag, subject) {
+        let awaited = match (kind, subject) {
             (ON_CLOCK, clock) => {
-                let since = if clock == WALL_CLOCK { now.wall } else { now.monotonic };
-                match time.saturating_sub(if is_absolute { since } else { 0 }) {
-                    0 => Awaited::Time(0),
-                    // Go sleeps before it reports a panic. Skipping that keeps the report in the event that caused it.
-                    NAP if count == 1 && host.take_nap() => Awaited::Time(0),
-                    span => Awaited::Time(now.monotonic.saturating_add(span)),
+                let reading = if clock == WALL_CLOCK { now.wall } else { now.monotonic };
+                let delay = if is_absolute {
+                    time.saturating_sub(reading)
+                } else {
+                    time
+                };
+                match delay {
+                    0 => Awaited::Time(ALREADY_DUE),
+                    // Go sleeps for a `NAP` before it reports a panic. Skipping that sleep keeps the report in the
+                    // simulator's event that caused it.
+                    NAP if count == 1 && host.take_nap() => Awaited::Time(ALREADY_DUE),
+                    _ => Awaited::Time(now.monotonic.saturating_add(delay)),
                 }
             }
             (ON_READ, STDIN) => Awaited::Input,
             _ => Awaited::Nothing,
         };
-        all.push((host.get(at, 8)?, tag as u8, awaited));
+        subscriptions.push(Subscription {
+            user_data: host.get(at, 8)?,
+            kind: kind as u8,
+            awaited,
+        });
     }
-    let deadlines = all.iter().filter_map(|(.., awaited)| match awaited {
-        Awaited::Time(at) => Some(*at),
+    Ok(subscriptions)
+}
+
+/// Does `poll_oneoff`: waits until one of the guest's subscriptions is ready, and writes an event for each that is.
+async fn poll(host: &mut Host<'_>, arguments: Arguments) -> Result<(), Failed> {
+    let [subscriptions_at, events_at, count, result, ..] = arguments;
+    if !(1..=SUBSCRIPTIONS_MAX).contains(&count) {
+        return Err(INVALID);
+    }
+    let mut subscriptions = read_subscriptions(host, subscriptions_at, count)?;
+    let deadlines = subscriptions.iter().filter_map(|it| match it.awaited {
+        Awaited::Time(at) => Some(at),
         Awaited::Input => None,
-        Awaited::Nothing => Some(0),
+        Awaited::Nothing => Some(ALREADY_DUE),
     });
-    let is_reading = all.iter().any(|(.., awaited)| *awaited == Awaited::Input);
+    let is_reading = subscriptions.iter().any(|it| it.awaited == Awaited::Input);
     host.wait(deadlines.min(), is_reading).await;
+
     let (now, unread) = {
         let port = host.port();
         (port.clocks.monotonic, port.stdin.len() as u64)
     };
-    all.retain(|(.., awaited)| match awaited {
-        Awaited::Time(at) => *at <= now,
+    subscriptions.retain(|it| match it.awaited {
+        Awaited::Time(at) => at <= now,
         Awaited::Input => unread > 0,
         Awaited::Nothing => true,
     });
     // An event has 32 bytes: the user data, an error, the kind, and for input the number of bytes to read.
-    for (at, (user_data, tag, awaited)) in (events..).step_by(32).zip(&all) {
+    for (at, ready) in (events_at..).step_by(32).zip(&subscriptions) {
         let mut event = [0; 32];
-        event[..8].copy_from_slice(&user_data.to_le_bytes());
-        event[10] = *tag;
-        if *awaited == Awaited::Input {
+        event[..8].copy_from_slice(&ready.user_data.to_le_bytes());
+        event[10] = ready.kind;
+        if ready.awaited == Awaited::Input {
             event[16..24].copy_from_slice(&unread.to_le_bytes());
         }
         host.put(at, &event)?;
     }
-    host.put_u32(result, all.len())
+    host.put_u32(result, subscriptions.len())
 }

@@ -7,6 +7,9 @@ use simulator::LocalTime;
 use squall_files::{Directory, Entry, FILE_BYTES_MAX, FileError, Files, Handle, Opening, paths};
 use std::collections::BTreeMap;
 
+const STDIN: u64 = 0;
+const STDOUT: u64 = 1;
+const STDERR: u64 = 2;
 /// The descriptor of `/`, the only directory that is open from the start.
 const ROOT: u64 = 3;
 const DESCRIPTORS_MAX: u64 = 1_024;
@@ -25,6 +28,14 @@ const LIST: u64 = 1 << 14;
 /// The flags that set the time of the last change: to the given one, or to now.
 const SET_MODIFIED: u64 = 4;
 const SET_MODIFIED_NOW: u64 = 8;
+
+// What the offset of `fd_seek` counts from.
+const FROM_START: u64 = 0;
+const FROM_POSITION: u64 = 1;
+const FROM_END: u64 = 2;
+
+/// The work, in instructions, that a module is charged for each byte of a directory's listing.
+const LISTING_FUEL: u64 = 16;
 
 /// WASI has no type for a pipe, and calls it unknown.
 const PIPE: u8 = 0;
@@ -148,6 +159,7 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
             let bytes = files
                 .read(file, offset, buffers.iter().map(|(_, len)| len).sum())
                 .await?;
+            // Reading counts towards the module's limit on work.
             host.charge(bytes.len() as u64)?;
             scatter(host, &buffers, &bytes)?;
             if name == "fd_read" {
@@ -160,7 +172,7 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
                 "fd_write" => (open.position, fourth),
                 _ => (check_offset(fourth)?, fifth),
             };
-            // On Linux even a write with an offset appends.
+            // In append mode, Linux writes at the end (`None`) even if the call gives an offset.
             let offset = (open.flags & APPEND == 0).then_some(offset);
             let file = open.file(WRITE)?;
             let bytes = gather(host, second, third)?;
@@ -177,15 +189,12 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
         "fd_sync" | "fd_datasync" => Ok(files.sync(&open.entry).await?),
         "fd_seek" => {
             let base = match third {
-                0 => 0,
-                1 => open.position,
-                2 => files.measure(&open.entry).await,
+                FROM_START => 0,
+                FROM_POSITION => open.position,
+                FROM_END => files.measure(&open.entry).await,
                 _ => return Err(INVALID),
             };
-            let position = base
-                .checked_add_signed(second as i64)
-                .filter(|it| *it < 1 << 63)
-                .ok_or(INVALID)?;
+            let position = check_offset(base.checked_add_signed(second as i64).ok_or(INVALID)?)?;
             find(host, descriptor)?.position = position;
             host.put(fourth, &position.to_le_bytes())
         }
@@ -197,6 +206,7 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
         }
         "fd_filestat_get" => describe_entry(host, &files, &open.entry, second).await,
         "fd_filestat_set_size" => {
+            // Unlike a write, Linux's `ftruncate` answers a read-only descriptor with `EINVAL`.
             let file = open.file(WRITE).map_err(|_| INVALID)?;
             Ok(files.resize(file, check_offset(second)?).await?)
         }
@@ -219,21 +229,24 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
         "fd_prestat_get" if descriptor == ROOT => host.put(second, &[0, 0, 0, 0, 1, 0, 0, 0]),
         "fd_prestat_dir_name" if descriptor == ROOT && third > 0 => host.put(second, b"/"),
         "fd_prestat_get" | "fd_prestat_dir_name" => Err(BAD_DESCRIPTOR),
+        // These are accepted, and have no effect.
         "fd_advise" | "fd_fdstat_set_rights" => Ok(()),
         _ => Err(NOT_SUPPORTED),
     }
 }
 
-/// Like [`call_on_descriptor`], for standard input (0), output (1) and error (2), which behave like pipes.
+/// Carries out an `fd_` function on a standard stream, which behaves like a pipe. For a read or a write, the arguments
+/// after the descriptor are the buffers, their number and the address of the result. Otherwise `second` is the new
+/// value or the address of the result.
 async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
     let [descriptor, second, third, fourth, ..] = arguments;
     match (name, descriptor) {
-        ("fd_write", 1 | 2) => {
+        ("fd_write", STDOUT | STDERR) => {
             let bytes = gather(host, second, third)?;
             let written = {
                 let mut port = host.port();
                 let output = &mut port.output;
-                let stream = if descriptor == 1 {
+                let stream = if descriptor == STDOUT {
                     &mut output.stdout
                 } else {
                     &mut output.stderr
@@ -247,26 +260,27 @@ async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -
             }
             host.put_u32(fourth, bytes.len())
         }
-        ("fd_read", 0) => {
+        ("fd_read", STDIN) => {
             let buffers = list_buffers(host, second, third)?;
             let room: u64 = buffers.iter().map(|(_, len)| len).sum();
             if room > 0 && host.port().stdin.is_empty() {
                 if host.state().descriptors.is_stdin_nonblocking {
                     return Err(AGAIN);
                 }
-                host.wait(None, true).await;
+                let is_reading = true;
+                host.wait(None, is_reading).await;
             }
             let count = host.port().stdin.len().min(room as usize);
             let bytes: Vec<u8> = host.port().stdin.drain(..count).collect();
             scatter(host, &buffers, &bytes)?;
             host.put_u32(fourth, count)
         }
-        ("fd_fdstat_get", 0) => {
+        ("fd_fdstat_get", STDIN) => {
             let is_nonblocking = host.state().descriptors.is_stdin_nonblocking;
             describe_descriptor(host, second, PIPE, if is_nonblocking { NONBLOCK } else { 0 }, !WRITE)
         }
         ("fd_fdstat_get", _) => describe_descriptor(host, second, PIPE, 0, !(READ | LIST)),
-        ("fd_fdstat_set_flags", 0) => {
+        ("fd_fdstat_set_flags", STDIN) => {
             host.state().descriptors.is_stdin_nonblocking = second as u16 & NONBLOCK != 0;
             Ok(())
         }
@@ -291,7 +305,7 @@ async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -
 /// Carries out one of WASI's `path_` functions. A path is an address and a length, and starts at the directory
 /// `descriptor`.
 pub(super) async fn call_on_path(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
-    let [descriptor, second, third, fourth, fifth, sixth, seventh, flags, result] = arguments;
+    let [descriptor, second, third, fourth, ..] = arguments;
     if matches!(name, "path_link" | "path_symlink") {
         return Err(NOT_SUPPORTED);
     }
@@ -304,18 +318,17 @@ pub(super) async fn call_on_path(host: &mut Host<'_>, name: &str, arguments: Arg
     };
     match name {
         "path_open" => {
-            let open = &host.state().descriptors.open;
+            let [_, _, _, _, open_flags, rights, _inherited_rights, flags, result] = arguments;
+            let in_use = &host.state().descriptors.open;
             let free = (ROOT + 1..DESCRIPTORS_MAX)
-                .find(|it| !open.contains_key(it))
+                .find(|it| !in_use.contains_key(it))
                 .ok_or(TOO_MANY_FILES)?;
-            let open_flags = fifth;
             let opening = Opening {
                 creates: open_flags & 1 != 0,
                 needs_directory: open_flags & 2 != 0,
                 is_exclusive: open_flags & 4 != 0,
                 truncates: open_flags & 8 != 0,
             };
-            let rights = sixth;
             let entry = paths::open(&files, base, &path, opening).await?;
             let changes = rights & WRITE != 0 || opening.creates || opening.truncates;
             if changes && matches!(entry, Entry::Directory(_)) {
@@ -331,20 +344,23 @@ pub(super) async fn call_on_path(host: &mut Host<'_>, name: &str, arguments: Arg
             host.put_u32(result, free as usize)
         }
         "path_filestat_get" => {
+            let [_, _, _, _, result, ..] = arguments;
             let entry = paths::find(&files, base, &path).await?;
-            describe_entry(host, &files, &entry, fifth).await
+            describe_entry(host, &files, &entry, result).await
         }
         "path_create_directory" => Ok(paths::create_directory(&files, base, &path).await?),
         "path_remove_directory" => Ok(paths::remove_directory(&files, base, &path).await?),
         "path_unlink_file" => Ok(paths::remove_file(&files, base, &path).await?),
         "path_rename" => {
-            let other_base = find_directory(host, fourth)?;
-            let other = host.get_path(fifth, sixth)?;
-            Ok(paths::rename(&files, base, &path, other_base, &other).await?)
+            let [_, _, _, new_descriptor, new_path_at, new_path_len, ..] = arguments;
+            let new_base = find_directory(host, new_descriptor)?;
+            let new_path = host.get_path(new_path_at, new_path_len)?;
+            Ok(paths::rename(&files, base, &path, new_base, &new_path).await?)
         }
         "path_filestat_set_times" => {
+            let [_, _, _, _, _accessed, modified, flags, ..] = arguments;
             let entry = paths::find(&files, base, &path).await?;
-            set_modified(files, &entry, sixth, seventh);
+            set_modified(files, &entry, modified, flags);
             Ok(())
         }
         _ => {
@@ -428,6 +444,7 @@ async fn list(host: &mut Host<'_>, files: &Files, arguments: Arguments) -> Resul
     let [descriptor, at, room, cookie, result, ..] = arguments;
     let mut bytes = Vec::new();
     for (next, name, entry) in files.list(find_directory(host, descriptor)?).await {
+        // Entries come in the order of their numbers, and `cookie` is the number of the last that the guest has got.
         if next > cookie {
             // A `dirent`: where to go on, the inode, and the name's length and the type in one word. The name follows.
             let sizes = u64::from(name_type(&entry)) << 32 | name.len() as u64;
@@ -435,7 +452,8 @@ async fn list(host: &mut Host<'_>, files: &Files, arguments: Arguments) -> Resul
             bytes.extend(name.as_bytes());
         }
     }
-    host.charge(bytes.len() as u64 * 16)?;
+    // All of it was built, so all of it counts as work, even what does not fit.
+    host.charge(bytes.len() as u64 * LISTING_FUEL)?;
     bytes.truncate(room as usize);
     host.put(at, &bytes)?;
     host.put_u32(result, bytes.len())

@@ -55,6 +55,7 @@ const RETURN: [u8; 10] = [GLOBAL_GET, 0, I32_CONST, 8, I32_ADD, GLOBAL_SET, 0, I
 pub(super) fn adapt(module: &[u8]) -> Option<Vec<u8>> {
     let outline = Outline::read(module).ok().filter(|outline| outline.is_go)?;
     let section = outline.code_section.clone()?;
+    // Only the code section is rebuilt. It holds the number of bodies, and then each body after its size.
     let mut code = encode(outline.bodies.len());
     for (index, body) in (outline.imports..).zip(&outline.bodies) {
         let body = outline.edit(index, body).ok()?;
@@ -103,6 +104,7 @@ impl<'a> Outline<'a> {
             let payload = payload?;
             if let Some((id, content)) = payload.as_section() {
                 if id == CODE_SECTION {
+                    // `content` leaves out the section's header, which begins where the previous section ends.
                     outline.code_section = Some(previous_end..content.end);
                 }
                 previous_end = content.end;
@@ -154,6 +156,7 @@ impl<'a> Outline<'a> {
         if let Some((_, usage)) = SOCKET_CALLS.iter().find(|(prefix, _)| name.starts_with(prefix))
             && let Some(announcer) = self.announcer
         {
+            // This puts `random_get(usage, 0)` before the function's own instructions, and drops its result.
             let call = [I32_CONST, *usage as u8, I32_CONST, 0, CALL];
             return Ok([locals, &call, &encode(announcer), &[DROP], instructions].concat());
         }

@@ -1,4 +1,7 @@
-//! What a call of the guest works with: its state, its memory, its fuel, and the port to its node.
+//! What a call of the guest, a running module, works with: its state, its memory, its fuel, and the port to its node.
+//!
+//! Fuel is wasmtime's count of instructions. The guest gets a fresh allowance for each event of the simulator, and is
+//! stopped as an endless loop if it uses that up.
 
 use super::descriptors::Descriptors;
 use super::stack::Stack;
@@ -127,6 +130,7 @@ impl From<Error> for Failed {
 }
 
 impl From<FileError> for Failed {
+    /// The numbers are WASI's `errno`, which differ from Linux's.
     fn from(error: FileError) -> Self {
         Self::Errno(match error {
             FileError::Exists => 20,
@@ -168,7 +172,7 @@ impl Host<'_> {
         self.state().end(ending).into()
     }
 
-    /// Gives the guest its fuel if a new event has begun, and takes that of a call.
+    /// Refills the guest's fuel if a new event has begun, and charges it for one call.
     pub(super) fn settle_fuel(&mut self) -> Result<(), Failed> {
         if std::mem::take(&mut self.port().is_fresh) {
             self.0.set_fuel(self.0.data().limits.work)?;
@@ -178,6 +182,7 @@ impl Host<'_> {
             state.samples = 0;
             state.busy_stack = None;
         }
+        // With only a quarter left, this may be an endless loop, whose place the failure should name.
         if self.0.get_fuel()? < self.0.data().limits.work / 4 {
             self.sample_stack();
         }

@@ -1,4 +1,4 @@
-//! A module for WASI preview 1, on wasmtime.
+//! A module for WASI preview 1, on wasmtime. A running instance of it is called the guest.
 //!
 //! The module's `_start` is a future. A call that has to wait leaves it pending, and the node polls it again at its
 //! next event, so no executor or thread is involved. The calls are our own (`calls`, `descriptors`), and reach nothing
@@ -82,6 +82,7 @@ impl Module {
     pub(crate) fn compile(bytes: &[u8], arguments: &[String]) -> Result<Self, String> {
         let engine = ENGINE.as_ref()?;
         let unfit = |what: String| format!("{}; build it for WASI preview 1: {BUILD}", plain::line(&what));
+        // A module that Go has built gets its signals and sockets patched. For any other this is `None`.
         let adapted = go::adapt(bytes);
         let module = wasmtime::Module::new(engine, adapted.as_deref().unwrap_or(bytes));
         let module =
@@ -110,6 +111,7 @@ impl Module {
         let linked = calls::define(&mut linker).and_then(|()| linker.instantiate_pre(&module));
         Ok(Self {
             linked: linked.map_err(|error| unfit(format!("{error:#}")))?,
+            // By convention, the first argument is the program's name.
             arguments: std::iter::once("node".to_owned())
                 .chain(arguments.iter().cloned())
                 .collect(),
@@ -143,7 +145,8 @@ async fn execute(linked: InstancePre<State>, state: State) -> Ending {
     }
 }
 
-/// Says why the guest has stopped with `error`, and where. An ending that one of its calls has set comes first.
+/// Says why the guest has stopped with `error`, and where. If the host has stopped it on purpose, as for `proc_exit`,
+/// the reason is in `state` and the error means nothing.
 fn describe(error: &Error, state: &mut State) -> Ending {
     if let Some(ending) = state.ending.take() {
         return ending;
@@ -153,7 +156,8 @@ fn describe(error: &Error, state: &mut State) -> Ending {
         .downcast_ref::<WasmBacktrace>()
         .map(Stack::new)
         .unwrap_or_default();
-    // Go's fuel may run out in its collector or scheduler, which have stacks of their own.
+    // Go's fuel may run out in its collector or scheduler, whose stacks show none of the user's functions. A stack that
+    // was sampled shortly before then says more.
     if trap == Some(&Trap::OutOfFuel) && !stack.has_own_function() {
         stack = state.busy_stack.take().unwrap_or(stack);
     }

@@ -1,4 +1,4 @@
-//! Says where a guest is, by the user's own functions rather than those of the language's library.
+//! Says where a running module is, by the user's own functions rather than those of the language's library.
 
 use squall_base::plain;
 use wasmtime::WasmBacktrace;
@@ -30,10 +30,11 @@ impl Stack {
     /// Returns words such as " in `main.post`, called from `main.retry`", or none if the module has no names.
     pub(super) fn describe_place(&self) -> String {
         let mut shown: Vec<&String> = self.0.iter().filter(|name| is_own(name)).collect();
-        // A dependency looks like a package of the user, but must not crowd out `main`.
+        // Third-party packages pass for the user's own. Drop the innermost frames if they would crowd out Go's `main`.
         if let Some(main) = shown.iter().position(|name| name.starts_with("main.")) {
             shown.drain(..main.saturating_sub(FUNCTIONS_SHOWN / 2));
         }
+        // If all frames are the library's, the innermost is better than none.
         if shown.is_empty() {
             shown.extend(self.0.first());
         }

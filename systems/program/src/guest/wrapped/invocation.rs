@@ -1,4 +1,5 @@
-//! Recognises a command that starts Python or Node.js, and puts a wrapper in the place of its script.
+//! Recognises a command that starts Python or Node.js, and puts a wrapper in the place of its script. The wrapper is
+//! our own code in that language, which runs the script with simulated clocks and randomness.
 
 use serde_json::json;
 use std::io::{BufRead as _, BufReader, Read as _};
@@ -60,6 +61,26 @@ impl Language {
     }
 }
 
+/// A word with Python's `-m` or `-c`. Short options can be joined, as in `-um pkg` and `-mpkg`.
+struct PythonTarget<'a> {
+    /// The dash, and any options before the mode.
+    flags: &'a str,
+    /// `m` or `c`.
+    mode: &'a str,
+    /// Empty if the value is the next word.
+    value: &'a str,
+}
+
+impl<'a> PythonTarget<'a> {
+    fn parse(option: &'a str) -> Option<Self> {
+        // After `W`, `X` or a second dash, an `m` or a `c` is only a letter of a value or of a long option.
+        let at = 1 + option[1..].find(['m', 'c', 'W', 'X', '-'])?;
+        let (flags, rest) = option.split_at(at);
+        let (mode, value) = rest.split_at(1);
+        matches!(mode, "m" | "c").then_some(Self { flags, mode, value })
+    }
+}
+
 /// A command line, divided where the wrapper goes.
 pub(crate) struct Invocation {
     pub(super) language: Language,
@@ -91,11 +112,9 @@ impl Invocation {
             if option == "--" {
                 break;
             }
-            // Python's short options can be joined, as in `-um pkg` and `-mpkg`.
+            // `-m` and `-c` name what to run, and so end the interpreter's options.
             if language == Language::Python
-                && let Some(at) = option[1..].find(['m', 'c', 'W', 'X', '-'])
-                && let (flags, mode) = option.split_at(at + 1)
-                && let (mode @ ("m" | "c"), value) = mode.split_at(1)
+                && let Some(PythonTarget { flags, mode, value }) = PythonTarget::parse(&option)
             {
                 if flags != "-" {
                     interpreter.push(flags.to_owned());
@@ -134,7 +153,8 @@ impl Invocation {
             Language::JavaScript => {
                 // Reading these certificates takes longer than the rest of the start, and a node has no sockets.
                 command.env_remove("NODE_EXTRA_CA_CERTS");
-                // A warning comes once in a process, and so would be logged by whichever run was first.
+                // Node.js warns once in a process, and processes are reused, so only the first run would log it.
+                // The stack that SIGINT prints tells where a node is stuck.
                 command.args(["--no-warnings", "--trace-sigint"]);
                 command.args(["--experimental-vm-modules", "--experimental-import-meta-resolve"]);
                 command.args(["-e", include_str!("../../../wrappers/javascript/bootstrap.js"), "--"]);

@@ -40,6 +40,7 @@ impl Program {
         let mut server = None;
         if invocation.language == Language::Python {
             let mut child = Child::spawn(&mut invocation.to_command()).map_err(|error| describe_unstarted(&error))?;
+            // The server needs no request: once it has started, it reports where it listens.
             let socket = step::take(&mut child, Language::Python, "", output)?.socket;
             server = Some(Mutex::new(ForkServer { child, socket }));
         }

@@ -1,4 +1,5 @@
-//! One step of a wrapper: Squall writes a request, the node runs until all of it waits, and the wrapper reports.
+//! One step of a wrapper, our code that runs a node inside its interpreter: Squall writes a request, the node runs
+//! until all of it waits, and the wrapper reports.
 //!
 //! A request is a line of three parts: monotonic nanoseconds, microseconds since 1970, and then `boot SEED PID`, a
 //! message, or nothing. A report is [`MARK`] and a line of JSON. The `link` of each wrapper is the other side.
@@ -48,7 +49,8 @@ pub(super) fn take(
     let mut unsent = request.as_bytes();
     let mut meter = WorkMeter::default();
     let limit = watchdog::limit();
-    // No busy machine inflates processor time, so a loop can be called endless sooner than a wait.
+    // `limit` is --stuck-after, and bounds the wall time without any work. Processor time does not grow on a busy
+    // machine, so a quarter of that is enough to call a loop endless, though it is not lowered below a second.
     let work_max = (limit / 4).max(limit.min(Duration::from_secs(1)));
     loop {
         let slice = child.exchange(&mut unsent, output);

@@ -1,7 +1,8 @@
 //! Tries a node in its wrapper before any run, to see whether it is an ordinary one and whether it can run at all.
 //!
-//! An ordinary node may ignore the first line of lock-step. Only a wrapper can tell that from a slow answer without a
-//! timeout, which is why nodes in lock-step are tried here too.
+//! An *ordinary* node is written for Maelstrom, and needs the wrapper to simulate its clocks. A node in *lock-step*
+//! needs none: it is told the time with each line, and answers `done`. An ordinary node may ignore such a line. Only a
+//! wrapper can tell that from a slow answer without a timeout, which is why nodes in lock-step are tried here too.
 
 use super::{Invocation, Program};
 use crate::guest::{Clocks, Ending, Guest as _, Output, Stop, lockstep};
@@ -17,6 +18,10 @@ const START: Clocks = Clocks {
     wall: 1_735_689_600_000_000_000,
 };
 
+// Any seed and any simulated process ID will do for a trial.
+const SEED: u64 = 0;
+const PROCESS_ID: u64 = 1_024;
+
 /// For how many events a trial follows the node's timers.
 const EVENTS: usize = 10;
 const LINES_SHOWN: usize = 24;
@@ -24,7 +29,7 @@ const LINES_SHOWN: usize = 24;
 pub(crate) enum Finding {
     Ordinary(Arc<Program>),
     Lockstep,
-    /// It ended before it showed its kind. This holds if it does not speak lock-step.
+    /// It ended before it showed its kind. The caller tries lock-step without a wrapper, and falls back on this result.
     Unclear(Result<Arc<Program>, String>),
     /// It is an ordinary node that cannot run.
     Refused(String),
@@ -38,14 +43,14 @@ pub(crate) fn examine(invocation: Invocation) -> Finding {
         Ok(program) => program,
         Err(ending) => return Finding::Unclear(Err(explain(ending, &output))),
     };
-    let mut node = program.start_with(0, 1_024);
+    let mut node = program.start_with(SEED, PROCESS_ID);
     node.begin_event(START);
     if let Stop::Ended(ending) = node.run(&mut output) {
         return Finding::Unclear(Err(explain(ending, &output)));
     }
     drop(node);
 
-    let has_ended = try_line(&program, lockstep::write_first_line().trim_end(), &mut output).is_some();
+    let has_ended_on_lockstep = try_line(&program, lockstep::write_first_line().trim_end(), &mut output).is_some();
     if lockstep::has_done(output.stdout) {
         return Finding::Lockstep;
     }
@@ -55,7 +60,8 @@ pub(crate) fn examine(invocation: Invocation) -> Finding {
         // Any other ending is a bug, which a run shows better.
         _ => Ok(program),
     };
-    if has_ended {
+    // Either an ordinary node has choked on that line, or a node in lock-step has done what the wrapper forbids.
+    if has_ended_on_lockstep {
         return Finding::Unclear(result);
     }
     result.map_or_else(Finding::Refused, Finding::Ordinary)
@@ -63,15 +69,18 @@ pub(crate) fn examine(invocation: Invocation) -> Finding {
 
 /// Boots the node, gives it one line, and returns how it has ended, if it has.
 fn try_line(program: &Arc<Program>, line: &str, output: &mut Output) -> Option<Ending> {
-    let mut node = program.start_with(0, 1_024);
+    let mut node = program.start_with(SEED, PROCESS_ID);
     node.push(line);
     let mut clocks = START;
     for _ in 0..EVENTS {
         node.begin_event(clocks);
         let deadline = match node.run(output) {
             Stop::Ended(ending) => return Some(ending),
-            Stop::Waits(deadline) => deadline?,
+            Stop::Waits(Some(deadline)) => deadline,
+            // It has no timer, so nothing more will happen.
+            Stop::Waits(None) => return None,
         };
+        // Jump to the deadline. One so far away that the clock overflows never comes.
         clocks.wall = clocks.wall.checked_add(deadline.saturating_sub(clocks.monotonic))?;
         clocks.monotonic = deadline;
     }
