@@ -33,7 +33,8 @@ pub struct RunPlan {
     /// The settings that upgrades flip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flips: Option<Flips>,
-    /// The random decisions that differ from their neutral default.
+    /// The other random choices, such as each message's latency. One that is not listed takes its neutral default:
+    /// minimum latency, no loss, no failure.
     #[serde(default)]
     pub decisions: Arc<Decisions>,
 }
@@ -89,7 +90,7 @@ impl RunPlan {
             }
         }
         let mut decisions = world.decisions();
-        // The clients' tasks already capture the workload decisions.
+        // The draws of the topic `Work` chose the operations and pauses, which the plan lists as tasks instead.
         decisions.retain(|subject, _, _| subject.topic != simulator::Topic::Work);
         plan.decisions = Arc::new(decisions);
         plan
@@ -137,6 +138,7 @@ impl RunPlan {
 /// Returns whether `action` only ends an earlier fault.
 pub fn ends_a_fault(action: &FaultAction) -> bool {
     match action {
+        // A drift that lasts for no time is the way to end an earlier drift of the same rate.
         FaultAction::Mend { .. }
         | FaultAction::Release { .. }
         | FaultAction::Restore { .. }
@@ -149,6 +151,7 @@ pub fn ends_a_fault(action: &FaultAction) -> bool {
             ..
         }
         | FaultAction::Heal => true,
+        // This sets the clock of one node back to the true rate for good.
         FaultAction::ClockDrift {
             ppm: 0,
             target,
