@@ -1,4 +1,6 @@
-//! The workload of a service that names no model. Its clients only call, and no history is judged.
+//! The workload of a service that names no model, that is, no specification to check its replies against.
+//!
+//! Its clients only call. Each call is recorded as a read that returns nothing, and no history is judged.
 
 use serde_json::{Value, json};
 use squall_engine::checker::history::{Clock, History, Op, Output, Value as Atom};
@@ -43,10 +45,11 @@ impl OwnWorkload for Calls {
     }
 }
 
-/// After the faults, a client calls until one call succeeds.
+/// Chooses the calls of one client. After the faults, it calls until one call succeeds.
 #[derive(Clone, Debug)]
 struct Script {
     keys: u16,
+    /// Whether the calls after the faults have begun, and whether one of them has succeeded.
     is_last: bool,
     is_served: bool,
 }

@@ -1,4 +1,7 @@
 //! A client's runtime: it carries out the engine's operations with the service's own client, one at a time.
+//!
+//! In a test that is built with `Sim` there are no such operations. The client runs a program of the test instead,
+//! which it gets from the run's `Script`.
 
 use super::host::{Host, Report};
 use super::node::{Node, format_error};
@@ -89,7 +92,7 @@ impl Client {
         })
     }
 
-    /// Returns the test whose client this is, until it has started.
+    /// Returns the `Sim` test's script, if this client has yet to start its program from it.
     fn find_waiting_script(&self) -> Option<&Arc<Script>> {
         self.run.script.as_ref().filter(|_| self.started.is_none())
     }
@@ -98,6 +101,7 @@ impl Client {
     fn advance<C: ClientOf<Node>>(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut ClientContext<'_, C>) {
         if let Some(script) = self.find_waiting_script() {
             let program = Arc::clone(script).run_client(self.id);
+            // The script records how the program ends, so nothing needs the task's handle.
             drop(self.start(ctx).runtime.spawn(program));
         }
         if let Some(started) = &mut self.started {
@@ -108,6 +112,7 @@ impl Client {
             };
             let packet = self.run.admit(packet, self.id.into(), &mut port);
             started.runtime.run(now, packet, &mut port);
+            // Tokio has caught the task's panic. Raise it again, so that it fails the run.
             if let Some(panic) = started.runtime.panic.take() {
                 panic.resume();
             }
@@ -117,6 +122,8 @@ impl Client {
 
 impl<C: ClientOf<Node>> OwnClient<C> for Client {
     /// Spawns the task of an attempt, and cancels that of the attempt before if it is still running.
+    ///
+    /// `stall` is an injected fault: how much later than usual the request is to arrive.
     fn call(
         &mut self,
         node: NodeId,
@@ -136,6 +143,7 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
                 "call-cancelled",
                 || json!({ DISTURBANCE: "cancels its unfinished call" }),
             );
+            // This attempt has ended without an error, which ends the row of errors.
             started.errors.take();
             task.abort();
         }
@@ -147,19 +155,19 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
         };
         let idle = Rc::clone(&started.idle);
         let outcome = Rc::<Cell<_>>::default();
-        let ended = Rc::clone(&outcome);
+        let outcome_of_task = Rc::clone(&outcome);
         let errors = Rc::clone(&started.errors);
         let task = started.runtime.spawn(async move {
             // The cancelled call gives its client back first.
             if let Some(earlier) = earlier {
                 _ = earlier.await;
             }
-            ended.set(Some(
-                match attempt_call(&host, idle, &errors, node, operation, attempt).await {
-                    Some(reply) => Outcome::Answered(node, Answer::new(attempt.sequence, reply)),
-                    None => Outcome::Lost,
-                },
-            ));
+            let ended = match attempt_call(&host, idle, &errors, node, operation, attempt).await {
+                Some(reply) => Outcome::Answered(node, Answer::new(attempt.sequence, reply)),
+                None => Outcome::Lost,
+            };
+            outcome_of_task.set(Some(ended));
+            // Any report makes the simulator handle an event, even if the call has sent nothing.
             host.report(Report::End);
         });
         started.call = Some(Call { task, outcome, began });
@@ -176,9 +184,9 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
             return Some(Time(0));
         }
         let started = self.started.as_ref()?;
-        let over = started.call.as_ref().filter(|call| call.task.is_finished());
-        let over = over.map(|call| call.began + CALL_MIN);
-        started.runtime.deadline().map(Time).into_iter().chain(over).min()
+        let finished = started.call.as_ref().filter(|call| call.task.is_finished());
+        let outcome_at = finished.map(|call| call.began + CALL_MIN);
+        started.runtime.deadline().map(Time).into_iter().chain(outcome_at).min()
     }
 
     fn poll(&mut self, now: Time) -> bool {
@@ -203,6 +211,8 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
     }
 }
 
+/// Makes one call to `node`, with the idle client for it or a new one.
+///
 /// Returns the reply, or `None` if the operation may or may not take effect.
 async fn attempt_call(
     host: &Host,
@@ -214,14 +224,19 @@ async fn attempt_call(
 ) -> Option<Reply> {
     let service = host.run.service;
     let known = idle.borrow_mut().remove(&node);
-    let client = match known {
+    let connected = match known {
         Some(client) => Ok(client),
         None => service.connect(host.clone(), node).await,
     };
-    let client = client.inspect_err(|error| errors.borrow_mut().add("connect-fails", &**error, host));
-    let Ok(client) = client else {
-        return Some(Reply::Refused);
+    let client = match connected {
+        Ok(client) => client,
+        Err(error) => {
+            errors.borrow_mut().add("connect-fails", &*error, host);
+            // The operation was never sent, so it surely has no effect.
+            return Some(Reply::Refused);
+        }
     };
+    // After a failed or cancelled call, the client is used again only if the service asks for that.
     let mut borrowed = BorrowedClient {
         client,
         node,
@@ -230,6 +245,7 @@ async fn attempt_call(
     };
     match service.call(&mut *borrowed.client, operation, attempt).await {
         Ok(reply) => {
+            // A reply shows that the client works, and ends the row of errors.
             borrowed.is_kept = true;
             errors.take();
             Some(reply).filter(|reply| *reply != Reply::Unknown)
@@ -246,6 +262,7 @@ struct BorrowedClient {
     client: Box<dyn Any>,
     node: NodeId,
     idle: Idle,
+    /// Whether it goes back to the idle ones when this is dropped.
     is_kept: bool,
 }
 

@@ -17,7 +17,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 const RETRY_MIN: u64 = 20_000_000;
 /// The longest pause, as on Linux.
 const RETRY_MAX: u64 = 120_000_000_000;
-/// The longest pause of the first edition, and of a run with hardly any time for faults.
+/// The longest pause of a run with hardly any time for faults. Also that of the first edition, the older version of
+/// the simulation under which old saved runs replay.
 const RETRY_SHORT: u64 = 400_000_000;
 
 type Ctx<'a> = Context<'a, Node>;
@@ -77,8 +78,9 @@ impl Network {
         *self.farewells(node) = machine.lock().sockets.list_farewells();
     }
 
-    /// After a kill the peers are told that the connections are gone. After a cut of the power they stay half open.
-    /// Which it was is drawn, unless it `is_killed` by a test.
+    /// Deals with the connections that a booting node had before its crash. If only the process was killed, the peers
+    /// are told that they are gone. After a cut of the power they stay half open. A coin decides which it was, unless
+    /// a test has killed the process (`is_killed`).
     pub(crate) fn boot(&self, is_killed: bool, ctx: &mut Ctx<'_>) {
         let farewells = std::mem::take(&mut *self.farewells(ctx.id()));
         let half = Ratio::from_ppm(500_000);
@@ -113,8 +115,8 @@ fn choose_retry(scenario: &Scenario) -> u64 {
     (3 * network.latency.max_ns.max(network.client_latency.max_ns)).max(RETRY_MIN)
 }
 
-/// Returns the longest pause. One that doubles is about as long as the outage so far, so it outgrows the time of the
-/// faults only if a clock leaps. Ruling that out keeps [`catch_up`] short.
+/// Returns the longest pause before TCP sends again, which is capped at the length of the faults to keep [`catch_up`]
+/// short. The cap matters only if a clock leaps: a pause that doubles is about as long as the outage so far.
 fn choose_retry_max(cluster: &Cluster<'_>) -> u64 {
     let longest = if cluster.number(EDITION.name) == 1 {
         RETRY_SHORT

@@ -1,4 +1,6 @@
 //! The simulator's process around a node's runtime: it turns events into packets and time, and judges how `serve` ends.
+//!
+//! `serve` is the function of the user's `Service` that runs a node, as `main` would.
 
 use super::host::{Host, Report, State};
 use super::network;
@@ -36,6 +38,7 @@ pub struct Node {
     run: Arc<Run>,
     id: NodeId,
     runtime: Runtime,
+    /// The task of `serve`, or `None` once the process has stopped.
     main: Option<JoinHandle<()>>,
     /// What `serve` has returned.
     result: Rc<Cell<Option<Result<(), String>>>>,
@@ -70,7 +73,7 @@ impl Process for Node {
     /// Starts a runtime whose main task is the service's `serve`.
     fn boot(NodeConfig(run): &NodeConfig, _: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
         let id = ctx.id();
-        // A shrunk run may give every node the same seed, so the stream is also named after the node and the boot.
+        // Minimizing a failed run can make this draw the same for all nodes, so the node and its boot count too.
         let random = Stream::new(
             ctx.random(),
             "tokio-node",
@@ -85,12 +88,13 @@ impl Process for Node {
         };
         let result = Rc::<Cell<_>>::default();
         let service = run.service;
-        let returned = Rc::clone(&result);
+        let result_of_task = Rc::clone(&result);
         let is_reading = Rc::<Cell<bool>>::default();
-        let watched = Rc::clone(&is_reading);
+        let is_task_reading = Rc::clone(&is_reading);
         let main = runtime.spawn(async move {
-            let ended = watch_reads(service.serve(host.clone()), &host.machine, &watched).await;
-            returned.set(Some(ended.map_err(|error| format_error(&*error))));
+            let ended = watch_reads(service.serve(host.clone()), &host.machine, &is_task_reading).await;
+            result_of_task.set(Some(ended.map_err(|error| format_error(&*error))));
+            // Any report makes the simulator handle an event, in which `advance` finds this task finished.
             host.report(Report::End);
         });
         let mut node = Self {
@@ -104,6 +108,7 @@ impl Process for Node {
             reported: Reported::default(),
             fault: None,
         };
+        // Peers may still hold connections from before a crash. If a `Sim` test has asked for it, they are always told.
         let is_killed = run.script.as_ref().is_some_and(|script| script.take_kill(id));
         run.network.boot(is_killed, ctx);
         // The tasks start in an event of their own, in which they can fail like in any other.
@@ -185,6 +190,7 @@ impl Node {
         if main.is_finished() {
             return self.stop(ctx);
         } else if let Some(panic) = self.runtime.panic.take() {
+            // Tokio has caught the panic of another task. Raise it again, so that it fails the run.
             panic.resume();
         }
         self.set_timer(ctx);
@@ -194,8 +200,8 @@ impl Node {
     fn stop(&mut self, ctx: &mut Ctx<'_>) {
         let failed_at = self.disk.controller.failed_at;
         // Stopping is the right answer to an error of the disk, by a panic too.
-        let has_cause = failed_at.is_some_and(|at| ctx.now().0.abs_diff(at.0) <= GRACE.0);
-        if let Some(panic) = self.runtime.panic.take().filter(|_| !has_cause) {
+        let follows_disk_error = failed_at.is_some_and(|at| ctx.now().0.abs_diff(at.0) <= GRACE.0);
+        if let Some(panic) = self.runtime.panic.take().filter(|_| !follows_disk_error) {
             panic.resume();
         }
         let (how, fields) = match self.result.take() {
@@ -208,9 +214,10 @@ impl Node {
         network::exit(&self.runtime.machine, ctx);
         self.runtime.stop();
         ctx.set_timer(None);
-        if has_cause || self.run.service.is_supervised() {
+        if follows_disk_error || self.run.service.is_supervised() {
             ctx.restart(RESTART_AFTER);
         } else {
+            // `KeepsRunning` fails the run with this.
             self.fault = Some(how);
         }
     }
@@ -218,6 +225,7 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
+        // The simulator crashes a node by dropping it. One that has stopped has already ended its connections.
         if self.main.is_some() {
             self.run.network.crash(self.id, &self.runtime.machine);
         }
@@ -279,6 +287,7 @@ impl Owner for NodePort<'_, '_> {
 
     fn report(&mut self, report: Report) {
         match report {
+            // It only serves to cause an event. `advance` learns of the end from the task itself.
             Report::End => {}
             Report::Status(status) => self.reported.status = Some(status),
             Report::Progress(progress) => self.reported.progress = Some(progress),

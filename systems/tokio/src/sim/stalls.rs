@@ -22,7 +22,8 @@ impl Stalls {
         self.connections.retain(|(_, until)| *until > now);
     }
 
-    /// Returns how much later than usual a packet arrives that is sent `now`.
+    /// Returns the extra delay of a packet that is sent `now`. The first new data of a call counts as its request, and
+    /// begins the stall. Later packets of that connection wait for its end too.
     pub(super) fn find_delay(&mut self, packet: &Packet, now: Time) -> Duration {
         let until = match &packet.body {
             Body::Udp { .. } => self.next.take(),

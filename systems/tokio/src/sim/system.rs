@@ -77,6 +77,7 @@ pub(crate) struct Run {
     draw: Parameters,
     flips: Option<Flips>,
     bug: Option<&'static PlantedBug>,
+    /// The state of the test, if this is a run of a `Sim` and not of a user's `Service`.
     pub script: Option<Arc<Script>>,
     pub network: Network,
     /// How each node spells its paths on the disk. That outlives a crash.
@@ -120,8 +121,10 @@ impl Run {
             local,
             random,
             delays: Delays::new(&cluster),
-            // A test's clients often signal each other, and a service's nodes hardly ever.
+            // A runtime looks for tasks that another machine has woken, at intervals of its age divided by this. A
+            // test's clients often wake each other through shared memory, and a service's nodes hardly ever.
             uptime_per_look: if self.script.is_some() { 1_000 } else { 32 },
+            // A test's first timers may each draw a delay, so that tasks without any I/O run in several orders too.
             timer_events: if self.script.is_some() { 100 } else { 0 },
             file_names: me.node().map(|node| Arc::clone(&self.file_names[node.index()])),
             has_hidden_timers: Arc::clone(&self.has_hidden_timers[usize::from(me.node().is_none())]),
@@ -156,6 +159,7 @@ impl System for Simulated {
         shape
     }
 
+    /// Makes the state that all nodes of a run share. `boot_all` calls this once, and gives each a clone.
     fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> NodeConfig {
         NodeConfig(Arc::new(Run {
             service: self.service,
@@ -171,7 +175,8 @@ impl System for Simulated {
         }))
     }
 
-    /// The packet is never sent.
+    /// Tells the engine whether the service takes an operation: any of a client, but an operator's command ("order")
+    /// only if it says so. The packet is a placeholder and never sent, since the service's own client makes the call.
     fn request(&self, operation: Operation, _: Attempt) -> Option<Packet> {
         let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
         (!operation.is_order() || self.service.takes_command(&operation)).then(|| Packet {
@@ -308,7 +313,8 @@ impl HostHooks<Node> for Simulated {
         Some(run.script.clone()?)
     }
 
-    /// A server may rightly wait for ever. But if Squall has nothing of its own to check, `serve` is a script.
+    /// Returns whether `serve` seems stuck before the end of its own assertions. A server may rightly wait for ever.
+    /// But if the service gives Squall nothing to check, `serve` is taken for a test that must get to its end.
     fn is_mid_script(&self, node: &Node) -> bool {
         let service = self.service;
         let has_checks =

@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Runs `work` to its end even if the caller is cancelled, as Tokio's thread does.
+///
+/// The first edition, an older version of the simulation under which old saved runs replay, spawns no task for it.
 async fn detach<T: Send + 'static>(work: impl Future<Output = io::Result<T>> + Send + 'static) -> io::Result<T> {
     if is_first_edition() {
         return work.await;
@@ -19,6 +21,7 @@ pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
         return tokio::fs::read(path).await;
     }
     let mut file = File::open(path).await?;
+    // With one spare byte, the read that finds the end of the file need not grow the buffer.
     let mut bytes = Vec::with_capacity(file.measure().await?.len() as usize + 1);
     file.read_to_end(&mut bytes).await.map(|_| bytes)
 }
@@ -75,6 +78,7 @@ pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 /// Removes the files of each directory from the top down, and then the directories from the bottom up.
 async fn remove_tree(top: PathBuf) -> io::Result<()> {
     let mut directories = vec![top.clone()];
+    // Only the top directory must exist. The list is also the queue of those that are still to be emptied.
     directories.extend(remove_files_in(&top).await?);
     let mut emptied = 1;
     while let Some(directory) = directories.get(emptied) {
@@ -88,7 +92,7 @@ async fn remove_tree(top: PathBuf) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns the directories that are left.
+/// Removes the files directly in `directory`, and returns its subdirectories.
 async fn remove_files_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let mut left = Vec::new();
     let mut entries = read_dir(directory).await?;
@@ -121,6 +125,7 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 
 /// Creates each directory on the way to `path`, from the root on, unless it exists.
 async fn create_ancestors(path: PathBuf) -> io::Result<()> {
+    // The last ancestor of a relative path is empty, and names no directory.
     let ancestors: Vec<&Path> = path.ancestors().filter(|it| !it.as_os_str().is_empty()).collect();
     for directory in ancestors.into_iter().rev() {
         match create_dir(directory).await {

@@ -32,6 +32,7 @@ pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
         return Ok(ReadDir(Either::Real(tokio::fs::read_dir(path).await?)));
     };
     let base = path.as_ref().to_owned();
+    // The whole listing is one operation of the simulated disk, so later changes do not show in it.
     let ticket = machine.clone().submit(|files| async move {
         let Entry::Directory(directory) = paths::find(&files, &super::to_text(&base)).await? else {
             return Err(FileError::NoDirectory.into());
@@ -114,6 +115,7 @@ impl DirEntry {
 impl Listed {
     /// Looks the name up again: the file may have changed or gone since the listing.
     async fn measure(&self) -> io::Result<Metadata> {
+        // Runs that were saved under the first edition of the simulation have no such step, and must replay unchanged.
         if self.machine.has_first_edition_files() {
             return Ok(self.metadata.clone());
         }

@@ -39,6 +39,7 @@ fn to_canonical(path: &str) -> PathBuf {
     format!("/{}", normalize(path).join("/")).into()
 }
 
+/// Returns whether this run uses the older version of the simulation, under which old saved runs replay unchanged.
 fn is_first_edition() -> bool {
     find_current().is_some_and(|machine| machine.has_first_edition_files())
 }

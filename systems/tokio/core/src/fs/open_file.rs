@@ -2,6 +2,9 @@
 //!
 //! As in Tokio, a write returns before it is made, and its error is that of the next write or flush. Every other call
 //! on the same `File`, a sync too, waits for the write but does not report that error.
+//!
+//! Each operation joins the queue of the node's disk, which returns a `Ticket`: the future of its result. The branches
+//! for the *first edition* keep an older, less faithful simulation, so that runs saved under it replay unchanged.
 
 use super::Metadata;
 use crate::machine::Machine;
@@ -144,15 +147,18 @@ impl OpenFile {
                 .start_read(buffer.remaining())
                 .map_err(|failure| failure.to_error(is_first_edition))?,
         };
+        // The ticket stays in `self` while it is pending, for the next poll.
         let bytes = ready!(Pin::new(self.reading.insert(ticket)).poll(context));
         self.reading = None;
         let bytes = bytes?;
         // After a cancellation, the buffer can be smaller than the one that started the read.
         let mut len = bytes.len().min(buffer.remaining());
+        // The first edition cuts a read short here, and later ones in `start_read`.
         if is_first_edition {
             len = shorten(&self.machine, &self.path, "partial-read", len);
         }
         buffer.put_slice(&bytes[..len]);
+        // The read has moved the cursor past all its bytes. Step back over those that the program did not get.
         self.cursor.unread.fetch_sub(len as u64, Relaxed);
         self.cursor.settle();
         Poll::Ready(Ok(()))
@@ -201,6 +207,7 @@ impl OpenFile {
             shorten(&self.machine, &self.path, "partial-write", bytes.len())
         };
         bytes.truncate(len);
+        // The bytes of a cancelled read are out of date now.
         self.reading = None;
         self.start_write(bytes);
         Poll::Ready(Ok(len))
@@ -223,8 +230,10 @@ impl OpenFile {
                 return Ok(());
             }
             let file = file.ok_or(Failure::BadHandle)?;
-            let end = files.write(&file, (!appends).then_some(position), bytes).await;
-            // A late write can outlive its `File`, and then has the last handle.
+            // Without an offset, the bytes go to the end of the file.
+            let offset = (!appends).then_some(position);
+            let end = files.write(&file, offset, bytes).await;
+            // The `File` may be gone by now. Then this is the last handle, which frees a removed file's space.
             files.close(Entry::File(file)).await;
             cursor.position.store(end?, Relaxed);
             Ok(())
@@ -286,6 +295,7 @@ impl OpenFile {
 impl Drop for OpenFile {
     /// The last handle of a removed file frees its space. Nothing waits for the last write.
     fn drop(&mut self) {
+        // The root is only a placeholder, so that the entry can be moved out.
         let entry = std::mem::replace(&mut self.entry, Entry::Directory(Directory::ROOT));
         drop(self.machine.queue(Kind::Close, |files| async move {
             files.close(entry).await;
@@ -294,7 +304,7 @@ impl Drop for OpenFile {
     }
 }
 
-/// Returns how many of `len` bytes a call handles.
+/// Returns how many of `len` bytes a read or write handles. If the seed cuts it short, traces an event of this `kind`.
 fn shorten(machine: &Machine, path: &str, kind: &'static str, len: usize) -> usize {
     let state = &mut *machine.lock();
     let kept = state.cuts.shorten(len);

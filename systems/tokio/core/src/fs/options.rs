@@ -98,6 +98,7 @@ impl OpenOptions {
         Ok(File::simulate(file))
     }
 
+    /// Ends the run if the options cannot be simulated. Returns an ordinary error if they contradict each other.
     fn check(&self, access: Access, how: Opening) -> io::Result<()> {
         if self.is_from_std {
             let advice = "the options of `std` cannot be read. Set them on `tokio::fs::OpenOptions::new()`";
@@ -107,9 +108,11 @@ impl OpenOptions {
             let advice = "the simulated disk lacks one of these flags. Leave it out, and for `O_SYNC` call `sync_data`";
             return Err(refuse_call("fs::OpenOptions::custom_flags", advice));
         }
+        // Creating and truncating need write access, and a file must be open for reading if not for writing.
         let lacks_access = !access.writes && (!access.reads || how.creates || how.truncates);
-        let truncates_log = access.appends && how.truncates && !how.is_exclusive;
-        if lacks_access || truncates_log || (how.creates && how.needs_directory) {
+        // As in `std`, `create_new` makes this pair legal, since it ignores `truncate`.
+        let appends_and_truncates = access.appends && how.truncates && !how.is_exclusive;
+        if lacks_access || appends_and_truncates || (how.creates && how.needs_directory) {
             return Err(Error::new(ErrorKind::InvalidInput, "these options do not go together"));
         }
         Ok(())

@@ -1,7 +1,8 @@
 //! The types in which a program gets metadata.
 //!
-//! Under the patch they are those of `std`, which dependencies such as tower-http name. Only the kernel can make one,
-//! so it is asked about a stand-in that is on no disk. That needs Linux. Everywhere else they are our own types.
+//! Under the patch, which puts this crate in Tokio's place for all dependencies, they are those of `std`: crates such
+//! as tower-http name them. Only the kernel can make one, so it is asked about a stand-in that is on no disk. That
+//! needs Linux. Everywhere else they are our own types.
 
 use crate::machine::refuse_call;
 use std::io;
@@ -42,6 +43,7 @@ fn measure_stand_in(_: &super::Metadata) -> io::Result<std::fs::Metadata> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
+/// Returns real metadata of the same type as the simulated one. A file's also has its length, mode and time.
 #[cfg(target_os = "linux")]
 fn measure_stand_in(metadata: &super::Metadata) -> io::Result<std::fs::Metadata> {
     use rustix::fs::{MemfdFlags, Mode, OFlags};

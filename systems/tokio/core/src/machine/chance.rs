@@ -1,7 +1,7 @@
 //! The faults that belong to streams rather than to links: reads and writes that are cut short, and broken connections.
 //!
-//! Each is a decision of the simulator's stream whose neutral value is no fault, so the shrinker removes those that do
-//! not matter.
+//! Each is a *decision*: a random draw that a saved run records. A missing decision replays as no fault, so shrinking a
+//! failed run removes those that do not matter.
 
 use simulator::{Ratio, Stream, Topic};
 
@@ -25,6 +25,7 @@ pub fn draw_accept_error(rate: Ratio, stream: &mut Stream) -> bool {
     !rate.is_zero() && draw_break(rate, stream)
 }
 
+/// 32 random bits, which say where to cut once the length is known.
 #[derive(Clone, Copy, Debug)]
 pub struct Cut(u64);
 
@@ -36,16 +37,17 @@ impl Cut {
             .map_or(len, |rest| rest + 1)
     }
 
-    /// Returns the nanoseconds until the rest of a packet arrives.
+    /// Returns the nanoseconds until the rest of a packet arrives: 21 of the bits, so up to about 2 ms.
     pub fn delay(self) -> u64 {
         (self.0 >> 11) + 1
     }
 }
 
-/// The fate of a task's next call. It is drawn ahead, because a task cannot reach the simulator's stream.
+/// Whether the next read or write is cut short. It is drawn ahead, because a task cannot reach the simulator's stream.
 #[derive(Debug)]
 pub struct Cuts {
     rate: Ratio,
+    /// `None` if the draw is used up, and `Some(None)` if it leaves the call whole.
     next: Option<Option<Cut>>,
 }
 

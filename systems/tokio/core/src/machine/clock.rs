@@ -6,8 +6,10 @@
 //! - The functions of `crate::time` *announce* their deadlines.
 //! - For all others, such as those of a dependency, the runtime is polled at growing intervals: a thirty-second of the
 //!   time for which it has been quiet, and at least Tokio's tick. Tasks still see such a timer fire on time, but what
-//!   they then send leaves with the next poll, as if the process had been slow. Until a poll has found one with
-//!   an effect, only the start of the process counts as the end of quiet, and tasks too may see such a timer late.
+//!   they then send leaves with the next poll, as if the process had been slow.
+//!
+//! Timers of the second kind are called *hidden*. Until one has had an effect, activity does not shorten the intervals
+//! again: they grow from the start of the process, and tasks too may see a hidden timer late.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -76,6 +78,7 @@ impl Clock {
         };
         match period.and_then(to_nanos).filter(|_| self.intervals < INTERVALS_MAX) {
             Some(period @ 1..) => self.intervals += usize::from(self.announced.insert((at, period))),
+            // A one-shot timer, or an interval of which only the first deadline is followed.
             _ => _ = self.announced.insert((at.next_multiple_of(TICK), 0)),
         }
     }

@@ -2,6 +2,8 @@
 //!
 //! It owns the buffers, and decides what to send and when to send it again. `sockets` owns the table of connections and
 //! their timers. There is no congestion control, and no keep-alive.
+//!
+//! There are no acknowledgements either: both ends share a `Link`, in which the sender sees how much has arrived.
 
 use super::chance::Cut;
 use super::packet::{Intake, Link, Segment, Signal};
@@ -40,9 +42,11 @@ impl Waiting {
 pub struct Retry {
     /// When the sender next looks at how much has arrived, which stands for an acknowledgement.
     pub at: u64,
-    /// When it sends again if no more than `arrived` has, and the pause that ends then.
+    /// When it sends again, unless more has arrived.
     pub resend_at: u64,
+    /// The length of the back-off that ends at `resend_at`.
     pub pause: u64,
+    /// How much had arrived when the wait began.
     pub arrived: u64,
     /// When the wait began, and how much had been sent then.
     pub since: u64,
@@ -52,6 +56,7 @@ pub struct Retry {
 #[derive(Debug)]
 pub struct Connection {
     pub link: Arc<Link>,
+    /// Which end of the link this is: 0 has connected, and 1 has accepted.
     pub end: usize,
     pub peer: Endpoint,
     pub is_connecting: bool,
@@ -65,6 +70,7 @@ pub struct Connection {
     pub is_unanswered: bool,
     /// `TCP_USER_TIMEOUT`: how long what was sent may take to arrive.
     pub user_timeout: Option<Duration>,
+    /// Whether to keep an older behaviour that is less like Linux, so that runs saved under it replay unchanged.
     is_first_edition: bool,
     /// Whether the program has dropped it. It stays until all that was written has arrived.
     pub is_dropped: bool,
@@ -76,6 +82,7 @@ pub struct Connection {
     kept: u64,
     /// The offset up to which they were sent. As in TCP, the end of the stream counts as one.
     sent: u64,
+    /// Whether the program has ended its own direction of the stream.
     is_shut: bool,
     /// The bytes that have arrived in order. The last `held` of them are not readable before `held_until`.
     incoming: VecDeque<u8>,
@@ -83,6 +90,7 @@ pub struct Connection {
     pub held_until: Option<u64>,
     /// The segments that have overtaken others, by their offset and end.
     ahead: BTreeMap<(u64, u64), Segment>,
+    /// Whether the end of the peer's stream has arrived.
     has_ended: bool,
 }
 
@@ -222,7 +230,7 @@ impl Connection {
         Ok(len)
     }
 
-    /// Returns whether the other end must be told that there is room.
+    /// Removes `len` bytes that the program has read. Returns whether the other end must be told that there is room.
     pub fn consume(&mut self, len: usize) -> bool {
         self.incoming.drain(..len);
         self.ours().consumed.fetch_add(len as u64, Relaxed);
@@ -237,7 +245,7 @@ impl Connection {
         (self.theirs().consumed.load(Relaxed) + WINDOW).saturating_sub(self.measure_written()) as usize
     }
 
-    /// If it is not, the other end will say when it is.
+    /// Returns whether a write would end at once, if only with an error. If not, asks the other end to signal room.
     pub fn is_writable(&self) -> bool {
         let is_writable = self.has_failed || self.is_shut || self.measure_room() > 0;
         self.theirs().is_awaited.store(!is_writable, Relaxed);
@@ -278,6 +286,7 @@ impl Connection {
             offset,
             bytes: match front.get(range.clone()) {
                 Some(bytes) => bytes.into(),
+                // The range reaches into the second half of the ring buffer.
                 None => front
                     .iter()
                     .chain(back)
@@ -300,7 +309,8 @@ impl Connection {
         let arrived = self.measure_arrived().min(self.measure_written());
         self.outgoing.drain(..(arrived - self.kept) as usize);
         self.kept = arrived;
-        let segment = self.cut_segment(self.sent, false);
+        let is_repeated = false;
+        let segment = self.cut_segment(self.sent, is_repeated);
         self.sent = segment.end();
         self.is_unanswered = false;
         Some(segment)
@@ -339,7 +349,7 @@ impl Connection {
         }
     }
 
-    /// Returns whether there is nothing to wait for.
+    /// Returns whether it needs no retry: it has failed, or all that it sent has arrived and no writer waits for room.
     pub fn is_settled(&self) -> bool {
         let is_waiting = self.is_connecting || self.measure_arrived() < self.sent;
         self.has_failed || !is_waiting && (self.is_dropped || self.writers.0.is_empty())
@@ -365,7 +375,7 @@ impl Connection {
         } else if arrived < retry.sent {
             return Some(Signal::Data(self.cut_segment(arrived, true)));
         } else if self.measure_room() > 0 {
-            // The packet that said so may have been lost.
+            // All has arrived and the peer has room, but its `Window` packet may have been lost.
             self.writers.wake();
         } else if !self.writers.0.is_empty() && retry.sent == self.sent {
             // Like TCP's probe of a closed window, this finds a peer that has lost the connection.
@@ -374,7 +384,9 @@ impl Connection {
         None
     }
 
-    /// Takes a segment, of which `cut` may hold back a part until later. Returns false if it has overtaken others.
+    /// Takes a segment. Returns false if it has overtaken others, and must wait for them.
+    ///
+    /// `cut` is an injected fault: it holds back the last of the new bytes for a moment, so that a read gets only part.
     pub fn receive(&mut self, segment: Segment, cut: Option<Cut>, now: u64) -> bool {
         if segment.offset > self.ours().received.load(Relaxed) {
             self.ahead.insert((segment.offset, segment.end()), segment);
@@ -384,24 +396,25 @@ impl Connection {
         self.append(&segment);
         // It may have closed the gap before segments that came early.
         while let Some(next) = self.ahead.first_entry() {
-            if next.key().0 > self.link.intakes[self.end].received.load(Relaxed) {
+            let (offset, _) = *next.key();
+            if offset > self.link.intakes[self.end].received.load(Relaxed) {
                 break;
             }
             let next = next.remove();
             self.append(&next);
         }
-        let new = self.incoming.len() - before;
-        match cut {
+        let added = self.incoming.len() - before;
+        if self.held > 0 {
             // Bytes stay in order, so new ones wait behind those that are held.
-            _ if self.held > 0 => self.held += new,
-            Some(cut) if cut.keep(new) < new => {
-                self.held = new - cut.keep(new);
-                self.held_until = Some(now + cut.delay());
-            }
-            _ => {}
+            self.held += added;
+        } else if let Some(cut) = cut
+            && cut.keep(added) < added
+        {
+            self.held = added - cut.keep(added);
+            self.held_until = Some(now + cut.delay());
         }
-        self.seems_readable |= new > 0;
-        self.is_unanswered |= new > 0;
+        self.seems_readable |= added > 0;
+        self.is_unanswered |= added > 0;
         self.readers.wake();
         true
     }

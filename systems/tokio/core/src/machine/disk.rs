@@ -3,8 +3,8 @@
 //! As on Tokio's pool of threads, an operation goes on if its future is dropped. Others overtake a sync, but no other
 //! operation, since those that take several steps must not be interleaved.
 //!
-//! The exception is a write for which its `File` does not wait. By a decision of the simulator's stream it is *late*:
-//! it stays in the queue while a few later operations pass, or until the tasks have nothing else to do.
+//! The exception is a write for which its `File` does not wait. A random draw may make it *late*: it stays in the queue
+//! while a few later operations pass, or until the tasks have nothing else to do.
 
 use super::Machine;
 use crate::machine::file_failure::Failure;
@@ -67,7 +67,7 @@ impl<T> Future for Ticket<T> {
 }
 
 impl Machine {
-    /// Returns whether file operations must take the steps, and give the messages, that old capsules have recorded.
+    /// Returns whether files follow the first edition: an older simulation, kept so that its saved runs still replay.
     pub(crate) fn has_first_edition_files(&self) -> bool {
         self.lock().sockets.wiring.is_first_edition
     }
@@ -94,6 +94,7 @@ impl Machine {
             })
         });
         if let Some(jobs) = &mut self.lock().jobs {
+            // The first edition has no late writes, so nothing is left to draw.
             let passes = is_first_edition.then_some(0);
             jobs.push_back(Job { kind, passes, begin });
         }
@@ -115,7 +116,7 @@ fn take_next<P: Process>(machine: &Machine, may_get_more: bool, ctx: &mut Contex
     jobs.remove(next)
 }
 
-/// Returns whether the job at `index` lets another pass.
+/// Returns whether the job at `index` is a late write, which lets another pass. That is drawn once for each write.
 fn decide_lateness<P: Process>(jobs: &mut VecDeque<Job>, index: usize, ctx: &mut Context<'_, P>) -> bool {
     let Kind::Write(write) = &jobs[index].kind else {
         return false;
@@ -126,11 +127,12 @@ fn decide_lateness<P: Process>(jobs: &mut VecDeque<Job>, index: usize, ctx: &mut
     if let Some(passes) = jobs[index].passes {
         return passes > 0;
     }
-    // Without a race there is nothing to decide, and nothing for a story to tell.
+    // If only closes follow, nobody could see that the write is late.
     if jobs.range(index + 1..).all(|job| matches!(job.kind, Kind::Close)) {
         return false;
     }
-    // Two streams must not share a topic in one scope, and the disk's faults have `Topic::File` in the node's.
+    // A topic is the key under which a saved run records a draw. The node's disk faults already use `Topic::File`,
+    // and two streams must not share one, so this borrows another.
     let passes = ctx.stream().on(Topic::Replay, draw_passes);
     if passes > 0 {
         ctx.trace("late-write", || {
@@ -191,10 +193,14 @@ impl Disk {
                 has_finished |= self.advance(job, ctx);
             }
         }
+        // Only syncs may be overtaken. Any other operation that waits holds up the queue.
         while self.waiting.iter().all(|job| job.is_sync) {
-            let Some(job) = take_next(machine, has_finished, ctx) else {
+            // An operation that has finished wakes its task, which may ask for another.
+            let may_get_more = has_finished;
+            let Some(job) = take_next(machine, may_get_more, ctx) else {
                 break;
             };
+            // Shortening a file needs a scratch file. One is enough, since such operations never overlap.
             let files = Files::new(&self.names, SCRATCH[0]).at(ctx.now());
             let job = RunningJob {
                 is_sync: matches!(job.kind, Kind::Sync),
@@ -213,6 +219,7 @@ impl Disk {
             if job.work.as_mut().poll(&mut context).is_ready() {
                 return true;
             }
+            // The operation has left a request in its device. Carry that out, and stop if the answer takes time.
             if !self.controller.serve(&job.device, ctx) {
                 break;
             }

@@ -2,7 +2,7 @@
 //!
 //! A task can be held when it is woken, or at any of Tokio's operations, even one that need not wait. For that it is
 //! left with little of its [budget](tokio::task::coop), so that Tokio makes it yield. Tokio takes a free lock before it
-//! looks at the budget, and the patch turns that order round.
+//! looks at the budget. The patched Tokio of `squall new tokio` turns that order round.
 
 use super::{Machine, task_panics, with_current};
 use std::fmt;
@@ -33,7 +33,7 @@ pub enum Moment {
     Operation,
 }
 
-/// What a story calls a task.
+/// What the explanation of a failure calls a task.
 #[derive(Clone, Copy, Debug)]
 pub enum TaskName {
     Main,
@@ -104,7 +104,9 @@ struct Task {
 
 /// How a task is polled.
 enum Turn {
+    /// Not at all, since it is held.
     Skipped,
+    /// With its full budget.
     Whole,
     /// With a budget for the operations before the delay.
     Limited(Delay),
@@ -145,11 +147,13 @@ impl Task {
         let Some(delay) = state.late_tasks.next.take() else {
             return Turn::Whole;
         };
+        // The delay is for a later wake-up, so this one only counts down to it.
         if delay.moment == Moment::Wake && delay.steps > 0 {
             let steps = delay.steps - 1;
             state.late_tasks.next = Some(Delay { steps, ..delay });
             return Turn::Whole;
         }
+        // `hold` takes the lock itself.
         drop(state);
         if delay.moment == Moment::Wake {
             self.hold(machine, delay, context);

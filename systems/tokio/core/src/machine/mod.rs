@@ -143,6 +143,7 @@ pub fn find_current() -> Option<Machine> {
 
 /// Refuses the function named `call` on the current machine, and returns the error for its caller.
 pub fn refuse_call(call: &'static str, advice: &str) -> io::Error {
+    // Only the first refusal is reported.
     if let Some(machine) = find_current().filter(|machine| machine.lock().refusal.is_none()) {
         let refusal = Refusal {
             call,

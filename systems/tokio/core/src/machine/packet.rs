@@ -19,6 +19,10 @@ pub const KINDS: [&str; 8] = [
 /// The most bytes of a packet that a trace shows.
 const BYTES_SHOWN: usize = 1_000;
 
+/// The headers of IPv4 and TCP, which count towards the size of every packet.
+const HEADER_BYTES: u64 = 40;
+
+/// The start of HTTP's `Date` header, and the length of its value.
 const DATE: &[u8] = b"\r\ndate: ";
 const DATE_BYTES: usize = "Wed, 01 Jan 2025 00:00:00 GMT".len();
 
@@ -136,6 +140,7 @@ impl Packet {
             Signal::Connect => 0,
             Signal::Accept => 1,
             Signal::Refuse => 2,
+            // A segment without bytes only ends the stream: "close".
             Signal::Data(segment) if segment.bytes.is_empty() => 4,
             Signal::Data(_) => 3,
             Signal::Reset => 5,
@@ -149,7 +154,7 @@ impl Payload for Packet {
         self.find_description().map_or(KINDS[self.classify()], |it| it.kind)
     }
 
-    /// Adds the packet to the run's digest: its kind, its connection or ports, and its bytes.
+    /// Adds the packet to the hash by which runs are compared: its kind, its connection or ports, and its bytes.
     fn stamp(&self, stamp: &mut Stamp<'_>) {
         let place = match &self.body {
             Body::Tcp {
@@ -162,7 +167,8 @@ impl Payload for Packet {
         };
         stamp.words(&[self.classify() as u64, place[0], place[1]]);
         let mut rest = self.bytes();
-        // hyper puts the real date into each response. It always has the same length, so the run is the same.
+        // hyper puts the real date into each response. Leave it out, or equal runs would get different hashes. Its
+        // length is fixed, so it changes nothing else.
         while self.bytes().starts_with(b"HTTP/1.")
             && let Some(at) = rest.windows(DATE.len()).position(|it| it.eq_ignore_ascii_case(DATE))
         {
@@ -173,11 +179,12 @@ impl Payload for Packet {
     }
 
     fn size(&self) -> u64 {
-        40 + self.bytes().len() as u64
+        HEADER_BYTES + self.bytes().len() as u64
     }
 }
 
 impl Serialize for Packet {
+    /// Writes the fields for a trace: the service's description or else the bytes, and the connection or port.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = match self.find_description().map(|it| it.fields) {
             Some(fields @ Value::Object(_)) => fields,
@@ -195,11 +202,13 @@ impl Serialize for Packet {
                         if segment.is_repeated {
                             fields["resent"] = true.into();
                         }
+                        // Without bytes, the packet's kind is already "close".
                         if segment.is_last && !segment.bytes.is_empty() {
                             fields["closes"] = true.into();
                         }
                     }
-                    _ => {}
+                    // The packet's kind says it all.
+                    Signal::Accept | Signal::Window | Signal::Reset => {}
                 }
             }
         }

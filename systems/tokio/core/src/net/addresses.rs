@@ -84,6 +84,7 @@ pub async fn lookup_host<T: ToSocketAddrs>(host: T) -> io::Result<impl Iterator<
     Ok(resolve(host.to_target()).await?.into_iter())
 }
 
+/// Looks a host name up among the simulated machines, or outside a simulation with the real resolver.
 pub(super) async fn resolve(target: Target) -> io::Result<Vec<SocketAddr>> {
     let (text, machine) = match (target, find_current()) {
         (Target::Addresses(addresses), _) => return Ok(addresses),
@@ -95,10 +96,9 @@ pub(super) async fn resolve(target: Target) -> io::Result<Vec<SocketAddr>> {
         .and_then(|(name, port)| Some((name, port.parse().ok()?)));
     let (name, port) = parts.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "invalid socket address"))?;
     let directory = machine.lock().sockets.wiring.directory;
-    let why = || directory.describe_unknown(name);
-    let ip = directory
-        .look_up(name)
-        .ok_or_else(|| Error::new(ErrorKind::NotFound, why()))?;
+    let Some(ip) = directory.look_up(name) else {
+        return Err(Error::new(ErrorKind::NotFound, directory.describe_unknown(name)));
+    };
     Ok(vec![SocketAddr::new(ip, port)])
 }
 

@@ -76,6 +76,7 @@ impl Options {
 
     /// Returns a copy without the real socket, so that a run holds few descriptors.
     pub(super) fn inherit(&self) -> Self {
+        // What was set on the real socket and matters to the simulation must move into the copy's values.
         let effects = self.read_effects();
         let mut values = self.values().clone();
         values.user_timeout = effects.user_timeout;
@@ -83,6 +84,7 @@ impl Options {
             values.linger = Some(Duration::ZERO);
         }
         Self {
+            // This makes the first write pass the timeout on to its connection.
             may_have_changed: AtomicBool::new(values.user_timeout.is_some()),
             values: Mutex::new(values),
             stand_in: OnceLock::new(),

@@ -26,9 +26,10 @@ impl TcpStream {
         let Some(machine) = find_current() else {
             return tokio::net::TcpStream::connect(&*addresses).await.map(Self::from);
         };
+        let any_port = 0;
         let mut last = Err(lack_address());
         for address in addresses {
-            last = Stream::connect(machine.clone(), 0, address, Options::new(address, Type::STREAM)).await;
+            last = Stream::connect(machine.clone(), any_port, address, Options::new(address, Type::STREAM)).await;
             if last.is_ok() {
                 break;
             }

@@ -67,6 +67,7 @@ pub(super) struct Os {
 }
 
 impl Os {
+    /// Starts a process while its machine's simulated clock reads `local`. A client has no disk, so no `file_names`.
     pub(super) fn new(seed: u64, local: u64, directory: Directory, file_names: Option<Arc<Mutex<Names>>>) -> Arc<Self> {
         Arc::new(Self {
             time: ProcessTime::new(local),
@@ -131,6 +132,8 @@ impl Os {
 
     /// Serves a task that blocks the runtime's thread, such as for a lock that blocking work holds. The simulator
     /// cannot go on meanwhile, so the process's clock runs ahead of it.
+    ///
+    /// The blocking threads run, without random delays, until one changes `futex` or the `deadline` has come.
     fn block_runtime(&self, futex: Option<&Futex<'_>>, deadline: Option<u64>) -> Waited {
         let limit = deadline.unwrap_or(self.time.now() + BLOCKED_MAX);
         while !futex.is_some_and(Futex::has_changed) {
@@ -141,6 +144,7 @@ impl Os {
                 self.time.run_ahead_to(limit);
                 return Waited::TimedOut;
             } else {
+                // No simulated thread will end this wait, so it is left to the real kernel.
                 sandbox::report_endless_wait();
                 return Waited::Declined;
             }
@@ -214,6 +218,7 @@ impl Kernel for Os {
 
 /// Says why a call would leave the simulation, and what to use in its place.
 fn advise(escape: Escape<'_>) -> String {
+    // With this feature, the dependencies already get the simulated Tokio.
     let patch = if cfg!(feature = "patched") {
         ""
     } else {

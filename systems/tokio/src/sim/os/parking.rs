@@ -61,7 +61,7 @@ impl Parking {
         true
     }
 
-    /// The runtime holds this, and the waker holds the runtime.
+    /// Drops the waker, to break a cycle of references: the runtime holds this, and the waker holds the runtime.
     pub(super) fn forget_runtime(&self) {
         let waker = lock(&self.waker).take();
         drop(waker);

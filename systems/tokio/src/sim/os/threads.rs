@@ -54,7 +54,7 @@ enum ThreadState {
 }
 
 impl ThreadState {
-    /// Returns when the thread can run, if nothing else happens.
+    /// Returns when the thread can run, if nothing else happens. The time 0 means at once.
     fn deadline(&self) -> Option<u64> {
         match self {
             Self::Waiting { futex: Some(futex), .. } if futex.has_changed() => Some(0),
@@ -82,7 +82,7 @@ impl Thread {
 
 /// Has the runtime's blocking threads run under `os`.
 pub(super) fn attach(os: &Arc<Os>, builder: &mut Builder) {
-    // An idle thread would wake for each new piece of work, whether or not it gets it.
+    // Each thread ends with its work. An idle one would wake for each new piece, whether or not it gets it.
     builder.thread_keep_alive(Duration::ZERO);
     // Tokio asks for the name just before it starts a thread, which then finds its entry by that name.
     let weak = Arc::downgrade(os);
@@ -104,7 +104,8 @@ pub(super) fn attach(os: &Arc<Os>, builder: &mut Builder) {
     });
 }
 
-/// Waits for the calling thread's first turn.
+/// Waits for the calling thread's first turn, and makes it a part of the simulated process. Returns `None` if `os`
+/// does not expect this thread.
 fn begin(os: Arc<Os>) -> Option<()> {
     let me = std::thread::current();
     let thread = lock(&os.threads.live)
@@ -142,6 +143,7 @@ impl Threads {
             name: name.clone(),
             state: Mutex::new(ThreadState::Waiting {
                 futex: None,
+                // It can run at once.
                 deadline: Some(0),
             }),
             changed: Condvar::new(),
@@ -183,6 +185,7 @@ impl Threads {
             if state.deadline().is_none_or(|next| next > now) {
                 continue;
             }
+            // A thread is delayed at most once for each wake-up.
             if !matches!(*state, ThreadState::Late(_))
                 && let Some(delay) = draw_delay()
             {

@@ -1,6 +1,7 @@
 //! Draws what makes tasks interleave: a busy process, a late task or a late thread. Also tells the trace of them.
 //!
-//! Each is a decision whose neutral value is no delay, so the shrinker removes those that do not matter.
+//! A saved run records each draw. A draw that is missing from it replays with its *neutral* value, here no delay. So
+//! shrinking a failed run removes the delays that do not matter.
 
 use super::Owner;
 use crate::machine::late_tasks::{Delay, Moment, Note};
@@ -22,6 +23,7 @@ const THREAD_FACTOR: u32 = 4;
 /// How often the tasks of a machine are delayed, and by how much.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Delays {
+    /// The chance that an event has a delay, in parts per million.
     ppm: u32,
     longest: u64,
 }
@@ -34,6 +36,7 @@ pub(super) enum Drawn {
 
 impl Delays {
     pub(crate) fn new(cluster: &Cluster<'_>) -> Self {
+        // Runs that were saved under the first edition of the simulation had no delays.
         let is_on = cluster.number(EDITION.name) > 1;
         Self {
             ppm: if is_on {
@@ -50,12 +53,13 @@ impl Delays {
     pub(super) fn draw_for_event(self, is_packet: bool, stream: &mut Stream) -> Option<Drawn> {
         stream.on(Topic::OwnWork, |stream| {
             let length = self.draw_length(self.ppm, stream)?;
+            // One delay in four makes the process busy, and one wakes a task late. The rest hold a task at an await.
             let (moment, bits_max) = match stream.below(4) {
                 3 if is_packet => return Some(Drawn::Busy(length)),
                 2 => (Moment::Wake, WAKE_BITS_MAX),
                 _ => (Moment::Operation, OPERATION_BITS_MAX),
             };
-            // Most events have only a few steps, so the first are the likeliest.
+            // `steps` such moments pass before the delay hits. Most events have only a few, so favour small numbers.
             let bits = bits_max - stream.below(bits_max);
             let steps = stream.below(1 << bits);
             Some(Drawn::LateTask(Delay { moment, steps, length }))
@@ -74,6 +78,8 @@ impl Delays {
         Some(length)
     }
 
+    /// Draws the length of a delay that has a chance of `ppm` in a million, or `None` for no delay.
+    ///
     /// The neutral length is the longest, which most surely keeps a race while the rest of a run shrinks.
     fn draw_length(self, ppm: u32, stream: &mut Stream) -> Option<u64> {
         let is_hit = ppm > 0 && stream.chance(Ratio::from_ppm(ppm));

@@ -2,6 +2,9 @@
 //!
 //! Tokio reads the time from the process's [`Os`], and tells it how long it wants to sleep. Where that cannot be done,
 //! `paused` takes over. `delays` makes tasks interleave, and `unsupported` words what could not be simulated.
+//!
+//! The tasks leave their *effects*, such as packets, file operations and reports, in their `Machine`. Whenever they all
+//! wait, the harness gets a *turn* to carry those out.
 
 mod delays;
 mod paused;
@@ -34,7 +37,7 @@ use tokio::time::Instant;
 
 /// What a runtime needs of its node or client, beside the network.
 pub(crate) trait Owner: Port {
-    /// Like [`Port::note`], but makes the fields only if the run is traced.
+    /// Adds an event to the trace. It makes the fields only if the run is traced.
     fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value);
     fn report(&mut self, report: Report);
     /// Carries out file operations, and returns whether that may have woken a task.
@@ -42,7 +45,7 @@ pub(crate) trait Owner: Port {
     /// Returns whether nothing has an effect any more.
     fn has_lost_power(&self) -> bool;
 
-    /// Adds an event that a story tells in these `words`, with what the process did during its `length`.
+    /// Traces a disturbance. A failure's explanation shows its `words`, and what the process did during its `length`.
     fn disturb(&mut self, kind: &'static str, length: Option<u64>, words: impl FnOnce() -> String) {
         self.trace(kind, || match length {
             Some(length) => json!({ DISTURBANCE: words(), "nanoseconds": length }),
@@ -58,12 +61,13 @@ pub(crate) struct Start {
     pub local: u64,
     pub random: Stream,
     pub delays: Delays,
-    /// See [`Runtime::plan_look`].
+    /// The pause between the looks of [`Runtime::plan_look`] is the age of the process, divided by this.
     pub uptime_per_look: u64,
     /// See [`Runtime::timer_events`].
     pub timer_events: u32,
     /// The paths on its disk, if it has one.
     pub file_names: Option<Arc<Mutex<Names>>>,
+    /// Whether a timer that only Tokio knows of, such as a dependency's, has had an effect.
     pub has_hidden_timers: Arc<AtomicBool>,
 }
 
@@ -73,6 +77,7 @@ pub(crate) struct Runtime {
     tokio: Option<LocalRuntime>,
     pub machine: Machine,
     os: Arc<Os>,
+    /// Moves Tokio's clock by hand, if the simulator cannot see how long the runtime wants to sleep.
     paused: Option<PausedDriver>,
     uptime_per_look: u64,
     delays: Delays,
@@ -96,8 +101,10 @@ impl Runtime {
     pub(crate) fn new(mut start: Start) -> Self {
         let seed = start.random.next_u64();
         let os = Os::new(seed, start.local, start.wiring.directory, start.file_names);
+        // Waits are seen by standing in for the C library. The first edition of the simulation did not see them, and
+        // the runs that were saved under it must replay unchanged.
         let sees_waits = squall_libc::is_available() && !start.wiring.is_first_edition;
-        // The builder seeds Tokio from the keys of `HashMap`.
+        // The builder seeds Tokio from the keys of `HashMap`, which inside `enter` follow from the seed.
         let mut builder = os.enter(Builder::new_current_thread);
         builder.enable_time();
         #[cfg(tokio_unstable)]
@@ -106,22 +113,24 @@ impl Runtime {
         if sees_waits {
             os.attach(&mut builder);
         }
-        let (tokio, origin) = os.enter(|| {
+        let (tokio, started_at) = os.enter(|| {
             let tokio = builder.build_local(LocalOptions::default());
             let tokio = tokio.expect("a runtime without I/O needs nothing of the system");
             let entered = tokio.enter();
-            let origin = Instant::now();
+            let started_at = Instant::now();
             drop(entered);
-            (tokio, origin)
+            (tokio, started_at)
         });
         if sees_waits {
+            // Without any timer, an idle runtime would sleep with no timeout, and never hand control back.
             tokio.spawn_local(super::os::keep_a_timer());
         }
         let state = State {
-            clock: Clock::new(origin, start.local, start.has_hidden_timers),
+            clock: Clock::new(started_at, start.local, start.has_hidden_timers),
             random: start.random,
             cuts: Cuts::new(start.wiring.partial),
             late_tasks: LateTasks::default(),
+            // Only a node has a disk, and so a queue of file operations.
             jobs: start.wiring.me.node().map(|_| Default::default()),
             sockets: Sockets::new(start.wiring),
             reports: Vec::new(),
@@ -139,6 +148,7 @@ impl Runtime {
             delays: start.delays,
             uptime_per_look: start.uptime_per_look,
             timer_events: if sees_waits { start.timer_events } else { 0 },
+            // The tasks are to start at once.
             planned: Some(0),
             busy_until: None,
             has_started: false,
@@ -193,26 +203,33 @@ impl Runtime {
         let mut state = self.machine.lock();
         state.clock.follow(local);
         let now = state.clock.now;
+        // The timers of TCP are the operating system's, so they fire even while the process is busy.
         if !self.has_started || state.sockets.is_due(now) {
             return true;
-        } else if let Some(until) = self.busy_until {
+        }
+        if let Some(until) = self.busy_until {
             return until <= now;
-        } else if self.find_end_of_delay(&state).is_some_and(|end| end <= now) {
+        }
+        if self.find_end_of_delay(&state).is_some_and(|end| end <= now) {
             return true;
-        } else if self.planned.is_none_or(|planned| planned > now) && !self.is_woken_from_outside() {
+        }
+        let is_timer_due = self.planned.is_some_and(|planned| planned <= now);
+        if !is_timer_due && !self.is_woken_from_outside() {
             return false;
-        } else if self.timer_events > 0 {
+        }
+        if self.timer_events > 0 {
             self.timer_events -= 1;
             return true;
         }
-        // One of Tokio's timers is due. Run the tasks, and ask for an event only if they have had an effect.
-        let is_announced = state.clock.is_due();
+        // A task may be ready. Run the tasks, and ask for an event only if they have had an effect.
+        let is_known_timer_due = state.clock.is_due();
         drop(state);
         self.os.time.set(now, local);
-        self.drive(now, |_| false);
+        self.run_tasks(now);
         self.take_panic();
         let state = self.machine.lock();
-        if state.has_effects() && !is_announced {
+        // The cause must be a timer that only Tokio knows of. A paused runtime is polled more often from now on.
+        if state.has_effects() && !is_known_timer_due {
             state.clock.note_hidden_timer();
         }
         self.is_polled = state.has_effects() || self.panic.is_some();
@@ -223,20 +240,21 @@ impl Runtime {
     /// If they have done what cannot be simulated, this ends the run.
     pub(crate) fn run(&mut self, local: u64, packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
         let now = self.begin_event(local, packet.is_some(), owner);
-        // A server such as hyper then drops the request's handler, and nothing that it sends would show that.
+        // Trace a client's hang-up. A server such as hyper drops the request's handler, and no packet would show that.
         if let Some((Endpoint::Client(client), packet)) = &packet
             && self.machine.lock().sockets.is_hang_up(packet)
         {
             owner.disturb("hang-up", None, || format!("sees {client} hang up before its answer"));
         }
         if !std::mem::replace(&mut self.has_started, true) {
-            // It listens before the first packet arrives.
-            self.drive(now, |_| false);
+            // Let a server begin to listen before its first packet is delivered.
+            self.run_tasks(now);
         }
         let is_polled = std::mem::take(&mut self.is_polled);
         if self.busy_until.is_some() {
             self.receive_while_busy(now, packet, owner);
         } else if !is_polled || self.turn_at(now).flush(owner) {
+            // The tasks have not run in a poll, or the effects that they left there have just woken some.
             // The first turn delivers the packet, and each later one carries out what the tasks have done.
             let mut arrival = Some(packet);
             self.drive(now, |turn| match arrival.take() {
@@ -303,18 +321,25 @@ impl Runtime {
         }
     }
 
-    /// Calls `turn` before the tasks run, and each time that they all wait, until it has woken none.
-    fn drive(&mut self, now: u64, mut turn: impl FnMut(&Turn<'_>) -> bool) {
+    /// Runs the tasks until they all wait, and leaves their effects in the machine.
+    fn run_tasks(&mut self, now: u64) {
+        self.drive(now, |_| false);
+    }
+    /// Runs the tasks, and notes in `planned` when they must run next.
+    ///
+    /// `take_turn` is called first, and then each time that all tasks wait. It returns whether it may have woken one,
+    /// and the tasks go on until it has not.
+    fn drive(&mut self, now: u64, mut take_turn: impl FnMut(&Turn<'_>) -> bool) {
         let Some(tokio) = &self.tokio else { return };
-        let state = Turn {
+        let turn = Turn {
             machine: &self.machine,
             os: &self.os,
             delays: self.delays,
             now,
         };
         let _entered = self.machine.enter();
-        // A turn is the harness's code, which may write a real trace.
-        let mut turn_outside = || self.os.leave(|| turn(&state));
+        // Inside `os.enter` the C library is simulated. A turn leaves that, since it may write a trace to a real file.
+        let mut turn_outside = || self.os.leave(|| take_turn(&turn));
         self.planned = self.os.enter(|| match &mut self.paused {
             Some(paused) => paused.drive(tokio, &self.machine, self.planned, &mut turn_outside),
             None => tokio.block_on(async {
@@ -345,13 +370,13 @@ impl Runtime {
     pub(crate) fn stop(&mut self) {
         let Some(tokio) = self.tokio.take() else { return };
         let _entered = self.machine.enter();
-        // A real crash runs no destructors, so their panics are no finding. Nor may they hide the one that unwinds.
+        // Ignore panics of the tasks' destructors: a real crash runs none, and they could hide an earlier panic.
         Swallowed::forget_those_of(|| self.os.enter(|| tokio.shutdown_background()));
         self.os.shut_down();
         drop(self.panics.take());
         self.planned = None;
         self.busy_until = None;
-        // These can hold the machine, which would then never be freed.
+        // These can hold the machine, which would then never be freed. Their destructors may lock it, so unlock first.
         let mut state = self.machine.lock();
         let left = (
             state.jobs.take(),
@@ -399,7 +424,7 @@ impl Turn<'_> {
             delays::tell_late_task(note, owner);
         }
         if !state.reports.is_empty() {
-            // A report may hold code under test.
+            // A report may hold a closure of the code under test, which must not run under the machine's lock.
             let reports = std::mem::take(&mut state.reports);
             drop(state);
             for report in reports {
@@ -410,11 +435,12 @@ impl Turn<'_> {
         for (kind, fields) in state.notes.drain(..) {
             owner.note(kind, fields);
         }
+        // Tasks cannot draw, so draw ahead whether their next read or write is cut short.
         state.cuts.refill(owner.stream());
         let has_delivered = state.sockets.flush(self.now, owner);
         drop(state);
         let has_served = owner.serve_disk(self.machine);
-        // After a cut of the power its writes would vanish, and a task that saw that might rightly fail.
+        // A disk operation may have cut the power. No task may run after that: it could see its writes vanish.
         if owner.has_lost_power() {
             return false;
         }

@@ -1,4 +1,5 @@
-//! Drives a runtime whose waits the simulator cannot see: where libc is not interposed, and in the first edition.
+//! Drives a runtime whose waits the simulator cannot see: where it cannot stand in for the C library, and in the first
+//! edition of the simulation, which is kept for old saved runs.
 //!
 //! Tokio's clock is paused and moved by hand. The machine's [clock](crate::machine::clock) says when to look at it.
 
@@ -71,12 +72,13 @@ impl PausedDriver {
     ) -> Option<u64> {
         let state = machine.lock();
         let now = state.clock.now;
+        // The latest tick of Tokio's timers, which have a resolution of `TICK`.
         let tick = now - now % TICK;
         let planned = planned.unwrap_or(u64::MAX);
-        // A hidden timer is one that only Tokio knows, such as a dependency's. They count once one has had an effect,
-        // and in a poll that no announced timer explains, since that is made to find them.
-        let expects_hidden_timers = state.clock.has_hidden_timers() || now >= planned && !state.clock.is_due();
-        let origin = state.clock.origin;
+        // Our `time` module announces its timers to the clock. A hidden timer is one that only Tokio knows, such as a
+        // dependency's. A planned run for which no announced timer is due serves only to find those.
+        let expects_hidden_timers = state.clock.has_hidden_timers() || (now >= planned && !state.clock.is_due());
+        let started_at = state.clock.origin;
         drop(state);
 
         // 1. Move the clock. While the runtime sleeps, a paused clock stops at each hidden timer in turn, so tasks see
@@ -90,7 +92,7 @@ impl PausedDriver {
         }
         tokio.block_on(async {
             if fires_timers_in_order {
-                sleep_until(origin + Duration::from_nanos(tick)).await;
+                sleep_until(started_at + Duration::from_nanos(tick)).await;
                 advance_clock(now - tick);
             }
             // 2. Let the harness deliver what has arrived.
@@ -100,8 +102,9 @@ impl PausedDriver {
             let mut may_be_due = expects_hidden_timers && tick > self.reached || now >= planned;
             loop {
                 self.idle.wait().await;
-                let is_due = machine.lock().clock.pass_deadlines();
-                if !std::mem::take(&mut may_be_due) && !is_due && !turn() {
+                let has_passed_deadline = machine.lock().clock.pass_deadlines();
+                let may_have_fired = std::mem::take(&mut may_be_due) || has_passed_deadline;
+                if !may_have_fired && !turn() {
                     break;
                 }
             }

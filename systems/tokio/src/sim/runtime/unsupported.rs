@@ -1,4 +1,4 @@
-//! Words the end of a run in which the program did what cannot be simulated. That is no finding.
+//! Describes the end of a run in which the program did what cannot be simulated. That is inconclusive, and no bug.
 
 use super::paused::NO_THREADS;
 use crate::machine::Machine;
@@ -50,6 +50,7 @@ pub(super) fn find(machine: &Machine, panic: Option<&Swallowed>) -> Option<Failu
         return None;
     }
     let wiring = &state.sockets.wiring;
+    // Call the machine by the name that a test has given it, or else `n0`, `c0` and so on.
     let named = wiring
         .directory
         .names
@@ -65,7 +66,9 @@ pub(super) fn find(machine: &Machine, panic: Option<&Swallowed>) -> Option<Failu
         });
     }
     let (message, place) = panic?.message_and_place();
+    // Any other panic is the program's own, and is reported as such elsewhere.
     let (_, what) = PANICS.iter().find(|(part, _)| message.contains(part))?;
+    // With this feature, the dependencies already get the simulated Tokio.
     let remedy = if cfg!(feature = "patched") {
         "Of Tokio's I/O, only TCP, UDP and files are simulated"
     } else {
@@ -81,10 +84,11 @@ pub(crate) fn describe_callers(backtrace: &Backtrace) -> String {
     let mut lines = text.lines().map(str::trim).peekable();
     let mut callers = Vec::new();
     while let Some(line) = lines.next() {
+        // A frame is a line such as `3: my_crate::run`, which may be followed by `at src/lib.rs:7:5`.
         let name = line.split_once(": ").map_or(line, |(_, name)| name);
         let file = lines.next_if(|next| next.starts_with("at "));
         let package = find_package(name, file);
-        // The frames from here on have only started the turn.
+        // The frames from here on are the harness's own, which has called the program.
         if matches!(package.as_deref(), Some("simulator" | "squall_run")) || callers.len() == CALLERS_MAX {
             break;
         }
@@ -101,7 +105,8 @@ pub(crate) fn describe_callers(backtrace: &Backtrace) -> String {
     callers.join("\n")
 }
 
-/// Returns the crate of a frame in Rust, or an empty name if its file does not tell.
+/// Returns the crate of a frame, or an empty name if its file does not tell. Returns `None` if the frame is not Rust,
+/// or has neither a file nor a crate in its name.
 fn find_package(name: &str, file: Option<&str>) -> Option<String> {
     // With line tables alone, a function is named without its crate. With no debug information, it has no file.
     let Some(file) = file else {
@@ -111,6 +116,7 @@ fn find_package(name: &str, file: Option<&str>) -> Option<String> {
     };
     let (path, _) = file.rsplit_once(".rs:")?;
     let folder = path.rsplit_once("/src/").map_or("", |(folder, _)| folder);
+    // This crate's folder is not named after it.
     if folder.ends_with("tokio/libc") {
         return Some("squall_libc".to_owned());
     }

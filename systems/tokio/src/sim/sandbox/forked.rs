@@ -25,7 +25,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::sync::{Mutex, OnceLock};
 
-/// A run that waits in this many forks does so by itself.
+/// If a run hangs in this many forks, the cause is its own code, and no lock that it has inherited.
 const FORKS_MAX: u32 = 10;
 /// How often in a row a child must be found asleep before another is forked.
 const ASLEEP_MAX: u32 = 4;
@@ -40,8 +40,13 @@ struct Parent {
 
 #[derive(Serialize, Deserialize)]
 enum Message {
+    /// How far the run has come, for the parent's watchdog, which gives up on runs that make no progress.
     Reached(Beat),
-    Event { seq: u64, kind: String, json: String },
+    Event {
+        seq: u64,
+        kind: String,
+        json: String,
+    },
     Ended(End),
 }
 
@@ -61,7 +66,7 @@ pub(super) fn execute(job: &Job<'_>, steering: &mut Steering<'_>) -> Option<(Run
     let mut listener = Listener {
         job,
         steering,
-        events: 0,
+        events_recorded: 0,
         beat: Beat::default(),
     };
     let mut forks = 0;
@@ -77,9 +82,11 @@ pub(super) fn execute(job: &Job<'_>, steering: &mut Steering<'_>) -> Option<(Run
         };
         let end = listener.listen(&child, socket, is_last);
         let (status, cpu) = child.end();
+        // The child's CPU time counts as this thread's.
         add_delegated_time(cpu);
-        let is_repeated = matches!(end, Some(End::Waits(_))) && !is_last;
-        if !is_repeated {
+        // The next fork would print the same lines again.
+        let forks_again = matches!(end, Some(End::Waits(_))) && !is_last;
+        if !forks_again {
             // A closed standard error is no reason to lose the result.
             _ = output.show();
         }
@@ -87,6 +94,7 @@ pub(super) fn execute(job: &Job<'_>, steering: &mut Steering<'_>) -> Option<(Run
             Some(End::Report(sent)) => return Some(sent.into_report(job)),
             Some(End::Misfit) => return None,
             Some(End::Waits(callers)) if is_last => break describe_wait(callers),
+            // Give the thread that held the lock time to release it.
             Some(End::Waits(_)) => std::thread::park_timeout(TICK),
             None => break describe_death(status, &output.read_last_words()),
         }
@@ -107,10 +115,12 @@ fn start(job: &Job<'_>, steering: &Steering<'_>, is_last_fork: bool) -> io::Resu
     let _forking = lock(&FORKING);
     let (ours, theirs) = UnixStream::pair()?;
     ours.set_read_timeout(Some(TICK))?;
+    // The child keeps the points at which the run departs from its seed. Its trace goes to the parent's sink.
     let branches = steering.branches;
     let sink = steering.sink.as_ref().map(|sink| ParentSink {
         wants_remarks: sink.wants_remarks(),
     });
+    // The progress of the run's thread, which `work` publishes and `watch` reads.
     let pulse = OnceLock::new();
     let output = Output::new()?;
     let work = || {
@@ -121,21 +131,19 @@ fn start(job: &Job<'_>, steering: &Steering<'_>, is_last_fork: bool) -> io::Resu
         PARENT.get_or_init(|| Parent { socket, is_last_fork });
         pulse.get_or_init(Pulse::of_this_thread);
         let sink = sink.map(|sink| Box::new(sink) as Box<dyn TraceSink>);
-        let end = match execute_here(
-            job,
-            Steering {
-                branches,
-                sink,
-                probe: None,
-            },
-        ) {
+        let child_steering = Steering {
+            branches,
+            sink,
+            probe: None,
+        };
+        let end = match execute_here(job, child_steering) {
             Ok((report, deviations)) => End::Report(Box::new(SentReport::new(report, deviations))),
             Err(_) => End::Misfit,
         };
         send(&Message::Ended(end));
     };
     let watch = || {
-        // Less often than the parent looks, so that it finds the child asleep in between if the run is.
+        // The parent checks for a hang only after a `TICK` of silence, so the reports must be further apart than that.
         std::thread::park_timeout(TICK * 5 / 2);
         if let Some(pulse) = pulse.get() {
             send(&Message::Reached(pulse.read()));
@@ -194,7 +202,8 @@ struct Listener<'a, 's> {
     job: &'a Job<'a>,
     steering: &'a mut Steering<'s>,
     /// How many events the caller's sink has got.
-    events: u64,
+    events_recorded: u64,
+    /// The latest progress that a child has reported.
     beat: Beat,
 }
 
@@ -205,39 +214,41 @@ impl Listener<'_, '_> {
         self.job.watched.follow(&handle, Beat::default());
         let mut socket = BufReader::new(socket);
         let mut line = Vec::new();
-        let mut events = 0;
-        let mut asleep = 0;
+        let mut events_received = 0;
+        let mut times_asleep = 0;
         while !watchdog::is_abandoned() {
             // After a timeout, `line` keeps the part that has come.
             if let Err(error) = socket.read_until(b'\n', &mut line) {
                 if error.kind() != ErrorKind::WouldBlock {
                     return None;
                 }
-                asleep = if is_asleep(child.id()) == Some(true) {
-                    asleep + 1
+                if is_asleep(child.id()) == Some(true) {
+                    times_asleep += 1;
                 } else {
-                    0
-                };
-                // This is only a guess, so the last fork is left to the watchdog.
-                if asleep == ASLEEP_MAX && !is_last_fork {
+                    times_asleep = 0;
+                }
+                // A child that stays asleep probably hangs. That is only a guess, so the watchdog judges the last fork.
+                if times_asleep == ASLEEP_MAX && !is_last_fork {
                     return Some(End::Waits(String::new()));
                 }
                 continue;
             }
+            // A child that has died leaves an empty or incomplete line, which does not parse.
             match serde_json::from_slice(&line).ok()? {
                 Message::Reached(beat) => {
-                    if std::mem::replace(&mut self.beat, beat) != beat {
-                        asleep = 0;
+                    let has_progressed = std::mem::replace(&mut self.beat, beat) != beat;
+                    if has_progressed {
+                        times_asleep = 0;
                     }
                     self.job.watched.follow(&handle, beat);
                 }
                 Message::Event { seq, kind, json } => {
-                    events += 1;
+                    events_received += 1;
                     // A later fork repeats the events that the sink has from an earlier one.
-                    if events > self.events
+                    if events_received > self.events_recorded
                         && let Some(sink) = &mut self.steering.sink
                     {
-                        self.events = events;
+                        self.events_recorded = events_received;
                         sink.record(EventLine {
                             seq,
                             kind: intern(&kind),

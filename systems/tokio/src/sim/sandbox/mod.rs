@@ -34,17 +34,19 @@ const NOT_COVERED: &str = "note: on this platform Squall cannot stand in for the
     random numbers, the clocks of std, threads, and the sockets and files of std are real, and runs share their \
     statics. Linux with glibc covers them.\n";
 
+/// Whether runs are made in forked processes.
 static FORKS: AtomicBool = AtomicBool::new(false);
 
 pub(crate) struct TokioSandbox;
 
 impl Sandbox for TokioSandbox {
+    /// Makes the run in a forked process if possible, and otherwise on a new thread.
     fn execute(&self, job: &Job<'_>, mut steering: Steering<'_>) -> JobResult {
         static NOTE: Once = Once::new();
         if !squall_libc::is_available() {
             NOTE.call_once(|| _ = std::io::stderr().write_all(NOT_COVERED.as_bytes()));
         }
-        // A probe looks at the world on its caller's behalf.
+        // A probe is a callback that inspects each step. In another process, what it finds would be lost to the caller.
         #[cfg(unix)]
         if FORKS.load(Relaxed)
             && steering.probe.is_none()
@@ -83,8 +85,8 @@ fn may_fork() -> bool {
 }
 
 fn begin_forking() {
-    // hashbrown's hasher may take its seed from an address on the heap. That varies from fork to fork, but not yet
-    // here.
+    // hashbrown's hasher may take its seed from an address on the heap, which varies from fork to fork. So have it
+    // take the seed now, for all forks to inherit.
     squall_libc::on_frozen_thread(|| {
         foldhash::SharedSeed::global_random();
         foldhash_01::SharedSeed::global_random();
@@ -128,6 +130,7 @@ fn execute_here(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
 /// Makes the run on a new thread. The calling thread shows its progress to the watchdog meanwhile.
 #[expect(clippy::disallowed_methods, reason = "the run still has one thread")]
 fn execute_on_thread(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
+    // The new thread puts its handle here, and its pulse, from which another thread can read its progress.
     let started = &OnceLock::new();
     // Nothing is ever sent. The channel closes when the thread ends, and unlike a join it has a timeout.
     let (alive, ended) = channel::<()>();
@@ -146,6 +149,7 @@ fn execute_on_thread(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
         while ended.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
             if let Some((handle, pulse)) = started.get() {
                 job.watched.follow(handle, pulse.read());
+                // The watchdog has given up on the calling thread. Pass that on to the one that makes the run.
                 if watchdog::is_abandoned() {
                     pulse.abandon();
                 }
@@ -153,6 +157,7 @@ fn execute_on_thread(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
         }
         let joined = thread.expect("cannot start a thread for a run").join();
         let (result, cpu) = joined.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        // The run's CPU time counts as the calling thread's.
         add_delegated_time(cpu);
         result
     })

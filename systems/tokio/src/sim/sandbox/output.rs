@@ -60,7 +60,7 @@ impl Output {
         self.read(end.saturating_sub(LAST_BYTES_MAX), end)
     }
 
-    /// Shows what a child that has ended has printed.
+    /// Copies the output of a finished child to standard error. The limit on lines is for all children together.
     pub(super) fn show(&self) -> io::Result<()> {
         static SHOWN: Mutex<usize> = Mutex::new(0);
         let shows_all = std::env::var_os(PRINT).is_some_and(|value| value == "all");

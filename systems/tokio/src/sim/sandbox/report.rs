@@ -34,6 +34,7 @@ pub(super) struct SentReport {
 }
 
 impl SentReport {
+    /// Packs a report, and the faults and commands that did not happen as the scenario has them (`deviations`).
     pub(super) fn new(report: RunReport, deviations: Vec<Deviation>) -> Self {
         let situations = report.situations.iter();
         Self {
@@ -69,6 +70,7 @@ impl SentReport {
         if let (Some(failure), Some(backtrace)) = (&self.failure, self.backtrace) {
             add_backtrace(failure, backtrace);
         }
+        // Situations are states of the cluster that a run counts. Each is marked as reachable, even if never seen.
         let mut situations = Situations::default();
         for (name, count) in self.situations {
             let situation = find_situation(&name);
@@ -195,6 +197,7 @@ struct SentOperation {
 }
 
 impl SentHistory {
+    /// Copies the operations and their values, for which a history's operations hold only handles (atoms).
     fn new(history: &History) -> Self {
         let mut values = Vec::new();
         let mut operations = Vec::new();

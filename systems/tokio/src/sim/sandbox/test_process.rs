@@ -35,6 +35,7 @@ pub(super) fn run(simulation: &dyn Fn() -> TestResult) -> TestResult {
     }
     match ask_child(&program, &test) {
         Ok(Some(result)) => result,
+        // The child has ended without reaching the simulation.
         Ok(None) => simulation(),
         Err(error) => Err(format!(
             "the test could not run in a process of its own: {error}\nTo do without one, set SQUALL_FORK=off"
@@ -62,7 +63,7 @@ fn run_as_child(simulation: &dyn Fn() -> TestResult) -> TestResult {
     let result = simulation();
     let json = serde_json::json!(result).to_string();
     eprintln!("\n{ENDS}{json}");
-    // The parent sends a line when it reaches the next simulation.
+    // The parent sends a line when it reaches the next simulation. The end of the input means that its test is over.
     if io::stdin().lines().next().is_none() {
         // Unlike an exit, this drops what the test holds, such as a temporary folder.
         HAS_PARENT_ENDED.set(true);
@@ -75,6 +76,7 @@ fn run_as_child(simulation: &dyn Fn() -> TestResult) -> TestResult {
 fn ask_child(program: &Path, test: &str) -> io::Result<Option<TestResult>> {
     CHILD.with_borrow_mut(|child| match child {
         Some(child) => {
+            // An empty line tells the waiting child to go on to its next simulation.
             if let Some(input) = &mut child.process.stdin {
                 // If the child has ended, its status says more than this error.
                 _ = writeln!(input);
@@ -108,7 +110,7 @@ impl TestProcess {
 
     /// Passes on what the child prints until its next result. Returns `None` if it passes without one.
     fn read_result(&mut self) -> io::Result<Option<TestResult>> {
-        // What the test prints outside a simulation, the parent has printed itself.
+        // The parent runs the code before the simulation too, so the child's output from there is shown only on errors.
         let mut outside = String::new();
         let mut has_begun = false;
         let mut notice = Some(warn_unless_dropped());

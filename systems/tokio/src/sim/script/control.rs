@@ -27,6 +27,7 @@ thread_local! {
     static CURRENT: RefCell<Option<Arc<Script>>> = const { RefCell::new(None) };
 }
 
+/// The state of one run of a test, which its hosts and clients change and the engine asks after each event.
 pub(crate) struct Script {
     plan: &'static Plan,
     /// When the random faults end, in nanoseconds, or 0 without any.
@@ -59,7 +60,7 @@ pub fn partition(one: &str, other: &str) {
     tell("partition", format!("cuts the link between {} and {}", link.0, link.1));
 }
 
-/// Like [`partition`], in one direction.
+/// Drops all packets from one host or client to another. Unlike [`partition`], it leaves the opposite direction open.
 #[track_caller]
 pub fn partition_oneway(from: &str, to: &str) {
     let script = Script::current();
@@ -104,14 +105,15 @@ pub fn lookup(name: &str) -> IpAddr {
     to_ip(Script::current().find(name))
 }
 
-/// Adds an event that a story tells. It also makes the turn an event of the simulator, after which the script is asked.
+/// Adds a line to the explanation of a failure. That also causes an event of the simulator, after which the engine
+/// collects the script's faults and verdict.
 fn tell(kind: &'static str, words: impl Into<String>) {
     let fields = json!({ DISTURBANCE: words.into() });
     with_current(|machine| machine.lock().notes.push((kind, fields)));
 }
 
 impl Script {
-    /// Begins the run of the calling thread.
+    /// Makes the script for a run of the test `plan`, and sets it as the calling thread's current one.
     pub(crate) fn begin(plan: &'static Plan, scenario: &Scenario) -> Arc<Self> {
         let state = ScriptState {
             unfinished: (0..plan.sim.clients.len() as u16).map(ClientId).collect(),
@@ -212,7 +214,8 @@ impl Script {
     }
 }
 
-/// Returns the first words of an error's cause, for a signature. The shrinker would otherwise take any error for it.
+/// Returns the first words of an error's root cause, such as `-connection-refused`, for the name of the failure.
+/// Shrinking a run preserves that name, and without these words could end at a different error.
 fn name_cause(mut error: &dyn std::error::Error) -> String {
     const WORDS_MAX: usize = 3;
     const LETTERS_MAX: usize = 16;
@@ -230,6 +233,7 @@ fn name_cause(mut error: &dyn std::error::Error) -> String {
 /// Returns a failure if the scenario is not one of this test. Without this, the shrinker would take away the client for
 /// which another one waits, and take that for the same failure.
 fn find_misfit(plan: &Plan, scenario: &Scenario) -> Option<Failure> {
+    // Compare with the test's own scenario without random faults. `about` holds a hash of its faults and settings.
     let calm = plan.calm.get()?;
     let fits = scenario.about == calm.about
         && scenario.cluster.nodes == calm.cluster.nodes

@@ -1,4 +1,6 @@
 //! Turns a [`Sim`] into a service and a scenario, and runs their seeds.
+//!
+//! A run that fails is saved as a *capsule*, a file that the test replays from then on.
 
 use super::control::Script;
 use super::{Fault, Sim, story};
@@ -35,7 +37,7 @@ impl Plan {
     /// Checks a test's sizes and names, and gives each host and client its endpoint.
     pub(super) fn new(mut sim: Sim) -> Result<&'static Self, String> {
         if sim.hosts.is_empty() && sim.faults.is_empty() {
-            // A world needs a node.
+            // A test may have only clients, but the simulator needs a node.
             sim = sim.host("no-host", || async { Ok(()) });
         }
         if !(1..=HOSTS_MAX).contains(&sim.hosts.len()) || !(1..=CLIENTS_MAX).contains(&sim.clients.len()) {
@@ -77,13 +79,15 @@ impl Plan {
 
     /// Runs the test: its saved capsules, and then its seeds. Returns the first failure as text.
     pub(super) fn check(&'static self) -> Result<(), String> {
+        // The names, such as those of settings, that a scenario of this system may use.
         let known = system::register(self, Some(self)).info().known;
         let calm = self.describe(&known, None)?;
         let mut check = self.prepare(self.calm.get_or_init(|| calm).clone());
+        // Failures are to be explained with this test's names, those of the saved capsules too, which `kept` replays.
         story::tell_of(self);
         check.kept()?;
         if !self.sim.faults.is_empty() {
-            // Faults are paced by a run without them, which must pass too.
+            // The timing of the faults follows from the length of a run without them, which must pass too.
             run_seed(&check, 0)?;
             let length_ms = (check.tally().simulated_ns / 1_000_000) as u64;
             check = self.prepare(self.describe(&known, Some(length_ms))?);
@@ -109,15 +113,7 @@ impl Plan {
     fn describe(&self, known: &KnownNames, length_ms: Option<u64>) -> Result<Scenario, String> {
         let sim = &self.sim;
         let faults = if length_ms.is_some() { &sim.faults[..] } else { &[] };
-        // Faults go on for as long as the clients need without them, and longer if that is brief. No single one may
-        // use up the timeout, since TCP then waits about as long again.
-        let calm_length = length_ms.unwrap_or(0);
-        let quarter = sim.timeout.as_millis() as u64 / 4;
-        let length = calm_length.min(quarter).clamp(8, CHAOS_MAX_MS);
-        let chaos = (4 * length)
-            .min(quarter)
-            .max(calm_length)
-            .clamp(CHAOS_MIN_MS, CHAOS_MAX_MS);
+        let FaultTimes { longest_ms, chaos_ms } = FaultTimes::new(length_ms.unwrap_or(0), sim.timeout);
         let may_break = faults.contains(&Fault::Partitions) || faults.contains(&Fault::Loss);
         let mut text = format!(
             r#"schema = "squall-scenario/1"
@@ -126,7 +122,7 @@ impl Plan {
             system.task_delays = ["5%", "40%"]
             cluster.nodes = {hosts}
             workload.clients = {clients}
-            time = {{ chaos = "{chaos}ms", settle = "600s", max_time = "86400s" }}
+            time = {{ chaos = "{chaos_ms}ms", settle = "600s", max_time = "86400s" }}
             disk.directory_sync = true
             [network]
             clients = "datagrams"
@@ -146,16 +142,16 @@ impl Plan {
                 Fault::Partitions => "kind = \"isolate\"\nclients = true",
                 Fault::Crashes => "kind = \"crash\"",
                 Fault::Pauses => "kind = \"pause\"",
+                // It is a setting of the network, above.
                 Fault::Loss => continue,
             };
-            let shortest = length / 8;
-            text += &format!(
-                "[[fault]]\n{kind}\ntarget = \"any\"\nevery = \"{shortest}ms..{length}ms\"\nfor = \"1ms..{length}ms\"\n"
-            );
+            let shortest_ms = longest_ms / 8;
+            text += &format!("[[fault]]\n{kind}\ntarget = \"any\"\n");
+            text += &format!("every = \"{shortest_ms}ms..{longest_ms}ms\"\nfor = \"1ms..{longest_ms}ms\"\n");
         }
         let mut scenario =
             scenario::parse(&self.name, &text, &sim.settings, known).map_err(|error| error.to_string())?;
-        // A capsule brings its own faults and settings. By this it can tell whether the test still asks for them.
+        // A capsule replays with the faults and settings that it was saved with. This hash shows if they have changed.
         let asked = format!("{:?} {:?}", sim.faults, sim.settings);
         let hash = squall_engine::logbook::digest(asked.as_bytes(), 0);
         scenario.about = format!("A test whose faults and settings have the hash {hash:016x}.");
@@ -163,6 +159,29 @@ impl Plan {
     }
 }
 
+/// The timing of a test's random faults.
+struct FaultTimes {
+    /// The longest that one fault lasts, and the longest interval between two of a kind.
+    longest_ms: u64,
+    /// How long faults keep coming.
+    chaos_ms: u64,
+}
+
+impl FaultTimes {
+    /// Fits the faults to a test that takes `calm_ms` without them.
+    fn new(calm_ms: u64, timeout: std::time::Duration) -> Self {
+        // No single fault may use up the timeout, since TCP then waits about as long again.
+        let quarter_timeout_ms = timeout.as_millis() as u64 / 4;
+        // The shortest interval is an eighth of this, and must not round to zero.
+        let longest_ms = calm_ms.min(quarter_timeout_ms).clamp(8, CHAOS_MAX_MS);
+        // Faults go on for as long as the clients need without them, and up to four times as long if that is brief.
+        let chaos_ms = (4 * longest_ms)
+            .min(quarter_timeout_ms)
+            .max(calm_ms)
+            .clamp(CHAOS_MIN_MS, CHAOS_MAX_MS);
+        Self { longest_ms, chaos_ms }
+    }
+}
 /// Runs one seed. If it fails, shrinks and saves it.
 fn run_seed(check: &Check, seed: u64) -> Result<(), String> {
     let Err(mut failure) = check.seed(seed) else {
@@ -178,6 +197,7 @@ fn run_seed(check: &Check, seed: u64) -> Result<(), String> {
 fn choose_name() -> String {
     const LENGTH_MAX: usize = 56;
     static TAKEN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    // Rust's test harness names each thread after its test.
     let test = std::thread::current().name().unwrap_or("test").to_lowercase();
     let words: Vec<&str> = test
         .split(|letter: char| !letter.is_ascii_alphanumeric())
@@ -185,8 +205,11 @@ fn choose_name() -> String {
         .collect();
     let mut base = words.join("-");
     if base.len() > LENGTH_MAX || !test.is_ascii() {
+        // The name loses letters, so a hash keeps it apart from those of other tests.
         let hash = squall_engine::logbook::digest(test.as_bytes(), 0) as u32;
-        base = format!("{}x{hash:08x}", &base[..base.len().min(LENGTH_MAX - 9)]);
+        let suffix = format!("x{hash:08x}");
+        base.truncate(LENGTH_MAX - suffix.len());
+        base += &suffix;
     }
     let mut taken = lock(&TAKEN);
     let mut name = base.clone();

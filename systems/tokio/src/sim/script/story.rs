@@ -1,4 +1,6 @@
 //! Tells the story of a [`Sim`](super::Sim)'s capsule, with the test's names in place of `n0` and `c0`.
+//!
+//! A capsule is a saved run that has failed. Its story is the steps that led there, and its page shows the run in HTML.
 
 use super::Plan;
 use simulator::Endpoint;
@@ -42,6 +44,7 @@ fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
         footer: report.trace_footer(),
         events: report.trace,
     };
+    // Explain the failure itself, without a list of each node's last events.
     let question = Question { at: None, last: 0 };
     let (mut explanation, _) = Chronicle::new(&trace).explain_within(question, LINES)?;
     for sentence in &mut explanation.story {

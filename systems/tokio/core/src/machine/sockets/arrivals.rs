@@ -1,4 +1,7 @@
 //! Hands each packet that arrives to its socket, or answers that there is none.
+//!
+//! The two ends of a connection share a `Link`, whose arrays have index 0 for the end that has connected and 1 for the
+//! one that accepts. A `Port` is no TCP port, but the way to the simulator's trace and random draws.
 
 use super::Sockets;
 use crate::machine::Port;
@@ -18,6 +21,7 @@ impl Sockets {
             return false;
         };
         let ends = matches!(signal, Signal::Reset | Signal::Data(Segment { is_last: true, .. }));
+        // Runs that were saved under the first edition of the simulation have no such event.
         ends && !self.wiring.is_first_edition
             && self
                 .connections
@@ -46,7 +50,7 @@ impl Sockets {
             Signal::Connect => return self.signal(key, Signal::Accept),
             Signal::Refuse if was_connecting => return connection.fail(ErrorKind::ConnectionRefused),
             Signal::Reset => return connection.receive_reset(),
-            // The answer to an earlier try, which has been overtaken.
+            // An `Accept` ends the connecting below. Once connected, either is a stale answer to an earlier try.
             Signal::Refuse | Signal::Accept => {}
             Signal::Window => connection.writers.wake(),
             // Nobody will read these new bytes, and the peer must learn that.
@@ -58,14 +62,16 @@ impl Sockets {
                 return self.signal(key, Signal::Reset);
             }
             Signal::Data(segment) => {
-                let len = segment.bytes.len();
-                let held_until = connection.held_until;
-                let cut = (len > 1)
+                let was_holding = connection.held_until.is_some();
+                // A cut holds back the last bytes for a moment, so that a read gets only part. One byte has no parts.
+                let cut = (segment.bytes.len() > 1)
                     .then(|| draw_cut(self.wiring.partial, port.stream()))
                     .flatten();
-                if !connection.receive(segment, cut, now) {
+                let is_in_order = connection.receive(segment, cut, now);
+                if !is_in_order {
                     port.note("waits-for-earlier-bytes", json!({ "tcp": key.0 }));
-                } else if let (None, Some(at)) = (held_until, connection.held_until) {
+                } else if !was_holding && let Some(at) = connection.held_until {
+                    // The cut has taken effect, and a timer must release the held bytes.
                     port.note(
                         "partial-read",
                         json!({ "tcp": key.0, "bytes_late": connection.count_held() }),
@@ -74,7 +80,7 @@ impl Sockets {
                 }
             }
         }
-        // Data shows as well as `Accept` does that the peer has accepted.
+        // Any packet that gets here shows that the peer has accepted, even if its `Accept` was lost.
         if was_connecting {
             connection.is_connecting = false;
             connection.writers.wake();
@@ -85,8 +91,10 @@ impl Sockets {
     fn receive_stray(&mut self, from: Endpoint, Stray { link, end, signal }: Stray, port: &mut impl Port) {
         let intake = &link.intakes[end];
         let address = link.addresses[1];
-        let signal = match signal {
+        let answer = match signal {
+            // The peer has given the connection up too. An answer could go back and forth for ever.
             Signal::Reset | Signal::Refuse => return,
+            // A new connection, and no duplicate of a request that was accepted before.
             Signal::Connect if !link.is_accepted.load(Relaxed) => match self.listeners.find_receiver(address) {
                 // A full backlog ignores the request, and the peer tries again.
                 Some(listener) if listener.queue.len() >= listener.capacity => return,
@@ -105,13 +113,15 @@ impl Sockets {
                     Signal::Accept
                 }
                 None => {
+                    // A hint for a server that has the right port at the wrong address, such as the loopback one.
                     if let Some(bound) = self.listeners.list(address.port()).next() {
                         port.note("listens-only-at", json!({ "address": bound.to_string() }));
                     }
                     Signal::Refuse
                 }
             },
-            // A program that has closed its end needs neither a copy nor the end of the stream.
+            // After a clean close, repeated bytes and the end of the peer's stream are no error. They count as
+            // received, so that the peer stops sending them.
             Signal::Data(segment)
                 if intake.is_closed.load(Relaxed)
                     && segment.offset + segment.bytes.len() as u64 <= intake.received.load(Relaxed) =>
@@ -119,14 +129,23 @@ impl Sockets {
                 intake.received.fetch_max(segment.end(), Relaxed);
                 return;
             }
+            // A late duplicate from the handshake of a connection that was closed cleanly.
             Signal::Connect | Signal::Accept if intake.is_closed.load(Relaxed) => return,
             _ => Signal::Reset,
         };
         let to = 1 - end;
-        self.outbox.push_back((from, Body::Tcp { link, to, signal }));
+        self.outbox.push_back((
+            from,
+            Body::Tcp {
+                link,
+                to,
+                signal: answer,
+            },
+        ));
     }
 }
 
+/// A TCP packet for an `end` of a connection that is unknown here, or has failed.
 struct Stray {
     link: Arc<Link>,
     end: usize,

@@ -27,6 +27,7 @@ pub struct Farewell {
 impl Sockets {
     /// Returns what each peer is to be sent if the process ends now.
     pub fn list_farewells(&self) -> Vec<Farewell> {
+        // A connection to the process itself has nobody left to tell.
         let open = self
             .connections
             .values()
@@ -42,6 +43,8 @@ impl Sockets {
         .collect()
     }
 
+    /// Returns whether the peer reads the end of the stream, and no reset. The first edition of the simulation, which
+    /// is kept for old saved runs, always resets.
     fn ends_cleanly(&self, connection: &Connection) -> bool {
         let mut unaccepted = self.listeners.sockets().flat_map(|backlog| &backlog.queue);
         let is_unaccepted = unaccepted.any(|((id, _), _)| *id == connection.link.id);

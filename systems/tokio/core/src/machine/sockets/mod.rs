@@ -26,7 +26,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 const EPHEMERAL: std::ops::RangeInclusive<u16> = 49_152..=u16::MAX;
 
-/// A connection's number, and which end it is.
+/// A connection's number, and which end it is: 0 has connected, and 1 has accepted.
 pub type Key = (u64, usize);
 
 /// How a machine is connected.
@@ -41,10 +41,11 @@ pub struct Wiring {
     /// The first and the longest pause before something is sent again.
     pub retry: u64,
     pub retry_max: u64,
+    /// The chances that a read or write is cut short, that a retry breaks its connection, and that `accept` fails.
     pub partial: Ratio,
     pub resets: Ratio,
     pub accept_errors: Ratio,
-    /// Whether the run follows `system.tokio_edition = 1`, as the capsules of 1f7a410 do.
+    /// Whether to keep the older simulation (`system.tokio_edition = 1`), so that runs saved by release 1f7a410 replay.
     pub is_first_edition: bool,
 }
 
@@ -128,21 +129,30 @@ impl Sockets {
         if to.ip().is_loopback() {
             return Ok((me, SocketAddr::new(to.ip(), port)));
         }
-        let is_reachable = |peer: &Endpoint| match peer {
-            Endpoint::Node(node) => node.0 < directory.nodes,
-            Endpoint::Client(id) => {
-                *peer == me || me.node().is_some() && u64::from(id.0) < self.wiring.clients.load(Relaxed)
-            }
-        };
+        if let Some(peer) = to_endpoint(to.ip())
+            && self.can_reach(peer)
+        {
+            return Ok((peer, SocketAddr::new(to_ip(me), port)));
+        }
+        // Only a test that is built with `Sim` names its machines.
         let remedy = if directory.names.is_empty() {
             "take addresses from `Host::address`"
         } else {
             "use a host's name or `sim::lookup`; a client reaches only hosts"
         };
-        let why = || format!("{me} has no link to {}: {remedy}", to.ip());
-        let peer = to_endpoint(to.ip()).filter(is_reachable);
-        let peer = peer.ok_or_else(|| Error::new(ErrorKind::HostUnreachable, why()))?;
-        Ok((peer, SocketAddr::new(to_ip(me), port)))
+        let why = format!("{me} has no link to {}: {remedy}", to.ip());
+        Err(Error::new(ErrorKind::HostUnreachable, why))
+    }
+
+    /// Returns whether `peer` exists, and this machine has a link to it. Clients have none to each other.
+    fn can_reach(&self, peer: Endpoint) -> bool {
+        let me = self.wiring.me;
+        match peer {
+            Endpoint::Node(node) => node.0 < self.wiring.directory.nodes,
+            Endpoint::Client(id) => {
+                peer == me || me.node().is_some() && u64::from(id.0) < self.wiring.clients.load(Relaxed)
+            }
+        }
     }
 
     /// Begins to connect from `port`, or from any port if that is 0.
@@ -156,9 +166,10 @@ impl Sockets {
             intakes: Default::default(),
             is_accepted: false.into(),
         });
-        let key = (link.id, 0);
-        self.connections
-            .insert(key, Connection::new(link, 0, peer, self.wiring.is_first_edition));
+        let connecting_end = 0;
+        let key = (link.id, connecting_end);
+        let connection = Connection::new(link, connecting_end, peer, self.wiring.is_first_edition);
+        self.connections.insert(key, connection);
         self.signal(key, Signal::Connect);
         self.touch(key);
         Ok(key)
@@ -171,7 +182,7 @@ impl Sockets {
             .expect("a connection outlives its socket")
     }
 
-    /// Like [`get`](Self::get), for a change that the network must hear of.
+    /// Returns a connection, and marks it so that the next flush sends its new bytes and sets its retry timer.
     pub fn touch(&mut self, key: Key) -> &mut Connection {
         if self.touched.last() != Some(&key) {
             self.touched.push(key);
@@ -179,6 +190,7 @@ impl Sockets {
         self.get(key)
     }
 
+    /// Queues a packet for the other end of a connection.
     pub fn signal(&mut self, key: Key, signal: Signal) {
         let Connection { link, peer, .. } = self.get(key);
         let peer = *peer;
@@ -197,7 +209,7 @@ impl Sockets {
         if connection.is_connecting {
             connection.fail(ErrorKind::ConnectionAborted);
         } else if resets && !connection.is_closed() {
-            // What was written has left before the reset, but is never sent again.
+            // What the program has written goes out once, ahead of the reset. If it is lost, it stays lost.
             self.send_unsent(key);
             self.get(key).fail(ErrorKind::ConnectionAborted);
             self.signal(key, Signal::Reset);
@@ -242,10 +254,13 @@ impl Sockets {
         let mut touched = std::mem::take(&mut self.touched);
         for key in touched.drain(..) {
             self.send_unsent(key);
-            let is_unwatched = |it: &&mut Connection| it.retry.is_none() && !it.is_settled();
-            if let Some(connection) = self.connections.get_mut(&key).filter(is_unwatched) {
-                self.timers
-                    .insert((connection.begin_retry(now, self.wiring.retry).at, key));
+            // A connection that waits for its peer needs a retry timer, unless it has one.
+            if let Some(connection) = self.connections.get_mut(&key)
+                && connection.retry.is_none()
+                && !connection.is_settled()
+            {
+                let retry = connection.begin_retry(now, self.wiring.retry);
+                self.timers.insert((retry.at, key));
             }
             self.remove_if_over(key);
         }

@@ -190,6 +190,8 @@ impl Mailbox {
         } else {
             self.queue.front().cloned()
         };
+        // Tokio clears the flags only once a read finds nothing. The first edition of the simulation, which is kept
+        // for old saved runs, clears them as soon as the queue is empty.
         if first.is_none() || self.is_first_edition && self.queue.is_empty() {
             self.readiness = self.readiness - flags;
         }

@@ -1,9 +1,12 @@
 //! The timers of connections: when to send something again, when to give up, and when held bytes become readable.
+//!
+//! There are no acknowledgements. In their place a sender *looks* from time to time at how much has arrived. The
+//! branches for the *first edition* keep an older simulation, so that runs saved under it replay unchanged.
 
 use super::{Key, Sockets, Wiring};
 use crate::machine::Port;
 use crate::machine::chance::draw_break;
-use crate::machine::connection::Retry;
+use crate::machine::connection::{Connection, Retry};
 use crate::machine::packet::Signal;
 use serde_json::json;
 use std::io::ErrorKind;
@@ -40,10 +43,13 @@ impl Sockets {
         while let Some(&(at, key)) = self.timers.first() {
             if let Some(connection) = self.connections.get_mut(&key) {
                 let is_retry = connection.retry.is_some_and(|retry| retry.at == at);
+                // The timer is needed if it releases held bytes, or if the connection still waits for its peer.
                 if connection.held_until == Some(at) || is_retry && !connection.is_settled() {
                     return;
                 }
-                connection.retry.take_if(|_| is_retry);
+                if is_retry {
+                    connection.retry = None;
+                }
                 self.remove_if_over(key);
             }
             self.timers.pop_first();
@@ -70,7 +76,7 @@ impl Sockets {
     /// sends it again with twice the pause, or just sets the next look.
     fn retry(&mut self, key: Key, mut retry: Retry, now: u64, port: &mut impl Port) {
         let Wiring {
-            retry: first,
+            retry: first_pause,
             retry_max,
             resets,
             is_first_edition,
@@ -86,7 +92,7 @@ impl Sockets {
             // The link works again, so the back-off starts over.
             retry = Retry {
                 resend_at: now,
-                pause: first,
+                pause: first_pause,
                 since: now,
                 arrived,
                 ..retry
@@ -96,16 +102,10 @@ impl Sockets {
         let is_lost = !matches!(missing, Signal::Window);
         let is_due = now >= retry.resend_at;
         let gives_up = Duration::from_nanos(now - retry.since) > patience;
+        // Beside the timeout, each resend may break the connection at random, as an injected fault.
         if is_lost && (gives_up || is_due && draw_break(resets, port.stream())) {
             port.note("connection-breaks", json!({ "tcp": key.0, "to": connection.peer }));
-            connection.fail(if gives_up || connection.is_connecting && is_first_edition {
-                ErrorKind::TimedOut
-            } else if connection.is_connecting {
-                // Before its time is up, only a router's answer ends an attempt.
-                ErrorKind::HostUnreachable
-            } else {
-                ErrorKind::ConnectionReset
-            });
+            connection.fail(choose_error(connection, gives_up, is_first_edition));
             // If this is lost too, the connection stays half open.
             return self.signal(key, Signal::Reset);
         }
@@ -114,7 +114,8 @@ impl Sockets {
             retry.resend_at = now + retry.pause;
             self.signal(key, missing);
         }
-        retry.at = retry.resend_at.min(now + LOOK_MAX.max(first));
+        // Look again before a long pause is over, to notice if the link has recovered.
+        retry.at = retry.resend_at.min(now + LOOK_MAX.max(first_pause));
         self.get(key).retry = Some(retry);
         self.timers.insert((retry.at, key));
     }
@@ -129,5 +130,17 @@ impl Sockets {
             return PATIENCE_CONNECTING;
         }
         connection.user_timeout.unwrap_or(PATIENCE)
+    }
+}
+
+/// Returns the error of a connection that breaks, because it has timed out or else by an injected fault.
+fn choose_error(connection: &Connection, has_timed_out: bool, is_first_edition: bool) -> ErrorKind {
+    if has_timed_out || connection.is_connecting && is_first_edition {
+        ErrorKind::TimedOut
+    } else if connection.is_connecting {
+        // Before its time is up, only a router's answer ends an attempt.
+        ErrorKind::HostUnreachable
+    } else {
+        ErrorKind::ConnectionReset
     }
 }

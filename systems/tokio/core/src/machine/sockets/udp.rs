@@ -51,6 +51,7 @@ impl Sockets {
         if bytes.len() > DATAGRAM_BYTES_MAX {
             return Err(errors::message_too_long());
         }
+        // As on Linux, this call gets the error of an earlier datagram that found the peer's port closed.
         if let Some(error) = mailbox.take_error() {
             return Err(error);
         }
@@ -70,6 +71,7 @@ impl Sockets {
         if let Some(mailbox) = self.mailboxes.find_receiver(to).filter(|it| it.admits(from)) {
             mailbox.deliver(datagram);
         } else if !self.wiring.is_first_edition {
+            // The first edition of the simulation, which is kept for old saved runs, drops it silently.
             self.outbox.push_back((sender, Body::Unreachable { from, to }));
         }
     }

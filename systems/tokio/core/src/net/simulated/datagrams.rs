@@ -102,6 +102,7 @@ impl Datagrams {
         poll_fn(|context| self.poll_receive_on(Ready::READABLE | Ready::ERROR, context, &mut buffer, mode)).await
     }
 
+    /// Copies the next datagram to `buffer`, or makes the task wait. It reads only while one of `flags` is set.
     fn poll_receive_on(
         &self,
         flags: Ready,

@@ -30,6 +30,7 @@ struct Budget {
 
 impl Budget {
     fn of(machine: &Machine) -> Self {
+        // Runs that were saved under the first edition of the simulation spent none, and must replay unchanged.
         let is_unlimited = machine.lock().sockets.wiring.is_first_edition;
         Self { is_unlimited }
     }

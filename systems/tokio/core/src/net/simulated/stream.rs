@@ -16,6 +16,7 @@ use tokio::io::{Interest, ReadBuf, Ready};
 #[derive(Debug)]
 pub(in crate::net) struct Stream {
     machine: Machine,
+    /// Charges calls to Tokio's cooperative budget, which makes a busy task yield.
     budget: Budget,
     key: Key,
     pub options: Box<Options>,
@@ -72,6 +73,7 @@ impl Stream {
             state.blocked_reads += 1;
         }
         if interest.is_writable() {
+            // Unlike `get`, `touch` has a retry timer set, in case the peer's notice of room is lost.
             state.sockets.touch(self.key).wait_for_room(context.waker());
         }
         Poll::Pending
@@ -102,6 +104,7 @@ impl Stream {
         })
     }
 
+    /// Copies what has arrived to `buffer` and returns its length, or makes the task wait for bytes.
     pub fn poll_read(
         &self,
         context: &mut Context<'_>,
@@ -123,6 +126,7 @@ impl Stream {
                 connection.seems_readable = false;
             }
             if mode == Mode::Take && connection.consume(len) {
+                // The peer waits to write, and there is room now.
                 state.sockets.signal(self.key, Signal::Window);
             }
             Poll::Ready(Ok(len))
@@ -162,6 +166,7 @@ impl Stream {
     /// Writes as much of `pieces` as there is room for, unless the seed cuts the write shorter.
     fn write(&self, state: &mut State, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
         let mut lengths = pieces.iter().map(|piece| piece.len());
+        // The first edition of the simulation, which is kept for old saved runs, writes only one piece at a time.
         let offered = if state.sockets.wiring.is_first_edition {
             lengths.find(|len| *len > 0).unwrap_or(0)
         } else {
