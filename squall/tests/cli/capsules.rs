@@ -243,3 +243,25 @@ fn what_was_shrunk_is_written_as_a_scenario_that_fails_by_itself_and_as_a_test()
         assert!(test.contains(part), "{test}");
     }
 }
+
+#[test]
+fn a_smaller_capsule_whose_failure_is_gone_displaces_none_that_reproduces() {
+    let files = Files::new("corpus-smaller-gone");
+    let dir = files.at("corpus");
+    fs::create_dir_all(&dir).unwrap();
+    // A run with the same bug that passes, but whose capsule claims the stale read after one event.
+    let gone = files.at("corpus/gone.capsule.json");
+    let calm = squall(&["run", "calm", "--seed", "1", "--bug", "L2", "--capsule", &gone]);
+    assert_eq!(calm.code, Some(0), "{calm:?}");
+    let failing: Value = serde_json::from_slice(&fs::read(&files.stale).unwrap()).unwrap();
+    let mut capsule: Value = serde_json::from_slice(&fs::read(&gone).unwrap()).unwrap();
+    capsule["outcome"] = failing["outcome"].clone();
+    capsule["outcome"]["events"] = 1.into();
+    fs::write(&gone, capsule.to_string()).unwrap();
+
+    let added = squall(&["corpus", "add", &files.stale, "--dir", &dir]);
+    assert!(added.out.contains("added as"), "{added:?}");
+    let pruned = squall(&["corpus", "prune", &dir]);
+    assert!(pruned.out.contains("1 of 2 capsules removed"), "{pruned:?}");
+    assert!(!Path::new(&gone).exists());
+}

@@ -114,8 +114,8 @@ fn read_and_verify(path: &Path, expect_pass: bool) -> Result<Capsule, LoadError>
     Ok(capsule)
 }
 
-/// Copies capsules into a corpus, except those for which it has a smaller one. Returns a line about each. With
-/// `expect_pass`, the copies expect their runs to pass.
+/// Copies capsules into a corpus, except those for which it has a smaller one that is not stale. Returns a line about
+/// each. With `expect_pass`, the copies expect their runs to pass.
 ///
 /// # Errors
 /// Fails, before anything is added, if a capsule is invalid or does not end as expected.
@@ -136,7 +136,7 @@ pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool) -> Result<String
         };
         let smaller = existing
             .iter()
-            .find(|kept| kept.failure() == entry.failure() && kept.events() <= entry.events());
+            .find(|kept| kept.failure() == entry.failure() && kept.events() <= entry.events() && !kept.is_stale());
         if let Some(kept) = smaller {
             let _ = writeln!(
                 text,
@@ -149,7 +149,7 @@ pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool) -> Result<String
         entry.path = find_free_path(&entry, &existing);
         Draft::create(&entry.path)?.write_capsule(&entry.capsule)?;
         let _ = writeln!(text, "{}: added as {}", path.display(), entry.path.display());
-        // The new file may have overwritten a larger capsule of the same failure.
+        // The new file may have overwritten a larger or stale capsule of the same failure.
         existing.retain(|kept| kept.path != entry.path);
         existing.push(entry);
     }
@@ -201,17 +201,23 @@ pub struct Removed {
 /// # Errors
 /// Fails if a file cannot be removed.
 pub fn remove_needless(entries: &[CorpusEntry]) -> Result<Vec<Removed>, FileError> {
+    // Smallest first. Of two capsules of one size, the earlier counts as smaller.
+    let mut by_size: Vec<usize> = (0..entries.len()).collect();
+    sort::by_any_key(&mut by_size, |number| (entries[*number].events(), *number));
+    // Only a capsule that stays can make another needless, so a stale one never displaces one that reproduces.
+    let mut staying: Vec<&CorpusEntry> = Vec::new();
+    let mut reasons = vec![None; entries.len()];
+    for number in by_size {
+        let entry = &entries[number];
+        match staying.iter().find(|kept| kept.failure() == entry.failure()) {
+            Some(kept) => reasons[number] = Some(format!("{} is smaller", kept.name())),
+            None if entry.is_stale() => reasons[number] = Some("its failure is gone".to_owned()),
+            None => staying.push(entry),
+        }
+    }
     let mut removed = Vec::new();
-    for (number, entry) in entries.iter().enumerate() {
-        // Of two capsules of one size, the earlier counts as smaller, so that exactly one of them stays.
-        let smaller = entries.iter().enumerate().find(|(other, kept)| {
-            kept.failure() == entry.failure() && (kept.events(), *other) < (entry.events(), number)
-        });
-        let why = match smaller {
-            Some((_, kept)) => format!("{} is smaller", kept.name()),
-            None if entry.is_stale() => "its failure is gone".to_owned(),
-            None => continue,
-        };
+    for (entry, why) in entries.iter().zip(reasons) {
+        let Some(why) = why else { continue };
         atomic_file::remove(&entry.path).map_err(|error| FileError::Unwritable {
             path: entry.path.clone(),
             error,
