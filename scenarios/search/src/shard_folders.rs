@@ -104,7 +104,9 @@ impl ShardOutput {
     fn count_out_of_time(&self) -> u64 {
         let JournalContents { header, begun, took } = &self.kept;
         match header.runs() {
-            Some(all) if took.is_some() && !begun.is_over(header.max_fail) => all.saturating_sub(begun.runs()),
+            Some(all) if took.is_some() && !begun.is_over(header.max_fail) => {
+                all.saturating_sub(begun.runs() + begun.count_early())
+            }
             _ => 0,
         }
     }
@@ -186,13 +188,12 @@ fn sum_shards(shards: &[ShardOutput], subjects: &[Subject], found: &[Group], not
     let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let mut merged = MergedSweep::new(scenarios.len());
     for ShardOutput { kept, .. } in shards {
-        merged.add(
-            &kept.header.seeds,
-            SweepPart {
-                begun: kept.begun.clone(),
-                took: kept.took,
-            },
-        );
+        let mut begun = kept.begun.clone();
+        // `--max-fail` ends a sweep at a definite run. Which later ones were done by then depends on the machine.
+        if kept.took.is_some() && begun.is_over(kept.header.max_fail) {
+            begun.drop_early();
+        }
+        merged.add(&kept.header.seeds, SweepPart { begun, took: kept.took });
     }
     rescue(notices, &mut merged, found);
     SweepReport {

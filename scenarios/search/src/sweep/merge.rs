@@ -44,7 +44,7 @@ impl MergedSweep {
         }
     }
 
-    /// Adds the part that ran `seeds`. If it was killed, the failures that it reported out of order also count.
+    /// Adds the part that ran `seeds`. The failures that it reported out of order also count.
     pub fn add(&mut self, seeds: &Seeds, mut part: SweepPart) {
         let took = part.took.unwrap_or_default();
         self.parts += 1;
@@ -56,12 +56,10 @@ impl MergedSweep {
             is_whole: self.took.is_whole && took.is_whole,
         };
         // A sweep counts its runs in order. `early` has the failed runs that were still waiting for an earlier one.
+        // Even a part that ended may have some, if its time was up before their turn.
         let early = std::mem::take(&mut part.begun.early);
         let schedule = part.begun.schedule.clone();
         self.all.join(part.begun);
-        if part.took.is_some() {
-            return;
-        }
         for (index, outcome) in early {
             let Job { scenario, seed_index } = schedule.look_up(index);
             self.all.tallies[scenario].merge(&outcome.tally);
@@ -147,6 +145,18 @@ pub fn in_turn(scenarios: &[Scenario], reports: Vec<(usize, SweepReport)>) -> Sw
 }
 
 impl SweepState {
+    /// Returns the number of runs that still wait for an earlier one.
+    #[cfg(feature = "cli")]
+    pub(crate) fn count_early(&self) -> u64 {
+        self.early.len() as u64
+    }
+
+    /// Drops the runs that still wait for an earlier one.
+    #[cfg(feature = "cli")]
+    pub(crate) fn drop_early(&mut self) {
+        self.early.clear();
+    }
+
     /// Adds the results of later seeds.
     fn join(&mut self, later: Self) {
         for (tally, more) in self.tallies.iter_mut().zip(&later.tallies) {
@@ -175,6 +185,15 @@ mod tests {
 
     #[test]
     fn a_failure_that_a_killed_part_printed_ahead_of_its_turn_is_not_lost() {
+        assert_early_failure_counts(None);
+    }
+
+    #[test]
+    fn a_failure_whose_turn_had_not_come_when_the_time_was_up_is_not_lost() {
+        assert_early_failure_counts(Some(Took::default()));
+    }
+
+    fn assert_early_failure_counts(took: Option<Took>) {
         let mut begun = SweepState::new(2);
         let outcome = JobOutcome {
             tally: Tally {
@@ -186,7 +205,7 @@ mod tests {
         };
         begun.early.insert(7, outcome);
         let mut merged = MergedSweep::new(2);
-        merged.add(&Seeds::Range { first: 100, count: 10 }, SweepPart { begun, took: None });
+        merged.add(&Seeds::Range { first: 100, count: 10 }, SweepPart { begun, took });
         let found: Vec<_> = merged
             .all
             .groups
