@@ -13,7 +13,9 @@ use crate::sweep::isolate::{Limits, PROCESS};
 use crate::workers;
 use serde::Serialize;
 use squall_engine::capsule::{Capsule, Outcome, compare};
+use squall_engine::expectation;
 use squall_engine::run::{RunOptions, guarded};
+use squall_engine::verdict::Failure;
 
 /// The result of retrying a failure.
 #[derive(Debug, Serialize)]
@@ -103,7 +105,7 @@ impl NightRunner<'_> {
         }
         let subject = self.load_subject(known)?;
         *replay = subject.replay_of(known.run.seed, &known.failure);
-        let status = retry_seed(&subject, known)?;
+        let status = retry_seed(&subject, known.run.seed, &known.failure)?;
         if status == FailureStatus::Fails {
             // The failure has no readable capsule, so write its files now.
             self.save_failure(&subject, &to_group(known), observer);
@@ -146,19 +148,41 @@ fn retry_capsule(capsule: &Capsule) -> FailureStatus {
 }
 
 /// Runs a failure's seed again. An isolated run is first tried in a child process, to see whether it crashes or hangs.
-fn retry_seed(subject: &Subject, known: &KnownFailure) -> Result<FailureStatus, LoadError> {
-    let mut ended = workers::process_failure(subject, known.run.seed)?;
+fn retry_seed(subject: &Subject, seed: u64, known: &Failure) -> Result<FailureStatus, LoadError> {
+    let mut ended = workers::process_failure(subject, seed)?;
     // That finds only crashes and hangs, whose property is `PROCESS`. Any other failure needs a run in this process.
-    if ended.is_none() && known.failure.property != PROCESS {
+    if ended.is_none() && known.property != PROCESS {
         let options = RunOptions {
             bug: subject.bug,
             ..RunOptions::default()
         };
-        ended = guarded(&subject.scenario, known.run.seed, options).failure;
+        // The sweep that found the failure judged its run by the scenario's `[expect]` too.
+        let report = guarded(&subject.scenario, seed, options);
+        ended = expectation::judged(&subject.scenario, report.failure);
     }
     Ok(match ended {
         None => FailureStatus::Passes,
-        Some(failure) if failure.signature == known.failure.signature => FailureStatus::Fails,
+        Some(failure) if failure.signature == known.signature => FailureStatus::Fails,
         Some(_) => FailureStatus::Otherwise,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seed_that_still_lacks_the_expected_violation_still_fails() {
+        let set = [
+            ("time.chaos".to_owned(), "200ms".to_owned()),
+            ("expect.verdict".to_owned(), "safety-violation".to_owned()),
+        ];
+        let loader = Loader {
+            set: &set,
+            ..Loader::new(raft_kv::info())
+        };
+        let subject = loader.load("calm").unwrap();
+        let known = expectation::judged(&subject.scenario, None).unwrap();
+        assert_eq!(retry_seed(&subject, 1, &known).unwrap(), FailureStatus::Fails);
+    }
 }
