@@ -46,17 +46,17 @@ pub(crate) fn write(chronicle: &Chronicle, key: Option<&str>, out: &mut dyn Writ
 #[derive(Clone, Copy)]
 struct Moment {
     time: u64,
-    phase: u8,
+    phase: u64,
 }
 
 impl Moment {
     // Within an instant, calls precede returns, because operations that touch count as concurrent.
-    const CALLS: u8 = 0;
-    const RETURNS: u8 = 1;
+    const CALLS: u64 = 0;
+    const RETURNS: u64 = 1;
 
     /// Returns the moment of a client's line at `time`. It has the `usual` phase, unless it must follow that client's
     /// `previous` line within one instant.
-    fn after(previous: Option<Self>, time: u64, usual: u8) -> Self {
+    fn after(previous: Option<Self>, time: u64, usual: u64) -> Self {
         let phase = match previous {
             Some(previous) if previous.time == time => previous.phase + 1,
             _ => usual,
@@ -157,4 +157,19 @@ fn format_value(value: Value<'_>) -> String {
     }
     out.push('"');
     out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_lines_of_a_client_in_one_instant_keep_their_order() {
+        let mut previous = Moment::after(None, 5, Moment::CALLS);
+        for _ in 0..1000 {
+            let next = Moment::after(Some(previous), 5, Moment::RETURNS);
+            assert!(next.phase > previous.phase);
+            previous = next;
+        }
+    }
 }

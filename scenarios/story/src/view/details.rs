@@ -122,6 +122,7 @@ fn format_field(kind: &str, name: &str, value: &str) -> String {
 #[derive(Debug, Default)]
 struct Names {
     list: Vec<String>,
+    /// The position of each name, by its whole text. `list` may have it shortened.
     numbers: BTreeMap<String, u16>,
 }
 
@@ -132,16 +133,29 @@ impl Names {
         if let Some(number) = self.numbers.get(name) {
             return *number;
         }
-        let name = match self.list.len() {
+        let shown = match self.list.len() {
             0..NAMES_MAX => shortened(name.to_owned(), 100),
             _ => "(other)".to_owned(),
         };
         let number = self.list.len() as u16;
         if self.list.len() <= NAMES_MAX {
-            self.list.push(name.clone());
-            self.numbers.insert(name, number);
+            self.list.push(shown);
+            self.numbers.insert(name.to_owned(), number);
             return number;
         }
         NAMES_MAX as u16
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_name_is_listed_once() {
+        let mut names = Names::default();
+        let long = "x".repeat(200);
+        assert_eq!([names.intern(&long), names.intern(&long)], [0, 0]);
+        assert_eq!(names.list.len(), 1);
     }
 }
