@@ -9,7 +9,7 @@ use super::{
 };
 use crate::text;
 use squall_base::plain;
-use squall_engine::scenario::{MAX_NODES, Scenario};
+use squall_engine::scenario::{DurationRange, MAX_NODES, Scenario};
 use squall_engine::system::binding;
 use squall_engine::system::shorthands::{Overrides, Shorthand, Shorthands, find_given};
 use std::ops::RangeInclusive;
@@ -233,7 +233,7 @@ impl Expansion<'_> {
         if 10 * mean_ms * NANOS_PER_MILLI > self.scenario.cluster.election.min_ns {
             self.set(
                 "cluster.election",
-                format!("{}ms..{}ms", 4 * mean_ms, (30 * mean_ms).min(60_000)),
+                raise_election(self.scenario.cluster.election, mean_ms),
             );
             self.set("time.settle", "600s");
         }
@@ -300,6 +300,13 @@ impl Expansion<'_> {
     }
 }
 
+/// Formats an election timeout that suits a latency of `mean_ms`. Neither end is lower than in the scenario's `own`.
+fn raise_election(own: DurationRange, mean_ms: u64) -> String {
+    let min_ms = own.min_ns.div_ceil(NANOS_PER_MILLI).max(4 * mean_ms);
+    let max_ms = own.max_ns.div_ceil(NANOS_PER_MILLI).max((30 * mean_ms).min(60_000));
+    format!("{min_ms}ms..{max_ms}ms")
+}
+
 /// Returns the error for an option, with the value that the user gave.
 fn complain(name: &str, remedy: &str) -> String {
     let value: String = plain::line(find_given(name).unwrap_or_default())
@@ -336,5 +343,21 @@ fn read_seconds(name: &str) -> Result<Option<u64>, String> {
     match parse_millionths(text).map(|micros| micros / 1000) {
         Some(millis @ 100..=600_000) => Ok(Some(millis)),
         _ => Err(complain(name, "write a number of seconds from 0.1 to 600")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_latency_never_lowers_the_election_timeout() {
+        let own = DurationRange {
+            min_ns: 500 * NANOS_PER_MILLI,
+            max_ns: 3000 * NANOS_PER_MILLI,
+        };
+        assert_eq!(raise_election(own, 51), "500ms..3000ms");
+        assert_eq!(raise_election(own, 101), "500ms..3030ms");
+        assert_eq!(raise_election(own, 5000), "20000ms..60000ms");
     }
 }
