@@ -50,10 +50,10 @@ pub(super) fn declare_time(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Resu
         "max_events",
         "the number of events after which a run ends as inconclusive",
     )
-    .written_if(timing.max_events != Timing::MAX_EVENTS)
+    .added_later()
     .count(&mut timing.max_events, Timing::MAX_EVENTS, 1..=u32::MAX)?;
     keys.key("max_time", "the simulated time after which a run ends as inconclusive")
-        .written_if(timing.max_time_ns != Timing::MAX_TIME_NS)
+        .added_later()
         .duration(&mut timing.max_time_ns, Timing::MAX_TIME_NS, SECOND..=24 * HOUR)?;
     if let Some(section) = keys.reading()
         && timing.settle_ns < least

@@ -130,3 +130,11 @@ fn lists_that_are_not_checked_together_do_not_count_towards_the_limit() {
     ));
     assert_eq!(scenario.unwrap().workload.keys.options(), twenty);
 }
+
+#[test]
+fn a_list_of_limits_that_starts_with_the_default_is_written() {
+    let text = "[time]\nmax_events = [200000000, 1000000]\nmax_time = [\"4h\", \"1h\"]\n";
+    let written = read(text).unwrap().to_toml();
+    assert!(written.contains("max_events = [200000000, 1000000]"), "{written}");
+    assert!(written.contains("max_time = [\"4h\", \"1h\"]"), "{written}");
+}
