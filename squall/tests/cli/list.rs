@@ -153,3 +153,9 @@ fn the_settings_of_the_system_come_before_those_that_every_system_has() {
         "{text}"
     );
 }
+
+#[test]
+fn the_short_help_of_list_says_how_to_get_whole_descriptions() {
+    let help = squall(&["list", "-h"]).out;
+    assert!(help.contains("-v prints the whole description"), "{help}");
+}

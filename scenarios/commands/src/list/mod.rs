@@ -30,7 +30,7 @@ use std::collections::BTreeMap;
 /// Arguments of `squall list`.
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// What to list
+    /// What to list; -v prints the whole description of each scenario
     #[arg(value_enum)]
     what: ListTopic,
     #[command(flatten)]
