@@ -85,6 +85,7 @@ pub mod consistency;
 pub mod eventual;
 #[cfg(feature = "consistency")]
 pub mod findings;
+pub mod history;
 #[cfg(feature = "consistency")]
 pub mod kafka;
 pub mod linearizability;
@@ -95,10 +96,10 @@ pub mod recorded;
 mod text;
 pub mod transactions;
 
+#[doc(inline)]
+pub use checker_core::properties;
 #[doc(hidden)]
 pub use checker_core::{SOURCE as CORE_SOURCE, sort};
-#[doc(inline)]
-pub use checker_core::{history, properties};
 
 /// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
 #[doc(hidden)]

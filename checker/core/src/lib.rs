@@ -4,7 +4,7 @@
 //! Depend on `checker`, which re-exports what is public of it. The paths of this crate are no stable interface.
 //!
 //! A user's development profile optimises this crate and not `checker`, so what few runs need belongs there. The
-//! readers of history files are the exception: `History::read` is a method, and must be in the crate of its type.
+//! parsers of history files are the exception: `History::read` is a method, and must be in the crate of its type.
 
 pub mod history;
 pub mod models;
@@ -24,6 +24,8 @@ pub mod sort;
 /// after `use checker::models::*` the methods of `DataType` would collide with those of `Model`.
 #[doc(hidden)]
 pub mod internal {
+    #[cfg(feature = "formats")]
+    pub use crate::history::formats::internal as formats;
     pub use crate::history::record::PackedAtom;
     pub use crate::models::action::DataType;
     pub use crate::models::flow::{Flow, Token};

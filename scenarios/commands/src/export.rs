@@ -13,9 +13,10 @@ use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
 use squall_search::store::rerun;
 use squall_search::store::trace::TraceReader;
-use squall_story::export::{self, ExportError, Format};
+use squall_story::export::{self, EdnWriter, ExportError, Format};
 use squall_story::timeline;
-use std::io::{self, Write};
+use std::fs::File;
+use std::io::{self, BufWriter, Seek, Write};
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
@@ -80,7 +81,7 @@ pub(crate) fn export(args: &ExportArgs, global: &Global) -> Done {
             "--key chooses a history, which only `--to edn` writes: leave it out".to_owned(),
         ));
     }
-    if matches!(format, Format::Jsonl | Format::Csv) {
+    if matches!(format, Format::Jsonl | Format::Csv | Format::Edn) {
         return line_by_line(args, format, global);
     }
     let chronicle = read_chronicle(&args.trace, global)?;
@@ -88,11 +89,11 @@ pub(crate) fn export(args: &ExportArgs, global: &Global) -> Done {
     if chronicle.header.is_first_schema() {
         output::notice(global, &timeline::first_schema::CAVEAT);
     }
-    let key = args.key.as_deref();
+
     let refuse = |error: ExportError| Err(FileError::bad(&args.trace, error.to_string()).into());
     let Some(path) = args.file() else {
         let mut out = output::pieces();
-        return match chronicle.export(format, key, &mut out).and_then(|()| Ok(out.flush()?)) {
+        return match chronicle.export(format, None, &mut out).and_then(|()| Ok(out.flush()?)) {
             Err(ExportError::Io(error)) if error.kind() != io::ErrorKind::BrokenPipe => Err(CliError::Stdout(error)),
             Ok(()) | Err(ExportError::Io(_)) => Ok(exit::PASSED),
             Err(error) => refuse(error),
@@ -100,7 +101,7 @@ pub(crate) fn export(args: &ExportArgs, global: &Global) -> Done {
     };
     // A draft that is not finished leaves the file as it was.
     let mut writing = Draft::create(path)?.begin();
-    match chronicle.export(format, key, &mut writing) {
+    match chronicle.export(format, None, &mut writing) {
         Ok(()) => output::notice(global, &writing.finish()?.display()),
         Err(ExportError::Io(error)) => return Err(writing.failed(error).into()),
         Err(error) => return refuse(error),
@@ -113,7 +114,7 @@ fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
     let mut trace = rerun::reader_of(rerun::open_run(&args.trace)?, global)?.allow_truncated();
     let Some(path) = args.file() else {
         let mut out = output::pieces();
-        let written = lines(&mut trace, format, &mut out).and_then(|last| {
+        let written = lines(&mut trace, args, format, &mut out).and_then(|last| {
             out.flush()?;
             Ok(last)
         });
@@ -129,7 +130,7 @@ fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
         };
     };
     let mut writing = Draft::create(path)?.begin();
-    match lines(&mut trace, format, &mut writing) {
+    match lines(&mut trace, args, format, &mut writing) {
         Ok(last) => {
             let path = writing.finish()?;
             output::notice(global, &format_args!("{}", path.display()));
@@ -171,7 +172,16 @@ fn footer(trace: &TraceReader) -> &TraceFooter {
 }
 
 /// Writes all lines and returns the sequence number of the last event.
-fn lines(trace: &mut TraceReader, format: Format, out: &mut dyn Write) -> Result<Option<u64>, StreamError> {
+fn lines(
+    trace: &mut TraceReader,
+    args: &ExportArgs,
+    format: Format,
+    out: &mut dyn Write,
+) -> Result<Option<u64>, StreamError> {
+    if format == Format::Edn {
+        io::copy(&mut spool_history(trace, args)?, out)?;
+        return Ok(trace.last_seq());
+    }
     let mut last = None;
     if format == Format::Csv {
         export::csv_head(out)?;
@@ -194,4 +204,32 @@ fn lines(trace: &mut TraceReader, format: Format, out: &mut dyn Write) -> Result
         format::write_line(&mut &mut *out, footer)?;
     }
     Ok(last)
+}
+
+/// Writes the history to a temporary file, since only the end of the trace shows whether the key was well chosen.
+fn spool_history(trace: &mut TraceReader, args: &ExportArgs) -> Result<File, LoadError> {
+    let mut spool = BufWriter::new(tempfile::tempfile().map_err(describe_spool_error)?);
+    let mut writer = EdnWriter::new(args.key.as_deref(), &mut spool).map_err(describe_spool_error)?;
+    let mut latest = 0;
+    while let Some(event) = trace.next_event()? {
+        if matches!(&*event.kind, "invoke" | "return") && event.t < std::mem::replace(&mut latest, event.t) {
+            let what = format!("time runs backwards at event {}; record the trace again", event.seq);
+            return Err(FileError::bad(&args.trace, what).into());
+        }
+        writer.push(event).map_err(describe_spool_error)?;
+    }
+    writer.finish().map_err(|error| match error {
+        ExportError::Io(error) => describe_spool_error(error),
+        error => FileError::bad(&args.trace, error.to_string()),
+    })?;
+    // Seeking flushes.
+    spool.rewind().map_err(describe_spool_error)?;
+    Ok(spool.into_parts().0)
+}
+
+fn describe_spool_error(error: io::Error) -> FileError {
+    FileError::NotCreatable {
+        path: std::env::temp_dir(),
+        error,
+    }
 }

@@ -63,8 +63,7 @@ fn a_file_with_two_meanings_is_refused_and_each_option_gives_the_verdict_that_wa
     for (call, line, codes) in [
         ("counter-totals.jsonl", 1, [0, 100]),
         ("rows-affected.jsonl", 4, [100, 0]),
-        // Its only read is then of no use.
-        ("ttl-or-nx.jsonl", 1, [100, 98]),
+        ("ttl-or-nx.jsonl", 1, [100, 0]),
         ("failed-yet-read.jsonl --consistency read-committed", 1, [0, 100]),
         ("field-as-key.jsonl", 2, [0, 100]),
         ("csv-null-words.csv", 3, [0, 100]),
@@ -87,6 +86,14 @@ fn a_file_with_two_meanings_is_refused_and_each_option_gives_the_verdict_that_wa
 #[test]
 fn a_driver_may_have_its_own_names_and_shapes() {
     for text in [
+"client,op,result,call,return\n1,incr,@,1,2\n1,incr,2,3,4\n1,incr,3,5,6\n1,incr,4,7,8\n1,get,4,9,10\n",
+        "who,what,data,seen,tic,toc\na,kv_put,7,,10,20\nb,kv_get,,7,15,30\na,kv_put,1,,25,40\nb,kv_get,,@,45,50\n",
+        "client,cmd,reply,start,end\n1,SET x 1,OK,1,2\n2,GET x,@,3,4\n2,GET y,(nil),5,6\n",
+        "ts,client,op,value,latency_ms\n1772618400020,1,put,1,20\n1772618400023,1,get,@,2\n",
+        "client,op,value,ok,call,return\n1,put,5,,1,2\n1,cas,5->1,true,3,4\n1,get,@,,5,6\n",
+        r#"{"test":"smoke","seed":3}
+           {"client":1,"op":{"Put":{"key":"a","value":1}},"time":{"start":1,"end":2}}
+           {"client":1,"op":{"Get":{"key":"a"}},"result":@,"time":{"start":3,"end":4}}"#,
         "thread,cmd,k,arg,reply,startMs,endMs,err\nt1,SET,a,1,OK,1,2,\nt1,SET,a,2,,3,4,i/o timeout\nt2,GET,a,,@,5,6,\n",
         "pid,op,val,start_us,latency_ms,committed\n1,store,1,0,1,t\n1,store,3,2000,1,f\n2,load,@,4000,1,t\n",
         "worker  op   v  t0  t1\n------  ---  -  --  --\n1       put  1  1   2\n2       get  @  3   4\n",
@@ -183,6 +190,29 @@ fn sets_and_logs_obey_the_limit_of_memory() {
             &squall(&["check", &path, "--consistency", "eventual", "--memory", memory]),
             98,
             "limit of memory",
+        );
+    }
+}
+
+#[test]
+fn a_queue_may_put_and_get_and_a_transaction_that_aborts_needs_no_results() {
+    let queue = [
+        r#""op":"put","value":1"#,
+        r#""op":"put","value":2"#,
+        r#""op":"get","output":2"#,
+    ];
+    assert_ends(
+        &check_in_turn("check-puts", &queue, &["--model", "queue"]),
+        100,
+        "model queue",
+    );
+    let aborted = r#""op":"txn","value":[["r","x"],["w","x",2]],"status":"aborted""#;
+    for (found, code) in [("null", 0), ("2", 100)] {
+        let read = format!(r#""op":"txn","value":[["r","x"]],"output":[{found}]"#);
+        assert_ends(
+            &check_in_turn("check-aborts", &[aborted, &read], &[]),
+            code,
+            "model transactions",
         );
     }
 }

@@ -91,7 +91,8 @@ pub struct Import {
     /// The operations that failed and therefore did not happen, in file order.
     pub failed: Vec<Operation>,
     /// Maps event positions, which serve as this history's times, to the file's times if all events have one.
-    pub(super) times: Vec<(u64, u64)>,
+    #[doc(hidden)]
+    pub times: Vec<(u64, u64)>,
     /// The number of fields ignored because they do not describe an operation.
     pub passed_fields: usize,
     /// The number of ignored fields by name, for at most sixteen names.
@@ -99,10 +100,13 @@ pub struct Import {
     pub(super) notes: Vec<Note>,
     pub(super) doubts: Vec<Doubt>,
     #[cfg(feature = "formats")]
-    pub(super) evidence: super::readings::Evidence,
-    pub(super) final_reads: Vec<OperationId>,
+    #[doc(hidden)]
+    pub evidence: super::formats::internal::Evidence,
+    #[doc(hidden)]
+    pub final_reads: Vec<OperationId>,
     /// The place of each event position in the order of the events' times; empty if that is the same.
-    pub(super) by_time: Vec<u32>,
+    #[doc(hidden)]
+    pub by_time: Vec<u32>,
     pub(super) ticks_per_unit: Option<u64>,
     pub(super) known_clock: Option<Clock>,
 }

@@ -185,7 +185,8 @@ impl History {
     }
 
     /// Maps every time of the history through `map`, which must keep each operation's call before its return.
-    pub(super) fn retime(&mut self, map: &dyn Fn(u64) -> u64) {
+    #[doc(hidden)]
+    pub fn retime(&mut self, map: &dyn Fn(u64) -> u64) {
         for record in &mut self.records {
             record.set_times(map(record.call), map(record.returned().unwrap_or(record.call)));
         }

@@ -18,12 +18,14 @@ impl TextId {
     /// The empty string, which is interned in every history.
     pub const EMPTY: TextId = TextId(0);
 
-    pub(super) fn at(index: u32) -> Self {
+    #[doc(hidden)]
+    pub fn at(index: u32) -> Self {
         TextId(index)
     }
 
     /// Returns the index into the history's string table.
-    pub(crate) fn index(self) -> usize {
+    #[doc(hidden)]
+    pub fn index(self) -> usize {
         self.0 as usize
     }
 }

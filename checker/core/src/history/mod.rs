@@ -7,7 +7,7 @@
 mod clock;
 mod disturbance;
 #[cfg(feature = "formats")]
-mod formats;
+pub(crate) mod formats;
 mod import;
 mod imported;
 mod interned;
@@ -21,9 +21,7 @@ mod tests;
 
 pub use clock::Clock;
 pub use disturbance::{DISTURBANCES_MAX, Disturbance};
-#[cfg(feature = "formats")]
-#[doc(hidden)]
-pub use formats::readings;
+
 #[cfg(feature = "formats")]
 pub use formats::{
     EventOrder, Format, HistoryError, Keys, NotAValue, Place, ReadOptions, TimeUnit, edn, jepsen, jsonl,
@@ -348,7 +346,8 @@ impl History {
     }
 
     /// Returns the number of distinct strings.
-    pub(crate) fn texts(&self) -> usize {
+    #[doc(hidden)]
+    pub fn texts(&self) -> usize {
         self.values.texts()
     }
 

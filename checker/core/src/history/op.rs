@@ -91,7 +91,8 @@ macro_rules! operations {
         impl<V: Copy> Op<V> {
             /// Builds the operation at `row` in [`OPERATIONS`], ignoring any extra `arguments`.
             #[inline(always)]
-            pub(super) fn of(row: usize, key: V, arguments: [V; ARGUMENTS_MAX]) -> Op<V> {
+            #[doc(hidden)]
+            pub fn of(row: usize, key: V, arguments: [V; ARGUMENTS_MAX]) -> Op<V> {
                 let mut arguments = arguments.into_iter();
                 let mut argument = || arguments.next().expect("no row takes more");
                 let _ = &mut argument;
@@ -281,7 +282,8 @@ operations! {
 
 impl OpInfo {
     /// Returns the index of the operation called `name`.
-    pub(super) fn find(name: &str) -> Option<usize> {
+    #[doc(hidden)]
+    pub fn find(name: &str) -> Option<usize> {
         OPERATIONS.iter().position(|info| info.name == name)
     }
 }

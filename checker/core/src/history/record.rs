@@ -14,15 +14,16 @@ use super::{Atom, History, Op, Operation, OperationId, Output};
 
 /// A packed operation, with the payloads and type tags of its values stored separately.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Record {
-    pub(super) call: u64,
+#[doc(hidden)]
+pub struct Record {
+    pub call: u64,
     /// Meaningful only if the operation completed.
     returned: u64,
     /// The arguments, followed by the response value if it fits.
     words: [u64; ARGUMENTS_MAX],
-    pub(super) client: u32,
+    pub client: u32,
     /// The index of the key in [`KeyTable`].
-    pub(super) key: u32,
+    pub key: u32,
     /// The index of the response value in the overflow list, if it does not fit in `words`.
     elsewhere: u32,
     /// Index in [`OPERATIONS`](super::OPERATIONS).
@@ -142,12 +143,12 @@ impl Record {
     }
 
     /// Returns the response time, if the operation completed.
-    pub(super) fn returned(&self) -> Option<u64> {
+    pub fn returned(&self) -> Option<u64> {
         (self.answer != OutputTag::None).then_some(self.returned)
     }
 
     /// Moves the operation in time. `returned` means nothing unless it completed.
-    pub(super) fn set_times(&mut self, call: u64, returned: u64) {
+    pub fn set_times(&mut self, call: u64, returned: u64) {
         (self.call, self.returned) = (call, returned);
     }
 
@@ -201,7 +202,7 @@ impl Record {
     }
 
     /// Index in [`OPERATIONS`](super::OPERATIONS).
-    pub(super) fn row(&self) -> usize {
+    pub fn row(&self) -> usize {
         self.row as usize
     }
 
@@ -214,7 +215,7 @@ impl Record {
     /// Returns the last argument and the value that was answered, at less cost than the whole operation.
     #[cfg(feature = "formats")]
     #[inline]
-    pub(super) fn last_argument_and_answer(&self) -> (Option<Atom>, Option<Atom>) {
+    pub fn last_argument_and_answer(&self) -> (Option<Atom>, Option<Atom>) {
         let count = self.arguments();
         let argument = count.checked_sub(1).map(|last| self.value(last));
         (argument, (self.answer == OutputTag::Value).then(|| self.value(count)))

@@ -134,7 +134,7 @@ fn write(draws: &mut Draws, calls: &[Call], extras: &[Extra]) -> String {
 fn judge(text: &str, model: &str) -> Result<bool, String> {
     let mut options = ReadOptions::default();
     options.keeps_nil_reads = true;
-    options.weighs_readings = true;
+    readings::enable(&mut options);
     let (mut history, _) = History::read_as(text.as_bytes(), &options).map_err(|error| error.to_string())?;
     let mut context = Context::default();
     context.model = Some(model.to_owned());
@@ -148,6 +148,7 @@ fn judge(text: &str, model: &str) -> Result<bool, String> {
         Weighed::Stands(_) => Ok(passes),
         Weighed::Depends(what) => Err(what),
         Weighed::Replaced(other, _) => is_linearizable(&other, model),
+        other => panic!("{other:?}"),
     }
 }
 

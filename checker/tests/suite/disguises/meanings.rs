@@ -15,14 +15,24 @@ fn table(rows: &str) -> String {
 }
 
 fn decide(history: &History) -> Option<Outcome> {
-    let mut models = ["kv", "register", "set", "queue"].into_iter();
+    let mut models = [
+        "kv",
+        "register",
+        "cas-register",
+        "counter",
+        "set",
+        "queue",
+        "priority-queue",
+        "mutex",
+    ]
+    .into_iter();
     let passes = models.find_map(|model| is_linearizable(history, model).ok())?;
     Some(if passes { Outcome::Passes } else { Outcome::Fails })
 }
 
 fn judge(text: &str, assumed: Option<(&str, &str)>) -> Result<Outcome, String> {
     let mut options = ReadOptions::default();
-    options.weighs_readings = true;
+    readings::enable(&mut options);
     let (mut history, _) = History::read_as(text.as_bytes(), &options).map_err(|error| error.to_string())?;
     let mut context = Context::default();
     context
@@ -34,6 +44,7 @@ fn judge(text: &str, assumed: Option<(&str, &str)>) -> Result<Outcome, String> {
         Weighed::Stands(_) => Ok(outcome),
         Weighed::Depends(what) => Err(what),
         Weighed::Replaced(other, _) => Ok(decide(&other).expect("a model fits")),
+        other => panic!("{other:?}"),
     }
 }
 
@@ -114,4 +125,87 @@ fn events_with_dates_need_not_mean_by_nil_what_jepsen_does() {
     assert_eq!(judge(&text.replace('@', "5"), None), Ok(Outcome::Passes));
     let refusal = judge(&text.replace('@', "177261840000000000"), None).unwrap_err();
     assert!(refusal.contains("--keep-nil-reads"), "{refusal}");
+}
+
+#[test]
+fn a_lifetime_may_be_constant_and_excuses_only_what_vanishes() {
+    assert_offers("set,aa,,1 get,,aa, get,,, set,bb,,1", "extra=altered", Outcome::Passes);
+    assert_offers("set,a,,5s set,b,,5s get,,,", "extra=altered", Outcome::Passes);
+    assert_stands("set,a,,30 set,b,,30 get,,, get,,b,", Outcome::Fails);
+}
+
+#[test]
+fn a_value_may_switch_an_operation_to_a_related_one() {
+    for rows in [
+        "enqueue,a,, enqueue,b,, dequeue,,a,true dequeue,,a,true",
+        "add,2,,down add,5,,up get,,3,",
+        "set,a,,true set,b,,true get,,a, get,,a,",
+        "set,a,, set,b,, get,,a,one get,,b,all get,,a,one",
+        "acquire,,true,S acquire,,true,S release,,true, release,,true,",
+    ] {
+        assert_offers(rows, "extra=switch", Outcome::Passes);
+    }
+    assert_stands(
+        "enqueue,a,, enqueue,b,, dequeue,,b,true dequeue,,a,true",
+        Outcome::Fails,
+    );
+}
+
+#[test]
+fn a_field_may_have_an_exact_meaning() {
+    assert_offers("add,1,,1 add,1,,2 add,1,,2 get,,3,", "extra=total", Outcome::Fails);
+    assert_stands("add,1,,1 add,1,,2 add,1,,3 get,,3,", Outcome::Passes);
+    assert_offers(
+        "add,1,,a1 add,2,,b2 add,2,,b2 get,,3,c3",
+        "extra=request",
+        Outcome::Passes,
+    );
+    assert_offers(
+        "set,a,,50 set,b,,40 get,,a, set,c,,70",
+        "extra=version",
+        Outcome::Passes,
+    );
+    assert_offers("set,a,, get,,a,z delete,,, get,,z,z", "extra=default", Outcome::Passes);
+}
+
+#[test]
+fn a_machine_is_known_by_its_values_and_a_database_by_its_name() {
+    assert_stands("set,a,,n1 get,,a,n2 set,b,,n2 get,,b,n1", Outcome::Passes);
+    assert_offers("set,a,,t1 get,,a,t2 set,b,,t2 get,,b,t1", "extra=key", Outcome::Fails);
+    let refusal = judge(&table("set,a,,0 get,,,1").replace("extra", "db"), None).unwrap_err();
+    assert!(refusal.contains("--assume db=key"), "{refusal}");
+}
+
+#[test]
+fn a_lock_may_know_its_holder() {
+    assert_stands("acquire,,true, release,,false, release,,true,", Outcome::Passes);
+    assert_offers("acquire,,true, release,,true,", "releases=owned", Outcome::Fails);
+    assert_stands("acquire,,true,1 acquire,,true,2", Outcome::Fails);
+}
+
+#[test]
+fn a_caller_without_readings_gets_doubts() {
+    let history = History::read(table("set,a,,0 set,b,,7 set,c,,0 get,,c,0").as_bytes()).unwrap();
+    let [doubt] = history.import().doubts() else {
+        panic!("one field has one doubt")
+    };
+    assert_eq!((&*doubt.field, doubt.line), ("extra", 3));
+    assert_eq!(doubt.operations, [history.id(1).unwrap()]);
+    assert!(history.split_by(doubt).is_some());
+}
+
+#[test]
+fn a_number_may_promise_more_than_the_model_checks() {
+    for (name, rows, meaning) in [
+        ("ttl", "set,a,,7 get,,a, get,,a,", "deadline"),
+        ("priority", "enqueue,a,,9 enqueue,b,,2 dequeue,,a,", "least-first"),
+        (
+            "token",
+            "acquire,,true,5 acquire,,false, release,,true,5 acquire,,true,5",
+            "token",
+        ),
+    ] {
+        let refusal = judge(&table(rows).replace("extra", name), None).unwrap_err();
+        assert!(refusal.contains(&format!("--assume {name}={meaning}")), "{refusal}");
+    }
 }

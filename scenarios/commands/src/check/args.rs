@@ -1,6 +1,6 @@
 //! The arguments of `squall check`.
 
-use checker::history::readings::Context;
+use checker::history::readings::{self, Context};
 use checker::history::{EventOrder, History, Keys, OwnedValue, ReadOptions, TimeUnit};
 use checker::linearizability::Options;
 use checker::transactions::Isolation;
@@ -162,7 +162,7 @@ impl CheckArgs {
         options.operations.clone_from(&self.op);
         options.ignored_operations.clone_from(&self.ignore_op);
         options.bytes_max = self.memory / 2;
-        options.weighs_readings = true;
+        readings::enable(&mut options);
         options.drops_nil_reads = self.drop_nil_reads;
         match self.consistency {
             Consistency::Linearizable => {}

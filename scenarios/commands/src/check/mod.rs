@@ -77,6 +77,7 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
                 source.history = *history;
                 source.notes.push(note);
             }
+            _ => unreachable!("`checker` is of the same version, and has no other result"),
         }
     }
 }

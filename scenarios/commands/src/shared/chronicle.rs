@@ -74,7 +74,7 @@ impl Bounded {
             path: path.to_owned(),
             what: format!(
                 "the trace exceeds the in-memory limit of {} events and {} bytes; \
-                 `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl` take any length",
+                 `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl|edn` take any length",
                 Length::HELD.events,
                 Length::HELD.bytes,
                 program = program::name(),

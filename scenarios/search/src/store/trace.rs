@@ -103,7 +103,7 @@ impl TraceBuffer {
         }
         let what = format!(
             "the trace exceeds the in-memory limit of {} events and {} bytes; \
-             `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl` take any length",
+             `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl|edn` take any length",
             self.limit.events,
             self.limit.bytes,
             program = program::name(),

@@ -7,126 +7,178 @@
 
 use super::ExportError;
 use crate::chronicle::Chronicle;
-use crate::timeline::operations;
-use checker::history::{Atom, History, Operation, Output, Value};
-use checker::sort;
+use crate::timeline::{self, operations};
+use checker::history::{Op, Output, Value};
+use simulator::{Endpoint, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write;
+use std::io::{self, Write};
 
-/// Writes the history of `key`, or of the only key there is.
+/// Writes the history of `key`, or of the only key there is. Nothing is written unless that key exists.
 pub(crate) fn write(chronicle: &Chronicle, key: Option<&str>, out: &mut dyn Write) -> Result<(), ExportError> {
-    let history = operations::build_history(chronicle).ok_or(ExportError::NoHistory)?;
-    let key = choose_key(&history, key)?;
-    let mut lines: Vec<(Moment, String)> = Vec::new();
-    let mut last_returns: BTreeMap<u32, Moment> = BTreeMap::new();
-    for operation in history.operations().filter(|operation| operation.op.key() == key) {
-        let call = Moment::after(
-            last_returns.get(&operation.client).copied(),
-            operation.call,
-            Moment::CALLS,
-        );
-        lines.push((call, format_invocation(&history, &operation)));
-        if let Some(returned) = operation.returned {
-            let end = Moment::after(Some(call), returned, Moment::RETURNS);
-            last_returns.insert(operation.client, end);
-            lines.push((end, format_completion(&history, &operation)));
+    let mut text = Vec::new();
+    let mut writer = EdnWriter::new(key, &mut text)?;
+    for event in &chronicle.events {
+        writer.push(event.restore())?;
+    }
+    writer.finish()?;
+    Ok(out.write_all(&text)?)
+}
+
+/// Writes a history while its trace is read. It holds only the lines since the oldest call that is in flight, because
+/// that call is left out if it is refused.
+#[doc(hidden)]
+pub struct EdnWriter<'w> {
+    out: &'w mut dyn Write,
+    wanted: Option<&'w str>,
+    keys: BTreeSet<String>,
+    /// Each client's invocation in flight.
+    open: BTreeMap<Endpoint, TraceEvent>,
+    /// Each client's latest completion.
+    ends: BTreeMap<Endpoint, Rank>,
+    held: BTreeMap<Rank, String>,
+    operations: u64,
+    lines: u64,
+}
+
+/// The place of a line in the output.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    time: u64,
+    /// Within an instant, calls precede returns, because operations that touch count as concurrent. However, a
+    /// process's own return precedes its next call.
+    phase: u64,
+    call: u64,
+    process: u32,
+    operation: u64,
+}
+
+impl<'w> EdnWriter<'w> {
+    /// Begins the history of the key `wanted`, or of the only key there is.
+    pub fn new(wanted: Option<&'w str>, out: &'w mut dyn Write) -> io::Result<Self> {
+        writeln!(out, "[")?;
+        Ok(EdnWriter {
+            out,
+            wanted,
+            keys: BTreeSet::new(),
+            open: BTreeMap::new(),
+            ends: BTreeMap::new(),
+            held: BTreeMap::new(),
+            operations: 0,
+            lines: 0,
+        })
+    }
+
+    /// Takes the next event of the trace.
+    pub fn push(&mut self, event: TraceEvent) -> io::Result<()> {
+        let Some(client) = timeline::place(&event) else {
+            return Ok(());
+        };
+        if !matches!(&*event.kind, "invoke" | "order" | "return" | "ordered") {
+            return Ok(());
+        }
+        // A client that calls again has given up its last call.
+        if let Some(call) = self.open.remove(&client) {
+            self.hold(client, &call, Some(&event));
+        }
+        let oldest = self.open.values().map(|call| call.t).fold(event.t, u64::min);
+        if event.kind == "invoke" {
+            self.open.insert(client, event);
+        }
+        while self.held.first_key_value().is_some_and(|(rank, _)| rank.time < oldest) {
+            self.write_first()?;
+        }
+        Ok(())
+    }
+
+    /// Ends the history. After an error, what was written is of no use.
+    pub fn finish(mut self) -> Result<(), ExportError> {
+        while let Some((client, call)) = self.open.pop_first() {
+            self.hold(client, &call, None);
+        }
+        while !self.held.is_empty() {
+            self.write_first()?;
+        }
+        let keys: Vec<String> = self.keys.into_iter().collect();
+        match self.wanted {
+            _ if keys.is_empty() => Err(ExportError::NoHistory),
+            Some(key) if self.lines == 0 => Err(ExportError::UnknownKey {
+                key: key.to_owned(),
+                keys,
+            }),
+            None if keys.len() > 1 => Err(ExportError::SeveralKeys { keys }),
+            _ => Ok(writeln!(self.out, "]")?),
         }
     }
-    sort::by_any_key(&mut lines, |(moment, _)| (moment.time, moment.phase));
-    writeln!(out, "[")?;
-    for (index, (Moment { time, .. }, line)) in lines.into_iter().enumerate() {
-        writeln!(out, " {{{line}, :time {time}, :index {index}}}")?;
-    }
-    writeln!(out, "]")?;
-    Ok(())
-}
 
-/// The place of a line in the file: its time, and its order among the lines with that time.
-#[derive(Clone, Copy)]
-struct Moment {
-    time: u64,
-    phase: u8,
-}
-
-impl Moment {
-    // Within an instant, calls precede returns, because operations that touch count as concurrent.
-    const CALLS: u8 = 0;
-    const RETURNS: u8 = 1;
-
-    /// Returns the moment of a client's line at `time`. It has the `usual` phase, unless it must follow that client's
-    /// `previous` line within one instant.
-    fn after(previous: Option<Self>, time: u64, usual: u8) -> Self {
-        let phase = match previous {
-            Some(previous) if previous.time == time => previous.phase + 1,
-            _ => usual,
+    /// Makes the lines of one operation.
+    fn hold(&mut self, client: Endpoint, call: &TraceEvent, end: Option<&TraceEvent>) {
+        let reply = end.and_then(|end| end.fields.get("reply"));
+        let Some(key) = operations::read_key(call) else { return };
+        let Some(op) = operations::read_op(call, &key) else {
+            return;
         };
-        Self { time, phase }
+        if reply.is_some_and(operations::is_refusal) {
+            return;
+        }
+        self.keys.insert(key.clone());
+        if self.wanted.map_or(self.keys.len() > 1, |wanted| wanted != key) {
+            return;
+        }
+        let process = call
+            .fields
+            .get("process")
+            .and_then(|process| u32::try_from(process.as_u64()?).ok())
+            .unwrap_or(u32::MAX);
+        let before = self
+            .ends
+            .get(&client)
+            .filter(|end| end.time == call.t && end.process == process);
+        let mut rank = Rank {
+            time: call.t,
+            phase: before.map_or(0, |end| end.phase + 1),
+            call: call.t,
+            process,
+            operation: self.operations,
+        };
+        self.operations += 1;
+        self.held.insert(rank, format_event(process, op, None));
+        let output = reply
+            .and_then(operations::read_output)
+            .filter(|output| operations::fits(&op, output));
+        if let Some(end) = end.filter(|_| output.is_some()) {
+            rank.time = end.t.max(call.t);
+            rank.phase = if rank.time == call.t { rank.phase + 1 } else { 1 };
+            self.ends.insert(client, rank);
+            self.held.insert(rank, format_event(process, op, output));
+        }
+    }
+
+    fn write_first(&mut self) -> io::Result<()> {
+        if let Some((rank, line)) = self.held.pop_first() {
+            writeln!(self.out, " {{{line}, :time {}, :index {}}}", rank.time, self.lines)?;
+            self.lines += 1;
+        }
+        Ok(())
     }
 }
 
-/// Returns the requested key, or the only key if none was requested.
-fn choose_key(history: &History, key: Option<&str>) -> Result<Atom, ExportError> {
-    let keys: BTreeSet<Atom> = history.operations().map(|operation| operation.op.key()).collect();
-    let found = match key {
-        Some(wanted) => keys.iter().find(|key| name_key(history, **key) == wanted),
-        None if keys.len() == 1 => keys.first(),
-        None => None,
+/// Formats the fields of a completion with `output`, or else of the invocation, except for the time and the index.
+fn format_event(process: u32, op: Op<Value<'_>>, output: Option<Output<Value<'_>>>) -> String {
+    let (kind, value) = match output {
+        None => ("invoke", format_arguments(op)),
+        Some(Output::Value(read)) => ("ok", format_value(read)),
+        Some(Output::Done(false)) => ("fail", format_arguments(op)),
+        Some(_) => ("ok", format_arguments(op)),
     };
-    if let Some(found) = found {
-        return Ok(*found);
-    }
-    let mut names: Vec<String> = keys.iter().map(|key| name_key(history, *key)).collect();
-    sort::ascending(&mut names);
-    Err(match key {
-        Some(wanted) => ExportError::UnknownKey {
-            key: wanted.to_owned(),
-            keys: names,
-        },
-        None => ExportError::SeveralKeys { keys: names },
-    })
+    format!(":process {process}, :type :{kind}, :f :{}, :value {value}", op.name())
 }
 
-/// Returns a key as the user types it, without quotes.
-fn name_key(history: &History, key: Atom) -> String {
-    match history.value(key) {
-        Value::Text(text) => text.to_owned(),
-        other => other.to_string(),
-    }
-}
-
-/// Formats the fields of a map, except for its time and index.
-fn format_event(operation: &Operation, kind: &str, value: &str) -> String {
-    format!(
-        ":process {}, :type :{kind}, :f :{}, :value {value}",
-        operation.client,
-        operation.op.name()
-    )
-}
-
-/// Formats an operation's arguments: `nil` for a read, the value for a write, and `[from to]` for a compare-and-set.
-fn format_arguments(history: &History, operation: &Operation) -> String {
-    let arguments: Vec<String> = operation
-        .op
-        .arguments()
-        .map(|atom| format_value(history.value(atom)))
-        .collect();
+fn format_arguments(op: Op<Value<'_>>) -> String {
+    let arguments: Vec<String> = op.arguments().map(format_value).collect();
     match &arguments[..] {
         [] => "nil".to_owned(),
         [only] => only.clone(),
         several => format!("[{}]", several.join(" ")),
-    }
-}
-
-fn format_invocation(history: &History, operation: &Operation) -> String {
-    format_event(operation, "invoke", &format_arguments(history, operation))
-}
-
-/// Formats a completion. As in Jepsen, a read has its result as its value, and all others repeat their arguments.
-fn format_completion(history: &History, operation: &Operation) -> String {
-    match operation.output {
-        Some(Output::Value(read)) => format_event(operation, "ok", &format_value(history.value(read))),
-        Some(Output::Done(false)) => format_event(operation, "fail", &format_arguments(history, operation)),
-        _ => format_event(operation, "ok", &format_arguments(history, operation)),
     }
 }
 

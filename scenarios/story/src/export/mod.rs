@@ -2,7 +2,7 @@
 //!
 //! This module lists the formats and dispatches to them. Every format except the trace's own has a submodule. Formats
 //! that relate events to each other are written from a chronicle, so they agree with the page. A CSV line needs only
-//! its own event, so traces of any length can be streamed.
+//! its own event, and a history only the calls in flight, so traces of any length can be streamed.
 
 mod csv;
 mod edn;
@@ -100,6 +100,8 @@ impl Chronicle {
 }
 
 pub use csv::{head as csv_head, line as csv_line};
+#[doc(hidden)]
+pub use edn::EdnWriter;
 
 #[cfg(test)]
 mod tests;

@@ -98,7 +98,7 @@ pub fn history(timeline: &Timeline<'_>) -> Option<History> {
 }
 
 /// Builds a history of the reads, writes, appends and compare-and-sets, or returns `None` if there are none.
-pub(crate) fn build_history(chronicle: &Chronicle) -> Option<History> {
+fn build_history(chronicle: &Chronicle) -> Option<History> {
     let mut history = History::new();
     for operation in pair_calls_with_returns(chronicle) {
         let event = &chronicle.events[operation.call].restore();
@@ -108,9 +108,8 @@ pub(crate) fn build_history(chronicle: &Chronicle) -> Option<History> {
         let Some(op) = read_op(event, &key) else { continue };
         let returned = operation.returned.map(|row| chronicle.events[row].restore());
         let returned = returned.as_ref();
-        // A client returns a refusal only if it takes it as final, and the operation is then no part of the history.
         let reply = returned.and_then(|event| event.fields.get("reply"));
-        if reply.is_some_and(|reply| reply == "refused" || reply.get("not-leader").is_some()) {
+        if reply.is_some_and(is_refusal) {
             continue;
         }
         let id = history.invoke(operation.process, event.t, op);
@@ -123,6 +122,11 @@ pub(crate) fn build_history(chronicle: &Chronicle) -> Option<History> {
         }
     }
     (!history.is_empty()).then_some(history)
+}
+
+/// A client returns a refusal only if it takes it as final, and the operation is then no part of the history.
+pub(crate) fn is_refusal(reply: &Value) -> bool {
+    reply == "refused" || reply.get("not-leader").is_some()
 }
 
 /// Returns the operations of clients (`invoke`, `return`) and of the operator (`order`, `ordered`), in the order in
@@ -311,7 +315,7 @@ fn describe_object_answer(answer: &Value) -> String {
 }
 
 /// Converts a reply to the checker's form. Returns `None` for an unknown outcome.
-fn read_output(reply: &Value) -> Option<Output<history::Value<'_>>> {
+pub(crate) fn read_output(reply: &Value) -> Option<Output<history::Value<'_>>> {
     match reply {
         Value::String(done) if done == "done" => Some(Output::Ok),
         Value::Object(fields) => {
@@ -327,7 +331,7 @@ fn read_output(reply: &Value) -> Option<Output<history::Value<'_>>> {
 }
 
 /// Converts an invocation to the checker's form.
-fn read_op<'a>(event: &'a TraceEvent, key: &'a str) -> Option<Op<history::Value<'a>>> {
+pub(crate) fn read_op<'a>(event: &'a TraceEvent, key: &'a str) -> Option<Op<history::Value<'a>>> {
     let operation = event.fields.get("operation")?;
     Some(match operation["op"].as_str()? {
         "read" => Op::read(key),
@@ -339,7 +343,7 @@ fn read_op<'a>(event: &'a TraceEvent, key: &'a str) -> Option<Op<history::Value<
 }
 
 /// Returns the name of the key that an invocation is for, such as `k3`.
-fn read_key(event: &TraceEvent) -> Option<String> {
+pub(crate) fn read_key(event: &TraceEvent) -> Option<String> {
     event
         .fields
         .get("operation")?
@@ -349,7 +353,7 @@ fn read_key(event: &TraceEvent) -> Option<String> {
 }
 
 /// Returns whether the output has the right type for the operation, since traces are untrusted.
-fn fits(op: &Op<history::Value<'_>>, output: &Output<history::Value<'_>>) -> bool {
+pub(crate) fn fits(op: &Op<history::Value<'_>>, output: &Output<history::Value<'_>>) -> bool {
     let info = op.info();
     match output {
         Output::Value(_) => info.answers_value,

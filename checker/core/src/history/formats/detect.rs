@@ -103,7 +103,7 @@ pub(super) fn kind(head: &[u8], options: &ReadOptions) -> Result<Kind, HistoryEr
 /// What the first record of a file shows.
 #[derive(Clone, Copy)]
 pub(super) struct FirstRecord {
-    dialect: Option<Dialect>,
+    pub(super) dialect: Option<Dialect>,
     is_of_porcupine: bool,
     is_alone_on_its_line: bool,
 }

@@ -23,7 +23,8 @@ impl Place {
     };
 
     /// Returns the position just after `bytes`, which begin here.
-    pub(super) fn after(self, bytes: &[u8]) -> Place {
+    #[doc(hidden)]
+    pub fn after(self, bytes: &[u8]) -> Place {
         let column = match bytes.iter().rposition(|&byte| byte == b'\n') {
             Some(newline) => (bytes.len() - newline) as u64,
             None => self.column + bytes.len() as u64,
@@ -36,7 +37,8 @@ impl Place {
     }
 
     /// Returns the error for something wrong here. `what` says what, and how to mend it.
-    pub(super) fn refuse(self, what: impl Into<String>) -> HistoryError {
+    #[doc(hidden)]
+    pub fn refuse(self, what: impl Into<String>) -> HistoryError {
         HistoryError::Syntax {
             place: self,
             what: what.into(),

@@ -11,7 +11,7 @@ use super::syntax::json;
 use crate::history::{LIST_DEPTH_MAX, Place};
 
 /// How languages, databases and data frames print null.
-pub(super) const NULLS: [&str; 15] = [
+pub const NULLS: [&str; 15] = [
     "null",
     "NULL",
     "nil",
@@ -30,7 +30,7 @@ pub(super) const NULLS: [&str; 15] = [
 ];
 
 /// Reads a value in a place where only yes or no makes sense.
-pub(super) fn parse_flag(form: &Form<'_>) -> Option<bool> {
+pub fn parse_flag(form: &Form<'_>) -> Option<bool> {
     match form {
         Form::Boolean(flag) => Some(*flag),
         Form::Integer(number @ (0 | 1)) => Some(*number == 1),
@@ -43,7 +43,7 @@ pub(super) fn parse_flag(form: &Form<'_>) -> Option<bool> {
 }
 
 /// Reads `text`, without its outer spaces.
-pub(super) fn parse_text(text: &str) -> Form<'_> {
+pub fn parse_text(text: &str) -> Form<'_> {
     parse_nested(text, 0)
 }
 

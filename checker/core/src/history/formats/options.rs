@@ -1,5 +1,9 @@
 //! What a caller knows about a history file, and what its check needs of it.
 
+use std::sync::Arc;
+
+use super::read::{Adapter, FindNames};
+
 /// Where a Jepsen file stores its keys.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Keys {
@@ -98,15 +102,14 @@ pub struct ReadOptions {
     pub needs_sessions: bool,
     /// Whether the check measures the time between events.
     pub needs_durations: bool,
-    /// Whether the caller holds its verdict against the file's other readings. If not, a likely one refuses the file.
+    /// Finds a driver's own names. A caller that sets it holds its verdict against the file's other readings.
     #[doc(hidden)]
-    pub weighs_readings: bool,
+    pub find_names: Option<FindNames>,
     /// Whether a read of nil matches any value, whoever wrote the events (`--drop-nil-reads`).
     #[doc(hidden)]
     pub drops_nil_reads: bool,
-    pub(super) reshape: Option<super::names::Reshape>,
-    /// The objects whose fields count as the record's own, under names such as `request.key`.
-    pub(super) opened: Vec<String>,
+    #[doc(hidden)]
+    pub adapter: Option<Arc<dyn Adapter>>,
 }
 
 impl ReadOptions {
@@ -123,7 +126,12 @@ impl ReadOptions {
         }
     }
 
-    pub(super) fn ignores_field(&self, name: &str) -> bool {
+    pub(super) fn weighs_readings(&self) -> bool {
+        self.find_names.is_some()
+    }
+
+    #[doc(hidden)]
+    pub fn ignores_field(&self, name: &str) -> bool {
         self.ignored_fields.iter().any(|ignored| is_same_name(ignored, name))
     }
 }
@@ -143,10 +151,9 @@ impl Default for ReadOptions {
             needs_real_time: true,
             needs_sessions: false,
             needs_durations: false,
-            weighs_readings: false,
+            find_names: None,
             drops_nil_reads: false,
-            reshape: None,
-            opened: Vec::new(),
+            adapter: None,
         }
     }
 }

@@ -1,14 +1,18 @@
 //! Drives an import: looks at the start of a file, chooses who reads it, and reads it from the start again.
 
+use std::fmt::Debug;
 use std::io::{self, BufRead, Read};
 use std::ops::ControlFlow;
+use std::panic::RefUnwindSafe;
 
 use super::detect::{self, HEAD_BYTES, Kind};
+use super::edn::Form;
 use super::events::{self, LayoutDetector};
+use super::evidence::Evidence;
 use super::records::{Builder, Dialect, Naming, Record};
 use super::syntax::Syntax;
-use super::{Format, Keys, ReadOptions, names, operations, plume, porcupine};
-use crate::history::{History, HistoryError, Place};
+use super::{Format, Keys, ReadOptions, TimeUnit, operations, plume, porcupine};
+use crate::history::{History, HistoryError, Note, Place};
 
 impl History {
     /// Reads a history, detecting the format from its content. The input is streamed one line or form at a time.
@@ -50,26 +54,20 @@ fn read_any(source: &mut dyn BufRead, options: &ReadOptions) -> Result<(History,
     };
     let mut format = find_format(&mut file, syntax, options)?;
     let mut named = None;
-    // Other tools write their own formats, and only a caller that weighs readings gets a guess.
-    if options.weighs_readings && matches!(format, Format::JsonLines | Format::JsonArray | Format::JsonEvents) {
-        let mut sample = take_sample(&mut file, syntax, options)?;
-        if let Some(place) = sample.find_wrapped() {
-            syntax = Syntax::JsonInside(place);
-            format = find_format(&mut file, syntax, options)?;
-            sample = take_sample(&mut file, syntax, options)?;
-        }
-        let mut opening = options.clone();
-        opening.opened = sample.list_objects();
-        if !opening.opened.is_empty() {
-            sample = take_sample(&mut file, syntax, &opening)?;
-        }
-        named = names::find(&sample, &opening);
+    // Other tools write their own formats.
+    if let Some(find_names) = options.find_names
+        && matches!(format, Format::JsonLines | Format::JsonArray | Format::JsonEvents)
+    {
+        let mut preview = Preview { file, syntax };
+        named = find_names(&mut preview, options)?;
+        Preview { file, syntax } = preview;
+        format = find_format(
+            &mut file,
+            syntax,
+            named.as_ref().map_or(options, |named| &named.options),
+        )?;
     }
-    let (named, note) = named.unzip();
-    let options = named.as_ref().unwrap_or(options);
-    if named.is_some() {
-        format = find_format(&mut file, syntax, options)?;
-    }
+    let options = named.as_ref().map_or(options, |named| &named.options);
     let history = match format {
         Format::Porcupine => porcupine::read(file.rewind_for_good(), options),
         Format::JsonLines if syntax == Syntax::JsonObjects => {
@@ -79,27 +77,80 @@ fn read_any(source: &mut dyn BufRead, options: &ReadOptions) -> Result<(History,
         _ => read_events(file, syntax, options),
     };
     let mut history = history?;
-    history.import.notes.splice(..0, note);
+    if let Some(adapter) = &options.adapter {
+        adapter.annotate(&mut history.import.evidence);
+    }
+    if let Some(named) = named {
+        history.import.notes.insert(0, named.note);
+    }
     Ok((history, format))
 }
 
-fn take_sample(
-    file: &mut Rewindable<'_>,
+pub(super) type FindNames = fn(&mut Preview<'_>, &ReadOptions) -> Result<Option<Named>, HistoryError>;
+
+/// How to read a file that has names or shapes of its own.
+pub struct Named {
+    /// The caller's options, with what was found.
+    pub options: ReadOptions,
+    /// What was found, in words.
+    pub note: Note,
+}
+
+/// Gives the records of a driver the shape of ours.
+pub trait Adapter: Debug + Send + Sync + RefUnwindSafe {
+    /// If the field `name` holds several, adds those to `record` and returns true.
+    fn unfold<'t>(
+        &self,
+        record: &mut Record<'t>,
+        naming: &Naming<'_>,
+        name: &str,
+        value: &Form<'t>,
+    ) -> Result<bool, HistoryError>;
+
+    /// Returns `record` in our shape, or `None` if it is no part of the history.
+    fn apply<'t>(&self, record: &Record<'t>, naming: &Naming<'_>) -> Result<Option<Record<'t>>, HistoryError>;
+
+    /// Returns the unit of the times, if it converts them.
+    fn unit(&self) -> Option<TimeUnit>;
+
+    /// Tells the readings what it has assumed.
+    fn annotate(&self, evidence: &mut Evidence);
+}
+
+/// A file whose records can be looked at before they are imported.
+pub struct Preview<'s> {
+    file: Rewindable<'s>,
     syntax: Syntax,
-    options: &ReadOptions,
-) -> Result<names::Sample, HistoryError> {
-    let mut sample = names::Sample::default();
-    look(file, syntax, &Naming::new(None, options), &mut |record| {
-        sample.add(record)
-    })?;
-    Ok(sample)
+}
+
+impl Preview<'_> {
+    /// Shows `visit` the first records. None of their fields has a role.
+    pub fn look(
+        &mut self,
+        options: &ReadOptions,
+        visit: &mut dyn FnMut(&Record<'_>) -> ControlFlow<()>,
+    ) -> Result<(), HistoryError> {
+        look(&mut self.file, self.syntax, &Naming::new(None, options), visit)
+    }
+
+    /// Takes the records from the JSON array that begins at `place`.
+    pub fn enter_array(&mut self, place: Place) {
+        self.syntax = Syntax::JsonInside(place);
+    }
 }
 
 fn find_format(file: &mut Rewindable<'_>, syntax: Syntax, options: &ReadOptions) -> Result<Format, HistoryError> {
     let mut first = None;
     look(file, syntax, &Naming::new(None, options), &mut |record| {
-        first = Some(detect::first_record(record, options));
-        ControlFlow::Break(())
+        let found = detect::first_record(record, options);
+        // A driver may describe its test in the first line.
+        let may_be_title = first.is_none() && found.dialect.is_none() && options.adapter.is_some();
+        first = Some(found);
+        if may_be_title {
+            ControlFlow::Continue(())
+        } else {
+            ControlFlow::Break(())
+        }
     })?;
     Ok(detect::format(syntax, first))
 }

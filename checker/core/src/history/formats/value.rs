@@ -21,7 +21,7 @@ pub(super) fn is_exact(number: f64) -> bool {
 }
 
 /// Parses a JSON number. Numbers compare by value, so `7.0` is 7, and an integer of any size keeps its digits.
-pub(super) fn number(text: &str) -> Form<'_> {
+pub fn number(text: &str) -> Form<'_> {
     // `9007199254740993.0` has more digits than a float.
     let whole = text.strip_suffix(".0").unwrap_or(text);
     match text.parse::<f64>() {
@@ -31,6 +31,14 @@ pub(super) fn number(text: &str) -> Form<'_> {
         },
         _ => number_or_symbol(whole),
     }
+}
+
+/// Converts `form` as a field of an operation is converted.
+pub fn to_value(form: &Form<'_>) -> Result<OwnedValue, String> {
+    let options = ReadOptions::default();
+    let mut builder = Builder::new(Dialect::Operations, &options);
+    let atom = builder.intern(form).map_err(|problem| problem.what)?;
+    Ok(builder.history.value(atom).into())
 }
 
 /// Parses a JSON value: `null`, `5`, `"five"`, `[["a",100],["b",100]]`.
@@ -43,13 +51,7 @@ impl FromStr for OwnedValue {
             what,
         };
         let form = json::form(text).map_err(|error| wrong(error.to_string()))?;
-        let options = ReadOptions::default();
-        let mut builder = Builder::new(Dialect::Operations, &options);
-        let atom = builder.intern(&json::settle_numbers(form));
-        Ok(builder
-            .history
-            .value(atom.map_err(|problem| wrong(problem.what))?)
-            .into())
+        to_value(&json::settle_numbers(form)).map_err(wrong)
     }
 }
 

@@ -19,7 +19,7 @@ use std::ops::ControlFlow;
 
 use super::TimeUnit;
 use super::edn::Form;
-use super::readings::Sign;
+use super::evidence::Sign;
 use super::records::{Builder, Client, Dialect, Function, Problem, Record, Role, Step, Tone, Usage, shorten};
 use super::syntax::Syntax;
 use crate::history::{Atom, History, HistoryError, Note, Op, OperationId, Output, Place};
@@ -50,7 +50,7 @@ pub(super) fn read(
         signs: Signs::default(),
     };
     let evidence = &mut importer.builder.history.import.evidence;
-    evidence.has_typed_outcomes = naming.reshape().is_none_or(|reshape| !reshape.has_own_events);
+    evidence.has_typed_outcomes = true;
     evidence.is_table = matches!(syntax, Syntax::Table(_));
     evidence.has_foreign_events = !matches!(syntax, Syntax::Edn | Syntax::Log | Syntax::Text);
     importer.builder.times.is_of_one_machine = syntax == Syntax::Log;
@@ -303,6 +303,7 @@ impl Importer<'_> {
             .and_then(|pending| pending.id)
             .filter(|_| is_ok);
         usage.id = id.or(OperationId::new(self.keep.len()).filter(|_| is_invocation && function != Function::Drain));
+        usage.is_step = matches!(function, Function::Step(_));
         usage.set(Role::Client, event.client.is_none());
         usage.set(Role::Time, record.given(Role::Time).is_none());
         self.builder.unknown.has_times |= record.given(Role::Time).is_some();
@@ -482,7 +483,7 @@ impl Importer<'_> {
         import.final_reads.sort_unstable();
         import.final_reads.dedup();
         import.has_keys_in_values = self.layout.has_keys;
-        history.retain(&self.keep);
+        history.retain_operations(&self.keep);
         self.builder.finish(&|line| self.order.find_place(line))
     }
 

@@ -5,12 +5,12 @@ use super::event::{Event, Type};
 use super::{Drain, Importer, Pending, kafka};
 use crate::history::formats::Keys;
 use crate::history::formats::edn::Form;
+use crate::history::formats::evidence::Sign;
 use crate::history::formats::grammar::parse_flag;
 use crate::history::formats::operations::stepped;
 use crate::history::formats::records::{Function, Problem, Role, Tone, is_zero, word};
 use crate::history::import::ReadVersion;
 use crate::history::op::ARGUMENTS_MAX;
-use crate::history::readings::Sign;
 use crate::history::{Atom, Op, OperationId, Output, Place};
 
 fn wrong(what: impl Into<String>) -> Problem {
@@ -249,7 +249,7 @@ impl Importer<'_> {
             }
             _ => None,
         };
-        if let Some(echo) = echo.filter(|_| self.builder.options.weighs_readings) {
+        if let Some(echo) = echo.filter(|_| self.builder.options.weighs_readings()) {
             self.builder.sign(id, Sign::Echo(echo));
             return Ok(acknowledged);
         }

@@ -12,6 +12,7 @@ use super::ReadOptions;
 use super::edn::Form;
 use super::error::PackedPlace;
 use super::events::{Accesses, is_transaction, name_access, read_transfer};
+use super::evidence::Sign;
 use super::grammar::parse_text;
 use super::records::{Builder, Client, Dialect, Function, Moment, Problem, Record, Role, Step, Usage, word};
 use super::syntax::Syntax;
@@ -149,6 +150,13 @@ impl Importer<'_> {
                     *results = self.builder.intern_list(&accesses.results)?;
                 }
             }
+            if self.lacks_results(record, *value, output) {
+                self.omit(OUTPUT, record, || {
+                    record.describe_missing(&[Role::Output], Dialect::Operations)
+                })?;
+                self.builder.sign(id, Sign::NoOutput);
+                output = Some(Output::Done(false));
+            }
         }
 
         let (times, place) = (&mut self.builder.times, record.place);
@@ -192,7 +200,7 @@ impl Importer<'_> {
     /// Notes that `record` lacks the field at `index` of `omitted`.
     fn omit(&mut self, index: usize, record: &Record<'_>, describe: impl Fn() -> Problem) -> Result<(), Problem> {
         let has_answer = index == RETURN && record.given(Role::Output).is_some_and(is_answer);
-        if has_answer || !self.builder.options.weighs_readings {
+        if has_answer || !self.builder.options.weighs_readings() {
             return Err(describe());
         }
         self.omitted[index].get_or_insert_with(|| self.builder.explain(describe(), record));
@@ -219,6 +227,7 @@ impl Importer<'_> {
         }
         let mut usage = Usage::new(client, Step::Whole);
         usage.id = OperationId::new(self.builder.history.len());
+        usage.is_step = matches!(function, Function::Step(_));
         let mut set = |role, matters: bool| usage.set(role, matters && record.given(role).is_none());
         set(Role::Key, info.name != "txn");
         set(Role::Return, true);
@@ -227,7 +236,10 @@ impl Importer<'_> {
             set(role, info.arguments.contains(&name) && info.name != "release");
         }
         let answers_in_value = info.arguments.is_empty() && record.given(Role::Value).is_some();
-        if has_result || !info.answers_value {
+        // The readings judge what may be the total of an addition or the token of a lock.
+        let is_optional = self.builder.options.weighs_readings()
+            && (info.name == "add" || record.given(Role::Ok).is_some() && info.answers_done);
+        if has_result && !is_optional || !info.answers_value {
             set(
                 Role::Output,
                 info.answers_value && !answers_in_value && info.name != "append",

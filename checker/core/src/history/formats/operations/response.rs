@@ -2,12 +2,27 @@
 
 use super::{Importer, OK, OUTPUT, describe_unexpected};
 use crate::history::formats::edn::Form;
+use crate::history::formats::evidence::Sign;
 use crate::history::formats::grammar::parse_flag;
 use crate::history::formats::records::{Dialect, Problem, Record, Role, Tone, is_zero, word};
-use crate::history::readings::Sign;
 use crate::history::{Atom, OpInfo, OperationId, Output};
 
 impl Importer<'_> {
+    /// Returns whether a transaction that reads has returned with neither results nor `ok`, as one that aborted does.
+    pub(super) fn lacks_results(&self, record: &Record<'_>, accesses: Atom, output: Option<Output<Atom>>) -> bool {
+        let history = &self.builder.history;
+        let (Atom::List(accesses), Some(Output::Value(Atom::List(results)))) = (accesses, output) else {
+            return false;
+        };
+        self.builder.options.weighs_readings()
+            && record.given(Role::Ok).is_none()
+            && history.list(results).is_empty()
+            && history
+                .list(accesses)
+                .iter()
+                .any(|access| matches!(*access, Atom::List(parts) if history.list(parts).len() == 2))
+    }
+
     /// Returns the response of the operation `id`, which has returned.
     #[inline]
     pub(super) fn read_response(
@@ -111,7 +126,7 @@ impl Importer<'_> {
             _ if info.answers_value && output.is_some() && given.is_none() && record.field(Role::Ok).is_none() => {
                 Output::Value(Atom::Null)
             }
-            _ if info.answers_value && output.is_some() && !self.builder.options.weighs_readings => {
+            _ if info.answers_value && output.is_some() && !self.builder.options.weighs_readings() => {
                 Output::Value(Atom::Null)
             }
             _ if given.is_some_and(is_answer) => return Err(describe_unanswered(record, Role::Ok)),

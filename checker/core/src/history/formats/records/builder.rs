@@ -5,8 +5,8 @@ use super::times::Times;
 use super::unknown::Unknown;
 use super::{Dialect, Naming, Problem, Record, Role, Scale, Usage, shorten};
 use crate::history::formats::edn::Form;
-use crate::history::formats::{ReadOptions, TimeUnit};
-use crate::history::readings::{self, Sign};
+use crate::history::formats::evidence::Sign;
+use crate::history::formats::{ReadOptions, TimeUnit, doubts};
 use crate::history::{Atom, History, HistoryError, LIST_DEPTH_MAX, Note, Op, OperationId, Output, Place, Value};
 use crate::sort;
 
@@ -220,12 +220,7 @@ impl<'o> Builder<'o> {
 
     /// Chooses the scale of the times that were read. `unit` is the format's own, if it has one.
     pub(in crate::history) fn settle_times(&mut self, unit: Option<TimeUnit>) -> Result<Scale, HistoryError> {
-        // A call and a duration are added in seconds.
-        let of_sums = self
-            .naming
-            .reshape()
-            .and_then(|reshape| reshape.duration.as_ref())
-            .map(|_| TimeUnit::Seconds);
+        let of_sums = self.options.adapter.as_ref().and_then(|adapter| adapter.unit());
         let (scale, note) = self.times.settle(of_sums.or(self.options.unit).or(unit))?;
         let import = &mut self.history.import;
         import.notes.extend(note);
@@ -239,8 +234,8 @@ impl<'o> Builder<'o> {
         mut self,
         place_of: &dyn Fn(u64) -> Option<Place>,
     ) -> Result<History, HistoryError> {
-        if !self.options.weighs_readings {
-            readings::keep_doubts(&mut self.history)
+        if !self.options.weighs_readings() {
+            doubts::keep(&mut self.history, self.unknown.has_key_field)
                 .map_err(|(line, what)| place_of(line).unwrap_or(Place::START).refuse(what))?;
         }
         self.history.import.client_names = self.clients.names();

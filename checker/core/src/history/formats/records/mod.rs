@@ -15,8 +15,10 @@ mod unknown;
 
 pub(super) use builder::Builder;
 pub(super) use clients::Client;
-pub(super) use naming::{Dialect, Function, Naming, Role, stem};
-pub(super) use record::{Problem, Record, Spelling, is_zero, shorten, word};
-pub(super) use times::{Moment, Scale};
-pub(super) use tone::{LIFETIMES, Tone, identify, is_outcome, separate_words};
+pub use naming::{Dialect, Function, Naming, Role, stem};
+pub(super) use record::{Problem, Spelling};
+pub use record::{Record, is_zero, shorten, word};
+pub use times::Moment;
+pub(super) use times::Scale;
+pub use tone::{LIFETIMES, Tone, identify, is_circumstance, is_outcome, separate_words};
 pub(super) use unknown::{Step, Usage};

@@ -2,13 +2,13 @@
 
 use super::nearest::nearest;
 use super::{separate_words, shorten};
-use crate::history::formats::names::Reshape;
 use crate::history::formats::options::{ReadOptions, is_same_name, plain_name};
+use crate::history::formats::read::Adapter;
 use crate::history::{OPERATIONS, OpInfo};
 
 /// What a record stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::history) enum Dialect {
+pub enum Dialect {
     /// A whole operation, with both of its times.
     Operations,
     /// An invocation or a completion, as in Jepsen.
@@ -17,7 +17,7 @@ pub(in crate::history) enum Dialect {
 
 /// The meaning of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::history) enum Role {
+pub enum Role {
     Client,
     Op,
     Key,
@@ -50,11 +50,11 @@ impl Role {
             Role::Op => "op operation f optype function fn cmd command action method verb kind type",
             Role::Key => {
                 "key k rowkey register reg object obj entity var variable resource lock mutex queue counter set table tenant \
-                 namespace bucket"
+                 namespace bucket db database keyspace collection"
             }
             Role::Value => {
                 "value val v arg args argument arguments params input payload element elem member item amount delta \
-                 written writevalue"
+                 written writevalue ops mops"
             }
             Role::From => "from old oldvalue oldval expected expectedvalue expect compare src source fromaccount",
             Role::To => "to new newvalue newval desired dst dest destination toaccount",
@@ -77,7 +77,7 @@ impl Role {
     }
 
     /// Returns the place of `name` among the usual names for the role.
-    pub(in crate::history) fn rank_name(self, name: &str) -> Option<usize> {
+    pub fn rank_name(self, name: &str) -> Option<usize> {
         let stem = stem(&shorten(name));
         // A unit makes a time or a duration of any name.
         let is_time = matches!(self, Role::Call | Role::Return | Role::Time);
@@ -98,13 +98,13 @@ impl Role {
 }
 
 fn is_of_time(word: &str) -> bool {
-    "t ts time timestamp at utc unix epoch s sec secs seconds ms millis us micros ns nano nanos"
+    "t ts time timestamp mono tick at utc unix epoch s sec secs seconds ms millis us micros ns nano nanos"
         .split(' ')
         .any(|own| own == word)
 }
 
 /// Returns the words of `name` that say what it is: `start` for `startTimeMs`, and `client` for `client_id`.
-pub(in crate::history) fn stem(name: &str) -> String {
+pub fn stem(name: &str) -> String {
     if let Some((outer, inner)) = name
         .split_once('.')
         .filter(|(_, inner)| !is_of_time(inner) && *inner != "id")
@@ -155,7 +155,7 @@ impl Dialect {
     }
 
     /// Returns the name of the field that has `role`.
-    pub(in crate::history) fn name(self, role: Role) -> &'static str {
+    pub fn name(self, role: Role) -> &'static str {
         match (self, role) {
             (Dialect::Operations, Role::Client) => "client",
             (Dialect::Events, Role::Client) => "process",
@@ -181,7 +181,7 @@ impl Dialect {
 
 /// What an operation's name means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::history) enum Function {
+pub enum Function {
     /// The operation at this index of [`OPERATIONS`].
     Row(usize),
     /// An addition of this many times the value, or of this much where there is none.
@@ -196,7 +196,7 @@ pub(in crate::history) enum Function {
 
 impl Function {
     /// Returns the index in [`OPERATIONS`] of what the function is imported as.
-    pub(in crate::history) fn row(self) -> usize {
+    pub fn row(self) -> usize {
         let name = match self {
             Function::Row(row) => return row,
             Function::Step(_) => "add",
@@ -207,11 +207,11 @@ impl Function {
         OpInfo::find(name).expect("the table has it")
     }
 
-    pub(in crate::history) fn info(self) -> &'static OpInfo {
+    pub fn info(self) -> &'static OpInfo {
         &OPERATIONS[self.row()]
     }
 
-    pub(in crate::history) fn txn() -> Self {
+    pub fn txn() -> Self {
         Function::Row(OpInfo::find("txn").expect("the table has it"))
     }
 
@@ -244,7 +244,7 @@ impl Function {
 
 /// The names of one file.
 #[derive(Clone, Copy)]
-pub(in crate::history) struct Naming<'o> {
+pub struct Naming<'o> {
     /// Without a dialect, no field has a role.
     pub(super) dialect: Option<Dialect>,
     pub(super) options: &'o ReadOptions,
@@ -252,7 +252,7 @@ pub(in crate::history) struct Naming<'o> {
 }
 
 impl<'o> Naming<'o> {
-    pub(in crate::history) fn new(dialect: Option<Dialect>, options: &'o ReadOptions) -> Self {
+    pub fn new(dialect: Option<Dialect>, options: &'o ReadOptions) -> Self {
         Naming {
             dialect,
             options,
@@ -262,7 +262,7 @@ impl<'o> Naming<'o> {
 
     /// Returns the role of the field `name`.
     #[inline]
-    pub(in crate::history) fn role(&self, name: &str) -> Option<Role> {
+    pub fn role(&self, name: &str) -> Option<Role> {
         let dialect = self.dialect?;
         if self.has_own_fields {
             if self.options.ignores_field(name) {
@@ -286,8 +286,8 @@ impl<'o> Naming<'o> {
             .or_else(|| dialect.role(&(!name.bytes().all(is_plain)).then(|| plain_name(name))?))
     }
 
-    pub(in crate::history) fn reshape(&self) -> Option<&'o Reshape> {
-        self.dialect.and(self.options.reshape.as_ref())
+    pub(in crate::history) fn adapter(&self) -> Option<&'o dyn Adapter> {
+        self.dialect.and(self.options.adapter.as_deref())
     }
 
     /// Returns our name for a field that the user has named.
@@ -302,7 +302,7 @@ impl<'o> Naming<'o> {
 
     /// Returns what the operation `name` means, or the words for an error.
     #[inline]
-    pub(in crate::history) fn function(&self, name: &str) -> Result<Function, String> {
+    pub fn function(&self, name: &str) -> Result<Function, String> {
         let options = self.options;
         if options
             .ignored_operations
@@ -317,7 +317,7 @@ impl<'o> Naming<'o> {
         function.ok_or_else(|| self.describe_unknown(name))
     }
 
-    pub(in crate::history) fn describe_unknown(&self, name: &str) -> String {
+    pub fn describe_unknown(&self, name: &str) -> String {
         let near = nearest(name, OPERATIONS.iter().map(|info| info.name));
         let (name, ours) = (shorten(name), near.unwrap_or("OPERATION"));
         let what = if self.dialect == Some(Dialect::Events) {

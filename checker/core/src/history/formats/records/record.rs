@@ -32,11 +32,11 @@ const IN_ORDER: [(&str, Role); 4] = [
 ];
 
 #[derive(Clone)]
-pub(in crate::history) struct Record<'t> {
-    pub(in crate::history) fields: Fields<'t>,
+pub struct Record<'t> {
+    pub fields: Fields<'t>,
     /// The record as written; empty for a row of a table.
-    pub(in crate::history) text: &'t str,
-    pub(in crate::history) place: Place,
+    pub text: &'t str,
+    pub place: Place,
     pub(in crate::history) spelling: Spelling,
     pub(in crate::history) is_in_array: bool,
     /// The cells of a table that were read as null but have text, or quotes.
@@ -44,18 +44,18 @@ pub(in crate::history) struct Record<'t> {
 }
 
 #[derive(Clone, Default)]
-pub(in crate::history) struct Fields<'t> {
+pub struct Fields<'t> {
     by_role: [Option<Form<'t>>; Role::COUNT],
     /// A bit for each role whose value came from a field that the user named.
     renamed: u16,
     /// The fields without a role.
-    pub(in crate::history) others: Vec<OtherField<'t>>,
+    pub others: Vec<OtherField<'t>>,
 }
 
 #[derive(Clone)]
-pub(in crate::history) struct OtherField<'t> {
-    pub(in crate::history) name: Cow<'t, str>,
-    pub(in crate::history) value: Form<'t>,
+pub struct OtherField<'t> {
+    pub name: Cow<'t, str>,
+    pub value: Form<'t>,
 }
 
 impl<'t> Record<'t> {
@@ -73,13 +73,13 @@ impl<'t> Record<'t> {
 
     /// Returns the field that has `role`, which may be null.
     #[inline]
-    pub(in crate::history) fn field(&self, role: Role) -> Option<&Form<'t>> {
+    pub fn field(&self, role: Role) -> Option<&Form<'t>> {
         self.fields.by_role[role as usize].as_ref()
     }
 
     /// Returns the field that has `role`, unless it is null.
     #[inline]
-    pub(in crate::history) fn given(&self, role: Role) -> Option<&Form<'t>> {
+    pub fn given(&self, role: Role) -> Option<&Form<'t>> {
         self.field(role).filter(|form| !matches!(form, Form::Nil))
     }
 
@@ -99,29 +99,35 @@ impl<'t> Record<'t> {
             .ok_or_else(|| Problem::in_field(role, format!("`{name}` is true or false; write it so, or as 1 or 0")))
     }
 
-    pub(in crate::history) fn slot(&mut self, role: Role) -> &mut Option<Form<'t>> {
+    pub fn slot(&mut self, role: Role) -> &mut Option<Form<'t>> {
         &mut self.fields.by_role[role as usize]
     }
 
     /// Removes the field `name`, which has no role.
-    pub(in crate::history) fn take_other(&mut self, name: Option<&str>) -> Option<Form<'t>> {
+    pub fn take_other(&mut self, name: Option<&str>) -> Option<Form<'t>> {
         let place = self.fields.others.iter().position(|other| Some(&*other.name) == name)?;
         Some(self.fields.others.remove(place).value)
     }
 
-    /// Adds a field.
+    /// Adds a field, or the fields that a driver has folded into it.
     #[inline]
-    pub(in crate::history) fn put(
+    pub fn put(&mut self, naming: &Naming<'_>, name: Cow<'t, str>, value: Form<'t>) -> Result<(), HistoryError> {
+        if let Some(adapter) = &naming.options.adapter
+            && adapter.unfold(self, naming, &name, &value)?
+        {
+            return Ok(());
+        }
+        self.put_whole(naming, name, value)
+    }
+
+    /// Adds a field as it is.
+    #[inline]
+    pub fn put_whole(
         &mut self,
         naming: &Naming<'_>,
         name: Cow<'t, str>,
         mut value: Form<'t>,
     ) -> Result<(), HistoryError> {
-        if let Form::Map(entries) = &mut value
-            && naming.options.opened.iter().any(|opened| *opened == name)
-        {
-            return self.put_each(naming, &name, std::mem::take(entries));
-        }
         let Some(role) = naming.role(&name) else {
             self.fields.others.push(OtherField { name, value });
             return Ok(());
@@ -151,23 +157,6 @@ impl<'t> Record<'t> {
         if is_new_better {
             *slot = Some(value);
             self.fields.renamed |= bit;
-        }
-        Ok(())
-    }
-
-    #[cold]
-    fn put_each(
-        &mut self,
-        naming: &Naming<'_>,
-        outer: &str,
-        entries: Vec<(Form<'t>, Form<'t>)>,
-    ) -> Result<(), HistoryError> {
-        for (name, value) in entries {
-            self.put(
-                naming,
-                format!("{outer}.{}", word(&name).unwrap_or_default()).into(),
-                value,
-            )?;
         }
         Ok(())
     }
@@ -330,7 +319,7 @@ impl Problem {
 
 /// Returns the name of a keyword, or of a string used as one.
 #[inline]
-pub(in crate::history) fn word<'f>(form: &'f Form<'_>) -> Option<&'f str> {
+pub fn word<'f>(form: &'f Form<'_>) -> Option<&'f str> {
     match form {
         Form::Keyword(word) => Some(word),
         Form::Text(text) => Some(text.strip_prefix(':').unwrap_or(text)),
@@ -339,7 +328,7 @@ pub(in crate::history) fn word<'f>(form: &'f Form<'_>) -> Option<&'f str> {
 }
 
 /// Returns whether `form` is what a program writes for a field that it never set.
-pub(in crate::history) fn is_zero(form: &Form<'_>) -> bool {
+pub fn is_zero(form: &Form<'_>) -> bool {
     match form {
         Form::Nil | Form::Boolean(false) | Form::Integer(0) => true,
         Form::Text(text) => text.is_empty(),
@@ -350,7 +339,7 @@ pub(in crate::history) fn is_zero(form: &Form<'_>) -> bool {
 }
 
 /// Returns a name from a file as a message shows it: short, and on one line.
-pub(in crate::history) fn shorten(name: &str) -> String {
+pub fn shorten(name: &str) -> String {
     let letters = name.chars().take(SHOWN_CHARS_MAX);
     letters
         .map(|letter| if letter.is_control() { '\u{fffd}' } else { letter })

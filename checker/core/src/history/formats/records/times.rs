@@ -18,32 +18,32 @@ const THESE_YEARS: std::ops::Range<u64> = 1_400_000_000..2_100_000_000;
 
 /// A time in the file's unit, times 10^18. The unit of a date is the second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::history) struct Moment(i128);
+pub struct Moment(i128);
 
 impl Moment {
     /// A moment before all that a file can give.
-    pub(in crate::history) const FIRST: Moment = Moment(i128::MIN);
+    pub const FIRST: Moment = Moment(i128::MIN);
 
     /// Returns a pair that sorts as the moment does.
-    pub(in crate::history) fn sort_key(self) -> (u64, u64) {
+    pub fn sort_key(self) -> (u64, u64) {
         let unsigned = self.0.abs_diff(i128::MIN);
         ((unsigned >> 64) as u64, unsigned as u64)
     }
 
     #[inline]
-    pub(in crate::history) fn whole(number: u64) -> Self {
+    pub fn whole(number: u64) -> Self {
         Moment(i128::from(number) * ONE)
     }
 
     /// Returns the moment as an integer of a history, if it is one.
-    pub(in crate::history) fn as_whole(self) -> Option<u64> {
+    pub fn as_whole(self) -> Option<u64> {
         u64::try_from(self.0 / ONE).ok().filter(|_| self.0 % ONE == 0)
     }
 
     /// Returns whether `end` is what drivers write for an operation that was called at `call` and never returned: the
     /// greatest number of a type, infinity, or a time that was never set.
     #[inline]
-    pub(in crate::history) fn is_never(end: &Form<'_>, call: &Form<'_>) -> bool {
+    pub fn is_never(end: &Form<'_>, call: &Form<'_>) -> bool {
         const GREATEST_IN_JAVASCRIPT: i64 = (1 << 53) - 1;
         let is_unset = || Moment::parse(call) > Moment::parse(end);
         match end {
@@ -64,23 +64,32 @@ impl Moment {
     }
 
     /// Returns the unit, in nanoseconds, in which this is a recent time since 1970.
-    pub(in crate::history) fn unit_since_1970(self) -> Option<u64> {
+    pub fn unit_since_1970(self) -> Option<u64> {
         let is_recent =
             |unit: &u64| u64::try_from(self.in_seconds(*unit).0 / ONE).is_ok_and(|time| THESE_YEARS.contains(&time));
         [1, 1_000, 1_000_000, BILLION].into_iter().find(is_recent)
     }
 
-    pub(in crate::history) fn in_seconds(self, unit: u64) -> Self {
+    pub fn billionths(self) -> i128 {
+        self.0 / i128::from(BILLION)
+    }
+
+    pub fn in_seconds(self, unit: u64) -> Self {
         Moment(self.0 / i128::from(BILLION / unit))
     }
 
     /// Writes the time that is this long after `start`.
-    pub(in crate::history) fn write_after(self, start: Moment) -> Form<'static> {
+    pub fn write_after(self, start: Moment) -> Form<'static> {
         Form::Other(format!("{}e-{PLACES}", start.0 + self.0).into())
     }
 
+    /// Writes the time that is this long before `end`.
+    pub fn write_before(self, end: Moment) -> Form<'static> {
+        Moment(-self.0).write_after(end)
+    }
+
     /// Parses a time without noting anything about it.
-    pub(in crate::history) fn parse(form: &Form<'_>) -> Option<Self> {
+    pub fn parse(form: &Form<'_>) -> Option<Self> {
         parse(form).map(|(moment, _)| moment)
     }
 }

@@ -9,11 +9,20 @@ use super::{is_zero, word};
 use crate::history::formats::edn::Form;
 use crate::history::formats::grammar::{NULLS, parse_flag};
 
-pub(in crate::history) const LIFETIMES: [&str; 6] = ["ttl", "ex", "px", "expires", "expire", "expiry"];
+pub const LIFETIMES: [&str; 8] = [
+    "lifetime",
+    "ephemeral",
+    "ttl",
+    "ex",
+    "px",
+    "expires",
+    "expire",
+    "expiry",
+];
 
 /// The kind of a value. A text with words of several tones has the last of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(in crate::history) enum Tone {
+pub enum Tone {
     /// Missing, null or empty.
     Absent,
     True,
@@ -46,7 +55,7 @@ pub(in crate::history) enum Tone {
 
 impl Tone {
     /// Returns the tone of `value` in a field whose name has the tone `name`, and a number that identifies the value.
-    pub(in crate::history) fn of_field(name: Tone, value: &Form<'_>) -> (Tone, i64) {
+    pub fn of_field(name: Tone, value: &Form<'_>) -> (Tone, i64) {
         let (tone, number) = Tone::of_value(value);
         let is_set = tone == Tone::True || (tone, number) == (Tone::Number, 1);
         let tone = match (name, tone) {
@@ -61,7 +70,7 @@ impl Tone {
         (tone, number)
     }
 
-    pub(in crate::history) fn of_value(value: &Form<'_>) -> (Tone, i64) {
+    pub fn of_value(value: &Form<'_>) -> (Tone, i64) {
         let text = match value {
             Form::Boolean(true) => return (Tone::True, 1),
             Form::Boolean(false) => return (Tone::False, 0),
@@ -87,9 +96,10 @@ impl Tone {
         if text == "-" || NULLS.iter().any(|null| text.eq_ignore_ascii_case(null)) {
             return (Tone::Absent, 0);
         }
-        // A fraction may have a unit, as in "1.5ms".
+        // A fraction or a duration may have a unit, as in "1.5ms" and "5s".
         let amount = text.trim_end_matches(char::is_alphabetic);
-        if amount != text && amount.contains('.') && amount.parse::<f64>().is_ok() {
+        let is_duration = matches!(&text[amount.len()..], "ns" | "us" | "µs" | "ms" | "s" | "m" | "h");
+        if amount != text && (amount.contains('.') || is_duration) && amount.trim().parse::<f64>().is_ok() {
             return (Tone::Measure, identify(text));
         }
         let tone = Tone::of_text(text);
@@ -100,7 +110,7 @@ impl Tone {
         }
     }
 
-    pub(in crate::history) fn of_text(text: &str) -> Tone {
+    pub fn of_text(text: &str) -> Tone {
         let has_digits = text.bytes().any(|byte| byte.is_ascii_digit());
         let mut tone = if has_digits { Tone::Label } else { Tone::Word };
         let mut previous = "";
@@ -108,7 +118,9 @@ impl Tone {
             tone = tone.max(match (previous, word) {
                 ("no", "error" | "err") | ("err", "none") => return Tone::Success,
                 ("not" | "no", "found" | "exist" | "key" | "such" | "rows") | ("key", "error") => Tone::Denial,
-                ("connection", "aborted") | ("abort", "error") => Tone::Timeout,
+                ("connection" | "conn", "aborted" | "reset" | "lost" | "closed")
+                | ("broken", "pipe")
+                | ("abort", "error") => Tone::Timeout,
                 ("not", _) => Tone::Failure,
                 _ => Tone::of_word(word),
             });
@@ -122,22 +134,22 @@ impl Tone {
             "ok" | "success" | "succeeded" | "successful" | "done" | "completed" | "acked" | "acknowledged" => {
                 Tone::Success
             }
-            "committed" | "applied" => Tone::Effect,
+            "committed" | "applied" | "swapped" | "granted" | "acquired" | "released" => Tone::Effect,
             _ if LIFETIMES.contains(&word) => Tone::Terms,
             "nx" | "xx" | "if" | "expected" | "expect" | "append" | "incr" | "merge" => Tone::Terms,
             "error" | "errors" | "err" | "errno" | "exception" | "fail" | "failed" | "failure" | "refused"
             | "reset" | "denied" | "unavailable" => Tone::Failure,
             "abort" | "aborted" | "rollback" | "rolled" | "rejected" => Tone::Void,
             "notfound" | "enoent" | "nil" | "missing" | "empty" | "mismatch" | "conflict" | "precondition"
-            | "insufficient" => Tone::Denial,
+            | "insufficient" | "busy" => Tone::Denial,
             "timeout" | "timed" | "timedout" | "etimedout" | "deadline" | "unknown" | "indeterminate" | "cancelled"
-            | "canceled" => Tone::Timeout,
+            | "canceled" | "econnreset" | "eof" => Tone::Timeout,
             _ => Tone::Absent,
         }
     }
 
     /// Returns what `number` says as a status of HTTP, if it is one.
-    pub(in crate::history) fn of_status(number: i64) -> Option<Tone> {
+    pub fn of_status(number: i64) -> Option<Tone> {
         match number {
             200 | 201 | 204 => Some(Tone::Success),
             304 | 404 | 409 | 412 | 423 => Some(Tone::Denial),
@@ -149,7 +161,7 @@ impl Tone {
     }
 
     /// Returns whether the tone says that an operation did not simply succeed.
-    pub(in crate::history) fn is_adverse(self) -> bool {
+    pub fn is_adverse(self) -> bool {
         self >= Tone::NoSuccess
     }
 }
@@ -157,16 +169,41 @@ impl Tone {
 /// Returns whether `name` says where an operation was served, how often it was tried or how long it took.
 ///
 /// No data can say that: replicas that lose each other's writes look exactly like separate tables that work.
-pub(super) fn is_circumstance(name: &str) -> bool {
-    const WORDS: &str = "node host hostname server replica leader coordinator machine endpoint addr thread worker \
-                         conn connection term attempt attempts retry retries latency duration elapsed ms us";
-    separate_words(name)
-        .split(' ')
-        .any(|word| WORDS.split(' ').any(|known| known == word))
+pub fn is_circumstance(name: &str) -> bool {
+    const NOUNS: &str = "node host hostname server replica leader coordinator machine endpoint addr address port \
+                         peer pod broker gateway backend via thread tid goroutine worker client process pid session \
+                         conn connection cpu core term phase stage attempt attempts try tries retry retries hops \
+                         inflight latency duration elapsed took rtt ms us bytes size trace span";
+    // The last noun says what a field is: `conn_id` is a connection, and `conn_lost` is not.
+    let words = separate_words(name);
+    let mut words = words.split_whitespace().rev();
+    let noun = words.find(|word| {
+        !matches!(
+            *word,
+            "id" | "name" | "no" | "num" | "count" | "s" | "ns" | "in" | "out"
+        )
+    });
+    NOUNS.split(' ').any(|known| Some(known) == noun)
+}
+
+/// Returns whether `text` names a machine, as `n1`, `replica-b`, `10.0.0.7` and `db.local:5432` do.
+pub(super) fn is_address(text: &str) -> bool {
+    let host = text.split_once("://").map_or(text, |(_, host)| host);
+    let has_port = host.rsplit_once(':').is_some_and(|(name, port)| {
+        port.len() > 3 && port.parse::<u16>().is_ok() && (name.contains('.') || name == "localhost")
+    });
+    let kind = host
+        .split(|letter: char| !letter.is_ascii_alphabetic())
+        .next()
+        .unwrap_or(host);
+    let is_numbered = kind.len() < host.len()
+        && host.len() - kind.len() <= 3
+        && (matches!(kind, "n" | "srv") || is_circumstance(kind));
+    has_port || is_numbered || host.parse::<std::net::IpAddr>().is_ok()
 }
 
 /// Returns whether every word of `name` is about how an operation ended.
-pub(in crate::history) fn is_outcome(name: &str) -> bool {
+pub fn is_outcome(name: &str) -> bool {
     let words = separate_words(name);
     let mut words = words
         .split_whitespace()
@@ -181,12 +218,15 @@ pub(in crate::history) fn is_outcome(name: &str) -> bool {
         && words.all(|word| {
             let tone = Tone::of_word(word);
             tone >= Tone::Success && tone != Tone::Terms
-                || matches!(word, "status" | "code" | "outcome" | "result" | "output" | "value")
+                || matches!(
+                    word,
+                    "status" | "state" | "code" | "outcome" | "result" | "output" | "value"
+                )
         })
 }
 
 /// Returns the first words of `text` in lower case, with spaces between them: `ErrNo_key` becomes `err no key`.
-pub(in crate::history) fn separate_words(text: &str) -> String {
+pub fn separate_words(text: &str) -> String {
     let mut words = String::with_capacity(64);
     let mut previous = b' ';
     for byte in text.bytes().take(200) {
@@ -202,6 +242,6 @@ pub(in crate::history) fn separate_words(text: &str) -> String {
 }
 
 /// Returns a number that stands for `text`.
-pub(in crate::history) fn identify(text: &str) -> i64 {
+pub fn identify(text: &str) -> i64 {
     (xxh3_64(text.as_bytes()) >> 1) as i64
 }

@@ -1,17 +1,20 @@
-//! Keeps the fields that have no role, as columns for the [readings](crate::history::readings) to judge.
+//! Keeps the fields that have no role, as columns for the readings to judge.
 //!
 //! One case cannot wait for those: a field that is one of ours under another name, without which there is no history to
 //! read. It is there where ours is missing, never beside it, and its values would fit.
 
-use super::tone::{is_circumstance, is_outcome};
+use super::tone::{is_address, is_circumstance, is_outcome};
 use super::{Dialect, Moment, Problem, Record, Role, Tone, shorten, word};
 use crate::history::formats::ReadOptions;
 use crate::history::formats::edn::Form;
-use crate::history::readings::{Cell, Column};
+use crate::history::formats::evidence::{Cell, Column};
 use crate::history::{HistoryError, Note, OperationId, Place};
 
 /// The most names that are watched. A file with more is refused.
 const NAMES_MAX: usize = 256;
+
+/// So many values show whether a field names machines.
+const ADDRESSES_MAX: usize = 64;
 
 /// The fields that Jepsen and its libraries add to an event. The first say nothing about its outcome.
 const JEPSEN_REMARKS: [&str; 3] = ["node", "debug", "poll-ms"];
@@ -32,6 +35,8 @@ pub(in crate::history) struct Usage {
     step: Step,
     /// The operation that the record begins or acknowledges.
     pub(in crate::history) id: Option<OperationId>,
+    /// Whether its value is an amount, which no text can stand for.
+    pub(in crate::history) is_step: bool,
     /// A bit for each role that would matter and is missing, and for each that rules out a stand-in.
     lacks: u16,
     has: u16,
@@ -43,6 +48,7 @@ impl Usage {
             client,
             step,
             id: None,
+            is_step: false,
             lacks: 0,
             has: 0,
         }
@@ -76,6 +82,8 @@ struct Watched {
     /// What its name says.
     tone: Tone,
     is_irrelevant: bool,
+    /// Whether each of its first values names a machine.
+    has_addresses: bool,
     /// Whether the note on unknown fields names it.
     is_noted: bool,
     /// For each of [`OPTIONAL`], the first record that lacks the role and has a fitting value here.
@@ -155,6 +163,7 @@ impl Unknown {
                 if first.is_none()
                     && usage.lacks(role)
                     && fits(role, value, record)
+                    && !(usage.is_step && role == Role::Value && Tone::of_value(value).0 != Tone::Number)
                     && Tone::of_field(field.tone, value).0 < Tone::Success
                 {
                     *first = Some(record.place);
@@ -194,9 +203,14 @@ impl Unknown {
         let (tone, number) = match value {
             // Go writes any `error` as `{}`.
             Form::Map(entries) if entries.is_empty() => (Tone::Failure, 0),
+            // As an outcome, this is Jepsen's word and not the level of a log.
+            _ if field.column.is_named_as_outcome && word(value) == Some("info") => (Tone::Timeout, 1),
             _ => Tone::of_field(field.tone, value),
         };
         if tone != Tone::Absent {
+            if field.has_addresses && field.column.cells.len() < ADDRESSES_MAX {
+                field.has_addresses = word(value).is_some_and(is_address);
+            }
             field.column.cells.push(Cell {
                 id,
                 tone,
@@ -214,6 +228,10 @@ impl Unknown {
     }
 
     pub(super) fn take_columns(&mut self) -> Vec<Column> {
+        for field in &mut self.fields {
+            let column = &mut field.column;
+            column.is_circumstance |= field.has_addresses && !column.cells.is_empty() && !column.is_named_as_key;
+        }
         let columns = self
             .fields
             .iter_mut()
@@ -264,6 +282,7 @@ impl Unknown {
             is_noted: is_noted && !is_irrelevant && !(has_events && JEPSEN_ERRORS.contains(&name)),
             stands_in: [None; OPTIONAL.len()],
             beside: 0,
+            has_addresses: true,
             as_time: TimeSigns::default(),
         });
         Ok(self.fields.len() - 1)

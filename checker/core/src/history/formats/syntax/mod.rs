@@ -44,8 +44,11 @@ impl Syntax {
         naming: &Naming<'_>,
         visit: &mut Visit<'_>,
     ) -> Result<Vec<Note>, HistoryError> {
-        match naming.reshape() {
-            Some(reshape) => self.cut(source, naming, &mut |record| visit(&reshape.apply(record, naming)?)),
+        match naming.adapter() {
+            Some(adapter) => self.cut(source, naming, &mut |record| match adapter.apply(record, naming)? {
+                Some(record) => visit(&record),
+                None => Ok(ControlFlow::Continue(())),
+            }),
             None => self.cut(source, naming, visit),
         }
     }

@@ -3,17 +3,24 @@
 use std::borrow::Cow;
 
 use super::verbs;
-use crate::history::formats::edn::Form;
-use crate::history::formats::grammar::{parse_flag, parse_text};
-use crate::history::formats::records::{Function, Moment, Naming, Record, Role, is_zero, word};
-use crate::history::{HistoryError, OpInfo};
+use crate::history::edn::Form;
+use crate::history::{HistoryError, OpInfo, TimeUnit};
+use checker_core::internal::formats::{
+    Adapter, Evidence, Function, Moment, Naming, Record, Role, is_zero, parse_flag, parse_text, word,
+};
 
 /// How the records of a file differ from ours. [`describe`](Self::describe) says what each field means.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::history) struct Reshape {
-    pub(in crate::history) has_own_events: bool,
-    /// The field, and the units of the call and of itself in nanoseconds.
-    pub(in crate::history) duration: Option<(String, [u64; 2])>,
+pub(super) struct Reshape {
+    /// The fields whose parts count as the record's own, under names such as `request.key`.
+    pub(super) folded: Vec<String>,
+    pub(super) has_own_events: bool,
+    pub(super) duration: Option<Duration>,
+    pub(super) skips_remarks: bool,
+    pub(super) has_guessed_flags: bool,
+    pub(super) expects_value: bool,
+    pub(super) omits_from: bool,
+    pub(super) joins_ends: bool,
     pub(super) lists_arguments: bool,
     pub(super) swaps_in_value: bool,
     pub(super) fetches_first: bool,
@@ -25,6 +32,19 @@ pub(in crate::history) struct Reshape {
     /// The fields of an event that belong into its value.
     pub(super) ends: [Option<String>; 2],
     pub(super) answer: Option<String>,
+}
+
+/// A field that says how long an operation took, in a file that has one time for each.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Duration {
+    pub(super) name: String,
+    /// The units of the time and of the field, in nanoseconds.
+    pub(super) time_unit: u64,
+    pub(super) unit: u64,
+    /// Whether the time is that of the return.
+    pub(super) is_before: bool,
+    /// If not, only the ratio of the units is known, and the times keep theirs.
+    pub(super) is_in_seconds: bool,
 }
 
 /// Reads a `Result` of Rust, as serde or `Debug` writes it.
@@ -48,15 +68,73 @@ fn verb(record: &Record<'_>) -> String {
     verbs::squeeze(record.given(Role::Op).and_then(word).unwrap_or_default())
 }
 
+impl Adapter for Reshape {
+    fn unfold<'t>(
+        &self,
+        record: &mut Record<'t>,
+        naming: &Naming<'_>,
+        name: &str,
+        value: &Form<'t>,
+    ) -> Result<bool, HistoryError> {
+        if !self.folded.iter().any(|own| own == name) {
+            return Ok(false);
+        }
+        let Some(parts) = super::folded::split(name, value) else {
+            return Ok(false);
+        };
+        for (name, value) in parts {
+            record.put_whole(naming, name.into(), value)?;
+        }
+        Ok(true)
+    }
+
+    fn apply<'t>(&self, record: &Record<'t>, naming: &Naming<'_>) -> Result<Option<Record<'t>>, HistoryError> {
+        let roles = [Role::Client, Role::Key, Role::Value, Role::Output];
+        if self.skips_remarks
+            && roles.iter().all(|&role| record.given(role).is_none())
+            && super::sample::is_remark(record)
+            && !verbs::is_verb(&verb(record))
+            && record
+                .given(Role::Type)
+                .and_then(word)
+                .and_then(verbs::find_type)
+                .is_none()
+        {
+            return Ok(None);
+        }
+        self.reshape(record, naming).map(Some)
+    }
+
+    fn unit(&self) -> Option<TimeUnit> {
+        self.duration
+            .as_ref()
+            .filter(|duration| duration.is_in_seconds)
+            .map(|_| TimeUnit::Seconds)
+    }
+
+    fn annotate(&self, evidence: &mut Evidence) {
+        evidence.has_typed_outcomes &= !self.has_own_events;
+        evidence.has_guessed_flags = self.has_guessed_flags;
+    }
+}
+
 impl Reshape {
     pub(super) fn describe(&self) -> Vec<String> {
+        let is_before = self.duration.as_ref().is_some_and(|duration| duration.is_before);
         let flags = [
+            (
+                self.skips_remarks,
+                "records without a client and an operation are skipped",
+            ),
+            (self.expects_value, "a compare-and-set expects its `value`"),
+            (
+                self.joins_ends,
+                "the `value` of a compare-and-set holds the old and the new one",
+            ),
+            (self.omits_from, "a `from` that is left out is null"),
             (self.fetches_first, "a fetch-and-add is shown with its new total"),
             (self.sets_if_absent, "`setnx` expects null"),
-            (
-                self.has_own_events,
-                "events are calls and returns, and a read of null found no value",
-            ),
+            (self.has_own_events, "events are calls and returns"),
             (self.lists_arguments, "the arguments are a list"),
             (self.swaps_in_value, "a compare-and-set writes its `value`"),
             (self.answers_in_value, "reads answer in `value`"),
@@ -64,8 +142,12 @@ impl Reshape {
         ];
         let fields = [
             (
-                self.duration.as_ref().map(|(name, _)| name),
-                "is the time until the return",
+                self.duration.as_ref().map(|duration| &duration.name),
+                if is_before {
+                    "is taken off that time, which is the return"
+                } else {
+                    "is the time until the return"
+                },
             ),
             (self.found.as_ref(), "says whether a read found a value"),
             (self.ends[0].as_ref(), "is `from`"),
@@ -90,11 +172,7 @@ impl Reshape {
         parts
     }
 
-    pub(in crate::history) fn apply<'t>(
-        &self,
-        record: &Record<'t>,
-        naming: &Naming<'_>,
-    ) -> Result<Record<'t>, HistoryError> {
+    fn reshape<'t>(&self, record: &Record<'t>, naming: &Naming<'_>) -> Result<Record<'t>, HistoryError> {
         let mut record = record.clone();
         let function = record
             .given(Role::Op)
@@ -103,7 +181,7 @@ impl Reshape {
         let info = function.map(Function::info);
         self.add_duration(&mut record)?;
         if let Some(info) = info {
-            self.move_arguments(&mut record, info);
+            self.move_arguments(&mut record, info)?;
         }
         let mut answer = record
             .take_other(self.answer.as_deref())
@@ -174,7 +252,14 @@ impl Reshape {
     }
 
     fn add_duration(&self, record: &mut Record<'_>) -> Result<(), HistoryError> {
-        let Some((name, [call_unit, unit])) = &self.duration else {
+        let Some(Duration {
+            name,
+            time_unit,
+            unit,
+            is_before,
+            ..
+        }) = &self.duration
+        else {
             return Ok(());
         };
         let place = record.place;
@@ -182,24 +267,41 @@ impl Reshape {
             let time = Moment::parse(form).map(|time| time.in_seconds(unit));
             time.ok_or_else(|| place.refuse(format!("the call or `{name}` is not a time; write it as a number")))
         };
-        let call = in_seconds(record.field(Role::Call).unwrap_or(&Form::Nil), *call_unit)?;
-        *record.slot(Role::Call) = Some(call.write_after(Moment::whole(0)));
-        *record.slot(Role::Return) = Some(match record.take_other(Some(name)) {
-            None | Some(Form::Nil | Form::Integer(-1)) => Form::Nil,
-            Some(duration) => in_seconds(&duration, *unit)?.write_after(call),
-        });
+        let time = in_seconds(record.field(Role::Call).unwrap_or(&Form::Nil), *time_unit)?;
+        let written = time.write_after(Moment::whole(0));
+        let (call, end) = match record.take_other(Some(name)) {
+            None | Some(Form::Nil | Form::Integer(-1)) if *is_before => {
+                return Err(place.refuse(format!("without `{name}`, the time of this call is unknown; record it")));
+            }
+            None | Some(Form::Nil | Form::Integer(-1)) => (written, Form::Nil),
+            Some(length) if *is_before => (in_seconds(&length, *unit)?.write_before(time), written),
+            Some(length) => (written, in_seconds(&length, *unit)?.write_after(time)),
+        };
+        *record.slot(Role::Call) = Some(call);
+        *record.slot(Role::Return) = Some(end);
         Ok(())
     }
 
-    fn move_arguments(&self, record: &mut Record<'_>, info: &OpInfo) {
+    fn move_arguments(&self, record: &mut Record<'_>, info: &OpInfo) -> Result<(), HistoryError> {
         if self.lists_arguments
             && !matches!(info.name, "txn" | "transfer")
             && let Some(Form::Sequence(mut items)) = record.field(Role::Value).cloned()
         {
             // A name alone may be the key of an increment or a release, whose argument is optional.
-            let is_optional = info.name == "release" && items.first().and_then(word).is_some();
+            let is_optional =
+                (info.name == "release" || verb(record).starts_with("inc") || verb(record).starts_with("dec"))
+                    && items.first().and_then(word).is_some();
             if record.field(Role::Key).is_none() && (items.len() > info.arguments.len() || is_optional) {
                 *record.slot(Role::Key) = Some(items.remove(0));
+            }
+            if items.len() > info.arguments.len() && items.first() == record.field(Role::Key) {
+                items.remove(0);
+            }
+            if items.len() > info.arguments.len() {
+                return Err(record.place.refuse(format!(
+                    "this `{}` has more arguments than it takes; give each a field of its own",
+                    info.name
+                )));
             }
             *record.slot(Role::Value) = if items.len() > 1 {
                 Some(Form::Sequence(items))
@@ -208,7 +310,17 @@ impl Reshape {
             };
         }
         if info.arguments.len() < 2 {
-            return;
+            return Ok(());
+        }
+        if self.joins_ends
+            && let Some(ends) = record.given(Role::Value).and_then(super::folded::split_ends)
+        {
+            *record.slot(Role::Value) = Some(Form::Sequence(ends.into()));
+        }
+        if self.expects_value {
+            *record.slot(Role::From) = record.slot(Role::Value).take();
+        } else if self.omits_from {
+            record.slot(Role::From).get_or_insert(Form::Nil);
         }
         if self.sets_if_absent && verb(record) == "setnx" && record.field(Role::Type).is_none() {
             *record.slot(Role::From) = Some(Form::Nil);
@@ -226,5 +338,6 @@ impl Reshape {
                 *record.slot(Role::Value) = Some(Form::Sequence(vec![from, to]));
             }
         }
+        Ok(())
     }
 }

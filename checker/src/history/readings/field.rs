@@ -2,8 +2,8 @@
 
 use super::survey::{Map, Survey};
 use super::{Column, Reading};
-use crate::history::formats::records::Tone;
-use crate::history::{Doubt, History, OperationId, Value};
+use crate::history::{History, OperationId, Value};
+use checker_core::internal::formats::Tone;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct FieldValue {
@@ -103,7 +103,7 @@ impl<'s> Field<'s> {
     }
 
     pub(super) fn follows_client(&self) -> Option<usize> {
-        self.follows(&|id| self.history.records[id.index()].client.into())
+        self.follows(&|id| self.history.packed()[id.index()].client.into())
     }
 
     pub(super) fn follows_key(&self) -> Option<usize> {
@@ -125,7 +125,7 @@ impl<'s> Field<'s> {
         let mut rises = 0;
         for &id in &self.bearers {
             let number = self.value(id).number;
-            match latest.insert(self.history.records[id.index()].client, number) {
+            match latest.insert(self.history.packed()[id.index()].client, number) {
                 Some(before) if before >= number => return false,
                 Some(_) => rises += 1,
                 None => {}
@@ -137,7 +137,7 @@ impl<'s> Field<'s> {
 
     fn is_duration(&self) -> bool {
         // The times of events are their positions.
-        let times = &self.history.import.times;
+        let times = &self.history.import().times;
         let time = |position: u64| {
             times
                 .get(times.partition_point(|own| own.0 < position))
@@ -160,7 +160,7 @@ impl<'s> Field<'s> {
     fn is_size(&self) -> bool {
         self.bearers.iter().all(|&id| {
             let operation = self.history.operation(id);
-            let answer = self.history.records[id.index()].last_argument_and_answer().1;
+            let answer = self.history.packed()[id.index()].last_argument_and_answer().1;
             let size = match operation
                 .op
                 .arguments()
@@ -189,19 +189,9 @@ impl<'s> Field<'s> {
         let mut reading = Reading::new(name, meaning, edit)
             .worded(&format!("`{name}` means nothing here"), &format!("`{name}` {says}"))
             .at(self.history, id);
-        // A known field is a column only where its operation has no use for it, and is needed elsewhere.
-        if !matches!(name.split('.').next(), Some("ok" | "output" | "value")) {
+        if !self.column.is_of_known_field() {
             reading.options[0] = format!("--ignore-field {name}");
         }
         reading
-    }
-
-    pub(super) fn doubt(&self, id: OperationId) -> Doubt {
-        Doubt {
-            field: self.column.name.clone(),
-            line: self.history.line(id).unwrap_or(0),
-            operations: Vec::new(),
-            parts: Vec::new(),
-        }
     }
 }

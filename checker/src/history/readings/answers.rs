@@ -1,5 +1,6 @@
 //! Readings of what an operation was answered, where its record has an acknowledgement, an echo or nothing.
 
+use super::edits::Edits;
 use super::survey::{Ending, INTEGER, NULL, Survey};
 use super::{Outcome, Reading, Sign};
 use crate::history::{Atom, History, Op, Operation, Output};
@@ -10,12 +11,12 @@ const DATE_MIN: u64 = 1_000_000_000_000_000;
 /// Jepsen's completions repeat their request. If some of a kind do not, then all of that kind hold answers.
 pub(super) fn list_echoes(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
-    let evidence = &history.import.evidence;
+    let evidence = &history.import().evidence;
     let mut answers = Vec::new();
     let mut answering_rows = 0u32;
     for &(id, sign) in &evidence.signs {
         if let Sign::Echo(output) = sign {
-            let request = history.records[id.index()].last_argument_and_answer().0;
+            let request = history.packed()[id.index()].last_argument_and_answer().0;
             let is_echo = match (output, request) {
                 // A decrement is an addition of the negative.
                 (Output::Value(Atom::Integer(told)), Some(Atom::Integer(asked))) => {
@@ -55,7 +56,7 @@ pub(super) fn list_echoes(survey: &Survey<'_>) -> Vec<Reading> {
 /// `ok` answers "was it there?" or "was it new?", unless the file has it everywhere for "no error".
 pub(super) fn list_oks(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
-    let evidence = &history.import.evidence;
+    let evidence = &history.import().evidence;
     let mut ids = evidence.list_signed(Sign::AnswerInOk);
     ids.retain(|&id| history.returned(id).is_some());
     let is_counter = survey.shapes.is_counter();
@@ -70,11 +71,8 @@ pub(super) fn list_oks(survey: &Survey<'_>) -> Vec<Reading> {
     let reading = Reading::new("acknowledgements", "plain", move |history| {
         history.set_outputs(&done, Some(Output::Ok));
         for &id in &refused {
-            history
-                .import
-                .evidence
-                .signs
-                .push((id, Sign::Error(history.returned(id))));
+            let sign = Sign::Error(history.returned(id));
+            history.import_mut().evidence.signs.push((id, sign));
         }
         history.set_outputs(&refused, None);
     });
@@ -92,7 +90,7 @@ pub(super) fn list_oks(survey: &Survey<'_>) -> Vec<Reading> {
 
 /// Go's `value, ok` has a zero value where it found none.
 pub(super) fn list_misses(survey: &Survey<'_>) -> Vec<Reading> {
-    let evidence = &survey.history.import.evidence;
+    let evidence = &survey.history.import().evidence;
     let mut ids = evidence.list_signed(Sign::BlankWithoutOk);
     if survey.shapes.answers("acquire") & INTEGER != 0 {
         // A lock with tokens answers null where it is held.
@@ -162,10 +160,15 @@ pub(super) fn list_replies(survey: &Survey<'_>) -> Vec<Reading> {
 /// Absent information is not a value, and a timeout is not a refusal, but a driver may write them so.
 pub(super) fn list_missing(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
-    let evidence = &history.import.evidence;
+    let evidence = &history.import().evidence;
     let mut readings = Vec::new();
     let mut ids = evidence.list_signed(Sign::NoOutput);
     ids.retain(|&id| history.returned(id).is_some());
+    // What has aborted has no answer to record.
+    if !ids.is_empty() {
+        let void = survey.list_void();
+        ids.retain(|id| void.binary_search(id).is_err());
+    }
     // A driver that leaves out the answer where there could be no value, and never writes null, omits what is empty.
     let nulls = history
         .ids()
@@ -180,11 +183,16 @@ pub(super) fn list_missing(survey: &Survey<'_>) -> Vec<Reading> {
         readings.push(reading.at(history, first).against(Outcome::Fails));
     }
     // In Jepsen's own files, nil and :fail have Jepsen's meaning. Its times count from the start of the test.
-    let has_dates = history.import.times.first().is_some_and(|&(_, time)| time >= DATE_MIN);
-    if !evidence.has_foreign_events && !has_dates {
+    let has_dates = history
+        .import()
+        .times
+        .first()
+        .is_some_and(|&(_, time)| time >= DATE_MIN);
+    let has_key_field = history.keys() != [Atom::Null] && !history.import().has_keys_in_values;
+    if !evidence.has_foreign_events && !has_dates && !has_key_field {
         return readings;
     }
-    if history.import.nil_reads > 0 && !survey.context.drops_nil_reads {
+    if history.import().nil_reads > 0 && !survey.context.drops_nil_reads {
         let is_counter = survey.shapes.is_counter();
         let reading = Reading::new("nil-reads", "kept", move |history| {
             history.keep_nil_reads();
@@ -204,12 +212,18 @@ pub(super) fn list_missing(survey: &Survey<'_>) -> Vec<Reading> {
         );
     }
     if let Some(&(_, line)) = evidence.timeouts.first() {
-        let failed = evidence.timeouts.iter().map(|&(index, _)| history.import.failed[index]);
+        let failed = evidence
+            .timeouts
+            .iter()
+            .map(|&(index, _)| history.import().failed[index]);
         let calls: Vec<_> = failed.map(|operation| (operation.call, operation.op)).collect();
         let mut reading = Reading::new("timeouts", "unknown", move |history| {
             history.add_pending(&calls);
-            for (index, _) in std::mem::take(&mut history.import.evidence.timeouts).into_iter().rev() {
-                history.import.failed.swap_remove(index);
+            for (index, _) in std::mem::take(&mut history.import_mut().evidence.timeouts)
+                .into_iter()
+                .rev()
+            {
+                history.import_mut().failed.swap_remove(index);
             }
         });
         reading.line = Some(line);
@@ -220,4 +234,25 @@ pub(super) fn list_missing(survey: &Survey<'_>) -> Vec<Reading> {
         );
     }
     readings
+}
+
+/// A flag under an unknown name may say no where it is true.
+pub(super) fn list_flags(survey: &Survey<'_>) -> Vec<Reading> {
+    if !survey.history.import().evidence.has_guessed_flags {
+        return Vec::new();
+    }
+    let reading = Reading::new("flags", "inverted", |history| {
+        history.edit_all(&|it| {
+            if let Some(Output::Done(done)) = &mut it.output
+                && !matches!(it.op, Op::Remove { .. } | Op::Delete { .. })
+            {
+                *done = !*done;
+            }
+        });
+    });
+    vec![
+        reading
+            .worded("the flag that is read as `ok` is true for yes", "it is true for no")
+            .against(Outcome::Fails),
+    ]
 }

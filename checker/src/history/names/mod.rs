@@ -1,20 +1,27 @@
 //! Finds our fields and operations under the names that a driver has for them, from the first records of its file.
 //!
-//! The operation and the type of an event are found by their values. Any other field needs a usual name, values that
-//! fit, and no rival. The result is what `--field` and `--op` would say, so the importer holds the whole file to it,
-//! and refuses the file as before where nothing is found. `reshape` does what those options cannot.
+//! The operation and the type of an event are found by their values. Any other field needs values that fit and no
+//! rival. A usual name decides among rivals. Without one, `frame` finds the times and the client by how operations
+//! overlap, and `flows` the arguments and answers by how values travel.
+//!
+//! The result is what `--field` and `--op` would say, so the importer holds the whole file to it, and refuses the file
+//! where nothing is found. `reshape` and `folded` do what those options cannot.
 
+mod flows;
+mod folded;
+mod frame;
 mod reshape;
 mod sample;
 mod verbs;
 
-pub(super) use reshape::Reshape;
-pub(super) use sample::Sample;
+use std::sync::Arc;
+
+use reshape::Reshape;
 
 use super::ReadOptions;
-use super::records::{Dialect, Function, Naming, Role, Tone, is_outcome, stem};
-use crate::history::{Note, OpInfo};
-use sample::{Seen, SeenField};
+use crate::history::{HistoryError, Note, OpInfo};
+use checker_core::internal::formats::{Dialect, Function, Named, Naming, Preview, Role, Tone, is_outcome, stem};
+use sample::{Sample, Seen, SeenField};
 
 struct Finder<'s> {
     sample: &'s Sample,
@@ -25,8 +32,33 @@ struct Finder<'s> {
     functions: Vec<Option<Function>>,
 }
 
-/// Returns `options` with the names that `sample` shows, and a note on them, unless there is nothing to add.
-pub(super) fn find(sample: &Sample, options: &ReadOptions) -> Option<(ReadOptions, Note)> {
+/// Returns the names and shapes that the start of `file` shows, unless they are all ours.
+pub(super) fn find(file: &mut Preview<'_>, options: &ReadOptions) -> Result<Option<Named>, HistoryError> {
+    let mut sample = take_sample(file, options)?;
+    if let Some(place) = sample.find_wrapped() {
+        file.enter_array(place);
+        sample = take_sample(file, options)?;
+    }
+    let mut reshape = Reshape {
+        folded: sample.list_folded(),
+        ..Reshape::default()
+    };
+    if !reshape.folded.is_empty() {
+        let mut unfolding = options.clone();
+        unfolding.adapter = Some(Arc::new(reshape.clone()));
+        sample = take_sample(file, &unfolding)?;
+    }
+    reshape.skips_remarks = sample.has_remarks;
+    Ok(find_in(&sample, options, reshape))
+}
+
+fn take_sample(file: &mut Preview<'_>, options: &ReadOptions) -> Result<Sample, HistoryError> {
+    let mut sample = Sample::default();
+    file.look(options, &mut |record| sample.add(record))?;
+    Ok(sample)
+}
+
+fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<Named> {
     let types = only(sample.fields.iter().filter(|field| {
         let mut words = field.given().map(|seen| verbs::find_type(&seen.word));
         words.clone().all(|kind| kind.is_some())
@@ -41,7 +73,7 @@ pub(super) fn find(sample: &Sample, options: &ReadOptions) -> Option<(ReadOption
         } else {
             Dialect::Operations
         },
-        reshape: Reshape::default(),
+        reshape,
         functions: Vec::new(),
     };
     finder.assign(Role::Type, types);
@@ -57,6 +89,11 @@ pub(super) fn find(sample: &Sample, options: &ReadOptions) -> Option<(ReadOption
     finder.find_operations()?;
     finder.find_arguments();
     finder.find_answers();
+    finder.infer_key();
+    finder.infer_client();
+    // In a map, null is an answer like any other. Knossos's registers have no field for a key, and no deletes.
+    let has_deletes = finder.functions.iter().flatten().any(|it| it.info().name == "delete");
+    let is_of_map = types.is_some() && (finder.field(Role::Key).is_some() || has_deletes);
 
     let Finder {
         options: mut found,
@@ -66,14 +103,30 @@ pub(super) fn find(sample: &Sample, options: &ReadOptions) -> Option<(ReadOption
     let fields = found.fields.iter().skip(options.fields.len());
     let pairs = fields.chain(found.operations.iter().skip(options.operations.len()));
     let mut parts: Vec<String> = pairs.map(|(ours, theirs)| format!("`{theirs}` is `{ours}`")).collect();
+    parts.extend(
+        found
+            .ignored_operations
+            .iter()
+            .skip(options.ignored_operations.len())
+            .map(|name| format!("`{name}` changes nothing")),
+    );
     parts.extend(reshape.describe());
+    if (reshape.has_own_events || is_of_map) && !found.drops_nil_reads && !found.keeps_nil_reads {
+        found.keeps_nil_reads = true;
+        parts.push("a read of null found no value".to_owned());
+    }
     let note = Note::new(
         "names",
         parts.join(", ") + " (`--field`, `--ignore-field` and `--op` override)",
     );
-    found.keeps_nil_reads |= reshape.has_own_events && !found.drops_nil_reads;
-    found.reshape = (reshape != Reshape::default()).then_some(reshape);
-    (!parts.is_empty()).then(|| (found, note.guessed()))
+
+    if reshape != Reshape::default() {
+        found.adapter = Some(Arc::new(reshape));
+    }
+    (!parts.is_empty()).then(|| Named {
+        options: found,
+        note: note.guessed(),
+    })
 }
 
 fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
@@ -126,8 +179,7 @@ impl<'s> Finder<'s> {
     /// Finds who did what, and when.
     fn find_frame(&mut self) -> Option<()> {
         let verbs = self.list_free().into_iter().filter(|field| {
-            let is_verb =
-                |seen: &&Seen| self.naming().function(&seen.word).is_ok() || verbs::find(&seen.word, &[]).is_some();
+            let is_verb = |seen: &&Seen| self.naming().function(&seen.word).is_ok() || verbs::is_verb(&seen.word);
             2 * field.given().filter(is_verb).count() > field.given().count()
         });
         let verbs: Vec<_> = verbs.collect();
@@ -154,29 +206,13 @@ impl<'s> Finder<'s> {
             self.assign(Role::Time, self.find_named(Role::Time, &SeenField::is_time));
             return Some(());
         }
-        self.assign(Role::Call, self.find_named(Role::Call, &SeenField::is_time));
-        let call = self.field(Role::Call)?;
-        self.assign(
-            Role::Return,
-            self.find_named(Role::Return, &|field| field.follows(call)),
-        );
-        if self.field(Role::Return).is_none() {
-            let is_duration = |field: &&SeenField| {
-                matches!(
-                    &*stem(&field.name),
-                    "duration" | "dur" | "latency" | "lat" | "elapsed" | "took" | "rtt"
-                )
-            };
-            let duration = only(self.list_free().into_iter().filter(is_duration))?;
-            self.reshape.duration = Some((duration.name.clone(), [call.unit(true)?, duration.unit(false)?]));
-        }
-        Some(())
+        self.find_times()
     }
 
     fn find_operations(&mut self) -> Option<()> {
         let field = self.field(Role::Op)?;
         let words = crate::sort::distinct(field.given().map(|seen| &*seen.word));
-        let mut company: Vec<String> = words.iter().map(|word| verbs::squeeze(word)).collect();
+        let mut company: Vec<String> = words.iter().map(|word| verbs::strip(word)).collect();
         company.extend(
             self.sample
                 .fields
@@ -187,6 +223,17 @@ impl<'s> Finder<'s> {
             .field(Role::Value)
             .is_some_and(|field| field.given().any(|seen| seen.items.is_some()));
         company.extend(has_lists.then(|| "lists".to_owned()));
+        let named = |role: Role| {
+            self.sample
+                .fields
+                .iter()
+                .find(|field| role.rank_name(&field.name).is_some())
+        };
+        // A `remove` that is told no element takes one.
+        let mut removes = field.given().filter(|seen| verbs::strip(&seen.word) == "remove");
+        if named(Role::Value).is_some_and(|value| removes.all(|seen| value.at(seen.record).is_none())) {
+            company.push("takes".to_owned());
+        }
         self.reshape.fetches_first = company.iter().any(|word| verbs::FETCHING.contains(&&**word));
         self.reshape.sets_if_absent = company.iter().any(|word| word == "setnx");
         for word in words {
@@ -196,7 +243,13 @@ impl<'s> Finder<'s> {
                 .iter()
                 .any(|(_, theirs)| theirs.eq_ignore_ascii_case(word));
             let known = self.naming().function(word).ok();
-            if let Some(ours) = verbs::find(word, &company).filter(|_| !is_named)
+            let verb = verbs::strip(word);
+            if known.is_none() && verbs::IDLE.contains(&&*verb) {
+                self.options.ignored_operations.push(word.to_owned());
+            }
+            if let Some(ours) = verbs::find(word, &company)
+                .or(known.is_none().then_some(&*verb))
+                .filter(|_| !is_named)
                 && known != self.naming().function(ours).ok()
             {
                 self.options.operations.push((ours.to_owned(), word.to_owned()));
@@ -253,6 +306,8 @@ impl<'s> Finder<'s> {
             !self.list_values(field, |info| info.name == "write").is_empty()
         });
         self.assign(Role::Value, value.or(new));
+        self.assign(Role::Value, self.infer_value());
+        self.infer_ends();
         if let Some(field) = self
             .field(Role::Value)
             .filter(|field| matches!(&*stem(&field.name), "args" | "arguments" | "params"))
@@ -260,6 +315,26 @@ impl<'s> Finder<'s> {
         {
             self.reshape.lists_arguments = true;
         }
+        let swaps = self
+            .functions
+            .iter()
+            .flatten()
+            .filter(|it| it.info().name == "cas")
+            .count();
+        self.reshape.omits_from = self
+            .field(Role::From)
+            .is_some_and(|field| field.mentions < swaps && field.mentions == field.given().len());
+        self.reshape.joins_ends = self.field(Role::From).is_none()
+            && self.reshape.ends[0].is_none()
+            && self.field(Role::Value).is_some_and(|field| {
+                self.list_values(field, |info| info.name == "cas")
+                    .iter()
+                    .any(|seen| seen.has_ends)
+                    && !self
+                        .list_values(field, |info| info.name == "write")
+                        .iter()
+                        .any(|seen| seen.has_ends)
+            });
         self.reshape.swaps_in_value = self.field(Role::From).is_some()
             && self.field(Role::To).is_none()
             && self.functions.iter().flatten().any(|it| it.info().name == "cas");
@@ -274,6 +349,7 @@ impl<'s> Finder<'s> {
                 .iter()
                 .any(|seen| seen.tone == Tone::Success)
         });
+        let output = output.or_else(|| self.infer_output());
         let is_flag = |field: &SeenField| field.given().all(|seen| seen.is_flag);
         let found = only(
             self.list_free()
@@ -316,6 +392,16 @@ impl<'s> Finder<'s> {
 
         // A lock that blocks has no answer. Other operations may have theirs in a status, which the readings judge.
         let has_status = self.list_free().iter().any(|field| is_outcome(&field.name));
+        if !has_status
+            && self.field(Role::Ok).is_none()
+            && self
+                .field(Role::Output)
+                .is_none_or(|field| self.list_values(field, must_answer).is_empty())
+        {
+            let flag = self.infer_flag();
+            self.reshape.has_guessed_flags = flag.is_some();
+            self.assign(Role::Ok, flag);
+        }
         let answers = [Role::Ok, Role::Output]
             .into_iter()
             .filter_map(|role| self.field(role))

@@ -1,10 +1,10 @@
 //! What an importer keeps of a file beside its operations, without judging it.
 
-use crate::history::formats::records::{Role, Tone};
+use crate::history::formats::records::{LIFETIMES, Role, Tone, separate_words};
 use crate::history::{Atom, OperationId, Output};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::history) struct Evidence {
+pub struct Evidence {
     /// The line in which each operation begins.
     pub lines: Vec<u32>,
     pub columns: Vec<Column>,
@@ -18,6 +18,8 @@ pub(in crate::history) struct Evidence {
     /// Whether the file has events with Jepsen's types, which say how an operation ended.
     pub has_typed_outcomes: bool,
     pub is_table: bool,
+    /// Whether the answers yes and no come from a flag whose name does not say which is which.
+    pub has_guessed_flags: bool,
     /// Whether an operation is called `put`, as those of maps and of queues are.
     pub has_puts: bool,
     /// Whether a client may call an operation in the tick in which its last one returned.
@@ -36,7 +38,7 @@ pub(in crate::history) struct Evidence {
 
 /// The values of one field without a role.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::history) struct Column {
+pub struct Column {
     pub name: String,
     /// Whether its name says where, how often or how fast an operation was served.
     pub is_circumstance: bool,
@@ -49,7 +51,7 @@ pub(in crate::history) struct Column {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::history) struct Cell {
+pub struct Cell {
     pub id: OperationId,
     pub tone: Tone,
     /// The integer, or a hash of any other value.
@@ -60,7 +62,7 @@ pub(in crate::history) struct Cell {
 
 /// Something about one operation that only the whole file explains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::history) enum Sign {
+pub enum Sign {
     /// The cell of this role was read as null, but holds this text.
     NullWord(Role, Atom),
     /// The completion's value would be this answer, unless it only repeats or acknowledges the request.
@@ -77,19 +79,35 @@ pub(in crate::history) enum Sign {
     NoOutput,
 }
 
+impl Column {
+    /// A known field is a column only where its operation has no use for it, so the user cannot have it ignored.
+    pub fn is_of_known_field(&self) -> bool {
+        matches!(self.name.split('.').next(), Some("ok" | "output" | "value"))
+    }
+
+    pub fn is_named_as_lifetime(&self) -> bool {
+        self.is_named(&LIFETIMES)
+    }
+
+    /// Returns whether its name has one of `words`.
+    pub fn is_named(&self, words: &[&str]) -> bool {
+        separate_words(&self.name).split(' ').any(|word| words.contains(&word))
+    }
+}
+
 impl Evidence {
     /// Returns whether Jepsen wrote the file. Its values then have the types that the system gave them.
-    pub(super) fn is_of_jepsen(&self) -> bool {
+    pub fn is_of_jepsen(&self) -> bool {
         self.has_typed_outcomes && !self.has_foreign_events
     }
 
     #[inline]
-    pub(in crate::history) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         let cells: usize = self.columns.iter().map(|column| size_of_val(&column.cells[..])).sum();
         cells + size_of_val(&self.lines[..]) + size_of_val(&self.signs[..])
     }
 
-    pub(super) fn list_signed(&self, sign: Sign) -> Vec<OperationId> {
+    pub fn list_signed(&self, sign: Sign) -> Vec<OperationId> {
         let signed = self.signs.iter().filter(|(_, own)| *own == sign);
         signed.map(|(id, _)| *id).collect()
     }

@@ -2,18 +2,19 @@
 
 use std::ops::ControlFlow;
 
-use crate::history::formats::edn::Form;
-use crate::history::formats::grammar::parse_flag;
-use crate::history::formats::records::{Moment, Record, Role, Tone, separate_words, shorten, stem, word};
+use crate::history::edn::Form;
 use crate::history::{Place, SHOWN_CHARS_MAX};
+use checker_core::internal::formats::{Moment, Record, Role, Tone, parse_flag, separate_words, shorten, stem, word};
 
 const RECORDS_MAX: usize = 1_000;
 const BYTES_MAX: u64 = 1 << 18;
 const FIELDS_MAX: usize = 64;
 
 #[derive(Default)]
-pub(in crate::history) struct Sample {
+pub(super) struct Sample {
     pub(super) records: usize,
+    /// Whether any record was left out as [a remark](is_remark).
+    pub(super) has_remarks: bool,
     pub(super) fields: Vec<SeenField>,
     /// The only array of records in the first record.
     array: Option<Place>,
@@ -21,6 +22,8 @@ pub(in crate::history) struct Sample {
 
 pub(super) struct SeenField {
     pub(super) name: String,
+    /// The number of records that have it, even as null.
+    pub(super) mentions: usize,
     /// The values that are not null.
     values: Vec<Seen>,
 }
@@ -30,15 +33,38 @@ pub(super) struct Seen {
     /// The start of a text; empty for any other value.
     pub(super) word: String,
     pub(super) tone: Tone,
-    number: i64,
+    pub(super) number: i64,
     /// The length of a list.
     pub(super) items: Option<usize>,
     pub(super) is_flag: bool,
     /// Whether it is a `Result` of Rust.
     pub(super) is_result: bool,
-    /// For an object, whether it has a field with a name for an operation, a key or a value.
-    has_parts: Option<bool>,
-    time: Option<Moment>,
+    /// Whether it has several of our fields in it.
+    is_folded: bool,
+    pub(super) has_ends: bool,
+    pub(super) time: Option<Moment>,
+}
+
+/// Returns whether the fields without a role have nothing of an operation, as in a title or a summary.
+pub(super) fn is_remark(record: &Record<'_>) -> bool {
+    record
+        .fields
+        .others
+        .iter()
+        .filter(|other| other.value != Form::Nil)
+        .all(|other| {
+            let is_ours = [Role::Client, Role::Key, Role::Value, Role::Output]
+                .iter()
+                .any(|role| role.rank_name(&other.name).is_some())
+                && other.name != "ops";
+            let is_verb = word(&other.value).is_some_and(|word| {
+                super::verbs::is_verb(word) || super::verbs::find_type(word).is_some() && other.name != "level"
+            });
+            !is_ours
+                && !is_verb
+                && !matches!(&*other.name, "op" | "f")
+                && !super::folded::has_parts(&other.name, &other.value)
+        })
 }
 
 fn find_array(record: &Record<'_>) -> Option<Place> {
@@ -63,16 +89,16 @@ fn find_array(record: &Record<'_>) -> Option<Place> {
 
 impl Sample {
     /// Returns where the records begin, if the file is one object around them.
-    pub(in crate::history) fn find_wrapped(&self) -> Option<Place> {
-        self.array.filter(|_| self.records == 1)
+    pub(super) fn find_wrapped(&self) -> Option<Place> {
+        self.array.filter(|_| self.records <= 1)
     }
 
     /// Returns the fields that are objects of a request or a response. Where objects are written, they are data.
-    pub(in crate::history) fn list_objects(&self) -> Vec<String> {
+    pub(super) fn list_folded(&self) -> Vec<String> {
         let objects = self
             .fields
             .iter()
-            .filter(|field| field.given().any(|seen| seen.has_parts == Some(true)));
+            .filter(|field| field.given().any(|seen| seen.is_folded));
         let is_request = |name: &str| {
             matches!(&*stem(name), "request" | "req" | "input" | "args") || Role::Op.rank_name(name).is_some()
         };
@@ -85,13 +111,24 @@ impl Sample {
         }
         names
             .into_iter()
-            .filter(|name| is_request(name) || Role::Output.rank_name(name).is_some())
+            .filter(|name| {
+                is_request(name)
+                    || matches!(&*stem(name), "time" | "times" | "timing" | "span" | "interval")
+                    || Role::Output.rank_name(name).is_some()
+            })
             .map(str::to_owned)
             .collect()
     }
 
     /// Adds a record none of whose fields has a role, and says whether that is enough.
-    pub(in crate::history) fn add(&mut self, record: &Record<'_>) -> ControlFlow<()> {
+    pub(super) fn add(&mut self, record: &Record<'_>) -> ControlFlow<()> {
+        if self.records == 0 {
+            self.array = find_array(record);
+        }
+        if is_remark(record) && record.place.byte < BYTES_MAX {
+            self.has_remarks = true;
+            return ControlFlow::Continue(());
+        }
         for other in &record.fields.others {
             if self.fields.len() < FIELDS_MAX
                 && other.name.len() <= SHOWN_CHARS_MAX
@@ -99,14 +136,16 @@ impl Sample {
             {
                 self.fields.push(SeenField {
                     name: other.name.to_string(),
+                    mentions: 0,
                     values: Vec::new(),
                 });
             }
             let value = &other.value;
-            if let Some(field) = self.fields.iter_mut().find(|field| field.name == other.name)
-                && *value != Form::Nil
-                && !matches!(word(value), Some("" | "-"))
-            {
+            let Some(field) = self.fields.iter_mut().find(|field| field.name == other.name) else {
+                continue;
+            };
+            field.mentions += 1;
+            if *value != Form::Nil && !matches!(word(value), Some("" | "-")) {
                 let (tone, number) = Tone::of_value(value);
                 let text = word(value).unwrap_or_default();
                 let may_be_time = text.is_empty() || text.len() < 64 && !matches!(tone, Tone::Word | Tone::Success);
@@ -122,21 +161,11 @@ impl Sample {
                     },
                     is_flag: parse_flag(value).is_some(),
                     is_result: super::reshape::split_result(value).is_some(),
-                    has_parts: match value {
-                        Form::Map(entries) => Some(entries.iter().any(|(name, _)| {
-                            matches!(
-                                &*word(name).unwrap_or_default().to_ascii_lowercase(),
-                                "op" | "type" | "key" | "value"
-                            )
-                        })),
-                        _ => None,
-                    },
+                    has_ends: super::folded::split_ends(value).is_some(),
+                    is_folded: super::folded::has_parts(&other.name, value),
                     time: may_be_time.then(|| Moment::parse(value)).flatten(),
                 });
             }
-        }
-        if self.records == 0 {
-            self.array = find_array(record);
         }
         self.records += 1;
         if self.records < RECORDS_MAX && record.place.byte < BYTES_MAX {
@@ -147,9 +176,25 @@ impl Sample {
     }
 }
 
+impl Seen {
+    /// Returns whether it is more than an acknowledgement, an error, or what a struct has in a field that it never set.
+    pub(super) fn is_data(&self) -> bool {
+        (Tone::Number..=Tone::Word).contains(&self.tone)
+    }
+}
+
 impl SeenField {
     pub(super) fn given(&self) -> std::slice::Iter<'_, Seen> {
         self.values.iter()
+    }
+
+    pub(super) fn at(&self, record: usize) -> Option<&Seen> {
+        let place = self.values.binary_search_by_key(&record, |seen| seen.record).ok()?;
+        Some(&self.values[place])
+    }
+
+    pub(super) fn count_distinct(&self) -> usize {
+        crate::sort::distinct(self.given().map(|seen| seen.number)).len()
     }
 
     pub(super) fn is_constant(&self) -> bool {
@@ -157,7 +202,7 @@ impl SeenField {
     }
 
     pub(super) fn repeats(&self) -> bool {
-        crate::sort::distinct(self.given().map(|seen| seen.number)).len() < self.values.len()
+        self.count_distinct() < self.values.len()
     }
 
     pub(super) fn is_time(&self) -> bool {

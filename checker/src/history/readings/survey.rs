@@ -2,9 +2,11 @@
 
 use std::cell::OnceCell;
 
+use checker_core::internal::formats::Tone;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
+use super::edits::Edits;
 use super::{Context, Outcome};
 use crate::history::{Atom, History, OPERATIONS, Op, OpInfo, Operation, OperationId, Output, TextId, Value};
 
@@ -39,7 +41,7 @@ pub(super) fn type_of(atom: Atom) -> u8 {
 impl Shapes {
     pub(super) fn of(history: &History) -> Self {
         let mut shapes = Shapes::default();
-        for record in &history.records {
+        for record in history.packed() {
             let (argument, answer) = record.last_argument_and_answer();
             shapes.arguments[record.row()] |= argument.map_or(0, type_of);
             shapes.answers[record.row()] |= answer.map_or(0, type_of);
@@ -247,6 +249,10 @@ impl<'h> Survey<'h> {
             .map_or(!self.context.assumed.is_empty(), |outcome| outcome == Outcome::Fails)
     }
 
+    pub(super) fn is_checked(&self) -> bool {
+        self.outcome.is_some()
+    }
+
     pub(super) fn ending(&self, id: OperationId) -> Ending {
         let history = self.history;
         let endings = self
@@ -257,6 +263,36 @@ impl<'h> Survey<'h> {
 
     pub(super) fn count(&self, ids: &[OperationId], ending: Ending) -> usize {
         ids.iter().filter(|&&id| self.ending(id) == ending).count()
+    }
+
+    /// Returns the operations of which some field says that they were undone or refused, in order.
+    pub(super) fn list_void(&self) -> Vec<OperationId> {
+        let cells = self
+            .history
+            .import()
+            .evidence
+            .columns
+            .iter()
+            .flat_map(|column| &column.cells);
+        crate::sort::distinct(
+            cells
+                .filter(|cell| matches!(cell.tone, Tone::Void | Tone::Denial))
+                .map(|cell| cell.id),
+        )
+    }
+
+    /// Returns the operations that found nothing, or were refused, after one of `writes` to their key had returned.
+    pub(super) fn list_misses(&self, writes: &[OperationId]) -> Vec<OperationId> {
+        let history = self.history;
+        let mut since = vec![u64::MAX; history.keys().len()];
+        for &id in writes {
+            let first = &mut since[history.key_place(id) as usize];
+            *first = history.returned(id).unwrap_or(u64::MAX).min(*first);
+        }
+        history
+            .ids()
+            .filter(|&id| self.ending(id).is_negative() && history.call(id) > since[history.key_place(id) as usize])
+            .collect()
     }
 
     pub(super) fn flows(&self) -> &Flows {
@@ -276,7 +312,7 @@ impl<'h> Survey<'h> {
         let first_changes = self.first_changes.get_or_init(|| {
             let mut calls = vec![u64::MAX; history.keys().len()];
             for record in history
-                .records
+                .packed()
                 .iter()
                 .filter(|it| !OPERATIONS[it.row()].arguments.is_empty())
             {
@@ -312,7 +348,7 @@ impl<'h> Survey<'h> {
 
     /// Returns whether any operation tried to write `value`.
     pub(super) fn is_written(&self, value: Atom) -> bool {
-        let failed = self.history.import.failed.iter().copied();
+        let failed = self.history.import().failed.iter().copied();
         self.history
             .operations()
             .chain(failed)

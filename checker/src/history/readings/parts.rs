@@ -5,9 +5,9 @@
 
 use super::field::{Field, FieldValue};
 use super::survey::{Ending, Map};
-use super::{Outcome, Reading, Standing};
-use crate::history::formats::records::Tone;
-use crate::history::{Atom, Doubt, OperationId};
+use super::{Outcome, Reading};
+use crate::history::{Atom, OperationId};
+use checker_core::internal::formats::Tone;
 
 /// A history of at most so many operations is too short to show what chance would do.
 const SHORT: usize = 8;
@@ -32,6 +32,12 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
         return None;
     }
     let travel = measure_travel(field);
+    // Its name suggests replicas. But if clients move among them and no value ever does, they may be shards.
+    let is_apart =
+        travel.across == 0 && travel.contested > SHORT / 2 && travel.expected > 2 && field.follows_client().is_none();
+    if column.is_circumstance && !is_assumed && !(is_apart && is_interleaved(field)) {
+        return None;
+    }
     let may_hide = is_assumed || column.is_named_as_key || may_hide_violation(field, &travel);
     let lacks_keys = history.keys() == [Atom::Null] && field.survey.shapes.arguments("txn") == 0;
     // Clients that differ in a field and never see a value are rather a system that loses writes.
@@ -51,23 +57,18 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     }
     let second = parts.iter().find(|(_, part)| *part == 1).map(|(id, _)| *id);
     let id = travel.first_across.or(second)?;
-    let doubt = Doubt {
-        parts,
-        ..field.doubt(id)
-    };
-    let split = doubt.clone();
     let mut reading = field.read_as("key", "is a part of the key", id, move |history| {
-        if let Some(split) = history.split_by(&split) {
-            *history = split;
+        for &(id, part) in &parts {
+            let key = history.operation(id).op.key();
+            let key = history.intern_list(&[key, Atom::Integer(part.into())]).unwrap_or(key);
+            history.set_key(id, key);
         }
     });
-    reading.doubt = Some(doubt);
     reading.against = (!may_hide).then_some(Outcome::Fails);
-    let is_evident = column.is_named_as_key && 4 * travel.across < travel.expected && travel.within > 0;
+    let is_evident = column.is_named_as_key && 4 * travel.across < travel.expected.max(1) && travel.within > 0;
     reading = reading.certain_if(is_evident);
     if lacks_keys && !column.name.contains('.') {
         reading.options[1] = format!("--field key={}", column.name);
-        reading.standing = Standing::Likely;
     }
     Some(reading)
 }
@@ -75,7 +76,9 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
 /// Returns whether the field sorts the requests of some key into groups, and no known field explains how.
 fn may_split(field: &Field<'_>) -> bool {
     let (history, column) = (field.history, field.column);
-    if !field.is_of_request || column.is_circumstance {
+    if !field.is_of_request
+        || column.is_circumstance && (!field.survey.has_failed() || history.import().evidence.is_of_jepsen())
+    {
         return false;
     }
     // A default table may go without saying, but then any kind of operation may name another.
@@ -169,12 +172,22 @@ fn may_hide_violation(field: &Field<'_>, travel: &Travel) -> bool {
         return false;
     }
     if history.len() <= SHORT {
-        return travel.across <= 2 && field.follows_client().is_none();
+        return travel.across <= 2 && field.follows_client().is_none_or(|recurring| recurring < 2);
     }
-    // Values also stay within the phases of a test, which follow one another.
+    // Chance seldom keeps all values but one or two within their parts.
+    let is_rare = 4 * travel.across.max(1) <= travel.expected
+        || travel.across <= 2
+            && travel.contested >= 3 * travel.across.max(1)
+            && travel.expected > travel.across
+            && field.follows_client().is_none();
+    is_rare && is_interleaved(field)
+}
+
+/// Values also stay within the phases of a test, but those follow one another.
+fn is_interleaved(field: &Field<'_>) -> bool {
     let changes = field
         .bearers
         .windows(2)
         .filter(|pair| field.value(pair[0]) != field.value(pair[1]));
-    4 * travel.across.max(1) <= travel.expected && changes.count() >= 2 * field.counts.len()
+    changes.count() >= 2 * field.counts.len()
 }

@@ -7,19 +7,17 @@
 use std::cmp::Reverse;
 
 use super::field::{Field, FieldValue};
-use super::meanings::{
-    may_be_lifetime, read_as_altered, read_as_answer, read_as_failed, read_as_final, read_as_previous, read_as_unknown,
-};
+use super::meanings::{may_be_lifetime, read_as_altered, read_as_failed, read_as_unknown};
 use super::survey::Ending;
-use super::{Outcome, Reading, Standing};
-use crate::history::formats::records::{LIFETIMES, Tone, separate_words};
+use super::{Outcome, Reading};
 use crate::history::{OPERATIONS, Op, OperationId};
+use checker_core::internal::formats::Tone;
 
 /// A field with more different words than this holds names, not codes.
 pub(super) const CODES_MAX: usize = 8;
 
 /// So many operations can share a value by accident, or all show the same violation.
-const FEW: usize = 2;
+pub(super) const FEW: usize = 2;
 
 /// The operations that a field may speak against.
 #[derive(Default)]
@@ -30,8 +28,6 @@ pub(super) struct Suspects {
     pub(super) failed: Vec<OperationId>,
     /// Those that may have had another effect.
     altered: Vec<OperationId>,
-    /// Whether a value says so in words.
-    is_stated: bool,
 }
 
 /// Operations by a value, in the order of the values. There are few, and a `BTreeMap` is costly to compile.
@@ -64,14 +60,8 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     let mut readings = Vec::new();
     readings.extend(read_as_unknown(field, "unknown", suspects.unknown.clone()));
     readings.extend(read_as_failed(field, "failed", suspects.failed));
-    if let Some(first) = readings.first_mut().filter(|_| suspects.is_stated) {
-        first.standing = Standing::Likely;
-    }
     readings.extend(inverse);
     readings.extend(read_as_altered(field, "altered", &suspects.altered, suspects.unknown));
-    readings.extend(read_as_previous(field));
-    readings.extend(read_as_answer(field));
-    readings.extend(read_as_final(field));
     readings
 }
 
@@ -96,9 +86,7 @@ pub(super) fn add_stated(field: &Field<'_>, suspects: &mut Suspects) {
             add_to_group(&mut groups, tone, id);
         }
     }
-    let is_lifetime = separate_words(&field.column.name)
-        .split(' ')
-        .any(|word| LIFETIMES.contains(&word));
+    let is_lifetime = field.column.is_named_as_lifetime();
     let successes = take_group(&mut groups, &Tone::Success).unwrap_or_default();
     for (tone, mut ids) in groups {
         let found = survey.count(&ids, Ending::Found);
@@ -133,14 +121,13 @@ pub(super) fn add_stated(field: &Field<'_>, suspects: &mut Suspects) {
                 (Tone::Terms, _) if matches!(op, Op::Write { .. } | Op::Acquire { .. }) => {
                     suspects.unknown.extend((!is_lifetime).then_some(id));
                     suspects.altered.push(id);
-                    continue;
                 }
                 // The value agrees with the answer.
                 (Tone::Terms, _)
                 | (Tone::Denial, Ending::Nothing)
-                | (Tone::Denial | Tone::NoSuccess | Tone::Void, Ending::Refused) => continue,
-                (Tone::Failure, Ending::Refused) if matches!(op, Op::Txn { .. }) => continue,
-                (_, Ending::Nothing) if is_miss => continue,
+                | (Tone::Denial | Tone::NoSuccess | Tone::Void, Ending::Refused) => {}
+                (Tone::Failure, Ending::Refused) if matches!(op, Op::Txn { .. }) => {}
+                (_, Ending::Nothing) if is_miss => {}
                 (Tone::Denial, Ending::Blank | Ending::Effect) => suspects.failed.push(id),
                 (Tone::NoSuccess, Ending::Blank | Ending::Effect) | (Tone::Failure | Tone::Void, Ending::Effect) => {
                     suspects.failed.push(id);
@@ -148,7 +135,6 @@ pub(super) fn add_stated(field: &Field<'_>, suspects: &mut Suspects) {
                 }
                 _ => suspects.unknown.push(id),
             }
-            suspects.is_stated = true;
         }
     }
 }
@@ -254,7 +240,10 @@ fn add_unusual(field: &Field<'_>, suspects: &mut Suspects) -> Option<Vec<Reading
         // A transaction may read before it aborts.
         if found > 0 && (survey.shapes.arguments("txn") == 0 || 3 * found > ids.len()) {
             let is_plain_read = matches!(history.operation(ids[0]).op, Op::Read { .. } | Op::Txn { .. });
-            let is_choice = is_on_one_kind || matches!(value.tone, Tone::True | Tone::Word);
+            let is_choice = is_on_one_kind
+                || matches!(value.tone, Tone::True | Tone::Word)
+                || value.tone == Tone::False
+                    && (!is_plain_read || ids.iter().all(|&id| survey.ending(id) != Ending::Effect));
             if is_switch && is_choice && (is_rare || is_optional || !is_plain_read) {
                 suspects
                     .unknown

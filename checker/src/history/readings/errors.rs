@@ -4,17 +4,18 @@
 //! Such an operation did not simply succeed, so the literal reading is closed. What stays open is whether it may have
 //! had an effect. Anything less plain is left to `marks`.
 
+use super::edits::Edits;
 use super::field::Field;
 use super::marks::{Suspects, add_stated};
 use super::meanings::fail;
 use super::survey::{Ending, Survey, TEXT};
 use super::{Outcome, Reading, Sign};
-use crate::history::formats::records::Tone;
 use crate::history::{Atom, Op, Output};
+use checker_core::internal::formats::{Tone, identify};
 
 pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
-    let evidence = &history.import.evidence;
+    let evidence = &history.import().evidence;
     let columns = evidence
         .columns
         .iter()
@@ -54,8 +55,14 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
             && effects == history.ids().filter(|&id| survey.ending(id) == Ending::Effect).count();
         if !may_be_miss && !is_setting && !is_contradicted {
             names.push(format!("`{}`", field.column.name));
+            // As in Jepsen, a driver with a word for unknown outcomes means by "fail" that nothing happened.
+            let has_unknowns = field.counts.keys().any(|value| value.tone == Tone::Timeout);
             for id in ids {
-                tones[id.index()] = field.value(id).tone.max(tones[id.index()]);
+                let is_void = has_unknowns
+                    && ["fail", "failed"].map(identify).contains(&field.value(id).number)
+                    && history.operation(id).op.info().answers_ok;
+                let tone = if is_void { Tone::Void } else { field.value(id).tone };
+                tones[id.index()] = tone.max(tones[id.index()]);
             }
         }
     }
@@ -93,7 +100,7 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
                 Tone::Void | Tone::Denial => void.push(id),
                 Tone::Timeout => {}
                 _ => history
-                    .import
+                    .import_mut()
                     .evidence
                     .signs
                     .push((id, Sign::Error(operation.returned))),
@@ -108,7 +115,7 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
 pub(super) fn list_effects(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
     let errors = history
-        .import
+        .import()
         .evidence
         .signs
         .iter()
@@ -116,7 +123,21 @@ pub(super) fn list_effects(survey: &Survey<'_>) -> Vec<Reading> {
             Sign::Error(returned) => Some((id, returned)),
             _ => None,
         });
-    let errors: Vec<_> = errors.collect();
+    let mut errors: Vec<_> = errors.collect();
+    // A driver may record no return for an operation that was rejected. A flag that was never set does not say that.
+    for column in history
+        .import()
+        .evidence
+        .columns
+        .iter()
+        .filter(|column| column.is_named_as_outcome)
+    {
+        let void = column
+            .cells
+            .iter()
+            .filter(|cell| cell.tone == Tone::Void && cell.number != 0 && history.returned(cell.id).is_none());
+        errors.extend(void.map(|cell| (cell.id, None)));
+    }
     let Some(&(first, _)) = errors.first() else {
         return Vec::new();
     };
@@ -151,17 +172,17 @@ pub(super) fn list_effects(survey: &Survey<'_>) -> Vec<Reading> {
 /// A read may have the words of an error in place of a value that somebody wrote.
 pub(super) fn list_messages(survey: &Survey<'_>) -> Vec<Reading> {
     let (history, shapes) = (survey.history, survey.shapes);
-    if shapes.all_answers() & TEXT == 0 || history.import.evidence.is_of_jepsen() || shapes.answers("generate") != 0 {
+    if shapes.all_answers() & TEXT == 0 || history.import().evidence.is_of_jepsen() || shapes.answers("generate") != 0 {
         return Vec::new();
     }
     let mut is_data = vec![false; history.texts()];
     let failed = history
-        .import
+        .import()
         .failed
         .iter()
         .map(|operation| operation.op.arguments().last());
     for argument in history
-        .records
+        .packed()
         .iter()
         .map(|record| record.last_argument_and_answer().0)
         .chain(failed)
@@ -174,7 +195,7 @@ pub(super) fn list_messages(survey: &Survey<'_>) -> Vec<Reading> {
     // What is appended may add up to any words.
     let is_certain = shapes.arguments("append") == 0 && survey.context.initial.is_none();
     for id in history.ids().filter(|_| is_certain || survey.has_failed()) {
-        if let (_, Some(Atom::Text(text))) = history.records[id.index()].last_argument_and_answer()
+        if let (_, Some(Atom::Text(text))) = history.packed()[id.index()].last_argument_and_answer()
             && !is_data[text.index()]
         {
             let tone = Tone::of_text(history.text(text));

@@ -11,10 +11,13 @@
 //! |---|---|
 //! | `errors` | whether an operation whose error is stated had an effect |
 //! | `marks`, `meanings` | whether an unknown field says that some operations failed, or did something else |
+//! | `terms`, `switches` | whether it has one exact meaning, such as a peek, a sign or a total |
+//! | `promises` | whether it promises more than the model checks: an expiry, a priority or a fencing token |
 //! | `parts` | whether it is a part of the key |
 //! | `values` | whether two spellings are one value, and which of them means absence |
 //! | `answers` | what `ok` and the value of a completion say |
 //! | `numbering` | where registers, counters, tokens and offsets start |
+//! | `objects` | whether the object is a queue, and whether a lock knows its holder |
 //! | `order` | what came first |
 //!
 //! `survey` and `field` hold what they know of the history and of one field, and `edits` the changes that they share.
@@ -22,20 +25,23 @@
 mod answers;
 mod edits;
 mod errors;
-mod evidence;
+
 mod field;
 mod marks;
 mod meanings;
 mod numbering;
+mod objects;
 mod order;
 mod parts;
+mod promises;
 mod survey;
+mod switches;
+mod terms;
 mod values;
 
-pub(in crate::history) use evidence::{Cell, Column, Evidence, Sign};
+use checker_core::internal::formats::{Column, Sign, Tone};
 
-use crate::history::formats::records::Tone;
-use crate::history::{Doubt, History, Note, OperationId, OwnedValue};
+use crate::history::{History, Note, OperationId, OwnedValue, ReadOptions};
 use field::Field;
 use survey::{Shapes, Survey};
 
@@ -44,6 +50,11 @@ pub const READINGS_MAX: usize = 32;
 
 /// The meaning that leaves a history as it was read.
 pub const LITERAL: &str = "literal";
+
+/// Prepares `options` for a caller that will [`settle`] and [`weigh`]. Only such a caller gets a guess at other names.
+pub fn enable(options: &mut ReadOptions) {
+    options.find_names = Some(super::names::find);
+}
 
 /// What the user has said, which closes readings.
 #[derive(Clone, Debug, Default)]
@@ -73,6 +84,7 @@ impl Context {
 
 /// What a check makes of a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Outcome {
     /// It finds nothing wrong.
     Passes,
@@ -84,6 +96,7 @@ pub enum Outcome {
 
 /// How a reading changes the question that is asked of its history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Variation {
     /// Registers start at 0.
     pub starts_at_zero: bool,
@@ -107,21 +120,10 @@ struct Reading {
     variation: Variation,
     /// The only outcome that it calls into question, if not both.
     against: Option<Outcome>,
-    standing: Standing,
+    /// Whether the file leaves no doubt that it means this.
+    is_certain: bool,
     /// Whether `edit` gives operations other IDs or times, so that no other edit can follow it.
     is_last: bool,
-    /// What [`Import::doubts`](crate::history::Import::doubts) shows of it.
-    doubt: Option<Doubt>,
-}
-
-/// How far the file supports a reading.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Standing {
-    Possible,
-    /// A caller that does not weigh readings must not get the literal history.
-    Likely,
-    /// It is what the file means.
-    Certain,
 }
 
 impl Reading {
@@ -135,9 +137,8 @@ impl Reading {
             edit: Box::new(edit),
             variation: Variation::default(),
             against: None,
-            standing: Standing::Possible,
+            is_certain: false,
             is_last: false,
-            doubt: None,
         }
     }
 
@@ -162,9 +163,7 @@ impl Reading {
     }
 
     fn certain_if(mut self, is_certain: bool) -> Self {
-        if is_certain {
-            self.standing = Standing::Certain;
-        }
+        self.is_certain |= is_certain;
         self
     }
 
@@ -187,25 +186,29 @@ impl Reading {
 type Source = fn(&Survey<'_>) -> Vec<Reading>;
 
 /// The sources whose readings may be certain. Each relies on what those before it have settled.
-const SETTLING: [Source; 11] = [
+const SETTLING: [Source; 15] = [
     errors::list_stated,
     list_named_parts,
     answers::list_misses,
     answers::list_echoes,
     values::list_printed_nulls,
     errors::list_messages,
+    values::list_joined,
     values::list_types,
+    values::list_sentinels,
     answers::list_oks,
     answers::list_replies,
     numbering::list_totals,
     numbering::list_positions,
+    objects::list_collections,
+    objects::list_strangers,
 ];
 
 const OTHERS: [Source; 11] = [
     values::list_deletes,
     errors::list_effects,
-    order::list_queues,
-    order::list_takes,
+    answers::list_flags,
+    objects::list_holders,
     list_fields,
     numbering::list_initial_values,
     values::list_spellings,
@@ -217,11 +220,13 @@ const OTHERS: [Source; 11] = [
 
 fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
     let mut readings = Vec::new();
-    for column in &survey.history.import.evidence.columns {
+    for column in &survey.history.import().evidence.columns {
         // A field that only ever says "ok" is common, and not worth a closer look.
         if column.cells.iter().any(|cell| cell.tone != Tone::Success) {
             let field = Field::new(survey, column);
             readings.extend(parts::find(&field));
+            readings.extend(terms::list(&field));
+            readings.extend(promises::list(&field));
             readings.extend(marks::list(&field));
         }
     }
@@ -231,15 +236,13 @@ fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
 fn list_named_parts(survey: &Survey<'_>) -> Vec<Reading> {
     let columns = survey
         .history
-        .import
+        .import()
         .evidence
         .columns
         .iter()
         .filter(|column| column.is_named_as_key && !column.cells.is_empty());
     let readings = columns.filter_map(|column| parts::find(&Field::new(survey, column)));
-    readings
-        .filter(|reading| reading.standing == Standing::Certain)
-        .collect()
+    readings.filter(|reading| reading.is_certain).collect()
 }
 
 fn list_open(survey: &Survey<'_>, sources: &[Source]) -> Vec<Reading> {
@@ -259,9 +262,7 @@ pub fn settle(history: &mut History, context: &mut Context) -> Vec<Note> {
         loop {
             let open = list_open(&Survey::new(history, context, shapes, None), &[source]);
             let assumed = open.iter().find(|it| context.assumes(&it.subject, it.meaning));
-            let certain = open
-                .iter()
-                .find(|it| it.standing == Standing::Certain && index < SETTLING.len());
+            let certain = open.iter().find(|it| it.is_certain && index < SETTLING.len());
             let Some(reading) = assumed.or(certain) else { break };
             notes.push(reading.adopt(history, context));
             shapes = Shapes::of(history);
@@ -278,6 +279,7 @@ pub fn settle(history: &mut History, context: &mut Context) -> Vec<Note> {
 
 /// What the open readings make of a verdict.
 #[derive(Debug)]
+#[non_exhaustive]
 pub enum Weighed {
     /// It holds under all of them, of which there are so many.
     Stands(usize),
@@ -296,8 +298,10 @@ pub fn weigh(
     check: &dyn Fn(&History, Variation) -> Option<Outcome>,
 ) -> Weighed {
     let survey = Survey::new(history, context, Shapes::of(history), Some(outcome));
-    let open = list_open(&survey, &[&OTHERS[..], &SETTLING].concat());
+    let mut open = list_open(&survey, &[&OTHERS[..], &SETTLING].concat());
     drop(survey);
+    // What the file means comes before what it may mean.
+    crate::sort::by_key(&mut open, |reading| u64::from(!reading.is_certain));
     let mut trials: Vec<Vec<&Reading>> = open.iter().map(|reading| vec![reading]).collect();
     // Each of several doubts may explain a part of a failure.
     if outcome == Outcome::Fails {
@@ -321,7 +325,7 @@ pub fn weigh(
         }
         match (check(&other, variation).filter(|found| *found != outcome), &trial[..]) {
             (None, _) => {}
-            (Some(_), [reading]) if reading.standing == Standing::Certain => {
+            (Some(_), [reading]) if reading.is_certain => {
                 other.clone_from(history);
                 let note = reading.adopt(&mut other, context);
                 return Weighed::Replaced(Box::new(other), note);
@@ -350,24 +354,4 @@ fn describe(readings: &[&Reading], outcomes: [Outcome; 2]) -> String {
         .line
         .map_or_else(String::new, |line| format!("at line {line}: "));
     format!("{place}the history {literal}, but {other}; give `{first}` for the first, or `{second}` for the second")
-}
-
-/// Serves a caller that will not weigh readings: gives `history` its doubts, or returns the line and the words for a
-/// field that is likely to mean something.
-pub(in crate::history) fn keep_doubts(history: &mut History) -> Result<(), (u64, String)> {
-    if history.import.evidence.columns.is_empty() {
-        return Ok(());
-    }
-    let readings = list_fields(&Survey::new(history, &Context::default(), Shapes::of(history), None));
-    if let Some(likely) = readings.iter().find(|reading| reading.standing == Standing::Likely) {
-        let (clause, [literal, own]) = (&likely.clauses[1], &likely.options);
-        let remedy = match own.starts_with("--field") {
-            true => format!("give `{own}`"),
-            false => "record that in the known fields".to_owned(),
-        };
-        let what = format!("it may be that {clause}, which would change the verdict; {remedy}, or give `{literal}`");
-        return Err((likely.line.unwrap_or(1), what));
-    }
-    history.import.doubts = readings.into_iter().filter_map(|reading| reading.doubt).collect();
-    Ok(())
 }

@@ -1,13 +1,12 @@
 //! Readings of keys and values: which spellings are one value, and which value stands for absence.
 
-use super::survey::{EMPTY, INTEGER, LIST, Map, NULL, OTHER, Survey, TEXT, type_of, visit_reads, visit_writes};
+use super::edits::Edits;
+use super::survey::{EMPTY, Ending, INTEGER, LIST, Map, NULL, OTHER, Survey, TEXT, type_of, visit_reads, visit_writes};
 use super::{Outcome, Reading, Sign};
-use crate::history::formats::ReadOptions;
-use crate::history::formats::edn::Form;
-use crate::history::formats::grammar::{NULLS, parse_text};
-use crate::history::formats::records::{Builder, Dialect, Role};
-use crate::history::formats::value::number;
+
+use crate::history::edn::Form;
 use crate::history::{Atom, History, Op, Output, OwnedValue, Value};
+use checker_core::internal::formats::{NULLS, Role, number, parse_text, to_value};
 
 /// Returns the value that `atom` spells, if that is another one and not null: 1 for `"1"`, `1.0` or `b'1'`.
 fn respell(history: &History, atom: Atom) -> Option<OwnedValue> {
@@ -24,12 +23,7 @@ fn respell(history: &History, atom: Atom) -> Option<OwnedValue> {
     let value = match form {
         Form::Nil => return None,
         Form::Integer(integer) => OwnedValue::Integer(integer),
-        _ => {
-            let options = ReadOptions::default();
-            let mut builder = Builder::new(Dialect::Operations, &options);
-            let atom = builder.intern(&form).ok()?;
-            builder.history.value(atom).into()
-        }
+        _ => to_value(&form).ok()?,
     };
     (value.as_value() != history.value(atom)).then_some(value)
 }
@@ -37,7 +31,7 @@ fn respell(history: &History, atom: Atom) -> Option<OwnedValue> {
 fn intern_respelled(history: &mut History, atom: Atom) -> Atom {
     let value = respell(history, atom);
     value
-        .and_then(|value| history.values.intern(value.as_value()))
+        .and_then(|value| history.intern_value(value.as_value()))
         .unwrap_or(atom)
 }
 
@@ -55,7 +49,7 @@ pub(super) fn list_printed_nulls(survey: &Survey<'_>) -> Vec<Reading> {
     let (history, shapes) = (survey.history, survey.shapes);
     if shapes.all_answers() & TEXT == 0
         || matches!(survey.context.initial, Some(OwnedValue::Text(_)))
-        || history.import.evidence.is_of_jepsen()
+        || history.import().evidence.is_of_jepsen()
     {
         return Vec::new();
     }
@@ -70,6 +64,95 @@ pub(super) fn list_printed_nulls(survey: &Survey<'_>) -> Vec<Reading> {
     readings.map(|reading| reading.certain_if(true)).collect()
 }
 
+/// In a file without nulls, the one word or negative number that is read and never written may stand for them.
+pub(super) fn list_sentinels(survey: &Survey<'_>) -> Vec<Reading> {
+    let (history, shapes) = (survey.history, survey.shapes);
+    let has_nulls = shapes.all_answers() & NULL != 0 || history.import().nil_reads > 0;
+    let has_own_values = shapes.arguments("add") | shapes.arguments("append") != 0 || shapes.all_arguments() == 0;
+    if !survey.has_failed()
+        || has_nulls
+        || has_own_values
+        || survey.context.initial.is_some()
+        || history.import().evidence.is_of_jepsen()
+    {
+        return Vec::new();
+    }
+    let written = crate::sort::distinct(survey.flows().numbers.keys().map(|(_, value)| *value));
+    let mut found = Vec::new();
+    for operation in history.operations() {
+        visit_reads(history, &operation, &mut |_, value| {
+            let is_like_one = match history.value(value) {
+                Value::Integer(number) => number < 0,
+                Value::Text(text) | Value::Other(text) => {
+                    !text.is_empty() && !text.contains(|it: char| it.is_ascii_digit())
+                }
+                _ => false,
+            };
+            found.extend((is_like_one && written.binary_search(&value).is_err()).then_some(value));
+        });
+    }
+    let [value] = crate::sort::distinct(found.iter().copied())[..] else {
+        return Vec::new();
+    };
+    // A value that is read once may as well be garbage.
+    let is_certain = found.len() > 1 && survey.find_reader(value).is_some_and(|id| survey.is_early(id));
+    Vec::from_iter(
+        read_as_absent(survey, value)
+            .filter(|_| !survey.is_written(value))
+            .map(|reading| reading.certain_if(is_certain)),
+    )
+}
+
+/// A table may have the elements of a set in one cell, as in `1;2;3`.
+pub(super) fn list_joined(survey: &Survey<'_>) -> Vec<Reading> {
+    const SEPARATORS: [char; 4] = [',', ';', '|', ' '];
+    let (history, shapes) = (survey.history, survey.shapes);
+    let is_joined = |atom| match history.value(atom) {
+        Value::Text(text) => text.contains(SEPARATORS) && matches!(parse_text(text), Form::Text(_)),
+        _ => false,
+    };
+    if shapes.arguments("add") == 0
+        || shapes.answers("read") & (TEXT | LIST) != TEXT
+        || survey.find(&|it| it.op.arguments().any(is_joined)).is_some()
+        || survey
+            .find(&|it| matches!(it.output, Some(Output::Value(value)) if is_joined(value)))
+            .is_none()
+    {
+        return Vec::new();
+    }
+    let has_numbers = shapes.arguments("add") & INTEGER != 0;
+    let reading = Reading::new("elements", "joined", move |history| {
+        for id in history.ids() {
+            let operation = history.operation(id);
+            let (Op::Read { .. }, Some(Output::Value(value))) = (operation.op, operation.output) else {
+                continue;
+            };
+            let text = match history.value(value) {
+                Value::Null => String::new(),
+                Value::Text(text) => text.to_owned(),
+                value => value.to_string(),
+            };
+            let items = text
+                .split(SEPARATORS)
+                .filter(|item| !item.is_empty())
+                .map(|item| match item.parse() {
+                    Ok(number) if has_numbers => OwnedValue::Integer(number),
+                    _ => OwnedValue::Text(item.into()),
+                });
+            let list = history.intern_value(OwnedValue::List(items.collect()).as_value());
+            history.set_outputs(&[id], Some(Output::Value(list.unwrap_or(value))));
+        }
+    });
+    vec![
+        reading
+            .worded(
+                "a read answers one value",
+                "a read lists elements, with separators between them",
+            )
+            .certain_if(true),
+    ]
+}
+
 fn read_as_absent(survey: &Survey<'_>, value: Atom) -> Option<Reading> {
     let (id, shown) = (survey.find_reader(value)?, survey.history.value(value));
     let reading = Reading::new("blanks", "absent", move |history| {
@@ -82,7 +165,7 @@ fn read_as_absent(survey: &Survey<'_>, value: Atom) -> Option<Reading> {
 /// A client that writes numbers may get all of them back as strings, and a table cannot tell the two apart.
 pub(super) fn list_types(survey: &Survey<'_>) -> Vec<Reading> {
     let (history, shapes) = (survey.history, survey.shapes);
-    if history.import.evidence.is_of_jepsen() {
+    if history.import().evidence.is_of_jepsen() {
         return Vec::new();
     }
     let mut found = None;
@@ -117,7 +200,7 @@ pub(super) fn list_types(survey: &Survey<'_>) -> Vec<Reading> {
     }
     let reading = Reading::new("numbers", "text", spell_numbers);
     let is_certain =
-        history.import.evidence.is_table || survey.context.model.is_some() || shapes.answers("read") & !NULL == TEXT;
+        history.import().evidence.is_table || survey.context.model.is_some() || shapes.answers("read") & !NULL == TEXT;
     vec![
         reading
             .worded("numbers are no strings", "numbers are strings of digits")
@@ -132,7 +215,7 @@ pub(super) fn spell_numbers(history: &mut History) {
             Value::Other(text) => text.to_owned(),
             _ => return atom,
         };
-        history.values.intern(Value::Text(&text)).unwrap_or(atom)
+        history.intern_value(Value::Text(&text)).unwrap_or(atom)
     });
 }
 
@@ -181,7 +264,7 @@ pub(super) fn list_spellings(survey: &Survey<'_>) -> Vec<Reading> {
                 .at(history, id),
         );
     }
-    if history.import.evidence.is_of_jepsen() {
+    if history.import().evidence.is_of_jepsen() {
         return readings;
     }
     // Among values of one type, a second spelling only makes a read find what nobody wrote.
@@ -195,7 +278,7 @@ pub(super) fn list_spellings(survey: &Survey<'_>) -> Vec<Reading> {
         let mut first = Map::default();
         for (id, operation) in history.ids().zip(history.operations()) {
             let mut atoms: Vec<Atom> = operation.op.arguments().collect();
-            atoms.extend(history.records[id.index()].last_argument_and_answer().1);
+            atoms.extend(history.packed()[id.index()].last_argument_and_answer().1);
             while let Some(atom) = atoms.pop() {
                 if first.try_insert(atom, id).is_ok() {
                     atoms.extend(history.items(atom));
@@ -221,7 +304,7 @@ fn find_twin(history: &History, atoms: &mut dyn Iterator<Item = Atom>) -> Option
 /// A word such as `NA` is null in a table, but one that is written or names a key may be text.
 pub(super) fn list_null_words(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
-    let evidence = &history.import.evidence;
+    let evidence = &history.import().evidence;
     let mut cells = Vec::new();
     for &(id, sign) in &evidence.signs {
         if let Sign::NullWord(role, word) = sign
@@ -276,7 +359,7 @@ pub(super) fn list_absences(survey: &Survey<'_>) -> Vec<Reading> {
         let reading = Reading::new("empty", "value", |history| {
             let appended = history.operations().filter(|it| matches!(it.op, Op::Append { .. }));
             let appended = crate::sort::distinct(appended.map(|it| it.op.key()));
-            let stand_in = history.values.intern(Value::Text("\0")).unwrap_or(EMPTY);
+            let stand_in = history.intern_value(Value::Text("\0")).unwrap_or(EMPTY);
             let replace = |atom| if atom == EMPTY { stand_in } else { atom };
             history.edit_all(&|it| {
                 if appended.binary_search(&it.op.key()).is_err() {
@@ -294,18 +377,13 @@ pub(super) fn list_absences(survey: &Survey<'_>) -> Vec<Reading> {
     if !survey.may_be(Outcome::Fails) || shapes.all_answers() & (INTEGER | TEXT | OTHER) == 0 || shapes.is_counter() {
         return readings;
     }
+    readings.extend(read_as_encoded(survey));
     if !has_nulls
-        && !history.import.evidence.is_of_jepsen()
-        && history.import.nil_reads == 0
+        && !history.import().evidence.is_of_jepsen()
+        && history.import().nil_reads == 0
         && survey.context.initial.is_none()
     {
-        let blanks = [
-            Value::Text(""),
-            Value::Integer(0),
-            Value::Integer(-1),
-            Value::Other("false"),
-            Value::Text("-"),
-        ];
+        let blanks = [Value::Text(""), Value::Integer(0)];
         let is_blank = |&blank: &Atom| match blank {
             EMPTY => survey.is_written(blank),
             // A register that starts at 0 has a reading of its own.
@@ -324,4 +402,42 @@ pub(super) fn list_absences(survey: &Survey<'_>) -> Vec<Reading> {
     }
 
     readings
+}
+
+/// If reads find several strings and never one that was written, the driver has rather not decoded them.
+fn read_as_encoded(survey: &Survey<'_>) -> Option<Reading> {
+    let (history, shapes) = (survey.history, survey.shapes);
+    if shapes.answers("read") & !NULL != TEXT
+        || shapes.arguments("append") != 0
+        || history.import().evidence.is_of_jepsen()
+    {
+        return None;
+    }
+    let ids: Vec<_> = history.ids().filter(|&id| survey.ending(id) == Ending::Found).collect();
+    let found = crate::sort::distinct(
+        ids.iter()
+            .filter_map(|id| history.packed()[id.index()].last_argument_and_answer().1),
+    );
+    if !survey.flows().reads.is_empty() || !(2..=survey.flows().writes.len()).contains(&found.len()) {
+        return None;
+    }
+    // A value of another key is in the right encoding.
+    if survey
+        .flows()
+        .numbers
+        .keys()
+        .any(|(_, value)| found.binary_search(value).is_ok())
+    {
+        return None;
+    }
+    let first = ids[0];
+    let reading = Reading::new("answers", "encoded", move |history| history.set_outputs(&ids, None));
+    Some(
+        reading
+            .worded(
+                "no read finds a value that was written",
+                "answers are in another encoding, and cannot be checked",
+            )
+            .at(history, first),
+    )
 }

@@ -1,6 +1,7 @@
 //! Readings of where things start. The models begin with null, count from 0, and number tokens and offsets without
 //! gaps. A file need not, unless the user has said so.
 
+use super::edits::Edits;
 use super::survey::{INTEGER, Map, Survey};
 use super::{Outcome, Reading};
 use crate::history::{Atom, Op, Operation, Output, OwnedValue};
@@ -42,7 +43,7 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
     let aborted = history
         .operations()
         .filter(|it| it.output == Some(Output::Done(false)) && matches!(it.op, Op::Txn { .. }));
-    let mut failed = history.import.failed.iter().copied().chain(aborted);
+    let mut failed = history.import().failed.iter().copied().chain(aborted);
     if let Some(id) = survey.find_reader(ZERO)
         && (survey.is_early(id) || !failed.any(|operation| survey.writes(&operation, ZERO)))
     {
@@ -65,7 +66,7 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
             first.get_or_insert(id);
         }
     }
-    if let Some(first) = first.filter(|_| !history.import.evidence.is_of_jepsen()) {
+    if let Some(first) = first.filter(|_| !history.import().evidence.is_of_jepsen()) {
         let reading = Reading::new("initial", "first-read", move |history| {
             history.edit_all(&|it| {
                 let key = it.op.key();
@@ -136,7 +137,7 @@ pub(super) fn list_totals(survey: &Survey<'_>) -> Vec<Reading> {
             reading
                 .worded("counters start at 0", says)
                 .at(history, first)
-                .certain_if(is_certain && (context.initial.is_some() || !history.import.evidence.is_of_jepsen())),
+                .certain_if(is_certain && (context.initial.is_some() || !history.import().evidence.is_of_jepsen())),
         );
     }
     if survey.shapes.answers("add") & INTEGER != 0 {

@@ -1,0 +1,215 @@
+//! Finds arguments and answers whose names say nothing: by which operations have them, and by what is read back.
+
+use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, stem};
+
+use super::sample::{Seen, SeenField};
+use super::{Finder, only};
+use crate::history::OpInfo;
+use crate::sort;
+
+fn takes_value(info: &OpInfo) -> bool {
+    info.arguments == ["value"] && info.name != "release"
+}
+
+fn is_read(info: &OpInfo) -> bool {
+    info.arguments.is_empty() && !info.answers_done
+}
+
+fn is_swap(info: &OpInfo) -> bool {
+    info.name == "cas"
+}
+
+impl<'s> Finder<'s> {
+    fn count(&self, wanted: fn(&OpInfo) -> bool) -> usize {
+        self.functions.iter().flatten().filter(|it| wanted(it.info())).count()
+    }
+
+    fn list_data<'f>(&self, field: &'f SeenField, wanted: fn(&OpInfo) -> bool) -> Vec<&'f Seen> {
+        let mut values = self.list_values(field, wanted);
+        values.retain(|seen| seen.is_data());
+        values
+    }
+
+    /// Returns the free fields whose names suggest no other meaning.
+    fn list_unnamed(&self) -> Vec<&'s SeenField> {
+        let mut fields = self.list_free();
+        fields.retain(|field| {
+            !is_circumstance(&field.name)
+                && Tone::of_text(&field.name) < Tone::Terms
+                && Role::Key.rank_name(&field.name).is_none()
+        });
+        fields
+    }
+
+    /// Returns whether most of what reads have in `answers` was written in `values`, or by a compare-and-set.
+    fn is_read_back(&self, values: &SeenField, answers: &SeenField) -> bool {
+        let fields = [Some(values), self.field(Role::To)].into_iter().flatten();
+        let written = fields.flat_map(|field| self.list_data(field, |info| !info.arguments.is_empty()));
+        let written = sort::distinct(written.map(|seen| seen.number));
+        let read = self.list_data(answers, is_read);
+        let found = read
+            .iter()
+            .filter(|seen| written.binary_search(&seen.number).is_ok())
+            .count();
+        found > 0 && 2 * found >= read.len()
+    }
+
+    pub(super) fn infer_value(&self) -> Option<&'s SeenField> {
+        let writes = self.count(takes_value);
+        if self.field(Role::Value).is_some() || writes == 0 {
+            return None;
+        }
+        // Of two events, only the invocation need have it.
+        let copies = if self.dialect == Dialect::Events { 2 } else { 1 };
+        let mut fields = self.list_unnamed();
+        fields.retain(|field| {
+            Role::Output.rank_name(&field.name).is_none()
+                && copies * self.list_values(field, takes_value).len() >= writes
+        });
+        let travelling = fields.iter().copied().filter(|field| {
+            if self.list_data(field, is_read).is_empty() {
+                return self
+                    .list_candidates(Role::Output)
+                    .iter()
+                    .any(|answers| self.may_answer(answers) && self.is_read_back(field, answers));
+            }
+            // Reads share the key with writes too, but a key is written more than once.
+            let written = sort::distinct(self.list_data(field, takes_value).iter().map(|seen| seen.number));
+            written.len() > 3
+                && self.count(|info| info.name == "add") == 0
+                && copies * written.len() >= writes
+                && self.is_read_back(field, field)
+        });
+        // The amounts of a counter do not travel. An increment needs none, so there a field is no proof of one.
+        let add = self.naming().function("add").ok();
+        let amounts = fields.iter().copied().filter(|field| {
+            (self.functions.contains(&add) || matches!(&*stem(&field.name), "by" | "step"))
+                && self.count(is_read) > 0
+                && self.list_data(field, is_read).is_empty()
+                && field.given().all(|seen| matches!(seen.tone, Tone::Zero | Tone::Number))
+        });
+        // Nor need the elements of a set. These names may also be those of a log's text, which reads would have too.
+        let named = fields.iter().copied().filter(|field| {
+            matches!(&*stem(&field.name), "data" | "body" | "content" | "job")
+                && self.list_data(field, is_read).is_empty()
+        });
+        only(travelling).or_else(|| only(amounts)).or_else(|| only(named))
+    }
+
+    fn may_answer(&self, field: &SeenField) -> bool {
+        self.list_data(field, |info| !info.answers_value && !info.answers_done)
+            .is_empty()
+    }
+
+    pub(super) fn infer_output(&self) -> Option<&'s SeenField> {
+        let values = self.field(Role::Value);
+        if self.field(Role::Output).is_some() || values.is_some_and(|field| !self.list_data(field, is_read).is_empty())
+        {
+            return None;
+        }
+        let has_totals = self.count(|info| matches!(info.name, "add" | "append")) > 0;
+        only(self.list_unnamed().into_iter().filter(|field| {
+            if !has_totals {
+                return self.may_answer(field) && values.is_some_and(|values| self.is_read_back(values, field));
+            }
+            let read = self.list_data(field, is_read);
+            self.list_data(field, takes_value).is_empty()
+                && !read.is_empty()
+                && read
+                    .iter()
+                    .all(|seen| seen.tone == Tone::Number || seen.items.is_some())
+        }))
+    }
+
+    /// Finds the two values of a compare-and-set. Where each value is written once, only the expected one was before.
+    pub(super) fn infer_ends(&mut self) {
+        let Some(values) = self.field(Role::Value) else { return };
+        if self.dialect == Dialect::Events || self.field(Role::From).is_some() {
+            return;
+        }
+        let mut fields = self.list_free();
+        fields.retain(|field| self.list_data(field, |info| !is_swap(info)).is_empty());
+        fields.extend([values].into_iter().chain(self.field(Role::To)));
+        fields.retain(|field| !self.list_data(field, is_swap).is_empty());
+        let written = sort::distinct(self.list_data(values, takes_value).iter().map(|seen| seen.number));
+        let (old, new): (Vec<_>, Vec<_>) = fields.into_iter().partition(|field| {
+            self.list_data(field, is_swap)
+                .iter()
+                .any(|seen| written.binary_search(&seen.number).is_ok())
+        });
+        let ([old], [new]) = (&old[..], &new[..]) else { return };
+        if written.len() < self.count(takes_value) || self.naming().role(&old.name) == Some(Role::To) {
+            return;
+        }
+        self.reshape.expects_value = old.name == values.name;
+        self.assign(Role::From, (old.name != values.name).then_some(old));
+        self.assign(Role::To, (new.name != values.name).then_some(new));
+    }
+
+    /// Returns the only flag of the operations that must answer yes or no.
+    pub(super) fn infer_flag(&self) -> Option<&'s SeenField> {
+        let must_answer: fn(&OpInfo) -> bool = |info| matches!(info.name, "cas" | "contains" | "transfer");
+        only(self.list_unnamed().into_iter().filter(|field| {
+            field.given().all(|seen| matches!(seen.tone, Tone::True | Tone::False))
+                && 2 * self.list_values(field, must_answer).len() > self.count(must_answer)
+                && self
+                    .list_values(field, |info| !info.answers_done)
+                    .iter()
+                    .all(|seen| seen.tone == Tone::False)
+        }))
+    }
+
+    /// Counts the reads that share their value of `field` with a writer of what they found, and those that do not.
+    pub(super) fn count_travel(&self, field: &SeenField) -> [usize; 2] {
+        let mut counts = [0; 2];
+        let Some(values) = self.field(Role::Value) else {
+            return counts;
+        };
+        let part = |seen: &Seen| field.at(seen.record).map(|own| own.number);
+        let writes = self.list_data(values, |info| takes_value(info) && info.name != "add");
+        for read in self.list_data(self.field(Role::Output).unwrap_or(values), is_read) {
+            let mut writers = writes.iter().filter(|write| write.number == read.number).peekable();
+            if writers.peek().is_some() {
+                counts[usize::from(!writers.any(|write| part(write) == part(read)))] += 1;
+            }
+        }
+        counts
+    }
+
+    /// Finds the key under a name that may also mean something else. Values must stay within it.
+    pub(super) fn infer_key(&mut self) {
+        if self.dialect == Dialect::Events && !self.reshape.has_own_events {
+            return;
+        }
+        let key = only(self.list_free().into_iter().filter(|field| {
+            // `name` and `id` have no stem.
+            let is_named = matches!(
+                &*stem(&field.name),
+                "" | "path" | "url" | "uri" | "file" | "field" | "doc" | "cell" | "account" | "topic" | "channel"
+            );
+            if !is_named
+                || field.given().len() < self.sample.records
+                || !field.repeats()
+                || field.given().any(|seen| seen.word.is_empty())
+            {
+                return false;
+            }
+            // It may be the name of the client or of the operation.
+            let follows = [Role::Client, Role::Op]
+                .into_iter()
+                .filter_map(|role| self.field(role))
+                .any(|other| {
+                    let pairs = field
+                        .given()
+                        .map(|seen| (other.at(seen.record).map(|own| own.number), seen.number));
+                    sort::distinct(pairs).len() == other.count_distinct()
+                });
+            let [within, across] = self.count_travel(field);
+            let is_shown =
+                within > 0 || self.field(Role::Client).is_some() && 4 * field.count_distinct() <= self.sample.records;
+            field.is_constant()
+                || !follows && is_shown && 4 * across <= within && (within > 1 || self.field(Role::Client).is_some())
+        }));
+        self.assign(Role::Key, key);
+    }
+}

@@ -1,0 +1,82 @@
+//! Fields that hold several of ours: an object, a variant of a Rust enum, or a command such as `SET x 1`.
+
+use checker_core::internal::formats::{Role, parse_text, word};
+
+use super::verbs;
+use crate::history::edn::Form;
+
+pub(super) fn has_parts(name: &str, value: &Form<'_>) -> bool {
+    let Form::Map(entries) = value else {
+        return split_command(name, value).is_some();
+    };
+    let mut names = entries.iter().filter_map(|(name, _)| word(name));
+    names.any(|inner| {
+        matches!(&*inner.to_ascii_lowercase(), "op" | "type" | "key" | "value")
+            || Role::Call.rank_name(inner).is_some()
+            || entries.len() == 1 && verbs::is_verb(inner) && Role::Op.rank_name(name).is_some()
+    })
+}
+
+/// Returns the parts of the field `name`, under names such as `request.key`. The operation keeps the field's name.
+pub(super) fn split<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'t>)>> {
+    let Form::Map(entries) = value else {
+        return split_command(name, value);
+    };
+    if let [(tag, inside)] = &entries[..]
+        && word(tag).is_some_and(verbs::is_verb)
+        && Role::Op.rank_name(name).is_some()
+    {
+        let mut parts = match inside {
+            Form::Map(entries) => name_entries(name, entries),
+            Form::Sequence(_) => vec![(format!("{name}.args"), inside.clone())],
+            _ => vec![(format!("{name}.args"), Form::Sequence(vec![inside.clone()]))],
+        };
+        parts.push((name.to_owned(), tag.clone()));
+        return Some(parts);
+    }
+    Some(name_entries(name, entries))
+}
+
+fn name_entries<'t>(outer: &str, entries: &[(Form<'t>, Form<'t>)]) -> Vec<(String, Form<'t>)> {
+    entries
+        .iter()
+        .map(|(name, value)| (format!("{outer}.{}", word(name).unwrap_or_default()), value.clone()))
+        .collect()
+}
+
+/// Splits `SET x 1` or `put(x, 1)`. A command with quotes or brackets in its arguments is not understood.
+fn split_command<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'t>)>> {
+    let Form::Text(std::borrow::Cow::Borrowed(text)) = *value else {
+        return None;
+    };
+    let (verb, rest) = text.strip_suffix(')').unwrap_or(text).split_once([' ', '('])?;
+    if rest.contains(['"', '\'', '[', '{', '(', '=']) || Role::Op.rank_name(name).is_none() || !verbs::is_verb(verb) {
+        return None;
+    }
+    let arguments = rest.split([' ', ',']).filter(|part| !part.is_empty()).map(parse_text);
+    Some(vec![
+        (name.to_owned(), Form::Keyword(verb)),
+        (format!("{name}.args"), Form::Sequence(arguments.collect())),
+    ])
+}
+
+/// Splits the two values of a compare-and-set, written as `1->2`, `1:2` or `{"old": 1, "new": 2}`.
+pub(super) fn split_ends<'t>(value: &Form<'t>) -> Option<[Form<'t>; 2]> {
+    match value {
+        Form::Map(entries) if entries.len() == 2 => {
+            let find = |role: Role| {
+                entries
+                    .iter()
+                    .find(|(name, _)| word(name).and_then(|name| role.rank_name(name)).is_some())
+            };
+            Some([find(Role::From)?.1.clone(), find(Role::To)?.1.clone()])
+        }
+        Form::Text(std::borrow::Cow::Borrowed(text)) => {
+            let (from, to) = ["->", "=>", ",", ":", " "]
+                .iter()
+                .find_map(|mark| text.split_once(mark))?;
+            Some([parse_text(from), parse_text(to)])
+        }
+        _ => None,
+    }
+}

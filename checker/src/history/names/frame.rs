@@ -1,0 +1,207 @@
+//! Finds the times and the client of operations by one rule: a client has one operation in flight at a time.
+
+use checker_core::internal::formats::{Dialect, Role, Tone, stem};
+
+use super::reshape::Duration;
+use super::sample::SeenField;
+use super::{Finder, only, verbs};
+use crate::sort;
+
+/// The units of time, in nanoseconds.
+const SECOND: u64 = 1_000_000_000;
+const UNITS: [u64; 4] = [SECOND, 1_000_000, 1_000, 1];
+
+/// The call and the return of the operation in a record of the sample.
+struct Span {
+    record: usize,
+    call: i128,
+    end: i128,
+}
+
+/// Pairs `first` with `second` in each record that has both.
+fn list_spans(first: &SeenField, second: &SeenField, ends: &dyn Fn(i128, i128) -> [i128; 2]) -> Vec<Span> {
+    let spans = first.given().filter_map(|seen| {
+        let [call, end] = ends(seen.time?.billionths(), second.at(seen.record)?.time?.billionths());
+        Some(Span {
+            record: seen.record,
+            call,
+            end,
+        })
+    });
+    spans.collect()
+}
+
+/// Returns whether some value of `client` has several operations, and none has two at once.
+fn is_serial(spans: &[Span], client: &SeenField) -> bool {
+    let owned = spans
+        .iter()
+        .map(|span| (client.at(span.record).map(|seen| seen.number), span.call, span.end));
+    let owned = sort::distinct(owned);
+    let mut pairs = owned.windows(2).filter(|pair| pair[0].0 == pair[1].0).peekable();
+    pairs.peek().is_some() && pairs.all(|pair| pair[0].2 <= pair[1].1)
+}
+
+impl<'s> Finder<'s> {
+    pub(super) fn find_times(&mut self) -> Option<()> {
+        self.assign(Role::Call, self.find_named(Role::Call, &SeenField::is_time));
+        if let Some(call) = self.field(Role::Call) {
+            self.assign(
+                Role::Return,
+                self.find_named(Role::Return, &|field| field.follows(call)),
+            );
+            if self.field(Role::Return).is_some() {
+                return Some(());
+            }
+        }
+        let Some([call, end]) = self.infer_interval() else {
+            return self.find_duration();
+        };
+        self.assign(Role::Call, Some(call));
+        self.assign(Role::Return, Some(end));
+        Some(())
+    }
+
+    /// Returns the field that has `role`, or else all that are free.
+    pub(super) fn list_candidates(&self, role: Role) -> Vec<&'s SeenField> {
+        self.field(role).map_or_else(|| self.list_free(), |field| vec![field])
+    }
+
+    fn list_serial_clients(&self, spans: &[Span]) -> Vec<&'s SeenField> {
+        let mut clients = self.list_candidates(Role::Client);
+        clients.retain(|client| client.given().len() == self.sample.records && is_serial(spans, client));
+        clients
+    }
+
+    /// Returns the only two fields that behave as a call and its return.
+    fn infer_interval(&self) -> Option<[&'s SeenField; 2]> {
+        let mut calls = self.list_candidates(Role::Call);
+        let records = self.sample.records;
+        calls.retain(|call| call.is_time() && call.given().len() == records && 2 * call.count_distinct() > records);
+        let mut found = Vec::new();
+        for call in calls {
+            for end in self.list_candidates(Role::Return) {
+                let spans = list_spans(call, end, &|call, end| [call, end]);
+                let lasting = spans.iter().filter(|span| span.call < span.end).count();
+                if 2 * lasting > records
+                    && spans.iter().all(|span| span.call <= span.end)
+                    && !self.list_serial_clients(&spans).is_empty()
+                {
+                    found.push([call, end]);
+                }
+            }
+        }
+        only(found.into_iter())
+    }
+
+    /// Finds one time and a duration. Where names leave the unit open, or whether the time is the call or the return,
+    /// the one choice is taken under which no client overlaps itself.
+    fn find_duration(&mut self) -> Option<()> {
+        let length = only(self.list_free().into_iter().filter(|field| {
+            matches!(
+                &*stem(&field.name),
+                "duration" | "dur" | "latency" | "lat" | "elapsed" | "took" | "rtt"
+            )
+        }))?;
+        let end = self.find_named(Role::Return, &SeenField::is_time);
+        let (time, choices): (_, &[bool]) = match (self.field(Role::Call), end) {
+            (Some(call), _) => (call, &[false]),
+            (None, Some(end)) => (end, &[true]),
+            (None, None) => (self.find_named(Role::Time, &SeenField::is_time)?, &[false, true]),
+        };
+        let units = [time.unit(true), length.unit(false)];
+        let is_stated = units.iter().all(Option::is_some) && choices.len() == 1;
+        let mut found = Vec::new();
+        for &is_before in choices {
+            for unit in UNITS {
+                let duration = Duration {
+                    name: length.name.clone(),
+                    time_unit: units[0].or(units[1].map(|_| unit)).unwrap_or(SECOND),
+                    unit: units[1].unwrap_or(unit),
+                    is_before,
+                    is_in_seconds: units.iter().any(Option::is_some),
+                };
+                if !found.contains(&duration) && (is_stated || self.fits(&duration, time, length)) {
+                    found.push(duration);
+                }
+            }
+        }
+        self.reshape.duration = Some(only(found.into_iter())?);
+        self.assign(Role::Call, Some(time));
+        Some(())
+    }
+
+    fn fits(&self, duration: &Duration, time: &SeenField, length: &SeenField) -> bool {
+        let spans = list_spans(time, length, &|time, length| {
+            let time = time / i128::from(SECOND / duration.time_unit);
+            let length = length / i128::from(SECOND / duration.unit);
+            if duration.is_before {
+                [time - length, time]
+            } else {
+                [time, time + length]
+            }
+        });
+        // Too small a unit has no overlaps either, but leaves the clients idle nearly all the time.
+        let busy: i128 = spans.iter().map(|span| span.end - span.call).sum();
+        let first = spans.iter().map(|span| span.call).min().unwrap_or(0);
+        spans.iter().all(|span| span.end - first < 20 * busy) && !self.list_serial_clients(&spans).is_empty()
+    }
+
+    /// Finds the client among the fields that are left. A level that rests on sessions gets no such guess.
+    pub(super) fn infer_client(&mut self) {
+        if self.field(Role::Client).is_some() || self.options.needs_sessions {
+            return;
+        }
+        let mut clients = match (self.dialect, self.field(Role::Call), self.field(Role::Return)) {
+            (Dialect::Events, ..) => self
+                .list_free()
+                .into_iter()
+                .filter(|field| self.pairs_events(field))
+                .collect(),
+            (_, Some(call), Some(end)) => {
+                let mut spans = list_spans(call, end, &|call, end| [call, end]);
+                // Not even an operation that never returns is called while another is in flight.
+                spans.extend(
+                    list_spans(call, call, &|call, _| [call, call])
+                        .into_iter()
+                        .filter(|span| end.at(span.record).is_none()),
+                );
+                self.list_serial_clients(&spans)
+            }
+            _ => return,
+        };
+        // Values never cross a part of the key, which must stay for the readings.
+        clients.retain(|field| {
+            let is_name = field
+                .given()
+                .all(|seen| matches!(seen.tone, Tone::Zero | Tone::Number | Tone::Label | Tone::Word));
+            let [within, across] = self.count_travel(field);
+            is_name
+                && !field.is_constant()
+                && Role::Key.rank_name(&field.name).is_none()
+                && (across > 0 || within < 2 && self.field(Role::Key).is_some())
+        });
+        // A field with more values is serial by accident, as a number of the request is.
+        let fewest = clients.iter().map(|field| field.count_distinct()).min();
+        clients.retain(|field| Some(field.count_distinct()) == fewest);
+        self.assign(Role::Client, only(clients.into_iter()));
+    }
+
+    /// Returns whether invocations and completions alternate for each value of `field`.
+    fn pairs_events(&self, field: &SeenField) -> bool {
+        let mut open = Vec::new();
+        for kind in self.field(Role::Type).into_iter().flat_map(SeenField::given) {
+            let Some(client) = field.at(kind.record) else {
+                return false;
+            };
+            match (
+                verbs::find_type(&kind.word) == Some("invoke"),
+                open.iter().position(|&own| own == client.number),
+            ) {
+                (true, None) => open.push(client.number),
+                (false, Some(place)) => drop(open.swap_remove(place)),
+                _ => return false,
+            }
+        }
+        true
+    }
+}

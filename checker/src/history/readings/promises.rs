@@ -1,0 +1,150 @@
+//! Reads an unknown number as a promise that the model does not check, so that a pass may be too kind.
+
+use checker_core::internal::formats::Tone;
+
+use super::edits::Edits;
+use super::field::Field;
+use super::survey::{Ending, Map, NULL};
+use super::{Outcome, Reading};
+use crate::history::{Atom, Clock, Op, Output};
+use crate::sort;
+
+/// A history without a unit of time that is no longer than this may count in the unit of its lifetimes.
+const TICKS_MAX: u64 = 100_000;
+
+pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
+    let mut readings = Vec::from_iter(read_as_deadline(field));
+    if !field.column.is_circumstance {
+        readings.extend(read_as_token(field));
+        readings.extend(read_as_priority(field, "least-first", 1));
+        readings.extend(read_as_priority(field, "greatest-first", -1));
+    }
+    readings
+}
+
+/// A value must not be read after its lifetime.
+fn read_as_deadline(field: &Field<'_>) -> Option<Reading> {
+    let history = field.history;
+    // The times of events are their positions.
+    if !field.column.is_named_as_lifetime()
+        || !history.import().times.is_empty()
+        || history.import().evidence.is_untimed
+    {
+        return None;
+    }
+    let milliseconds = if field.column.is_named(&["ms", "millis", "px"]) {
+        1
+    } else {
+        1_000
+    };
+    let unit: u64 = match history.clock() {
+        Clock::Nanoseconds => 1_000_000 * milliseconds,
+        Clock::Microseconds => 1_000 * milliseconds,
+        Clock::Milliseconds => milliseconds,
+        Clock::Counter if history.latest() - history.earliest() <= TICKS_MAX => 1,
+        Clock::Counter => return None,
+    };
+    let flows = field.survey.flows();
+    let mut deadlines = vec![0; flows.numbers.len()];
+    for &(id, number) in &flows.writes {
+        let value = field.value(id);
+        // A 1 may be a flag.
+        let end = history
+            .returned(id)
+            .filter(|_| value.tone == Tone::Terms && value.number > 1);
+        let deadline = end.map_or(u64::MAX, |end| {
+            end.saturating_add(unit.saturating_mul(value.number as u64))
+        });
+        deadlines[number] = deadline.max(deadlines[number]);
+    }
+    let &(late, _) = flows
+        .reads
+        .iter()
+        .find(|&&(id, number)| history.call(id) > deadlines[number])?;
+    let reading = field.read_as(
+        "deadline",
+        "says that the value which is found here had expired",
+        late,
+        move |history| {
+            let expired = history.intern_value("(an expired value)".into());
+            history.set_outputs(&[late], expired.map(Output::Value));
+        },
+    );
+    Some(reading.against(Outcome::Passes))
+}
+
+fn read_as_priority(field: &Field<'_>, meaning: &'static str, sign: i64) -> Option<Reading> {
+    if !field.column.is_named(&["priority", "prio", "urgent", "rank"]) {
+        return None;
+    }
+    let mut priorities = Map::default();
+    for id in field.history.ids() {
+        if let Op::Enqueue { key, value } = field.history.operation(id).op {
+            priorities.insert((key, value), Atom::Integer(field.value(id).number.saturating_mul(sign)));
+        }
+    }
+    let &first = field.bearers.first().filter(|_| !priorities.is_empty())?;
+    let reading = field.read_as(
+        meaning,
+        "is a priority, by which the elements are then shown",
+        first,
+        move |history| {
+            history.import_mut().failed.clear();
+            history.edit_all(&|it| {
+                let key = it.op.key();
+                let rank = |value| priorities.get(&(key, value)).copied().unwrap_or(value);
+                it.output = it.output.map(|output| output.map(rank));
+                it.op = match it.op {
+                    Op::Enqueue { value, .. } => Op::Insert {
+                        key,
+                        value: rank(value),
+                    },
+                    Op::Dequeue { .. } => Op::PopMin { key },
+                    op => op,
+                };
+            });
+        },
+    );
+    Some(reading.against(Outcome::Passes))
+}
+
+/// A number that mostly rises with each grant of a lock, and that its release repeats, may be a fencing token.
+fn read_as_token(field: &Field<'_>) -> Option<Reading> {
+    let (survey, history) = (field.survey, field.history);
+    if !field.is_numeric || survey.shapes.arguments("release") != NULL {
+        return None;
+    }
+    let mut ids = field.bearers.clone();
+    ids.retain(|&id| survey.ending(id) == Ending::Effect);
+    sort::by_key(&mut ids, |&id| history.returned(id).unwrap_or(0));
+    let mut held = Map::default();
+    let mut latest = Map::default();
+    let mut stale = Vec::new();
+    let mut rises = 0;
+    for id in ids {
+        let operation = history.operation(id);
+        let (key, token) = (operation.op.key(), field.value(id).number);
+        if matches!(operation.op, Op::Acquire { .. }) {
+            held.insert((operation.client, key), token);
+            match latest.insert(key, token) {
+                Some(before) if before >= token => stale.push(id),
+                before => rises += usize::from(before.is_some()),
+            }
+        } else if token != 0 && held.get(&(operation.client, key)).is_some_and(|&own| own != token) {
+            return None;
+        }
+    }
+    let is_named = field.column.is_named(&["token", "fence", "fencing"]) && stale.len() <= 2;
+    let &first = stale
+        .first()
+        .filter(|_| is_named || rises >= 3 * stale.len() && field.follows_client().is_none())?;
+    let reading = field.read_as(
+        "token",
+        "is a fencing token, and a grant whose token does not rise is shown as refused",
+        first,
+        move |history| {
+            history.set_outputs(&stale, Some(Output::Done(false)));
+        },
+    );
+    Some(reading.against(Outcome::Passes))
+}
