@@ -86,7 +86,7 @@ fn a_file_with_two_meanings_is_refused_and_each_option_gives_the_verdict_that_wa
 #[test]
 fn a_driver_may_have_its_own_names_and_shapes() {
     for text in [
-"client,op,result,call,return\n1,incr,@,1,2\n1,incr,2,3,4\n1,incr,3,5,6\n1,incr,4,7,8\n1,get,4,9,10\n",
+        "client,op,result,call,return\n1,incr,@,1,2\n1,incr,2,3,4\n1,incr,3,5,6\n1,incr,4,7,8\n1,get,4,9,10\n",
         "who,what,data,seen,tic,toc\na,kv_put,7,,10,20\nb,kv_get,,7,15,30\na,kv_put,1,,25,40\nb,kv_get,,@,45,50\n",
         "client,cmd,reply,start,end\n1,SET x 1,OK,1,2\n2,GET x,@,3,4\n2,GET y,(nil),5,6\n",
         "ts,client,op,value,latency_ms\n1772618400020,1,put,1,20\n1772618400023,1,get,@,2\n",

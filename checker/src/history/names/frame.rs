@@ -1,6 +1,6 @@
 //! Finds the times and the client of operations by one rule: a client has one operation in flight at a time.
 
-use checker_core::internal::formats::{Dialect, Role, Tone, stem};
+use checker_core::internal::formats::{Dialect, Role, Tone, is_outcome, stem};
 
 use super::reshape::Duration;
 use super::sample::SeenField;
@@ -173,7 +173,8 @@ impl<'s> Finder<'s> {
         clients.retain(|field| {
             let is_name = field
                 .given()
-                .all(|seen| matches!(seen.tone, Tone::Zero | Tone::Number | Tone::Label | Tone::Word));
+                .all(|seen| matches!(seen.tone, Tone::Zero | Tone::Number | Tone::Label | Tone::Word))
+                && !is_outcome(&field.name);
             let [within, across] = self.count_travel(field);
             is_name
                 && !field.is_constant()
@@ -183,6 +184,13 @@ impl<'s> Finder<'s> {
         // A field with more values is serial by accident, as a number of the request is.
         let fewest = clients.iter().map(|field| field.count_distinct()).min();
         clients.retain(|field| Some(field.count_distinct()) == fewest);
+        // Fields that sort the records alike, as a client and its machine may, are no rivals.
+        clients.dedup_by(|one, other| {
+            let pairs = one
+                .given()
+                .map(|seen| (other.at(seen.record).map(|own| own.number), seen.number));
+            Some(sort::distinct(pairs).len()) == fewest
+        });
         self.assign(Role::Client, only(clients.into_iter()));
     }
 

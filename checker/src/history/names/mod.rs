@@ -229,6 +229,19 @@ impl<'s> Finder<'s> {
                 .iter()
                 .find(|field| role.rank_name(&field.name).is_some())
         };
+        // Items that are put and got, with neither a key nor a value beside them, are those of a queue.
+        let values = self
+            .sample
+            .fields
+            .iter()
+            .filter(|field| Role::Value.rank_name(&field.name).is_some());
+        if named(Role::Key).is_none()
+            && only(values).is_some_and(|field| stem(&field.name) == "item")
+            && words.iter().all(|word| matches!(&*verbs::strip(word), "put" | "get"))
+            && self.is_each_got_once(field)
+        {
+            company.push("field queue".to_owned());
+        }
         // A `remove` that is told no element takes one.
         let mut removes = field.given().filter(|seen| verbs::strip(&seen.word) == "remove");
         if named(Role::Value).is_some_and(|value| removes.all(|seen| value.at(seen.record).is_none())) {
@@ -260,6 +273,22 @@ impl<'s> Finder<'s> {
             self.functions[seen.record] = self.naming().function(&seen.word).ok();
         }
         Some(())
+    }
+
+    /// Returns whether several items are got, and none twice. Reads of a register or of a map soon repeat.
+    fn is_each_got_once(&self, operations: &SeenField) -> bool {
+        let Some(items) = self.find_named(Role::Value, &|_| true) else {
+            return false;
+        };
+        let mut got = Vec::new();
+        let mut has_emptied = false;
+        for get in operations.given().filter(|seen| verbs::strip(&seen.word) == "get") {
+            match items.at(get.record) {
+                Some(item) => got.push(item.number),
+                None => has_emptied |= !got.is_empty(),
+            }
+        }
+        got.len() + usize::from(has_emptied) > 2 && crate::sort::distinct(got.iter().copied()).len() == got.len()
     }
 
     fn find_arguments(&mut self) {
@@ -412,10 +441,7 @@ impl<'s> Finder<'s> {
             .collect();
         for name in ["acquire", "release", "cas", "transfer"] {
             let function = self.naming().function(name).ok();
-            if self.functions.contains(&function)
-                && !answered.contains(&function)
-                && (has_status || matches!(name, "acquire" | "release"))
-            {
+            if self.functions.contains(&function) && !answered.contains(&function) && (has_status || name != "cas") {
                 self.reshape.unanswered.push(name);
             }
         }

@@ -18,11 +18,29 @@ pub(super) trait Edits {
 
     fn replace_value(&mut self, old: Atom, new: Value<'_>);
 
+    /// Lets the writes `ids` take effect only where their key has no value, or not at all.
+    fn write_if_absent(&mut self, ids: &[OperationId]);
+
     /// Removes operations, which gives the others new IDs.
     fn leave_out(&mut self, ids: &[OperationId]);
 }
 
 impl Edits for History {
+    fn write_if_absent(&mut self, ids: &[OperationId]) {
+        for &id in ids {
+            self.edit(id, |it| {
+                if let Op::Write { key, value } = it.op {
+                    it.op = Op::Cas {
+                        key,
+                        from: Atom::Null,
+                        to: value,
+                    };
+                    it.output = None;
+                }
+            });
+        }
+    }
+
     fn leave_out(&mut self, ids: &[OperationId]) {
         let mut keep = vec![true; self.len()];
         for id in ids {

@@ -221,6 +221,15 @@ const OTHERS: [Source; 11] = [
 fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
     let mut readings = Vec::new();
     for column in &survey.history.import().evidence.columns {
+        // A remark for people calls a pass into question only by its words.
+        let is_remark = column.is_named(&["note", "remark", "comment"])
+            && column
+                .cells
+                .iter()
+                .all(|cell| matches!(cell.tone, Tone::Word | Tone::Label));
+        if is_remark && !survey.has_failed() {
+            continue;
+        }
         // A field that only ever says "ok" is common, and not worth a closer look.
         if column.cells.iter().any(|cell| cell.tone != Tone::Success) {
             let field = Field::new(survey, column);

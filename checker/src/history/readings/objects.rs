@@ -97,7 +97,7 @@ impl Holders {
                 }
                 (Op::Release { .. }, Some(Output::Done(false))) if *depth == 0 => holders.refused.push(id),
                 (Op::Release { .. }, Some(Output::Done(true))) if *depth == 0 => {
-                    holders.stolen.extend(is_known.then_some(id))
+                    holders.stolen.extend(is_known.then_some(id));
                 }
                 (Op::Release { .. }, Some(Output::Done(true))) => {
                     *depth -= 1;
@@ -157,7 +157,7 @@ pub(super) fn list_holders(survey: &Survey<'_>) -> Vec<Reading> {
         return Vec::new();
     };
     let mut reading = Reading::new("locks", "reentrant", move |history: &mut History| {
-        history.leave_out(&holders.nested)
+        history.leave_out(&holders.nested);
     });
     reading.is_last = true;
     vec![

@@ -1,4 +1,4 @@
-//! Reads an unknown number as a promise that the model does not check, so that a pass may be too kind.
+//! Reads an unknown field as a promise that the model does not check, so that a pass may be too kind.
 
 use checker_core::internal::formats::Tone;
 
@@ -16,10 +16,33 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     let mut readings = Vec::from_iter(read_as_deadline(field));
     if !field.column.is_circumstance {
         readings.extend(read_as_token(field));
+        readings.extend(read_as_guarded(field));
         readings.extend(read_as_priority(field, "least-first", 1));
         readings.extend(read_as_priority(field, "greatest-first", -1));
     }
     readings
+}
+
+/// A write that says `nx` or `append` leaves its bare value only where there was none.
+fn read_as_guarded(field: &Field<'_>) -> Option<Reading> {
+    let mut ids = field.bearers.clone();
+    ids.retain(|&id| field.value(id).tone == Tone::Terms && matches!(field.history.operation(id).op, Op::Write { .. }));
+    let &first = ids.first().filter(|_| !field.column.is_named_as_lifetime())?;
+    // A plain register has no compare-and-set.
+    let is_register = field.survey.context.model.as_deref() == Some("register");
+    let reading = field.read_as(
+        "guarded",
+        "says that this write, and any like it, must not replace a value",
+        first,
+        move |history| {
+            if is_register {
+                history.leave_out(&ids);
+            } else {
+                history.write_if_absent(&ids);
+            }
+        },
+    );
+    Some(reading.against(Outcome::Passes))
 }
 
 /// A value must not be read after its lifetime.

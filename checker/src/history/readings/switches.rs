@@ -73,7 +73,7 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
             Op::Read { .. } => switch.read_as_loose(),
             Op::Add { .. } => switch.read_as_inverse(),
             Op::Write { .. } => switch.read_as_first(),
-            Op::Acquire { .. } => switch.read_as_shared(),
+            Op::Acquire { .. } => switch.read_as_refused().or_else(|| switch.read_as_shared()),
             _ => None,
         });
     }
@@ -201,21 +201,27 @@ impl Switch<'_> {
         }
         Some(self.read_as(
             "lets a write take effect only if the key has no value",
-            |history, ids| {
-                for &id in ids {
-                    history.edit(id, |it| {
-                        if let Op::Write { key, value } = it.op {
-                            it.op = Op::Cas {
-                                key,
-                                from: Atom::Null,
-                                to: value,
-                            };
-                            it.output = None;
-                        }
-                    });
-                }
-            },
+            History::write_if_absent,
         ))
+    }
+
+    /// In a file that records no refusal, a value that no release ever follows may be one.
+    fn read_as_refused(&self) -> Option<Reading> {
+        let history = self.field.history;
+        let mut is_marked = Map::default();
+        for (id, operation) in history.ids().zip(history.operations()) {
+            let follows_mark = is_marked.insert(
+                (operation.client, operation.op.key()),
+                self.ids.binary_search(&id).is_ok(),
+            );
+            if follows_mark == Some(true) && matches!(operation.op, Op::Release { .. })
+                || self.field.survey.ending(id) == Ending::Refused
+            {
+                return None;
+            }
+        }
+        (self.field.counts.len() > 1 && !matches!(self.tone, Tone::Number | Tone::Label | Tone::Measure))
+            .then(|| self.read_as("says that the lock was not granted", History::leave_out))
     }
 
     /// Holders that share a lock count as one, from the first grant to the last release.
@@ -252,7 +258,7 @@ impl Switch<'_> {
         }
         (!inner.is_empty()).then(|| {
             self.read_as("lets several clients hold the lock", move |history, _| {
-                history.leave_out(&inner)
+                history.leave_out(&inner);
             })
         })
     }

@@ -209,3 +209,9 @@ fn a_number_may_promise_more_than_the_model_checks() {
         assert!(refusal.contains(&format!("--assume {name}={meaning}")), "{refusal}");
     }
 }
+
+#[test]
+fn a_pass_does_not_rest_on_a_guarded_write_that_replaced_a_value() {
+    assert_offers("set,a,,replace set,b,,append get,,b,", "extra=guarded", Outcome::Fails);
+    assert_stands("set,a,,if_absent get,,a, set,b,,always get,,b,", Outcome::Passes);
+}

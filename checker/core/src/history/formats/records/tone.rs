@@ -173,7 +173,7 @@ pub fn is_circumstance(name: &str) -> bool {
     const NOUNS: &str = "node host hostname server replica leader coordinator machine endpoint addr address port \
                          peer pod broker gateway backend via thread tid goroutine worker client process pid session \
                          conn connection cpu core term phase stage attempt attempts try tries retry retries hops \
-                         inflight latency duration elapsed took rtt ms us bytes size trace span";
+                         inflight latency duration elapsed took rtt ms us bytes size trace span dial reused";
     // The last noun says what a field is: `conn_id` is a connection, and `conn_lost` is not.
     let words = separate_words(name);
     let mut words = words.split_whitespace().rev();
