@@ -16,8 +16,9 @@ fn the_demo_ends_with_a_shrunk_failure_and_its_story_on_one_screen() {
         "leader-isolation  read-freshness/stale-read\n",
         "\nshrunk ",
         "the network is cut",
-        "violates read-freshness",
     ];
+    let unwrapped = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(unwrapped.contains("violates read-freshness"), "{screen}");
     for part in parts {
         assert!(screen.contains(part), "no {part:?} in:\n{screen}");
     }

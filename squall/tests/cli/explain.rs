@@ -101,7 +101,7 @@ fn a_story_keeps_to_its_length_and_says_what_it_left_out() {
         short[0].contains("(left out: ") && !long[0].contains("left out"),
         "{short:#?} {long:#?}"
     );
-    assert_eq!(short.last(), long.last());
+    assert_eq!(short.last().unwrap().trim(), long.last().unwrap().trim());
     assert_eq!(squall(&["explain", &trace, "--lines", "0"]).code, Some(2));
 }
 

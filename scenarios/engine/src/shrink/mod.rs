@@ -223,6 +223,7 @@ pub fn shrink(
     };
     let before = capsule.size();
     trim_fault_phase(&mut replayed);
+    let given = replayed.clone();
     let mut search = Shrinker {
         pool,
         last_gain: Gain {
@@ -252,7 +253,9 @@ pub fn shrink(
     for failure in &search.pool.stuck {
         observer.note_stuck(failure);
     }
-    let smallest = verify(smallest, interrupted, observer)?;
+    // Some passes lengthen the run so that later ones can gain, and the search may have ended in between.
+    let is_longer = smallest.size().events > given.size().events;
+    let smallest = verify(if is_longer { given } else { smallest }, interrupted, observer)?;
     if smallest.signature() != Some(&*signature) {
         let again = smallest.signature().unwrap_or("a pass");
         let text = format!("a capsule's run ended once in {signature}, and then in {again}");

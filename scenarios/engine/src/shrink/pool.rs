@@ -133,7 +133,7 @@ pub(super) struct Pool<'a> {
 /// Decides which candidates are acceptable. The threads share it, and may outlive the search.
 pub(super) struct Jury {
     pub signature: String,
-    /// The events of the given run. Fewer faults do not make up for a longer one.
+    /// The events of the given run. A stall may get busier while it is shrunk, but not beyond these.
     pub events_max: u64,
     /// The fingerprints of rejected candidates, each with a cost that it did not beat. Rounds repeat many of them.
     pub rejected: Mutex<BTreeMap<u128, u64>>,
@@ -309,7 +309,7 @@ impl Jury {
         let capsule = evaluate(variant, Some(cost::limit(&variant.capsule, cost_to_beat))).ok()?;
         let is_acceptable = capsule.signature() == Some(&*self.signature)
             && cost(&capsule.size()) < cost_to_beat
-            && capsule.size().events <= self.events_max
+            && (!self.is_stall() || capsule.size().events <= self.events_max)
             && reads_back(&capsule);
         is_acceptable.then_some(capsule)
     }

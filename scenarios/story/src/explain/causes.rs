@@ -23,8 +23,8 @@ const RARE_DISTANCE: u32 = 4;
 const OUTSIDE_DISTANCE: u32 = 200;
 /// How much the sender of a message ranks behind its receiver, however ordinary its step is.
 const HOP: u32 = 12;
-/// How much a step falls behind if these double: its distance, the number of steps with its trait or its type of message, and the number of
-/// those that are nearer.
+/// How much a step falls behind if these double: its distance, the number of steps with its trait or its type of
+/// message, and the number of those that are nearer.
 const DISTANCE_WEIGHT: u32 = 4;
 const COUNT_WEIGHT: u32 = 2;
 const REPETITION_WEIGHT: u32 = 5;

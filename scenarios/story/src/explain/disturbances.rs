@@ -23,7 +23,18 @@ const MEANWHILE_MAX: usize = 3;
 pub(super) fn select(past: Past<'_>, selection: &mut Selection) {
     let bands = faults::list_bands(past.scene.timeline);
     let begun = bands.iter().rev().filter(|band| band.row <= past.focus);
-    for (later, band) in (0..RANKED_MAX).zip(begun) {
+    // A partition comes with a cut for each client, and these must not push out the faults of nodes.
+    let (of_clients, of_nodes): (Vec<_>, Vec<_>) =
+        begun.partition(|band| !band.lanes.is_empty() && band.lanes.iter().all(|lane| !past.nodes().contains(lane)));
+    let rank = if of_clients.len() <= FEW {
+        Rank::CAUSE
+    } else {
+        Rank::ROUTINE
+    };
+    for band in of_clients.iter().take(RANKED_MAX as usize) {
+        selection.add(past, rank, band.end.into_iter().chain([band.row]));
+    }
+    for (later, band) in (0..RANKED_MAX).zip(of_nodes) {
         let rank = Rank::FAULT.plus(later * FAULT_GAP);
         selection.add(past, rank, [band.row]);
         selection.add(past, rank.plus(1), band.end);

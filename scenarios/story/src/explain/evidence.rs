@@ -71,6 +71,17 @@ pub(crate) fn of_violation(past: Past<'_>, violation: &Witnesses) -> Evidence {
             Ingredient::Exchange => {
                 let messages = peer.into_iter().flat_map(|peer| past.exchange(node, peer));
                 found.events.extend(messages.take(EXCHANGE_MAX));
+                // If the failure names no peer, it may be about any that the node has left waiting.
+                for other in past
+                    .nodes()
+                    .filter(|other| peer.is_none() && *other != node)
+                    .take(EXCHANGE_MAX)
+                {
+                    found.events.extend(
+                        past.latest(node, &["send"])
+                            .find(|row| past.peer_of(*row) == Some(other)),
+                    );
+                }
             }
             Ingredient::Leases => found.add(involved().filter_map(|node| reads::lease_basis(past, node))),
             Ingredient::Members => found.events.extend(reconfigurations(past, node).take(2)),

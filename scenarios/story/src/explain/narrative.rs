@@ -12,6 +12,9 @@ use std::collections::BTreeSet;
 /// How much an invocation ranks behind the arrival of its request, which says nearly the same.
 const INVOCATION: u32 = 15;
 
+/// The most changes of status by which a node became a leader.
+const STAGES_MAX: usize = 2;
+
 /// Selects the story of an event.
 pub(crate) fn select(past: Past<'_>, witnesses: &Witnesses) -> Selection {
     let mut selection = begin(past, witnesses);
@@ -27,7 +30,13 @@ pub(crate) fn select(past: Past<'_>, witnesses: &Witnesses) -> Selection {
             origins.extend(find_last_step(past, node));
         }
         if past.state(node).leads() {
-            selection.add(past, Rank::EVIDENCE, past.latest(node, &["role", "stand"]).next());
+            selection.add(past, Rank::EVIDENCE, past.latest(node, &["role"]).take(1));
+            // In other protocols a node takes the lead in stages, and chooses its state before the last.
+            let stages = past
+                .latest(node, &["stand"])
+                .take(STAGES_MAX)
+                .filter(|_| !past.scene.tells.log);
+            selection.add(past, Rank::FAULT, stages);
         }
     }
     let evidence = evidence::of_violation(past, witnesses);
