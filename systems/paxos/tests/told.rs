@@ -63,7 +63,7 @@ fn a_failure_is_told_in_the_words_of_paxos() {
     let told = printed(&["explain", trace, "--legend"]);
     for said in [
         "is now proposer, epoch ",
-        "receives prepare (ballot ",
+        "receives promise (ballot ",
         "receives accepted (ballot ",
         "PRO proposer",
     ] {

@@ -47,13 +47,13 @@ fn a_failure_is_told_in_the_words_of_views() {
     for said in [
         "state (position 128, view 4",
         "is now installing",
-        "state.view 0 → 8",
+        "sends adopt (state (position 0, view 8",
         "state.position",
     ] {
         assert!(told.contains(said), "{said}: {told}");
     }
     assert!(
-        json.contains(r#""path": "state.view""#) && json.contains(r#""reported": ["#),
+        json.contains(r#""path": "role""#) && json.contains(r#""reported": ["#),
         "{json}"
     );
     for word in ["leader", "leads", "follower", "vote", "term ", "entries"] {
