@@ -5,8 +5,7 @@
 //! 1. `steps` groups the events into steps, and `past` answers questions about them.
 //! 2. `witnesses` finds the steps that contradict each other.
 //! 3. `narrative` ranks them and their past (`causes`, by `novelty` and `takeovers`), the faults (`disturbances`), the
-//! way of the values
-//!    at fault (`trails`), and what repeats in a stall (`standstill`).
+//!    way of the values at fault (`trails`), and what repeats in a stall (`standstill`).
 //! 4. `length` keeps what fits, and `telling`, `sentences`, `phrases` and `reported` put it into words.
 //! 5. `table`, `remarks` and `columns` show the nodes.
 //!
