@@ -293,8 +293,7 @@ impl<P: Process + 'static> OwnProperty<P> {
     /// impl Property<Node> for Sorted {
     ///     fn judge(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
     ///         match moment.node() {
-    ///             Some((id, node)) if !node.log.is_sorted() => Err(Broken::new("order", "the log is not
-    /// sorted").of(id)),
+    ///             Some((id, node)) if !node.log.is_sorted() => Err(Broken::new("order", "the log is not sorted").of(id)),
     ///             _ => Ok(()),
     ///         }
     ///     }
