@@ -201,7 +201,7 @@ pub(super) fn suggest_reports(timeline: &Chronicle) -> Option<&'static str> {
             .all(|event| event.log_records().iter().all(is_echo));
         return is_silent.then_some("a step would also show what its node writes to standard error");
     }
-    Some("with `inspect` in the adapter, each step would also show what it changed in its node")
+    Some("`inspect` (with Tokio, `Host::set_state`) would show what each step changed")
 }
 
 impl Steps<'_> {
