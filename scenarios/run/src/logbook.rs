@@ -83,8 +83,9 @@ pub struct Logbook {
     vote: Option<u32>,
     commit: u64,
     applied: u64,
-    /// The in-memory log. `durable_last` is the last index on disk.
+    /// The in-memory log.
     log: HeldLog,
+    /// The last index that the log or the snapshot on disk covers.
     durable_last: u64,
     /// The place in `notes` of a `Dropped` whose entries may still be appended again.
     dropped_note: Option<usize>,
@@ -94,7 +95,7 @@ pub struct Logbook {
     /// is not on disk yet. A crash would undo that win without trace, so the notes from there on are held back.
     hidden_from: Option<usize>,
     /// The indexes of the snapshots that have replaced the whole log, and are not durable yet.
-    replaced: BTreeSet<u64>,
+    snapshots_replacing_log: BTreeSet<u64>,
     /// The configurations in the log and the snapshot, by index, and the active one.
     configurations: BTreeMap<u64, Members>,
     members: Members,
@@ -197,7 +198,7 @@ impl Logbook {
             dropped_note: None,
             durable_term: None,
             hidden_from: None,
-            replaced: BTreeSet::new(),
+            snapshots_replacing_log: BTreeSet::new(),
             configurations: BTreeMap::new(),
             members: Members::default(),
             mirrored: 0,
@@ -471,7 +472,7 @@ impl Logbook {
     pub fn installed<P: Process>(&mut self, last: LogMark, ctx: &mut Context<'_, P>) {
         self.commit = last.index;
         self.configurations.clear();
-        self.replaced.insert(last.index);
+        self.snapshots_replacing_log.insert(last.index);
         self.installed_before(last, Vec::new(), ctx);
     }
 
@@ -559,27 +560,13 @@ impl Logbook {
         self.acts_under(index, members, ctx);
     }
 
-    /// Records that a sync has covered this write and all earlier ones.
+    /// Records that a sync has covered this write and all earlier ones, so that it now survives a crash.
     pub fn durable(&mut self, written: LogWrite) {
         if let Some((term, voted_for)) = written.hard {
-            if let Some(durable_term) = &mut self.durable_term {
-                *durable_term = term;
-            }
-            // Once the current term is on disk, a crash can no longer undo an election in it without trace.
-            if term >= self.term {
-                self.reveal_win();
-            }
-            self.note(Observation::DurableHardState { term, voted_for });
+            self.note_durable_term_and_vote(term, voted_for);
         }
-        if let Some(LogMark { index, term }) = written.installed {
-            self.note(Observation::DurableInstalled { term, index });
-            self.durable_last = self.durable_last.max(index);
-            // A snapshot that replaces the whole log also takes the entries after it off the disk.
-            let replaces_whole_log = self.replaced.remove(&index);
-            if replaces_whole_log && self.durable_last > index {
-                self.durable_last = index;
-                self.note(Observation::DurableTruncated { from: index + 1 });
-            }
+        if let Some(snapshot) = written.installed {
+            self.note_durable_snapshot(snapshot);
         }
         for entry in written.entries {
             // Overwriting an entry on disk discards it and all after it.
@@ -588,6 +575,36 @@ impl Logbook {
             }
             self.durable_last = entry.index;
             self.note(Observation::DurableAppended(entry));
+        }
+    }
+
+    fn note_durable_term_and_vote(&mut self, term: u64, voted_for: Option<u32>) {
+        // A cluster's only voter can win an election before the new term is on disk. If it crashes then, it may rightly
+        // win the same term again. So a logbook can hide such a win from the checkers until the term is on disk.
+        let hides_wins = self.durable_term.is_some();
+        if hides_wins {
+            self.durable_term = Some(term);
+        }
+        // The node may have moved on to a later term while this write was waiting for its sync.
+        let is_current_term_durable = term >= self.term;
+        if is_current_term_durable {
+            self.reveal_win();
+        }
+        self.note(Observation::DurableHardState { term, voted_for });
+    }
+
+    /// Records that a leader's snapshot, which covers the entries up to `last`, has reached the disk.
+    fn note_durable_snapshot(&mut self, last: LogMark) {
+        let LogMark { index, term } = last;
+        self.note(Observation::DurableInstalled { term, index });
+        let replaces_whole_log = self.snapshots_replacing_log.remove(&index);
+        if self.durable_last <= index {
+            // The snapshot covers all that was on disk.
+            self.durable_last = index;
+        } else if replaces_whole_log {
+            // The entries after the snapshot are gone too. The checkers assume that they stay, unless told otherwise.
+            self.durable_last = index;
+            self.note(Observation::DurableTruncated { from: index + 1 });
         }
     }
 

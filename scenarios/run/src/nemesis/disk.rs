@@ -6,26 +6,26 @@ use simulator::{DiskFault, FaultAction, FaultAim, NodeId, PlannedFault, Target, 
 use squall_scenario::parameters::small;
 use squall_scenario::scenario::{DiskKind, RotForm, Scenario};
 
-/// Returns the aims of the actions in `plan` that have one, each with its index. An aim refines an action: it says, for
-/// example, that a crash cuts the power.
+/// Returns the aims of the actions in `plan`, each with the action's index. Actions that need none are left out.
 ///
-/// `origins` has the `[[fault]]` of each action, and is empty if the plan is that of a stored run.
+/// An *aim* holds the details for which an action has no field: the file and the region that a disk fault hits, and
+/// whether a crash cuts the power or only kills the process.
+///
+/// If the plan was just drawn from `scenario`, `origins` says for each action which `[[fault]]` it injects. If the plan
+/// comes from a stored run, that is no longer known, and `origins` is empty.
 pub(crate) fn find_aims(
     scenario: &Scenario,
     plan: &[PlannedFault],
     origins: &[Option<FaultOrigin>],
 ) -> Vec<(usize, FaultAim)> {
+    if origins.is_empty() {
+        return infer_power_cuts(plan);
+    }
     let mut aims = Vec::new();
-    for index in 0..plan.len() {
-        let mut aim = FaultAim::default();
-        match origins.get(index) {
-            Some(Some(origin)) => aim = scenario.find_aim(origin.fault),
-            // The action ends a fault, or sets a clock's baseline drift.
-            Some(None) => {}
-            // A stored run keeps its aims among its random decisions, which the shrinker may draw afresh. A power
-            // loss should survive that, so it is recognised by its crashes at one instant.
-            None => aim.cuts_power = is_simultaneous_crash(plan, index),
-        }
+    for (index, origin) in origins.iter().enumerate() {
+        // An action that injects no fault, such as one that ends a partition, has no origin.
+        let Some(origin) = origin else { continue };
+        let aim = scenario.find_aim(origin.fault);
         if aim != FaultAim::default() {
             aims.push((index, aim));
         }
@@ -33,14 +33,30 @@ pub(crate) fn find_aims(
     aims
 }
 
-/// Returns whether the action at `index` and one next to it are crashes at the same instant.
-fn is_simultaneous_crash(plan: &[PlannedFault], index: usize) -> bool {
-    let at = plan[index].at;
-    let crashes_then = |index: usize| {
-        plan.get(index)
-            .is_some_and(|planned| planned.at == at && matches!(planned.action, FaultAction::Crash { .. }))
-    };
-    crashes_then(index) && (crashes_then(index + 1) || index > 0 && crashes_then(index - 1))
+/// Finds the power losses in the plan of a stored run, where each appears as several crashes at one instant. Returns
+/// an aim that cuts the power for each of those crashes.
+///
+/// An exact replay needs no aims, because the stored run has recorded their effects among its random choices. But the
+/// shrinker also tries the plan with new random choices, and a power loss must not then turn into killed processes.
+fn infer_power_cuts(plan: &[PlannedFault]) -> Vec<(usize, FaultAim)> {
+    let mut power_cut = FaultAim::default();
+    power_cut.cuts_power = true;
+    let mut aims = Vec::new();
+    for (index, planned) in plan.iter().enumerate() {
+        let is_with_previous = index > 0 && crash_together(&plan[index - 1], planned);
+        let is_with_next = plan.get(index + 1).is_some_and(|next| crash_together(planned, next));
+        if is_with_previous || is_with_next {
+            aims.push((index, power_cut));
+        }
+    }
+    aims
+}
+
+/// Returns whether both actions are crashes, at the same instant.
+fn crash_together(first: &PlannedFault, second: &PlannedFault) -> bool {
+    first.at == second.at
+        && matches!(first.action, FaultAction::Crash { .. })
+        && matches!(second.action, FaultAction::Crash { .. })
 }
 
 impl Planner<'_> {
@@ -62,12 +78,12 @@ impl Planner<'_> {
             DiskKind::Rot { form } => self.rot(form),
             DiskKind::Misdirect => DiskFault::Misdirect,
         };
-        // A kind without a target destroys data. It is left out if the budget allows no victim.
-        if let Some(target) = kind
-            .target()
-            .map(translate_target)
-            .or_else(|| self.choose_victim().map(Target::Node))
-        {
+        let target = match kind.target() {
+            Some(target) => Some(translate_target(target)),
+            // A kind without a target destroys data. It is left out if the budget allows no victim.
+            None => self.choose_victim().map(Target::Node),
+        };
+        if let Some(target) = target {
             self.add(at, FaultAction::Disk { target, fault });
         }
     }

@@ -63,9 +63,9 @@ impl<S: System> Run<'_, S> {
             at < self.faults_end && matches!(self.phase, Phase::Faults),
             "a run branches in its fault phase"
         );
-        self.stop = Some(at);
+        self.pause_at = Some(at);
         let ended = self.run_fault_phase();
-        self.stop = None;
+        self.pause_at = None;
         ended
     }
 }

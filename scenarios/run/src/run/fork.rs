@@ -133,14 +133,14 @@ impl<'a, S: System> Forked<'a> for PausedRun<'a, S> {
     }
 
     fn advance(&mut self, to: Time) -> Checked {
-        self.run.stop = Some(to);
+        self.run.pause_at = Some(to);
         panics::caught(|| self.run.resume()).flatten()
     }
 
     fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>> {
         let mut run = self.run.copied().expect("it could be copied when it began");
         run.world.reseed(number);
-        run.stop = Some(until);
+        run.pause_at = Some(until);
         let ended: Checked = panics::caught(|| run.resume()).flatten();
         let scenario = run.scenario;
         let failure = ended.err().filter(|failure| is_listed(scenario, &failure.property));

@@ -272,7 +272,7 @@ struct Run<'a, S: System> {
     seed: u64,
     faults_end: Time,
     /// The time at which to pause, or `None` to run to the end.
-    stop: Option<Time>,
+    pause_at: Option<Time>,
     /// The number of times each node's disk had violated its guarantees, as of the node's last boot.
     broken_promises: Vec<u64>,
     /// The last status traced for each node.
@@ -367,7 +367,7 @@ impl<S: System> Run<'_, S> {
             observes: self.observes,
             seed: self.seed,
             faults_end: self.faults_end,
-            stop: self.stop,
+            pause_at: self.pause_at,
             broken_promises: self.broken_promises.clone(),
             statuses: self.statuses.clone(),
         })

@@ -1,7 +1,10 @@
 //! The two phases of a run: faults are injected while clients work, then the faults end and the cluster must recover.
+//!
+//! In either phase a run can *pause* at a given time, so that a search can copy it there or change its course.
 
 use super::watch::links;
 use super::{Branch, Checked, Phase, Recovering, Run};
+use crate::nemesis::PendingAction;
 use crate::recovery::{self, BACK_WITHIN, LossChooser, Milestone, RecoveryProgress};
 use crate::setup;
 use crate::system::hooks::{HostHooks, TestScript};
@@ -12,6 +15,9 @@ use simulator::pulse::Stage;
 use simulator::{NodeId, Process, Step, StepKind, Target, Time};
 use squall_scenario::scenario::PermanentLoss;
 use std::collections::BTreeSet;
+
+/// Tells `fire_due_faults` that no event is left at this instant, so that no fault waits for one.
+const ALL_EVENTS: u64 = u64::MAX;
 
 impl<S: System> Run<'_, S> {
     /// Runs from the first boot until the cluster has recovered or a check has failed, and takes `branches` on the way.
@@ -48,7 +54,7 @@ impl<S: System> Run<'_, S> {
             let (Recovering { progress, .. }, _) = self.recovering();
             let (milestone, deadline) = progress.next_deadline();
             let until = deadline.min(progress.next_look());
-            let until = self.stop.map_or(until, |stop| stop.min(until));
+            let until = self.limit_to_pause(until);
             if let Some(step) = &self.world.step_until(until) {
                 self.check_step(step)?;
                 if may_recover(step) && self.has_recovered() {
@@ -119,7 +125,12 @@ impl<S: System> Run<'_, S> {
     }
 
     fn is_paused(&self) -> bool {
-        self.stop.is_some_and(|stop| self.world.now() >= stop)
+        self.pause_at.is_some_and(|pause_at| self.world.now() >= pause_at)
+    }
+
+    /// Returns `time`, or the time of the pause if that comes first.
+    fn limit_to_pause(&self, time: Time) -> Time {
+        self.pause_at.map_or(time, |pause_at| pause_at.min(time))
     }
 
     /// Heals the world and begins the recovery phase.
@@ -192,75 +203,103 @@ impl<S: System> Run<'_, S> {
         Ok(())
     }
 
-    /// Runs the fault phase, until it ends or the run is paused.
+    /// Runs the fault phase, until it ends, the run pauses, or the simulator halts.
     ///
-    /// The world fires the planned faults by itself. Those that depend on what happens in the run are `triggers`, so
-    /// the world is never stepped beyond the next of them.
+    /// The world fires the faults with a fixed time by itself. A *triggered* fault waits for something to happen, such
+    /// as an election. It is then queued in `self.triggers` with its time, and this loop has to fire it.
     pub(super) fn run_fault_phase(&mut self) -> Checked {
         loop {
-            let until = self
-                .triggers
-                .next()
-                .map_or(self.faults_end, |at| at.min(self.faults_end));
-            let next = self.stop.map_or(until, |stop| stop.min(until));
-            // Borrowed, because a copy would wait for the stores that have just written the step.
-            if let Some(step) = &self.world.step_until(next) {
+            let next_fault_or_end = match self.triggers.next() {
+                Some(next_fault) => next_fault.min(self.faults_end),
+                None => self.faults_end,
+            };
+            let until = self.limit_to_pause(next_fault_or_end);
+            // The step is borrowed because copying it slows this loop down.
+            if let Some(step) = &self.world.step_until(until) {
                 self.check_step(step)?;
+                // A system may promise to keep its leader, or to keep serving, even during the faults.
                 self.check_steadiness(step)?;
-                self.look_for_cues(step);
-                // The step may have reached a situation that a fault waits for, or the time of a queued fault.
-                if self.watcher.has_news() || self.triggers.next().is_some_and(|at| at <= step.time) {
-                    self.fire_due_faults(self.world.events_of_instant())?;
-                }
-            } else if self.world.halted().is_some() || (next < until && self.is_paused()) {
-                // If the pause falls exactly on `until`, the branch below first fires what is due then.
+                self.fire_faults_after(step)?;
+                continue;
+            }
+            if self.world.halted().is_some() {
+                // The recovery phase reports the halt.
                 return Ok(());
-            } else {
-                // No event is left at this instant, so a fault is due however many events it has waited for.
-                self.fire_due_faults(u64::MAX)?;
-                if self.world.now() >= self.faults_end {
-                    return Ok(());
-                }
+            }
+
+            // All events up to `until` have run, and the clock stands there. If a fault is due at the very time of the
+            // pause, it fires before the run pauses.
+            let pause_comes_first = until < next_fault_or_end;
+            if pause_comes_first && self.is_paused() {
+                return Ok(());
+            }
+            self.fire_due_faults(ALL_EVENTS)?;
+            if self.world.now() >= self.faults_end {
+                return Ok(());
             }
         }
     }
 
-    /// Applies the faults that are due after `events` events at this instant, and any faults that they trigger.
+    /// Queues the faults that `step` triggers, and fires those that are due.
+    ///
+    /// A fault can wait for a *cue*, which is a single event such as a message of some kind, or for a *situation*,
+    /// which is a state of the cluster such as a split vote.
+    #[inline(always)]
+    fn fire_faults_after(&mut self, step: &Step) -> Checked {
+        self.look_for_cues(step);
+        // This test only saves the call, which has nothing to do after most steps.
+        if self.watcher.has_new_situations() || self.triggers.next().is_some_and(|at| at <= step.time) {
+            self.fire_due_faults(self.world.events_of_instant())?;
+        }
+        Ok(())
+    }
+
+    /// Fires the triggered faults that are due now, and any that these trigger in turn.
+    ///
+    /// Several events can share one instant, and a fault can be queued to fire after a certain number of them.
+    /// `events_done` says how many have run at this instant.
     #[inline(never)]
-    fn fire_due_faults(&mut self, events: u64) -> Checked {
+    fn fire_due_faults(&mut self, events_done: u64) -> Checked {
         loop {
             let now = self.world.now();
             while let Some((situation, node)) = self.watcher.take() {
                 self.triggers.reached(now, situation, node);
             }
-            let Some(pending) = self.triggers.due(now, events) else {
+            let Some(pending) = self.triggers.due(now, events_done) else {
                 return Ok(());
             };
-            let when = self.triggers.name_cause(&pending);
-            let fault = pending.fault;
-            self.world
-                .note(None, "trigger", || serde_json::json!({ "fault": fault, "when": when }));
-            let action = self
-                .triggers
-                .resolve(&pending.action, |node| self.world.count_drifts(node));
-            // The origin is the `[[fault]]` that the action injects. Its aim has details that the action cannot
-            // hold, such as whether a crash cuts the power.
-            let aim = pending.origin.map(|origin| self.scenario.find_aim(origin.fault));
-            let step = self.world.apply_aimed(action, aim.unwrap_or_default());
-            let was_applied = !matches!(step.kind, StepKind::Skipped { .. });
-            if was_applied {
-                self.triggers.applied(now, fault, &pending.action, step.node);
-            }
-            // The report says which of the scenario's faults had an effect, and which were skipped.
-            if let (Some(effects), Some(origin)) = (&mut self.fault_effects, pending.origin) {
-                match step.kind {
-                    StepKind::Skipped { reason } => effects.skip(origin, reason),
-                    _ => effects.struck(origin),
-                }
-            }
+            let step = self.apply_triggered(&pending);
             self.check_step(&step)?;
             self.look_for_cues(&step);
         }
+    }
+
+    /// Applies one action of a triggered fault to the world, and records whether it took effect.
+    fn apply_triggered(&mut self, pending: &PendingAction) -> Step {
+        let now = self.world.now();
+        let when = self.triggers.name_cause(pending);
+        let fault = pending.fault;
+        self.world
+            .note(None, "trigger", || serde_json::json!({ "fault": fault, "when": when }));
+        let action = self
+            .triggers
+            .resolve(&pending.action, |node| self.world.count_drifts(node));
+        // The origin is the scenario's `[[fault]]` that the action injects. Its aim has details that the action cannot
+        // hold, such as whether a crash cuts the power.
+        let aim = pending.origin.map(|origin| self.scenario.find_aim(origin.fault));
+        let step = self.world.apply_aimed(action, aim.unwrap_or_default());
+        let was_applied = !matches!(step.kind, StepKind::Skipped { .. });
+        if was_applied {
+            self.triggers.applied(now, fault, &pending.action, step.node);
+        }
+        // The report says which of the scenario's faults had an effect, and which were skipped.
+        if let (Some(effects), Some(origin)) = (&mut self.fault_effects, pending.origin) {
+            match step.kind {
+                StepKind::Skipped { reason } => effects.skip(origin, reason),
+                _ => effects.struck(origin),
+            }
+        }
+        step
     }
 
     /// Runs a test script in place of the two phases. That is a user's test code, which asks for faults itself and

@@ -105,7 +105,7 @@ pub(super) fn prepare<'a, S: System>(
         spins: vec![Spin::default(); draw.all_nodes().into()],
         run_plan,
         phase: Phase::Faults,
-        stop: None,
+        pause_at: None,
         origins,
         fault_effects: run_plan.is_none().then(nemesis::FaultEffects::default),
         marks: Vec::new(),

@@ -161,7 +161,7 @@ impl Watcher {
 
     /// Returns whether [`take`](Self::take) has an occurrence.
     #[inline]
-    pub(crate) fn has_news(&self) -> bool {
+    pub(crate) fn has_new_situations(&self) -> bool {
         !self.queued.is_empty()
     }
 

@@ -108,6 +108,16 @@ struct InFlight {
     attempts: u32,
 }
 
+impl InFlight {
+    /// Counts a new attempt, which has had neither an answer nor a refusal yet.
+    #[inline]
+    fn begin_attempt(&mut self) {
+        self.attempts = self.attempts.saturating_add(1);
+        self.unanswered = true;
+        self.refusals = 0;
+    }
+}
+
 /// The maximum number of refusals handled per attempt, including stale duplicates. Further ones are ignored.
 const REFUSALS_MAX: u16 = 32;
 
@@ -152,7 +162,7 @@ impl Client {
             Reply::NotLeader { leader } => self.retry_soon(leader, ctx),
             Reply::Refused => self.retry_soon(None, ctx),
             // The node cannot tell whether the attempt takes effect, and asks for a retry.
-            Reply::Unknown => self.attempt(ctx),
+            Reply::Unknown => self.send_attempt(ctx),
             // The nodes have forgotten the session, so no retry can find out what happened.
             Reply::Expired => self.abandon(ctx),
             reply => self.end_with_result(reply, answer.applied, ctx),
@@ -178,12 +188,12 @@ impl Client {
         }
         if !current.unanswered {
             // The short wait after a failed attempt is over, and `retry_soon` has chosen the node.
-            return self.attempt(ctx);
+            return self.send_attempt(ctx);
         }
         if ctx.may_repeat(&current.operation) {
             self.count_timeout();
             self.move_on(ctx);
-            return self.attempt(ctx);
+            return self.send_attempt(ctx);
         }
         // The attempt has timed out, but may still be in flight, and a retry could make it take effect twice.
         match current.give_up {
@@ -255,6 +265,11 @@ impl Client {
     pub fn tasks(&self) -> Tasks {
         let done = self.history().take(self.started as usize);
         Tasks::new(&self.pauses, done.map(|recorded| recorded.operation))
+    }
+
+    #[inline]
+    fn is_in_serve_phase(&self) -> bool {
+        self.to_serve.is_some()
     }
 
     /// Returns whether the client has finished the serve phase.
@@ -329,7 +344,7 @@ impl Client {
 
     /// Starts the next operation of the serve phase, if one is left. The first call enters that phase.
     fn serve_next<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
-        if self.to_serve.is_none() {
+        if !self.is_in_serve_phase() {
             // Drop any follow-up left over from the fault phase.
             self.follow_up = None;
             // A stored run lists the operations of the fault phase in place of the draws that made them. The draws from
@@ -368,32 +383,32 @@ impl Client {
             timeouts: 0,
             attempts: 0,
         });
-        self.attempt(ctx);
+        self.send_attempt(ctx);
     }
 
-    /// Sends the operation to the current node and sets the attempt timeout.
-    fn attempt<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+    /// Sends the operation in flight to `self.node`, for the first time or again, and sets the timer for the answer.
+    fn send_attempt<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let current = self.current.as_mut().expect("an operation is in flight");
-        current.unanswered = true;
-        current.refusals = 0;
-        current.attempts = current.attempts.saturating_add(1);
-        let timeouts = current.timeouts;
+        current.begin_attempt();
+        let earlier_timeouts = current.timeouts;
         let operation = current.operation.clone();
-        let attempt = Attempt {
+
+        // All attempts at one operation carry the same ID, by which a node can recognise a retry.
+        let id = Attempt {
             session: self.session,
             sequence: self.sequence,
         };
-        let stall = self.draw_stall(ctx);
-        let is_supported = ctx.ask_stalled(self.node, operation, attempt, stall);
+        let extra_delay = self.draw_stall(ctx);
+        let is_supported = ctx.ask_with_delay(self.node, operation, id, extra_delay);
         assert!(is_supported, "a system must support every operation of its workloads");
-        // Only the serve phase backs off, because there the operation must complete in the end.
-        let patience = if self.to_serve.is_some() {
-            self.back_off(timeouts, ctx.nodes().len() as u32, ctx.own.is_some())
+
+        // In the serve phase the operation must complete in the end, so there the timeout grows.
+        let timeout = if self.is_in_serve_phase() {
+            self.back_off(earlier_timeouts, ctx.nodes().len() as u32, ctx.has_client_library())
         } else {
             self.config.attempt
         };
-        let until = ctx.now() + patience;
-        self.wake(until, ctx);
+        self.wake(ctx.now() + timeout, ctx);
     }
 
     /// Returns how long a request is held up on its way: zero, unless it is drawn as one of the `late_requests`.
@@ -411,17 +426,17 @@ impl Client {
     }
 
     /// Returns how long an attempt of the serve phase waits, after `timeouts` earlier ones have had no answer.
-    /// `has_own_client` says that the system's own client library carries out the attempt, in place of one request.
-    fn back_off(&self, timeouts: u32, nodes: u32, has_own_client: bool) -> Duration {
+    /// With `has_client_library`, an attempt is a call of the system's client library, and not a single request.
+    fn back_off(&self, timeouts: u32, nodes: u32, has_client_library: bool) -> Duration {
         // Back off once every node has been tried. The operation may just be queued behind others in the log, and
         // retries would lengthen that queue.
         let doublings_for_timeouts = timeouts.saturating_sub(nodes);
         // An operation that cannot be retried never has earlier timeouts, and its one attempt may be too short for any
         // answer. So also back off once too many such operations have been abandoned.
-        let tolerated = if has_own_client { 0 } else { ABANDONED_MAX };
+        let tolerated = if has_client_library { 0 } else { ABANDONED_MAX };
         let doublings_for_abandoned = self.serve_timeouts.saturating_sub(tolerated);
-        // A system's own client may need several round trips for one attempt, to connect and to find the leader.
-        let round_trips = if has_own_client { 4 } else { 1 };
+        // A client library may need several round trips for one attempt, to connect and to find the leader.
+        let round_trips = if has_client_library { 4 } else { 1 };
 
         // The cap keeps the shift from overflowing.
         let doublings = doublings_for_timeouts.max(doublings_for_abandoned).min(20);
@@ -444,7 +459,7 @@ impl Client {
             process,
             reply: json(&reply),
         });
-        self.served_fresh = self.to_serve.is_some();
+        self.served_fresh = self.is_in_serve_phase();
         let now = ctx.now();
         let draws = &mut Ctx::new(now, ctx.stream());
         self.follow_up = self.config.script.answered(&current.operation, &reply, draws);
@@ -564,12 +579,12 @@ impl Client {
     fn stays_after_refusal(&self, is_leader_named: bool, nodes: usize) -> bool {
         const FEW_NODES: usize = 10;
         let follows = nodes > FEW_NODES && is_leader_named && self.sequence % 4 == 1;
-        self.config.sticky && self.to_serve.is_none() && !follows
+        self.config.sticky && !self.is_in_serve_phase() && !follows
     }
 
     /// Switches away from an unresponsive node. In the fault phase, a sticky client does so only one time in four.
     fn move_on<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
-        let leaves = !self.config.sticky || self.to_serve.is_some() || ctx.range_about(Topic::RetryPolicy, 0, 3) == 0;
+        let leaves = !self.config.sticky || self.is_in_serve_phase() || ctx.range_about(Topic::RetryPolicy, 0, 3) == 0;
         if leaves {
             self.next_node(ctx);
         }

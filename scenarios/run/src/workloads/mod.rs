@@ -93,6 +93,11 @@ impl<S: System> DerefMut for ActorContext<'_, '_, S> {
 }
 
 impl<S: System> ActorContext<'_, '_, S> {
+    /// Returns whether operations go through a client library that the system brings.
+    fn has_client_library(&self) -> bool {
+        self.own.is_some()
+    }
+
     /// Returns whether an operation may be retried while its outcome is unknown.
     fn may_repeat(&self, operation: &Operation) -> bool {
         self.system.is_idempotent(operation)
@@ -107,12 +112,12 @@ impl<S: System> ActorContext<'_, '_, S> {
 
     /// Sends an operation to a node. Returns `false` if the system does not support it.
     fn ask(&mut self, node: NodeId, operation: Operation, attempt: Attempt) -> bool {
-        self.ask_stalled(node, operation, attempt, Duration::ZERO)
+        self.ask_with_delay(node, operation, attempt, Duration::ZERO)
     }
 
     /// Sends an operation to a node, where it arrives `stall` later than usual. Returns `false` if the system does not
     /// support it.
-    fn ask_stalled(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration) -> bool {
+    fn ask_with_delay(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration) -> bool {
         if let Some(own) = &mut self.own {
             // The system's client makes its own messages. The request is built only to see whether there is one.
             let is_supported = self.system.request(operation.clone(), attempt).is_some();

@@ -57,14 +57,18 @@ struct Shape {
     odd_cause: Option<u64>,
 }
 
-/// What the text of an event is.
+/// Which part of an event's line of JSON is stored as its text.
+///
+/// Squall begins each line with the same keys: `seq`, `t`, the place, `kind` and `cause`. This *head* need not be
+/// stored, because `write_head` can write it again.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Form {
-    /// What follows the keys that all events have, from a comma on. The line begins as Squall writes it.
+    /// The rest of the line after the head and its comma. Of `{"seq":7,"t":0,"kind":"commit","index":3}`, that is
+    /// `"index":3}`.
     Tail,
-    /// Nothing: the line has only those keys.
+    /// Nothing, because the line ends after its head.
     Bare,
-    /// The whole line, which another tool has written.
+    /// The whole line, because it does not begin with that head. Another tool has written it.
     Line,
     /// The fields as an object. They were changed in memory, as by a migration, so the event has no line.
     Map,
