@@ -76,7 +76,7 @@ impl Registered {
     /// Registers a system whose runs are all made in `sandbox`.
     #[doc(hidden)]
     pub fn in_sandbox(system: impl system::System, sandbox: &'static dyn run::sandbox::Sandbox) -> Self {
-        Self(run::registry::register_with(system, Some(sandbox)))
+        Self(run::register_with(system, Some(sandbox)))
     }
 
     /// Returns the system's metadata.

@@ -13,6 +13,24 @@ use squall_run::workloads::tasks::{Task, Tasks};
 use squall_scenario::scenario::{Choice, Damage};
 use std::sync::Arc;
 
+/// The shortest fault phase that a scenario may have, in nanoseconds.
+pub(super) const CHAOS_MIN: u64 = squall_scenario::scenario::Timing::CHAOS_MIN_NS;
+
+/// A millisecond, in nanoseconds. No pass tries to save less time than that on a fault.
+pub(super) const MILLISECOND: u64 = 1_000_000;
+
+/// Returns a copy of the capsule with `change` applied.
+pub(super) fn changed(capsule: &Capsule, change: impl FnOnce(&mut Capsule)) -> Capsule {
+    let mut changed = capsule.clone();
+    change(&mut changed);
+    changed
+}
+
+/// Returns a time shortly after the end of the run.
+pub(super) fn end_of(capsule: &Capsule) -> u64 {
+    (capsule.outcome.end / MILLISECOND + 2) * MILLISECOND
+}
+
 /// The most pairs of clients that are merged in one pass. Each candidate is a copy of the capsule.
 const MERGERS_MAX: usize = 256;
 

@@ -5,8 +5,8 @@
 //! whether they still fail. It runs each with the recorded decisions, and perhaps also with *fresh* ones from a seed.
 
 use super::change::{
-    decisions, faults, merged_clients, operations, span_of, task_lists, with_decisions, without_client,
-    without_decisions, without_faults, without_node, without_operations,
+    CHAOS_MIN, MILLISECOND, changed, decisions, faults, merged_clients, operations, span_of, task_lists,
+    with_decisions, without_client, without_decisions, without_faults, without_node, without_operations,
 };
 use super::effort::Effort::{self, Coarse, Fine, Medium};
 use super::large::{far_fewer_clients, far_fewer_nodes};
@@ -18,8 +18,6 @@ use squall_run::setup::Parameters;
 use squall_run::verdict::RECOVERS;
 use std::ops::Range;
 
-/// A millisecond, in nanoseconds. No pass tries to save less time than that on a fault.
-const MILLISECOND: u64 = 1_000_000;
 /// The most items of a list that get candidates of their own. Each candidate is a copy of the capsule, and a run.
 const ITEMS_MAX: usize = 64;
 
@@ -169,21 +167,6 @@ const fn list(
         fresh: true,
         pieces,
     }
-}
-
-/// Returns a copy of the capsule with `change` applied.
-pub(super) fn changed(capsule: &Capsule, change: impl FnOnce(&mut Capsule)) -> Capsule {
-    let mut changed = capsule.clone();
-    change(&mut changed);
-    changed
-}
-
-/// The shortest fault phase that a scenario may have, in nanoseconds.
-pub(super) const CHAOS_MIN: u64 = squall_scenario::scenario::Timing::CHAOS_MIN_NS;
-
-/// Returns a time shortly after the end of the run.
-pub(super) fn end_of(capsule: &Capsule) -> u64 {
-    (capsule.outcome.end / MILLISECOND + 2) * MILLISECOND
 }
 
 /// Ends the fault phase (`chaos`) after some sixteenths of its length, dropping everything after it.

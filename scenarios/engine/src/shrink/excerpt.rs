@@ -5,7 +5,7 @@
 //! capsule (the recorded run) no longer fit it, so it is run with new seeds. It can afford many, because it is short.
 
 use super::change::without_client;
-use super::cuts::{CHAOS_MIN, changed};
+use super::change::{CHAOS_MIN, changed};
 use crate::capsule::{Capsule, ends_a_fault};
 use checker::sort;
 

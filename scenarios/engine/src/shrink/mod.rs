@@ -308,7 +308,7 @@ fn blame_non_determinism(observation: &str) -> ShrinkError {
 /// Ends the fault phase just after the failure, if it would last longer. This does not change the run, but attempts
 /// that pass finish sooner.
 fn trim_fault_phase(capsule: &mut Capsule) {
-    let end = cuts::end_of(capsule).max(cuts::CHAOS_MIN);
+    let end = change::end_of(capsule).max(change::CHAOS_MIN);
     let chaos = end.min(capsule.scenario.time.chaos_ns);
     capsule.scenario.end_faults_at(chaos);
 }

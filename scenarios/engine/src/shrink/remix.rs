@@ -8,8 +8,7 @@
 //! A capsule is a failing run as data: its scenario, faults, operations and *decisions* (the outcomes of random draws).
 //! Its *founders* are the cluster's initial members. Any other nodes are *spares*, and have higher ids.
 
-use super::change::{cut_id_mut, rename_action, span_of, without_client, without_node};
-use super::cuts::{CHAOS_MIN, changed};
+use super::change::{CHAOS_MIN, changed, cut_id_mut, rename_action, span_of, without_client, without_node};
 use crate::capsule::{Capsule, ScheduledFault, ends_a_fault};
 use checker::sort;
 use simulator::{CutId, Duration, Endpoint, FaultAction, NodeId, Stream, Target, Time};

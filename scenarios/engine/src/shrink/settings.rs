@@ -3,9 +3,8 @@
 //!
 //! Each takes a capsule, which is a failing run as data, and returns edited copies for the shrinker to try.
 
-use super::cuts::{CHAOS_MIN, changed, end_of};
+use super::change::{CHAOS_MIN, changed, end_of, with_decisions};
 use crate::capsule::Capsule;
-use crate::shrink::change::with_decisions;
 use simulator::{DecisionScope, Endpoint, Topic};
 use squall_scenario::scenario::{Choice, DurationRange, Scenario, SettingValue, Shape, log};
 

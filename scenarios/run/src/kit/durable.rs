@@ -1,36 +1,12 @@
 //! Raft's persistent state on disk, and the reports of it that the checkers need.
 
 use super::journal::NO_SYNC;
-use super::{Change, Journal, MemoryLog, Mistake, Options, Storable, encode};
+use super::{Acknowledgement, Change, Journal, MemoryLog, Mistake, Options, Storable, Vote, encode};
 use crate::logbook::{LogWrite, Logbook, RecoveredState, Role};
 use checker::properties::Observation;
 use simulator::{Context, DiskImage, NodeId, SyncToken};
 
 const NO_ENTRY_COVERED: &str = "a snapshot covers no entry: implement `Storable::last_covered`";
-
-/// What a message says of its sender's vote.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Vote {
-    /// The sender has voted for itself in this term, and asks for the receiver's vote.
-    Requested(u64),
-    /// The sender votes for the receiver in this term.
-    Granted(u64),
-}
-
-/// What a message says of its sender's log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Acknowledgement {
-    term: u64,
-    index: u64,
-}
-
-impl Acknowledgement {
-    /// Describes a message of `term` that tells the leader that the sender holds its log up to `index`.
-    pub fn new(term: u64, index: u64) -> Self {
-        Self { term, index }
-    }
-}
 
 /// A [`Journal`] of [`Change`]s, which tells its [`Logbook`] what the node holds in memory, what has become durable,
 /// and which votes leave. `T` is the receipt of a batch, as in a journal.

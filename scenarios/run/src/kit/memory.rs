@@ -1,10 +1,34 @@
 //! Raft's persistent state as values: a change of it, and the result of all changes. `durable` puts them on disk.
 
-use super::{LogMark, Vote};
+use super::LogMark;
 use checker::properties::EntryMark;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use simulator::{NodeId, Process};
+
+/// What a message says of its sender's log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Acknowledgement {
+    pub(super) term: u64,
+    pub(super) index: u64,
+}
+
+impl Acknowledgement {
+    /// Describes a message of `term` that tells the leader that the sender holds its log up to `index`.
+    pub fn new(term: u64, index: u64) -> Self {
+        Self { term, index }
+    }
+}
+
+/// What a message says of its sender's vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Vote {
+    /// The sender has voted for itself in this term, and asks for the receiver's vote.
+    Requested(u64),
+    /// The sender votes for the receiver in this term.
+    Granted(u64),
+}
 
 /// Tells the kit how to read a library's entries, snapshots and messages. Implement it for the node's [`Process`].
 ///
@@ -31,7 +55,7 @@ pub trait Storable: Process {
 
     /// Returns the acknowledgement in a message, if a leader may count it toward a commit. The properties
     /// `acknowledged-durable`, `committed-acknowledged` and `fit-after-loss` need this.
-    fn find_acknowledgement(_message: &Self::Message) -> Option<super::Acknowledgement> {
+    fn find_acknowledgement(_message: &Self::Message) -> Option<Acknowledgement> {
         None
     }
 }

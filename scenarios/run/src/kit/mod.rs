@@ -49,9 +49,9 @@ pub use crate::encoding::{decode, encode, require};
 #[doc(inline)]
 pub use crate::{__kit_defaults as defaults, __kit_settings as settings};
 pub use defaults::{assume_peers, can_lose, scenarios_with_peers};
-pub use durable::{Acknowledgement, DurableLog, Vote};
+pub use durable::DurableLog;
 pub use journal::Journal;
-pub use memory::{Change, HardState, MemoryLog, Storable};
+pub use memory::{Acknowledgement, Change, HardState, MemoryLog, Storable, Vote};
 pub use service::{Request, Response, Service, State};
 pub use settings::SNAPSHOT_EVERY;
 pub use simulator::trace::events::LogMark;

@@ -3,8 +3,7 @@
 //! A run is fully described by its seed and its branches, so any system can be branched by running it again. Runs that
 //! differ only in their last branch share the work up to it if the system's nodes can be copied.
 
-use super::prepare::prepare;
-use super::{Checked, Phase, Run, RunInputs, RunReport};
+use super::{Checked, Phase, Run};
 use crate::system::System;
 use simulator::Time;
 use squall_scenario::scenario::Fault;
@@ -20,31 +19,6 @@ pub struct Branch {
     pub faults: Vec<Fault>,
 }
 
-/// Takes the shared branches of `trunk` once, and then each of `futures` on its own copy of that run. The futures must
-/// all begin at one moment. Returns `None` if the shared part fails or the nodes cannot be copied.
-pub(super) fn run_on_copies<S: System>(
-    system: &'static S,
-    inputs: &RunInputs<'_>,
-    trunk: &[Branch],
-    futures: &[Branch],
-) -> Option<Vec<RunReport>> {
-    // Copying at once finds out whether that is possible before any time is spent on the trunk.
-    let mut run = prepare(system, inputs, None).ok()?.copied()?;
-    run.observe_all().ok()?;
-    for branch in trunk {
-        run.take_branch(branch).ok()?;
-    }
-    run.advance_to(futures.first()?.at).ok()?;
-
-    let mut reports = Vec::new();
-    for future in futures {
-        let mut copy = run.copied()?;
-        let ended = copy.take_branch(future).and_then(|()| copy.resume());
-        reports.push(copy.conclude(inputs, ended));
-    }
-    Some(reports)
-}
-
 impl<S: System> Run<'_, S> {
     /// Continues to `branch` and takes it.
     pub(super) fn take_branch(&mut self, branch: &Branch) -> Checked {
@@ -58,7 +32,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Runs all events up to the time `at` of the fault phase.
-    fn advance_to(&mut self, at: Time) -> Checked {
+    pub(super) fn advance_to(&mut self, at: Time) -> Checked {
         assert!(
             at < self.faults_end && matches!(self.phase, Phase::Faults),
             "a run branches in its fault phase"

@@ -99,5 +99,5 @@ pub fn run_branched(scenario: &Scenario, seed: u64, options: RunOptions, branche
 
 /// Registers a system's metadata under its name. Returns the existing entry if the name is taken.
 pub fn register_metadata<S: System>(system: &S) -> &'static Info {
-    registry::register_without_runner(system)
+    registry::add_without_runner(system)
 }

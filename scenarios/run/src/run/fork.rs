@@ -5,6 +5,7 @@
 
 use super::judgement::Judgement;
 use super::registry::runner;
+use super::runner::Forked;
 use super::{Checked, LINEARIZABLE, Run, RunInputs, RunOptions, is_listed};
 use crate::panics;
 use crate::run_plan::RunPlan;
@@ -18,18 +19,6 @@ use std::sync::Arc;
 /// A paused run that can be continued in different ways.
 pub struct Fork<'a> {
     run: Box<dyn Forked<'a> + 'a>,
-}
-
-/// A paused run with its system type erased.
-pub(super) trait Forked<'a> {
-    /// Reports the initial boots to the checkers. Returns whether the run can be copied.
-    fn begin(&mut self) -> Result<bool, Box<Failure>>;
-    /// See [`Fork::copied`].
-    fn copied(&self) -> Box<dyn Forked<'a> + 'a>;
-    /// See [`Fork::advance`].
-    fn advance(&mut self, to: Time) -> Checked;
-    /// See [`Fork::future`].
-    fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>>;
 }
 
 /// A paused run of system `S`.

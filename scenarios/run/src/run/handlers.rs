@@ -2,9 +2,7 @@
 //!
 //! It needs addresses, because gdb finds a method of a trait neither by its name nor by a pattern.
 
-use super::registry::runner;
 use simulator::Process;
-use squall_scenario::scenario::Scenario;
 
 /// A method of a system's [`Process`].
 #[derive(Clone, Copy, Debug)]
@@ -16,11 +14,6 @@ pub struct Handler {
     pub name: &'static str,
     /// Where its code begins in this process. An optimised build may run an inlined copy instead.
     pub address: usize,
-}
-
-/// Returns the handlers of the scenario's system.
-pub fn list_handlers(scenario: &Scenario) -> Vec<Handler> {
-    runner(scenario).list_handlers()
 }
 
 /// Returns the address of each event handler of `P`.

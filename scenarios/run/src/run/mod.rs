@@ -4,8 +4,9 @@
 //! safety properties. Then the faults end, and within `time.settle` the cluster must elect a leader, serve every key
 //! and converge. Finally, the client history is checked against the model.
 
-// - Every run begins as a `request`; `compat` has the public functions that make one. The `registry` has each system's
-//   `info`, its `runner` and perhaps its `sandbox`. `prepare` builds the run, and `phases` drives it.
+// - `registration` puts a system into the `registry`, with its `runner` and perhaps its `sandbox`.
+// - Every run begins as a `request`; `compat` has the public functions that make one. `prepare` builds the run, and
+//   `phases` drives it.
 // - `watch` feeds each step to the checkers, `node_report` receives the nodes' reports, and `judgement` checks the
 //   history.
 // - `fork` is a paused run that can continue in many ways, and `branch` makes a run leave its seed at given moments.
@@ -29,7 +30,6 @@ mod fork;
 mod growth;
 mod handlers;
 mod heap;
-mod info;
 mod judgement;
 mod node_report;
 mod own_history;
@@ -37,6 +37,7 @@ mod pace;
 mod phases;
 mod prepare;
 mod refusals;
+mod registration;
 #[doc(hidden)]
 pub mod registry;
 mod report;
@@ -47,6 +48,7 @@ pub mod sandbox;
 mod screening;
 mod spinning;
 mod steady;
+mod steady_warnings;
 mod watch;
 
 pub use allowance::SizeLimit;
@@ -58,15 +60,19 @@ pub use compat::{
 pub use deviation::Deviation;
 pub use fork::Fork;
 #[doc(hidden)]
-pub use handlers::{Handler, list_handlers};
+pub use handlers::Handler;
 #[doc(inline)]
-pub use registry::register;
+pub use registration::register;
 #[doc(hidden)]
-pub use registry::{find_nondeterminism_causes, find_own_workload, find_sandbox, list_sandboxes, runs_by_default};
+pub use registration::register_with;
+#[doc(hidden)]
+pub use registry::{
+    find_nondeterminism_causes, find_own_workload, find_sandbox, list_handlers, list_sandboxes, runs_by_default,
+};
 pub use report::RunReport;
 #[doc(hidden)]
 pub use screening::{Conformance, screen};
-pub use steady::gaps::find_steady_warnings;
+pub use steady_warnings::find_steady_warnings;
 
 use crate::nemesis::{self, CueWatcher, LeaderGuess, Triggers};
 use crate::recovery::RecoveryProgress;

@@ -1,19 +1,16 @@
-//! The run code that is compiled for one system, behind a trait that hides the system's type.
+//! The traits that hide a system's type from the code that starts its runs.
 //!
 //! The layers above a run (sweeps, shrinking, capsules, the command line) are not generic over the system. Starting a
 //! run takes one dynamic call, and everything inside it is monomorphized.
 
-use super::branch::{self, Branch};
-use super::fork::{Forked, PausedRun};
-use super::handlers::{self, Handler};
-use super::prepare::prepare;
-use super::steady::gaps::{self, Gap};
-use super::{RunInputs, RunReport, Steering};
-use crate::panics;
-use crate::system::System;
-use crate::system::hooks::{HostHooks, Origin};
+use super::branch::Branch;
+use super::handlers::Handler;
+use super::steady::gaps::Gap;
+use super::{Checked, RunInputs, RunReport, Steering};
+use crate::system::hooks::Origin;
 use crate::system::own_workload::OwnWorkload;
-use simulator::ConfigError;
+use crate::verdict::Failure;
+use simulator::{ConfigError, Time};
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
 
@@ -22,7 +19,8 @@ pub(super) trait Runner: Send + Sync {
     /// Makes one run on the calling thread.
     fn execute(&self, inputs: &RunInputs<'_>, steering: Steering<'_>) -> Result<RunReport, ConfigError>;
 
-    /// See [`branch::run_on_copies`].
+    /// Takes the shared branches of `trunk` once, and then each of `futures` on its own copy of that run. The futures
+    /// must all begin at one moment. Returns `None` if the shared part fails or the nodes cannot be copied.
     fn run_on_copies(&self, inputs: &RunInputs<'_>, trunk: &[Branch], futures: &[Branch]) -> Option<Vec<RunReport>>;
 
     /// Creates a run paused before its first event.
@@ -45,48 +43,14 @@ pub(super) trait Runner: Send + Sync {
     fn nondeterminism_causes(&self) -> Option<&'static str>;
 }
 
-pub(super) struct SystemRunner<S: System>(pub &'static S);
-
-impl<S: System> Runner for SystemRunner<S> {
-    fn execute(&self, inputs: &RunInputs<'_>, steering: Steering<'_>) -> Result<RunReport, ConfigError> {
-        let mut run = prepare(self.0, inputs, steering.sink)?;
-        run.probe = steering.probe;
-        // A panic ends the run like a violation, so that the report keeps all that happened before it.
-        let ended = panics::caught(|| run.drive(steering.branches)).flatten();
-        Ok(run.conclude(inputs, ended))
-    }
-
-    fn run_on_copies(&self, inputs: &RunInputs<'_>, trunk: &[Branch], futures: &[Branch]) -> Option<Vec<RunReport>> {
-        branch::run_on_copies(self.0, inputs, trunk, futures)
-    }
-
-    fn begin<'a>(&self, inputs: &RunInputs<'a>) -> Result<Box<dyn Forked<'a> + 'a>, ConfigError> {
-        let _watched = inputs.show_to_watchdog();
-        let run = prepare(self.0, inputs, None)?;
-        Ok(Box::new(PausedRun { run }))
-    }
-
-    fn list_handlers(&self) -> Vec<Handler> {
-        handlers::locate::<S::Process>()
-    }
-
-    fn list_gaps(&self, scenario: &Scenario, seed: u64) -> Vec<Gap> {
-        gaps::list_gaps(self.0, scenario, seed)
-    }
-
-    fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
-        self.0.host_hooks().bind(scenario, origin)
-    }
-
-    fn runs_by_default(&self, scenario: &Scenario) -> bool {
-        self.0.host_hooks().runs_by_default(scenario)
-    }
-
-    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
-        self.0.host_hooks().own_workload(scenario)
-    }
-
-    fn nondeterminism_causes(&self) -> Option<&'static str> {
-        self.0.host_hooks().nondeterminism_causes()
-    }
+/// A paused run with its system type erased.
+pub(super) trait Forked<'a> {
+    /// Reports the initial boots to the checkers. Returns whether the run can be copied.
+    fn begin(&mut self) -> Result<bool, Box<Failure>>;
+    /// See `Fork::copied`.
+    fn copied(&self) -> Box<dyn Forked<'a> + 'a>;
+    /// See `Fork::advance`.
+    fn advance(&mut self, to: Time) -> Checked;
+    /// See `Fork::future`.
+    fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>>;
 }

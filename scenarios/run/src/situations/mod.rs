@@ -8,6 +8,7 @@
 mod catalog;
 mod cluster;
 mod landmark;
+mod node_mask;
 mod view;
 mod watcher;
 

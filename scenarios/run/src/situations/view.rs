@@ -1,7 +1,7 @@
 //! The watcher's view of one node: role, log, membership and lease. Node sets are bit masks, and the log's terms are
 //! run-length encoded, so no memory is used per entry.
 
-use super::cluster::{NodeMask, mask};
+use super::node_mask::{NodeMask, mask};
 use checker::properties::Role;
 
 /// The most configurations that are remembered of a node. A truncation makes only a recent one active again.

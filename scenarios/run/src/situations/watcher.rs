@@ -4,8 +4,9 @@
 //! The watcher keeps a view of each node, which it updates from what the node reports and what the simulator does to
 //! it. All times are *true time*: the simulator's clock in nanoseconds, and not a node's, which may drift.
 
-use super::cluster::{Connectivity, NodeMask, States, bit, first_nodes, select_nodes};
+use super::cluster::{Connectivity, States};
 use super::landmark::{ClusterShape, Landmark, Sighting, Trail};
+use super::node_mask::{NodeMask, bit, first_nodes, select_nodes};
 use super::view::{Lease, MemberMasks, NodeView};
 use super::{ServiceSignal, Situation, Situations};
 use checker::properties::{EntryMark, Observation, Role};

@@ -6,7 +6,7 @@
 
 use super::Cluster;
 use super::survivors::Nodes;
-use super::watched::{Revision, Watched, Watching};
+use super::watched::{UNSEEN, Watched};
 use crate::verdict::FailureKind;
 use simulator::{NodeId, Process, Step, Time};
 use std::rc::Rc;
@@ -376,5 +376,52 @@ impl<P: Process, J: Property<P>> Judge<P> for J {
 
     fn copied(&self) -> Box<dyn Judge<P>> {
         Box::new(self.clone())
+    }
+}
+
+/// Returns the revision of one part of a node.
+type Revision<P> = dyn Fn(&P) -> u64;
+
+/// Shows a property only the events after which one of its parts has a new revision.
+struct Watching<P: Process> {
+    judge: Box<dyn Judge<P>>,
+    /// Each part, with its last revision on each node.
+    parts: Vec<(Rc<Revision<P>>, Vec<u64>)>,
+}
+
+impl<P: Process> Watching<P> {
+    fn new(judge: Box<dyn Judge<P>>, parts: &[Rc<Revision<P>>], nodes: u16) -> Self {
+        let parts = parts
+            .iter()
+            .map(|part| (Rc::clone(part), vec![UNSEEN; nodes.into()]))
+            .collect();
+        Self { judge, parts }
+    }
+}
+
+impl<P: Process + 'static> Judge<P> for Watching<P> {
+    fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Box<Broken>> {
+        let Some((node, process)) = moment.node() else {
+            return Ok(());
+        };
+        // A node may boot with a copy of the value that it had, and the property must still hear of the restart.
+        let mut is_news = moment.has_restarted();
+        for (part, seen) in &mut self.parts {
+            let revision = part(process);
+            is_news |= std::mem::replace(&mut seen[node.index()], revision) != revision;
+        }
+        if is_news { self.judge.judge(moment) } else { Ok(()) }
+    }
+
+    fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Box<Broken>> {
+        // A property that looks at all nodes then still notices a lasting change of a part that it does not watch.
+        self.judge.judge(moment)?;
+        self.judge.at_rest(moment)
+    }
+
+    fn copied(&self) -> Box<dyn Judge<P>> {
+        let judge = self.judge.copied();
+        let parts = self.parts.clone();
+        Box::new(Self { judge, parts })
     }
 }

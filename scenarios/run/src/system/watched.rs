@@ -1,18 +1,15 @@
 //! A part of a node that knows when it may have changed, so that a property over it is judged only then.
 
-use super::{Broken, Judge, Moment};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use simulator::Process;
 use std::cell::Cell;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::ops::{Deref, DerefMut};
-use std::rc::Rc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// The revision of a value that nobody has looked at since it was last borrowed mutably.
-const UNSEEN: u64 = 0;
+pub(super) const UNSEEN: u64 = 0;
 
 /// A value that notices every mutable borrow. See [`OwnProperty::watching`](super::OwnProperty::watching).
 ///
@@ -74,53 +71,6 @@ fn issue_revision() -> u64 {
     };
     NEXT.set(revision + 1);
     revision
-}
-
-/// Returns the revision of one part of a node.
-pub(super) type Revision<P> = dyn Fn(&P) -> u64;
-
-/// Shows a property only the events after which one of its parts has a new revision.
-pub(super) struct Watching<P: Process> {
-    judge: Box<dyn Judge<P>>,
-    /// Each part, with its last revision on each node.
-    parts: Vec<(Rc<Revision<P>>, Vec<u64>)>,
-}
-
-impl<P: Process> Watching<P> {
-    pub(super) fn new(judge: Box<dyn Judge<P>>, parts: &[Rc<Revision<P>>], nodes: u16) -> Self {
-        let parts = parts
-            .iter()
-            .map(|part| (Rc::clone(part), vec![UNSEEN; nodes.into()]))
-            .collect();
-        Self { judge, parts }
-    }
-}
-
-impl<P: Process + 'static> Judge<P> for Watching<P> {
-    fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Box<Broken>> {
-        let Some((node, process)) = moment.node() else {
-            return Ok(());
-        };
-        // A node may boot with a copy of the value that it had, and the property must still hear of the restart.
-        let mut is_news = moment.has_restarted();
-        for (part, seen) in &mut self.parts {
-            let revision = part(process);
-            is_news |= std::mem::replace(&mut seen[node.index()], revision) != revision;
-        }
-        if is_news { self.judge.judge(moment) } else { Ok(()) }
-    }
-
-    fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Box<Broken>> {
-        // A property that looks at all nodes then still notices a lasting change of a part that it does not watch.
-        self.judge.judge(moment)?;
-        self.judge.at_rest(moment)
-    }
-
-    fn copied(&self) -> Box<dyn Judge<P>> {
-        let judge = self.judge.copied();
-        let parts = self.parts.clone();
-        Box::new(Self { judge, parts })
-    }
 }
 
 impl<T> Deref for Watched<T> {

@@ -2,7 +2,7 @@
 //!
 //! Plain seeds find such a bug only when all those things fall in one run. A search keeps the moments at which
 //! something rare has happened (`archive`) and branches from them, so it can wait for one at a time. It learns which
-//! faults lead to rare situations (`added_fault`) and which features they need (`needs`). `search` chooses each next
+//! faults lead to rare situations (`learned_faults`) and which features they need (`needs`). `search` chooses each next
 //! `candidate`, and `warm_up` how many plain seeds come first. Those are the runs of a sweep that is given only a time.
 //!
 //! This module runs a generation of candidates in parallel and learns from them in order, so a search with a given seed
@@ -14,6 +14,7 @@
 mod added_fault;
 mod archive;
 mod candidate;
+mod learned_faults;
 mod needs;
 mod search;
 #[cfg(test)]

@@ -7,10 +7,11 @@
 //! - It *enriches* a *pairwise swarm*, a scenario in which each seed turns on a few features and classes of faults. It
 //!   adds more of these *ingredients* than the seed has drawn.
 
-use super::added_fault::{AddedFault, LearnedFaults};
+use super::added_fault::AddedFault;
 use super::archive::{Archive, Moment};
 use super::candidate::{Batch, BranchPoint, Candidate, CandidateOutcome};
 use super::draw_weighted;
+use super::learned_faults::LearnedFaults;
 use super::needs::Needs;
 use super::warm_up::WarmUp;
 use crate::sweep::schedule::{Job, Schedule, look_up_shares};

@@ -6,7 +6,7 @@
 //!
 //! What is passed to `SweepObserver::keep` goes into the *journal*, the file from which a killed sweep is resumed.
 
-use super::jobs::JobQueue;
+use super::job_queue::JobQueue;
 use super::journal::{Early, Record, UnsavedProgress};
 use super::schedule::{Job, Schedule};
 use super::{Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun};

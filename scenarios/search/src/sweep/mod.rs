@@ -13,7 +13,7 @@
 
 use fold::Fold;
 use isolate::Isolation;
-use jobs::JobQueue;
+use job_queue::JobQueue;
 use journal::{Record, Took};
 use schedule::Schedule;
 use schemars::JsonSchema;
@@ -35,6 +35,7 @@ use std::time::Duration;
 
 mod fold;
 pub mod isolate;
+mod job_queue;
 mod jobs;
 pub mod journal;
 pub mod merge;

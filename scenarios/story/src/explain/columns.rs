@@ -7,7 +7,7 @@ use super::phrases;
 use super::steps::{Steps, listed};
 use super::{FEW_NODES, Row, Scene};
 use crate::chronicle::{Chronicle, Event};
-use crate::timeline::life::Life;
+use crate::timeline::state::life::Life;
 use crate::timeline::state::{DisplayStatus, NodeState, ReportedState, RoleName};
 use checker::sort;
 use serde::Serialize;

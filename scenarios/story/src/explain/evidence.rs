@@ -2,7 +2,7 @@
 //! they cite.
 
 use super::ingredients::Ingredient;
-use super::past::Past;
+use super::past::{Evidence, Past};
 use super::phrases::MATCH_INDEX;
 use super::steps::is_from_leader;
 use super::witnesses::Witnesses;
@@ -12,31 +12,6 @@ use std::collections::BTreeSet;
 
 /// The number of recent messages reported between two nodes.
 const EXCHANGE_MAX: usize = 6;
-
-/// Events that the story must include, and remarks that sum them up.
-#[derive(Debug, Default)]
-pub(crate) struct Evidence {
-    /// The events, in any order.
-    pub events: Vec<Row>,
-    /// The remarks, in the order they are shown.
-    pub remarks: Vec<String>,
-}
-
-impl Evidence {
-    pub(crate) fn new(events: impl IntoIterator<Item = Row>, remark: Option<String>) -> Self {
-        Self {
-            events: events.into_iter().collect(),
-            remarks: remark.into_iter().collect(),
-        }
-    }
-
-    pub(crate) fn add(&mut self, more: impl IntoIterator<Item = Self>) {
-        for one in more {
-            self.events.extend(one.events);
-            self.remarks.extend(one.remarks);
-        }
-    }
-}
 
 /// Collects the evidence for each ingredient of a violation.
 pub(crate) fn of_violation(past: Past<'_>, violation: &Witnesses) -> Evidence {

@@ -1,7 +1,7 @@
 //! Folds what repeats into one occurrence and a count: a cycle of sentences, such as a client's retries, and the
 //! clauses of one sentence.
 
-use super::sentences::Sentence;
+use super::sentence::Sentence;
 use crate::timeline::seconds;
 use std::collections::BTreeMap;
 

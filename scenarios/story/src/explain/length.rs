@@ -2,7 +2,7 @@
 
 use super::past::Past;
 use super::selection::{Rank, Selection};
-use super::sentences::Sentence;
+use super::sentence::Sentence;
 use super::telling::Telling;
 use crate::timeline::Row;
 use checker::sort;

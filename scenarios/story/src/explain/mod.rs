@@ -33,6 +33,7 @@ mod render;
 mod reported;
 mod selection;
 mod sends;
+mod sentence;
 mod sentences;
 mod standstill;
 mod steps;
@@ -53,13 +54,13 @@ pub use phrases::span;
 #[doc(hidden)]
 pub use render::render_sentences;
 pub use reported::{Reported, ReportedEvent, ReportedStep, collect_reported};
-pub use sentences::Sentence;
+pub use sentence::Sentence;
 pub use table::IngredientColumn;
 pub use witnesses::Witness;
 
 use crate::chronicle::{Chronicle, Event};
-use crate::timeline::life::Life;
 use crate::timeline::operations::{self, Operations, RefusalRole};
+use crate::timeline::state::life::Life;
 use crate::timeline::state::{self, NodeState, ReportedState};
 use crate::timeline::{Row, Timeline};
 use checker::properties::PROPERTIES;

@@ -5,8 +5,7 @@
 //! the trace up to the explained event, and lists events latest first. `Evidence` is events and remarks for the story.
 
 use super::changes::compare_states;
-use super::evidence::Evidence;
-use super::past::Past;
+use super::past::{Evidence, Past};
 use super::phrases;
 use super::steps::{Steps, listed};
 use crate::timeline::Row;

@@ -200,3 +200,28 @@ impl<'s> Past<'s> {
         u64::try_from(i128::from(local) + elapsed + elapsed * i128::from(self.drift(node)) / 1_000_000).ok()
     }
 }
+
+/// Events that the story must include, and remarks that sum them up.
+#[derive(Debug, Default)]
+pub(crate) struct Evidence {
+    /// The events, in any order.
+    pub events: Vec<Row>,
+    /// The remarks, in the order they are shown.
+    pub remarks: Vec<String>,
+}
+
+impl Evidence {
+    pub(crate) fn new(events: impl IntoIterator<Item = Row>, remark: Option<String>) -> Self {
+        Self {
+            events: events.into_iter().collect(),
+            remarks: remark.into_iter().collect(),
+        }
+    }
+
+    pub(crate) fn add(&mut self, more: impl IntoIterator<Item = Self>) {
+        for one in more {
+            self.events.extend(one.events);
+            self.remarks.extend(one.remarks);
+        }
+    }
+}

@@ -3,9 +3,8 @@
 //! their indices (*rows*). A *step* is a trigger, its *root*, with all that a node did in response.
 
 use super::elections::last_entry;
-use super::evidence::Evidence;
 use super::folded::abridge;
-use super::past::Past;
+use super::past::{Evidence, Past};
 use super::phrases::{self, MATCH_INDEX, carried, is_message};
 use super::steps::listed;
 use super::table::membership;

@@ -2,8 +2,7 @@
 //! `Past` is the trace up to the explained event, and lists events latest first, by their indices (*rows*). A *step* is
 //! a trigger, its *root*, with all that a node did in response. `carried` reads a number from an event's message.
 
-use super::evidence::Evidence;
-use super::past::Past;
+use super::past::{Evidence, Past};
 use super::phrases::{ROUND, carried, is_message, span};
 use super::steps::listed;
 use crate::timeline::Row;

@@ -10,7 +10,7 @@ use super::selection::Selection;
 use super::steps::{Steps, listed};
 use super::{Row, Scene};
 use crate::chronicle::Chronicle;
-use crate::timeline::life::Life;
+use crate::timeline::state::life::Life;
 use crate::timeline::state::{ActiveMembers, RoleName, term_at};
 use crate::timeline::{faults, first_schema};
 use checker::sort;

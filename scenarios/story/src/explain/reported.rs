@@ -2,6 +2,7 @@
 //! them into a step's sentence, and collects them as data.
 
 use super::changes::{Change, describe_group, read_changes};
+use super::sentence::LEADS;
 use super::steps::Steps;
 use super::table::IngredientColumn;
 use super::witnesses::Witness;
@@ -13,9 +14,6 @@ use checker::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use simulator::trace::{LogLevel, LogRecord};
-
-/// What introduces the changes of state in a sentence, and each log record.
-pub(super) const LEADS: [&str; 2] = ["; state: ", "; log: "];
 
 /// The most changes, and log records, in one sentence.
 const CHANGES_MAX: usize = 5;

@@ -7,7 +7,7 @@ use super::past::Past;
 use super::progress;
 use super::selection::{Rank, Selection};
 use super::sends::StoryContext;
-use super::sentences::Sentence;
+use super::sentence::Sentence;
 use super::steps::listed;
 use crate::timeline::Row;
 use squall_base::text::grouped;

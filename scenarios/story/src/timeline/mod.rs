@@ -8,7 +8,6 @@
 pub mod faults;
 #[doc(hidden)]
 pub mod first_schema;
-pub(crate) mod life;
 pub mod operations;
 mod shown;
 pub mod state;

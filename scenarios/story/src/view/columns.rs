@@ -7,18 +7,18 @@
 //! A *lane* is a node or a client. An event has three indices: its `row` in its trace, its number (`at`) among the
 //! events that the page keeps of that trace, and its `place` on the page, which may interleave two traces.
 
-use super::compare::DivergencePoint;
-use super::contents::{Contents, Rows, shortened};
+use super::contents::{Contents, shortened};
 use super::details::{DETAIL_MAX, Details};
 use super::lives::LifeColumns;
 use super::remarks::list_remarks;
+use super::side::Side;
+use super::streamed::stream;
 use crate::chronicle::{Chronicle, Event};
 use crate::timeline::Row;
 use crate::timeline::operations::OperationStatus;
 use checker::sort;
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 use serde_json::{Value, json};
-use std::cell::Cell;
 use std::collections::BTreeMap;
 
 /// The maximum size of a fault or operation label, in bytes.
@@ -27,33 +27,17 @@ const LABEL_MAX: usize = 200;
 /// The suffix for the lanes and labels of a second trace.
 const PRIME: &str = "′";
 
-/// One trace of a page.
-pub(crate) struct Side<'a> {
-    pub contents: &'a Contents<'a>,
-    pub rows: Rows,
-    /// The position on the page of each kept event. Empty if the page has no other trace.
-    pub places: Vec<usize>,
-}
-
-impl<'a> Side<'a> {
-    /// Keeps the events flagged in `keep`.
-    pub(crate) fn new(contents: &'a Contents<'a>, keep: &[bool]) -> Self {
-        Self {
-            contents,
-            rows: Rows::new(keep),
-            places: Vec::new(),
-        }
-    }
-
-    /// Returns the position on the page of the kept event number `at`.
-    fn place(&self, at: usize) -> usize {
-        self.places.get(at).copied().unwrap_or(at)
-    }
-
-    /// Returns the position on the page of an event, or of the next kept one.
-    pub(crate) fn place_row(&self, row: Row) -> usize {
-        self.place(self.rows.at(row))
-    }
+/// The point at which two traces diverge.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct DivergencePoint {
+    /// The length of the common prefix, in events.
+    pub equal: usize,
+    /// The true time of the first differing event, or of the end if there is none, in nanoseconds.
+    pub t: u64,
+    /// Whether there is a differing event.
+    pub differs: bool,
+    /// Whether a trace is truncated at this point, which leaves the comparison inconclusive.
+    pub is_inconclusive: bool,
 }
 
 /// The data of a page. It is encoded as it is serialized, with the keys of each object in alphabetical order.
@@ -66,19 +50,6 @@ pub(crate) struct Data<'a> {
     pub focus: Option<usize>,
     /// Where two traces diverge.
     pub divergence: Option<DivergencePoint>,
-}
-
-/// Serializes an iterator as a list, once, without collecting it.
-pub(super) struct Streamed<I>(Cell<Option<I>>);
-
-pub(super) fn stream<I: Iterator<Item: Serialize>>(items: I) -> Streamed<I> {
-    Streamed(Cell::new(Some(items)))
-}
-
-impl<I: Iterator<Item: Serialize>> Serialize for Streamed<I> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_seq(self.0.take().expect("story: a stream is serialized once"))
-    }
 }
 
 impl Serialize for Data<'_> {

@@ -3,23 +3,11 @@
 //! This module merges the events of both. The second trace's lanes and labels get a prime, and its events have side 1.
 //! Identical events run in parallel, and the page opens at the first difference.
 
-use super::columns::{Data, Side};
+use super::columns::{Data, DivergencePoint};
 use super::contents::{Contents, shortened};
+use super::side::Side;
 use crate::chronicle::{Chronicle, Event};
 use serde_json::{Value, json};
-
-/// The point at which two traces diverge.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct DivergencePoint {
-    /// The length of the common prefix, in events.
-    pub equal: usize,
-    /// The true time of the first differing event, or of the end if there is none, in nanoseconds.
-    pub t: u64,
-    /// Whether there is a differing event.
-    pub differs: bool,
-    /// Whether a trace is truncated at this point, which leaves the comparison inconclusive.
-    pub is_inconclusive: bool,
-}
 
 /// Finds the point at which two traces diverge.
 pub(crate) fn divergence(a: &Chronicle, b: &Chronicle) -> DivergencePoint {

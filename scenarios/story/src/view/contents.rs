@@ -3,8 +3,8 @@
 use crate::chronicle::Chronicle;
 use crate::timeline::Row;
 use crate::timeline::faults::{self, Band};
-use crate::timeline::life::Life;
 use crate::timeline::operations::{self, Operations, RefusalRole};
+use crate::timeline::state::life::Life;
 use crate::timeline::state::{self, ReportedState};
 
 /// Everything that a page can show about a trace.

@@ -2,9 +2,10 @@
 //!
 //! A page of a large trace keeps only some of its events. A `Side` knows which, and their positions on the page.
 
-use super::columns::{Side, stream};
+use super::side::Side;
+use super::streamed::stream;
 use crate::timeline::Row;
-use crate::timeline::life::Life;
+use crate::timeline::state::life::Life;
 use crate::timeline::state::{DisplayStatus, NodeState};
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 use serde_json::{Value, json};

@@ -19,6 +19,8 @@ mod details;
 mod html;
 mod lives;
 mod remarks;
+mod side;
+mod streamed;
 
 #[doc(hidden)]
 pub use html::{escaped, hash_of};

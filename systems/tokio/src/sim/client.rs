@@ -3,12 +3,14 @@
 //! In a test that is built with `Sim` there are no such operations. The client runs a program of the test instead,
 //! which it gets from the run's `Script`.
 
-use super::host::{Host, Report};
-use super::node::{Node, format_error};
+use super::error::format_error;
+use super::node::Node;
+use super::node::host::{Host, Report};
+use super::node::run::Run;
+use super::node::service::AnyService;
 use super::runtime::{Owner, Runtime};
 use super::script::Script;
 use super::stalls::Stalls;
-use super::system::Run;
 use crate::machine::packet::Packet;
 use crate::machine::{Machine, Port};
 use send_wrapper::SendWrapper;
@@ -133,7 +135,8 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
         ctx: &mut ClientContext<'_, C>,
     ) {
         self.stalls.begin_call(ctx.now(), stall);
-        let run = Arc::clone(&self.run);
+        let service = self.run.service;
+        let cluster = Arc::clone(&self.run.cluster);
         let me = self.id.into();
         let began = ctx.now();
         let started = self.start(ctx);
@@ -148,7 +151,7 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
             task.abort();
         }
         let host = Host {
-            run,
+            cluster,
             machine: started.runtime.machine.clone(),
             me,
             is_wiped: false,
@@ -162,7 +165,7 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
             if let Some(earlier) = earlier {
                 _ = earlier.await;
             }
-            let ended = match attempt_call(&host, idle, &errors, node, operation, attempt).await {
+            let ended = match attempt_call(service, &host, idle, &errors, node, operation, attempt).await {
                 Some(reply) => Outcome::Answered(node, Answer::new(attempt.sequence, reply)),
                 None => Outcome::Lost,
             };
@@ -215,6 +218,7 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
 ///
 /// Returns the reply, or `None` if the operation may or may not take effect.
 async fn attempt_call(
+    service: &dyn AnyService,
     host: &Host,
     idle: Idle,
     errors: &RefCell<Errors>,
@@ -222,7 +226,6 @@ async fn attempt_call(
     operation: Operation,
     attempt: Attempt,
 ) -> Option<Reply> {
-    let service = host.run.service;
     let known = idle.borrow_mut().remove(&node);
     let connected = match known {
         Some(client) => Ok(client),
@@ -311,6 +314,8 @@ impl<C: ClientOf<Node>> Port for ClientPort<'_, '_, C> {
 }
 
 impl<C: ClientOf<Node>> Owner for ClientPort<'_, '_, C> {
+    type Report = Report;
+
     fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) {
         self.ctx.trace(kind, fields);
     }

@@ -8,31 +8,31 @@
 //! ```
 
 // From the outside in:
-// - `service` is the user's trait, and `system` makes one of the engine's systems of it. `calls` is the workload of a
-//   service without a model.
-// - `script` is `Sim`, which is such a service too.
+// - `test_runner` runs a `Sim` as a service, and `system` makes one of the engine's systems of any service. `calls` is
+//   the workload of a service without a model.
 // - `sandbox` gives each run a process or a thread of its own.
-// - `node` and `client` each own a `runtime`. Its tasks reach a `host`, an `os`, and a machine of `squall-tokio-core`.
-// - `network` is what the machines' sockets share, and `stalls` makes a client's requests late.
+// - `client` and `node` each own a `runtime`, whose tasks reach an `os` and a machine of `squall-tokio-core`. `node`
+//   also has the user's trait `Service`. `stalls` makes a client's requests late.
+// - `script` is the builder `Sim`, and what a test's code can do to its world.
 mod calls;
 mod client;
-mod host;
-mod network;
+mod error;
 mod node;
 mod os;
 mod runtime;
 mod sandbox;
 mod script;
-mod service;
 mod settings;
 mod stalls;
 mod system;
+mod test_runner;
 
 pub use crate::machine::packet::Description;
-pub use host::Host;
+pub use error::Error;
 pub use node::Node;
+pub use node::host::Host;
+pub use node::service::Service;
 pub use script::{Fault, Sim, crash, lookup, partition, partition_oneway, repair, restart};
-pub use service::{Error, Service};
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,29 +1,25 @@
-//! Makes one of the engine's systems of a service, and holds what the machines of one run share.
+//! Makes one of the engine's systems of a service.
 
 use super::calls::Calls;
 use super::client::Client;
-use super::host::State;
-use super::network::{self, Network};
-use super::node::{KeepsRunning, Node, NodeConfig, RESTART_AFTER};
-use super::runtime::{Delays, Owner, Runtime, Start};
+use super::node::host::State;
+use super::node::run::Run;
+use super::node::service::AnyService;
+use super::node::{KeepsRunning, Node, NodeConfig, RESTART_AFTER, network};
 use super::sandbox::TokioSandbox;
-use super::script::{Plan, Script};
-use super::service::AnyService;
+use super::script::Plan;
 use super::settings;
 use crate::machine::packet::{Body, KINDS, Packet};
-use simulator::{ClientOf, Endpoint};
+use simulator::ClientOf;
 use squall_engine::Registered;
 use squall_engine::logbook::Logbook;
-use squall_engine::parameters::Parameters;
 use squall_engine::prelude::*;
-use squall_engine::scenario::{FOR_ANY_SYSTEM, Flips, Scenario};
+use squall_engine::scenario::{FOR_ANY_SYSTEM, Scenario};
 use squall_engine::system::hooks::{HostHooks, TestScript};
 use squall_engine::system::own_client::OwnClient;
 use squall_engine::system::own_workload::OwnWorkload;
-use squall_files::Names;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 macro_rules! scenarios {
     ($folder:literal: $($name:literal),+) => {
@@ -70,68 +66,6 @@ pub(crate) fn register(service: &'static dyn AnyService, plan: Option<&'static P
     Registered::in_sandbox(system, &TokioSandbox)
 }
 
-/// What the nodes and clients of one run have in common.
-pub(crate) struct Run {
-    pub service: &'static dyn AnyService,
-    scenario: Scenario,
-    draw: Parameters,
-    flips: Option<Flips>,
-    bug: Option<&'static PlantedBug>,
-    /// The state of the test, if this is a run of a `Sim` and not of a user's `Service`.
-    pub script: Option<Arc<Script>>,
-    pub network: Network,
-    /// How each node spells its paths on the disk. That outlives a crash.
-    pub file_names: Vec<Arc<Mutex<Names>>>,
-    /// For the nodes and for the clients, whether an unannounced timer has had an effect.
-    has_hidden_timers: [Arc<AtomicBool>; 2],
-    /// Whether a client's packet has reached a node.
-    pub has_requests: AtomicBool,
-}
-
-impl Run {
-    pub(crate) fn cluster(&self) -> Cluster<'_> {
-        Cluster {
-            flips: self.flips,
-            bug: self.bug,
-            ..Cluster::new(&self.scenario, &self.draw)
-        }
-    }
-
-    /// Returns the packet that has arrived at `me`, unless a test has cut its link.
-    pub(crate) fn admit(
-        &self,
-        packet: Option<(Endpoint, Packet)>,
-        me: Endpoint,
-        owner: &mut impl Owner,
-    ) -> Option<(Endpoint, Packet)> {
-        let (from, _) = packet.as_ref()?;
-        if self.script.as_ref().is_some_and(|script| script.is_cut(*from, me)) {
-            owner.trace("lost-in-partition", || serde_json::json!({}));
-            return None;
-        }
-        packet
-    }
-
-    /// Starts a machine whose clock reads `local`.
-    pub(crate) fn start(&self, me: Endpoint, local: u64, random: Stream) -> Runtime {
-        let cluster = me.node().map_or(self.cluster(), |node| self.cluster().at(node));
-        let wiring = self.network.wire(me, &cluster, self.service);
-        Runtime::new(Start {
-            wiring,
-            local,
-            random,
-            delays: Delays::new(&cluster),
-            // A runtime looks for tasks that another machine has woken, at intervals of its age divided by this. A
-            // test's clients often wake each other through shared memory, and a service's nodes hardly ever.
-            uptime_per_look: if self.script.is_some() { 1_000 } else { 32 },
-            // A test's first timers may each draw a delay, so that tasks without any I/O run in several orders too.
-            timer_events: if self.script.is_some() { 100 } else { 0 },
-            file_names: me.node().map(|node| Arc::clone(&self.file_names[node.index()])),
-            has_hidden_timers: Arc::clone(&self.has_hidden_timers[usize::from(me.node().is_none())]),
-        })
-    }
-}
-
 impl System for Simulated {
     type Process = Node;
 
@@ -161,18 +95,7 @@ impl System for Simulated {
 
     /// Makes the state that all nodes of a run share. `boot_all` calls this once, and gives each a clone.
     fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> NodeConfig {
-        NodeConfig(Arc::new(Run {
-            service: self.service,
-            scenario: cluster.scenario.clone(),
-            draw: *cluster.draw,
-            flips: cluster.flips,
-            bug: cluster.bug,
-            script: self.plan.map(|plan| Script::begin(plan, cluster.scenario)),
-            network: Network::new(cluster.nodes(), self.plan.map_or(&[], |plan| &plan.names)),
-            file_names: (0..cluster.nodes()).map(|_| Arc::default()).collect(),
-            has_hidden_timers: Default::default(),
-            has_requests: AtomicBool::new(false),
-        }))
+        NodeConfig(Arc::new(Run::new(self.service, self.plan, cluster)))
     }
 
     /// Tells the engine whether the service takes an operation: any of a client, but an operator's command ("order")

@@ -3,8 +3,7 @@
 //! Cargo cannot include one manifest in another, so both share a file. A checksum reveals edits to the generated part,
 //! and an entry of the user's takes the place of a generated one.
 
-use super::document::{self, entries, format_table, text};
-use super::project::Project;
+use super::document::{self, entries, format_table};
 use serde_json::{Value, json};
 use squall_base::file_error::FileError;
 use std::path::Path;
@@ -26,14 +25,14 @@ pub(super) struct Manifest {
 }
 
 impl Manifest {
-    /// Returns the manifest of a new simulation.
-    pub(super) fn new(project: &Project) -> Result<Self, FileError> {
-        let path = Value::from(project.crate_path());
+    /// Returns the manifest of a new simulation in `folder`, for the crate of this name and path.
+    pub(super) fn new(folder: &Path, crate_name: &str, crate_path: &str) -> Result<Self, FileError> {
+        let path = Value::from(crate_path);
         let own_text = TEMPLATE
-            .replace("CRATE_NAME", text(&project.package["name"]))
+            .replace("CRATE_NAME", crate_name)
             .replace("CRATE_PATH", &path.to_string());
         Ok(Self {
-            own: document::parse(&project.out.join("Cargo.toml"), &own_text)?,
+            own: document::parse(&folder.join("Cargo.toml"), &own_text)?,
             own_text,
             record: json!({ "crate": path }),
         })

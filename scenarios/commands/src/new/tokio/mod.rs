@@ -120,7 +120,8 @@ fn write_starters(project: &Project, changes: &mut Changes) -> Result<Manifest, 
         return Err(FileError::bad(&project.out, what).into());
     }
     // If this process is killed while Cargo downloads, the manifest lets the next one finish the work.
-    let manifest = Manifest::new(project)?;
+    let crate_name = text(&project.package["name"]);
+    let manifest = Manifest::new(&project.out, crate_name, &project.crate_path())?;
     changes.write(
         &project.out.join("Cargo.toml"),
         &manifest.format(&serde_json::Value::Null),

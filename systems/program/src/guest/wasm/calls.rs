@@ -1,7 +1,8 @@
 //! The functions of WASI preview 1 that a guest, a running module, can call. Those for arguments, clocks, randomness
 //! and waiting are carried out here.
 
-use super::host::{Failed, Host, INVALID, NAP, NOT_SUPPORTED, State};
+use super::errors::{Failed, INVALID, NOT_SUPPORTED};
+use super::host::{Arguments, Host, NAP, State};
 use super::{descriptors, go};
 use crate::guest::Ending;
 use wasmtime::{Error, FuncType, Linker, Val, ValType};
@@ -69,9 +70,6 @@ const FUNCTIONS: [(&str, &str); 46] = [
     ("sock_send", "iiiii"),
     ("sock_shutdown", "ii"),
 ];
-
-/// The arguments of a call, unsigned and padded with zeros.
-pub(super) type Arguments = [u64; 9];
 
 /// A guest that yields this often within an event waits for something by spinning, so a millisecond passes.
 const YIELDS_MAX: u32 = 100;

@@ -1,29 +1,21 @@
 //! The calls on file descriptors and paths: the three standard streams, and the node's files below `/`.
 
-use super::calls::Arguments;
-use super::host::{AGAIN, BAD_DESCRIPTOR, Failed, Host, INVALID, NOT_SEEKABLE, NOT_SUPPORTED, TOO_MANY_FILES};
+use super::descriptor_table::{LIST, Open, READ, ROOT, WRITE};
+use super::errors::{AGAIN, BAD_DESCRIPTOR, Failed, INVALID, NOT_SEEKABLE, NOT_SUPPORTED, TOO_MANY_FILES};
+use super::host::{Arguments, Host};
 use crate::guest::{Ending, OUTPUT_MAX};
 use simulator::LocalTime;
-use squall_files::{Directory, Entry, FILE_BYTES_MAX, FileError, Files, Handle, Opening, paths};
-use std::collections::BTreeMap;
+use squall_files::{Directory, Entry, FILE_BYTES_MAX, FileError, Files, Opening, paths};
 
 const STDIN: u64 = 0;
 const STDOUT: u64 = 1;
 const STDERR: u64 = 2;
-/// The descriptor of `/`, the only directory that is open from the start.
-const ROOT: u64 = 3;
 const DESCRIPTORS_MAX: u64 = 1_024;
 
 const APPEND: u16 = 1;
 const NONBLOCK: u16 = 4;
 /// The flags for which a write returns only when it is durable.
 const SYNCS: u16 = 2 | 16;
-
-/// The rights that stand for Linux's access modes. The others are not enforced.
-const READ: u64 = 1 << 1;
-const WRITE: u64 = 1 << 6;
-/// The right to list, which wasi-libc also takes as a sign of reading.
-const LIST: u64 = 1 << 14;
 
 /// The flags that set the time of the last change: to the given one, or to now.
 const SET_MODIFIED: u64 = 4;
@@ -41,50 +33,6 @@ const LISTING_FUEL: u64 = 16;
 const PIPE: u8 = 0;
 const DIRECTORY: u8 = 3;
 const REGULAR: u8 = 4;
-
-pub(super) struct Descriptors {
-    files: Files,
-    open: BTreeMap<u64, Open>,
-    /// Whether reading an empty standard input fails instead of waiting.
-    ///
-    /// A read that waits would stop all of Go's goroutines. For Go it therefore begins as true, and Go then polls.
-    pub is_stdin_nonblocking: bool,
-}
-
-#[derive(Clone)]
-struct Open {
-    entry: Entry,
-    position: u64,
-    flags: u16,
-    rights: u64,
-}
-
-impl Open {
-    /// Returns the file, if it was opened with this right.
-    fn file(&self, right: u64) -> Result<&Handle, Failed> {
-        match &self.entry {
-            Entry::File(file) if self.rights & right != 0 => Ok(file),
-            Entry::Directory(_) if right == READ => Err(FileError::IsDirectory.into()),
-            _ => Err(BAD_DESCRIPTOR),
-        }
-    }
-}
-
-impl Descriptors {
-    pub(super) fn new(files: Files, is_stdin_nonblocking: bool) -> Self {
-        let root = Open {
-            entry: Entry::Directory(Directory::ROOT),
-            position: 0,
-            flags: 0,
-            rights: !WRITE,
-        };
-        Self {
-            files,
-            open: BTreeMap::from([(ROOT, root)]),
-            is_stdin_nonblocking,
-        }
-    }
-}
 
 fn find<'h>(host: &'h mut Host<'_>, descriptor: u64) -> Result<&'h mut Open, Failed> {
     host.state().descriptors.open.get_mut(&descriptor).ok_or(BAD_DESCRIPTOR)

@@ -3,12 +3,11 @@
 //! Fuel is wasmtime's count of instructions. The guest gets a fresh allowance for each event of the simulator, and is
 //! stopped as an endless loop if it uses that up.
 
-use super::descriptors::Descriptors;
+use super::descriptor_table::Descriptors;
+use super::errors::{BAD_ADDRESS, Failed, INVALID};
 use super::stack::Stack;
 use crate::guest::{Boot, Clocks, Ending, Limits, Output, SocketCall, SocketUse};
 use simulator::Stream;
-use squall_files::FileError;
-use squall_files::paths::PathError;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
@@ -107,54 +106,8 @@ impl ResourceLimiter for State {
     }
 }
 
-/// Why a call did not succeed.
-pub(super) enum Failed {
-    Errno(u16),
-    /// The guest does not go on.
-    Ended(Error),
-}
-
-pub(super) const AGAIN: Failed = Failed::Errno(6);
-pub(super) const BAD_DESCRIPTOR: Failed = Failed::Errno(8);
-const BUSY: Failed = Failed::Errno(10);
-const BAD_ADDRESS: Failed = Failed::Errno(21);
-pub(super) const INVALID: Failed = Failed::Errno(28);
-pub(super) const TOO_MANY_FILES: Failed = Failed::Errno(33);
-pub(super) const NOT_SUPPORTED: Failed = Failed::Errno(58);
-pub(super) const NOT_SEEKABLE: Failed = Failed::Errno(70);
-
-impl From<Error> for Failed {
-    fn from(error: Error) -> Self {
-        Self::Ended(error)
-    }
-}
-
-impl From<FileError> for Failed {
-    /// The numbers are WASI's `errno`, which differ from Linux's.
-    fn from(error: FileError) -> Self {
-        Self::Errno(match error {
-            FileError::Exists => 20,
-            FileError::TooLarge => 22,
-            FileError::BadName => 37,
-            FileError::Io => 29,
-            FileError::IsDirectory => 31,
-            FileError::Missing => 44,
-            FileError::NoSpace => 51,
-            FileError::NoDirectory => 54,
-            FileError::NotEmpty => 55,
-        })
-    }
-}
-
-impl From<PathError> for Failed {
-    fn from(error: PathError) -> Self {
-        match error {
-            PathError::Files(error) => error.into(),
-            PathError::Busy => BUSY,
-            PathError::Invalid => INVALID,
-        }
-    }
-}
+/// The arguments of a call, unsigned and padded with zeros.
+pub(super) type Arguments = [u64; 9];
 
 /// The guest during one of its calls.
 pub(super) struct Host<'a>(pub Caller<'a, State>);

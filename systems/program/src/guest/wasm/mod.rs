@@ -6,7 +6,9 @@
 //! `go` edits a module before it is compiled, and `stack` says where a guest has stopped.
 
 mod calls;
+mod descriptor_table;
 mod descriptors;
+mod errors;
 mod go;
 mod host;
 mod stack;

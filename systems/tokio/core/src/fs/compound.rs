@@ -141,3 +141,38 @@ async fn create_ancestors(path: PathBuf) -> io::Result<()> {
     }
     Ok(())
 }
+
+#[derive(Debug, Default)]
+pub struct DirBuilder {
+    real: tokio::fs::DirBuilder,
+    is_recursive: bool,
+}
+
+impl DirBuilder {
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    pub fn recursive(&mut self, recursive: bool) -> &mut Self {
+        self.real.recursive(recursive);
+        self.is_recursive = recursive;
+        self
+    }
+
+    /// A simulated directory has no permissions.
+    #[cfg(unix)]
+    pub fn mode(&mut self, mode: u32) -> &mut Self {
+        self.real.mode(mode);
+        self
+    }
+
+    pub async fn create(&self, path: impl AsRef<Path>) -> io::Result<()> {
+        if find_current().is_none() {
+            self.real.create(path).await
+        } else if self.is_recursive {
+            create_dir_all(path).await
+        } else {
+            create_dir(path).await
+        }
+    }
+}

@@ -1,7 +1,7 @@
-//! Listing directories, and the builder that creates them.
+//! Listing directories.
 
 use super::refused::{REAL_DISK, require_real};
-use super::{Metadata, create_dir, create_dir_all, paths, reported};
+use super::{Metadata, paths, reported};
 use crate::machine::{Machine, find_current};
 use crate::net::Either;
 use squall_files::{Directory, Entry, FileError, Opening};
@@ -126,40 +126,5 @@ impl Listed {
             Ok(Metadata::measure(&files, &entry).await)
         });
         ticket.await
-    }
-}
-
-#[derive(Debug, Default)]
-pub struct DirBuilder {
-    real: tokio::fs::DirBuilder,
-    is_recursive: bool,
-}
-
-impl DirBuilder {
-    pub fn new() -> Self {
-        Self::default()
-    }
-
-    pub fn recursive(&mut self, recursive: bool) -> &mut Self {
-        self.real.recursive(recursive);
-        self.is_recursive = recursive;
-        self
-    }
-
-    /// A simulated directory has no permissions.
-    #[cfg(unix)]
-    pub fn mode(&mut self, mode: u32) -> &mut Self {
-        self.real.mode(mode);
-        self
-    }
-
-    pub async fn create(&self, path: impl AsRef<Path>) -> io::Result<()> {
-        if find_current().is_none() {
-            self.real.create(path).await
-        } else if self.is_recursive {
-            create_dir_all(path).await
-        } else {
-            create_dir(path).await
-        }
     }
 }

@@ -2,12 +2,11 @@
 
 use super::open_file::OpenFile;
 use super::refused::{NO_DESCRIPTOR, NO_PERMISSIONS, NO_TIMES, REAL_DISK, require_real};
-use super::{FileTimes, Metadata, OpenOptions, reported};
+use super::{FileTimes, Metadata, reported};
 use crate::machine::refuse_call;
 use crate::net::Either;
 use std::fs::Permissions;
 use std::io::{self, IoSlice, SeekFrom};
-use std::path::Path;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
@@ -46,22 +45,6 @@ impl File {
     /// The same for a call that cannot return an error. The refusal is recorded before the panic.
     fn expect_real(&self, call: &'static str) -> &tokio::fs::File {
         self.real(call, NO_DESCRIPTOR).unwrap_or_else(|error| panic!("{error}"))
-    }
-
-    pub fn options() -> OpenOptions {
-        OpenOptions::new()
-    }
-
-    pub async fn open(path: impl AsRef<Path>) -> io::Result<Self> {
-        Self::options().read(true).open(path).await
-    }
-
-    pub async fn create(path: impl AsRef<Path>) -> io::Result<Self> {
-        Self::options().write(true).create(true).truncate(true).open(path).await
-    }
-
-    pub async fn create_new<P: AsRef<Path>>(path: P) -> io::Result<Self> {
-        Self::options().read(true).write(true).create_new(true).open(path).await
     }
 
     /// The file stays real, and so is refused when it is used in a simulation.

@@ -15,8 +15,8 @@ mod paths;
 mod refused;
 mod reported;
 
-pub use compound::{copy, create_dir_all, read, read_to_string, remove_dir_all, write};
-pub use directory::{DirBuilder, DirEntry, ReadDir, read_dir};
+pub use compound::{DirBuilder, copy, create_dir_all, read, read_to_string, remove_dir_all, write};
+pub use directory::{DirEntry, ReadDir, read_dir};
 pub use file::File;
 pub use metadata::{FileType, Metadata};
 pub use options::OpenOptions;

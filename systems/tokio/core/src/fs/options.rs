@@ -128,3 +128,21 @@ impl From<std::fs::OpenOptions> for OpenOptions {
         }
     }
 }
+
+impl File {
+    pub fn options() -> OpenOptions {
+        OpenOptions::new()
+    }
+
+    pub async fn open(path: impl AsRef<Path>) -> io::Result<Self> {
+        Self::options().read(true).open(path).await
+    }
+
+    pub async fn create(path: impl AsRef<Path>) -> io::Result<Self> {
+        Self::options().write(true).create(true).truncate(true).open(path).await
+    }
+
+    pub async fn create_new<P: AsRef<Path>>(path: P) -> io::Result<Self> {
+        Self::options().read(true).write(true).create_new(true).open(path).await
+    }
+}

@@ -4,9 +4,8 @@
 //! left with little of its [budget](tokio::task::coop), so that Tokio makes it yield. Tokio takes a free lock before it
 //! looks at the budget. The patched Tokio of `squall new tokio` turns that order round.
 
+use super::task_name::TaskName;
 use super::{Machine, task_panics, with_current};
-use std::fmt;
-use std::panic::Location;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use tokio::task::coop::{has_budget_remaining, poll_proceed};
@@ -31,26 +30,6 @@ pub enum Moment {
     Wake,
     /// At one of Tokio's operations.
     Operation,
-}
-
-/// What the explanation of a failure calls a task.
-#[derive(Clone, Copy, Debug)]
-pub enum TaskName {
-    Main,
-    SpawnedAt(&'static Location<'static>),
-}
-
-impl fmt::Display for TaskName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self::SpawnedAt(place) = self else {
-            return f.write_str("its main task");
-        };
-        // A dependency's path begins with folders of this machine, so only the one above `src` is kept.
-        let file = place.file();
-        let start = file.rfind("/src/").and_then(|end| file[..end].rfind('/'));
-        let short = start.map_or(file, |slash| &file[slash + 1..]);
-        write!(f, "a task from {short}:{}", place.line())
-    }
 }
 
 /// The beginning or the end of a delay.

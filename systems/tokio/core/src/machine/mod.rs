@@ -12,6 +12,7 @@ pub(crate) mod file_failure;
 pub mod late_tasks;
 pub mod packet;
 pub mod sockets;
+pub mod task_name;
 pub mod task_panics;
 
 use chance::Cuts;

@@ -2,7 +2,7 @@
 //!
 //! The engine's panic hook knows more, but many programs replace the hook with one of their own.
 
-use super::late_tasks::TaskName;
+use super::task_name::TaskName;
 use super::with_current;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

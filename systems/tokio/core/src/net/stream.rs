@@ -3,7 +3,6 @@
 use super::addresses::{ToSocketAddrs, lack_address, resolve};
 use super::options::{Options, descriptor, linger_options, options};
 use super::simulated::{Mode, Stream, would_block};
-use super::tcp::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, WriteHalf};
 use super::{Either, NO_STD, NO_SYSTEM_CALLS, either};
 use crate::machine::connection::Connection;
 use crate::machine::{find_current, refuse_call};
@@ -13,7 +12,6 @@ use std::future::poll_fn;
 use std::io::{self, ErrorKind, IoSlice, IoSliceMut};
 use std::net::{Shutdown, SocketAddr};
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 
@@ -76,13 +74,8 @@ impl TcpStream {
 
     linger_options!();
 
-    pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
-        (ReadHalf(self), WriteHalf(self))
-    }
-
-    pub fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
-        let shared = Arc::new(self);
-        (OwnedReadHalf(Arc::clone(&shared)), OwnedWriteHalf::new(shared))
+    pub(super) fn is_write_vectored_shared(&self) -> bool {
+        either!(self.is_write_vectored(), |stream| stream.is_write_vectored())
     }
 
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
@@ -162,7 +155,7 @@ impl TcpStream {
 
 /// What the traits of I/O need. Tokio's own implementations want a stream that is not shared.
 impl TcpStream {
-    fn poll_read_shared(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    pub(super) fn poll_read_shared(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let real = match &self.0 {
             Either::Real(real) => real,
             Either::Simulated(stream) => return stream.poll_read(context, buffer, Mode::Take).map_ok(drop),
@@ -176,7 +169,11 @@ impl TcpStream {
         }
     }
 
-    fn poll_write_shared(&self, context: &mut Context<'_>, pieces: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    pub(super) fn poll_write_shared(
+        &self,
+        context: &mut Context<'_>,
+        pieces: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         let real = match &self.0 {
             Either::Real(real) => real,
             Either::Simulated(stream) => return stream.poll_write(context, pieces),
@@ -270,8 +267,7 @@ macro_rules! stream_io {
             }
 
             fn is_write_vectored(&self) -> bool {
-                let whole: &TcpStream = self.as_ref();
-                either!(whole.is_write_vectored(), |stream| stream.is_write_vectored())
+                <Self as AsRef<TcpStream>>::as_ref(self).is_write_vectored_shared()
             }
 
             fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -285,4 +281,6 @@ macro_rules! stream_io {
     };
 }
 
-stream_io!(read: TcpStream, ReadHalf<'_>, OwnedReadHalf; write: TcpStream, WriteHalf<'_>, OwnedWriteHalf);
+pub(super) use stream_io;
+
+stream_io!(read: TcpStream; write: TcpStream);

@@ -1,23 +1,24 @@
 //! The halves of a [`TcpStream`]. Each passes its calls on to the stream, and also dereferences to it.
 
-use super::TcpStream;
+use super::stream::{TcpStream, stream_io};
 use bytes::BufMut;
 use std::fmt;
 use std::io::{self, IoSlice, IoSliceMut};
 use std::net::SocketAddr;
 use std::ops::Deref;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use tokio::io::{Interest, ReadBuf, Ready};
+use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 
 #[derive(Debug)]
-pub struct ReadHalf<'a>(pub(super) &'a TcpStream);
+pub struct ReadHalf<'a>(&'a TcpStream);
 
 #[derive(Debug)]
-pub struct WriteHalf<'a>(pub(super) &'a TcpStream);
+pub struct WriteHalf<'a>(&'a TcpStream);
 
 #[derive(Debug)]
-pub struct OwnedReadHalf(pub(super) Arc<TcpStream>);
+pub struct OwnedReadHalf(Arc<TcpStream>);
 
 /// Dropping it ends the stream in its direction.
 #[derive(Debug)]
@@ -37,7 +38,7 @@ impl OwnedReadHalf {
 }
 
 impl OwnedWriteHalf {
-    pub(super) fn new(stream: Arc<TcpStream>) -> Self {
+    fn new(stream: Arc<TcpStream>) -> Self {
         Self(stream, true)
     }
 
@@ -149,3 +150,16 @@ impl fmt::Display for ReuniteError {
 }
 
 impl std::error::Error for ReuniteError {}
+
+impl TcpStream {
+    pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
+        (ReadHalf(self), WriteHalf(self))
+    }
+
+    pub fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
+        let shared = Arc::new(self);
+        (OwnedReadHalf(Arc::clone(&shared)), OwnedWriteHalf::new(shared))
+    }
+}
+
+stream_io!(read: ReadHalf<'_>, OwnedReadHalf; write: WriteHalf<'_>, OwnedWriteHalf);

@@ -8,7 +8,8 @@ mod set;
 pub use set::JoinSet;
 pub use tokio::task::*;
 
-use crate::machine::late_tasks::{Delayable, TaskName};
+use crate::machine::late_tasks::Delayable;
+use crate::machine::task_name::TaskName;
 use crate::machine::{find_current, task_panics};
 use std::panic::Location;
 use std::time::Duration;

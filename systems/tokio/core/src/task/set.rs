@@ -2,7 +2,8 @@
 
 use super::hand_over;
 use crate::machine::find_current;
-use crate::machine::late_tasks::{Delayable, TaskName};
+use crate::machine::late_tasks::Delayable;
+use crate::machine::task_name::TaskName;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::panic::Location;

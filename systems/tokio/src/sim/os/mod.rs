@@ -9,7 +9,7 @@ mod time;
 
 pub(super) use parking::keep_a_timer;
 
-use super::{lock, sandbox};
+use super::lock;
 use crate::machine::addresses::Directory;
 use crate::machine::refuse_call;
 use parking::Parking;
@@ -20,7 +20,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicU16, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 use threads::Threads;
 use time::ProcessTime;
@@ -34,6 +34,17 @@ const YIELD: Duration = Duration::from_micros(100);
 const BLOCKED_MAX: u64 = 600_000_000_000;
 /// How often each thread may still run after the run.
 const LAST_TURNS: usize = 8;
+
+static ON_ENDLESS_WAIT: OnceLock<fn()> = OnceLock::new();
+
+/// Has `report` called when the run's thread waits for something that nothing in the run will do.
+///
+/// This is only for a process with a single run. In any other, the thread may just wait for another run's thread, as
+/// for standard output.
+#[cfg(unix)]
+pub(super) fn on_endless_wait(report: fn()) {
+    ON_ENDLESS_WAIT.get_or_init(|| report);
+}
 
 thread_local! {
     /// The processes of this thread's run that have ended and left threads behind.
@@ -145,7 +156,9 @@ impl Os {
                 return Waited::TimedOut;
             } else {
                 // No simulated thread will end this wait, so it is left to the real kernel.
-                sandbox::report_endless_wait();
+                if let Some(report) = ON_ENDLESS_WAIT.get() {
+                    report();
+                }
                 return Waited::Declined;
             }
         }

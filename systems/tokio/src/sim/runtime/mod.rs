@@ -13,13 +13,13 @@ mod unsupported;
 pub(crate) use delays::Delays;
 pub(crate) use unsupported::{describe_callers, unsupported};
 
-use super::host::Report;
 use super::os::Os;
 use crate::machine::chance::Cuts;
 use crate::machine::clock::{Clock, TICK};
-use crate::machine::late_tasks::{Delayable, LateTasks, TaskName};
+use crate::machine::late_tasks::{Delayable, LateTasks};
 use crate::machine::packet::Packet;
 use crate::machine::sockets::{Sockets, Wiring};
+use crate::machine::task_name::TaskName;
 use crate::machine::task_panics::TaskPanic;
 use crate::machine::{Machine, Port, State};
 use delays::Drawn;
@@ -37,9 +37,12 @@ use tokio::time::Instant;
 
 /// What a runtime needs of its node or client, beside the network.
 pub(crate) trait Owner: Port {
+    /// What the tasks tell it.
+    type Report: 'static;
+
     /// Adds an event to the trace. It makes the fields only if the run is traced.
     fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value);
-    fn report(&mut self, report: Report);
+    fn report(&mut self, report: Self::Report);
     /// Carries out file operations, and returns whether that may have woken a task.
     fn serve_disk(&mut self, machine: &Machine) -> bool;
     /// Returns whether nothing has an effect any more.

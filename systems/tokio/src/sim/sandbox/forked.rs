@@ -6,8 +6,8 @@
 use super::output::Output;
 use super::report::SentReport;
 use super::{TICK, execute_here};
-use crate::sim::lock;
 use crate::sim::runtime::{describe_callers, unsupported};
+use crate::sim::{lock, os};
 use serde::{Deserialize, Serialize};
 use simulator::pulse::{Beat, Pulse};
 use simulator::{EventLine, TraceSink};
@@ -129,6 +129,7 @@ fn start(job: &Job<'_>, steering: &Steering<'_>, is_last_fork: bool) -> io::Resu
             theirs.try_clone().expect("the child has a free descriptor"),
         ));
         PARENT.get_or_init(|| Parent { socket, is_last_fork });
+        os::on_endless_wait(report_endless_wait);
         pulse.get_or_init(Pulse::of_this_thread);
         let sink = sink.map(|sink| Box::new(sink) as Box<dyn TraceSink>);
         let child_steering = Steering {
@@ -168,7 +169,7 @@ fn send(message: &Message) {
 }
 
 /// Tells the parent, if this is a child, that the run's thread waits for something that will not happen.
-pub(super) fn report_endless_wait() {
+fn report_endless_wait() {
     if let Some(parent) = PARENT.get() {
         // Looking up names is slow, and only the last fork's are shown.
         let callers = parent

@@ -114,13 +114,6 @@ fn restart_with_fixed_addresses() {
     }
 }
 
-/// Says that the run's thread waits for something that nothing in the run will do.
-pub(crate) fn report_endless_wait() {
-    // Without a fork, it may just wait for another run's thread, as for standard output.
-    #[cfg(unix)]
-    forked::report_endless_wait();
-}
-
 /// Makes the run on the calling thread, which must be a new one.
 fn execute_here(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
     FirstPanic::default().watch_this_thread();

@@ -6,8 +6,8 @@
 use super::Plan;
 use crate::machine::addresses::to_ip;
 use crate::machine::with_current;
-use crate::sim::node::format_error;
-use crate::sim::{Error, lock};
+use crate::sim::error::{Error, format_error};
+use crate::sim::lock;
 use serde_json::json;
 use simulator::{ClientId, Endpoint, FaultAction, NodeId, Target, Time};
 use squall_base::names::DISTURBANCE;
@@ -134,7 +134,7 @@ impl Script {
     }
 
     #[track_caller]
-    pub(super) fn current() -> Arc<Self> {
+    pub(crate) fn current() -> Arc<Self> {
         CURRENT
             .with_borrow(Clone::clone)
             .expect("call this in a task of a `Sim`'s host or client")
@@ -180,7 +180,7 @@ impl Script {
     }
 
     /// Runs a host's program after a boot, unless the test has stopped it.
-    pub(super) async fn run_host(&self, node: NodeId) {
+    pub(crate) async fn run_host(&self, node: NodeId) {
         if lock(&self.state).stopped.contains(&node) {
             tell("stays-down", "its program stays down until the test restarts it");
         } else if let Err(error) = (self.plan.sim.hosts[node.index()].start)().await {

@@ -1,19 +1,15 @@
 //! A test that is written as hosts and clients: [`Sim`].
 //!
-//! `control` is what such a test can do to its world, `plan` turns it into a service and a scenario, and `story` tells
-//! its failure in the test's own names.
+//! `control` is what such a test can do to its world, and `plan` checks it and makes a scenario of it.
 
 mod control;
 mod plan;
-mod story;
 
 pub(crate) use control::Script;
 pub use control::{crash, lookup, partition, partition_oneway, repair, restart};
 pub(crate) use plan::Plan;
 
-use super::sandbox::TokioSandbox;
-use super::service::Error;
-use squall_engine::run::sandbox::Sandbox;
+use super::error::Error;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::time::Duration;
@@ -77,11 +73,11 @@ pub enum Fault {
 pub struct Sim {
     hosts: Vec<Program>,
     clients: Vec<Program>,
-    seeds: u64,
-    faults: Vec<Fault>,
+    pub(super) seeds: u64,
+    pub(super) faults: Vec<Fault>,
     timeout: Duration,
     settings: Vec<(String, String)>,
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
 }
 
 impl Default for Sim {
@@ -153,24 +149,5 @@ impl Sim {
     pub fn keeping_in(mut self, folder: impl Into<PathBuf>) -> Self {
         self.folder = folder.into();
         self
-    }
-
-    /// Replays the failures that this test has saved, and then runs its seeds.
-    ///
-    /// # Panics
-    /// Panics with the first failure, shrunk, and its story.
-    #[track_caller]
-    pub fn run(self) {
-        if let Err(failure) = self.try_run() {
-            panic!("{failure}");
-        }
-    }
-
-    /// Like [`run`](Self::run), without the panic, for Squall's own tests. It is not offered, because the result is
-    /// that of the test's other process, which may have reached its simulations in another order.
-    #[doc(hidden)]
-    pub fn try_run(self) -> Result<(), String> {
-        let plan = Plan::new(self)?;
-        TokioSandbox.run_test(&|| plan.check())
     }
 }

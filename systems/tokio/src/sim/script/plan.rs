@@ -1,13 +1,8 @@
-//! Turns a [`Sim`] into a service and a scenario, and runs their seeds.
-//!
-//! A run that fails is saved as a *capsule*, a file that the test replays from then on.
+//! Checks a [`Sim`], and makes a scenario of it.
 
-use super::control::Script;
-use super::{Fault, Sim, story};
-use crate::sim::node::explain_missing_file;
-use crate::sim::{Error, Host, Service, lock, system};
+use super::{Fault, Sim};
+use crate::sim::lock;
 use simulator::Endpoint;
-use squall_engine::check::Check;
 use squall_engine::prelude::*;
 use squall_engine::scenario::{self, KnownNames, Scenario};
 use std::collections::BTreeSet;
@@ -25,17 +20,17 @@ const TIMEOUT_MAX: std::time::Duration = std::time::Duration::from_hours(23);
 
 /// A test that is ready to run. It is leaked, like every registered system.
 pub(crate) struct Plan {
-    pub(super) sim: AssertUnwindSafe<Sim>,
+    pub sim: AssertUnwindSafe<Sim>,
     /// The name of its system, of its scenario and of its folder of capsules.
-    name: String,
+    pub name: String,
     pub names: Vec<(String, Endpoint)>,
     /// Its scenario without random faults.
-    pub(super) calm: OnceLock<Scenario>,
+    pub calm: OnceLock<Scenario>,
 }
 
 impl Plan {
     /// Checks a test's sizes and names, and gives each host and client its endpoint.
-    pub(super) fn new(mut sim: Sim) -> Result<&'static Self, String> {
+    pub(crate) fn new(mut sim: Sim) -> Result<&'static Self, String> {
         if sim.hosts.is_empty() && sim.faults.is_empty() {
             // A test may have only clients, but the simulator needs a node.
             sim = sim.host("no-host", || async { Ok(()) });
@@ -72,45 +67,17 @@ impl Plan {
         })))
     }
 
-    pub(super) fn name_of(&self, endpoint: Endpoint) -> &str {
+    pub(crate) fn count_hosts(&self) -> u16 {
+        self.sim.hosts.len() as u16
+    }
+
+    pub(crate) fn name_of(&self, endpoint: Endpoint) -> &str {
         let found = self.names.iter().find(|(_, known)| *known == endpoint);
         found.map_or("", |(name, _)| name)
     }
 
-    /// Runs the test: its saved capsules, and then its seeds. Returns the first failure as text.
-    pub(super) fn check(&'static self) -> Result<(), String> {
-        // The names, such as those of settings, that a scenario of this system may use.
-        let known = system::register(self, Some(self)).info().known;
-        let calm = self.describe(&known, None)?;
-        let mut check = self.prepare(self.calm.get_or_init(|| calm).clone());
-        // Failures are to be explained with this test's names, those of the saved capsules too, which `kept` replays.
-        story::tell_of(self);
-        check.kept()?;
-        if !self.sim.faults.is_empty() {
-            // The timing of the faults follows from the length of a run without them, which must pass too.
-            run_seed(&check, 0)?;
-            let length_ms = (check.tally().simulated_ns / 1_000_000) as u64;
-            check = self.prepare(self.describe(&known, Some(length_ms))?);
-        }
-        for seed in 0..self.sim.seeds {
-            run_seed(&check, seed)?;
-        }
-        if !self.sim.faults.is_empty() && check.tally().exposure.is_zero() {
-            return Err("inconclusive: no fault struck before the clients were done; let them do more".to_owned());
-        }
-        eprintln!("{}", check.conclude()?);
-        Ok(())
-    }
-
-    fn prepare(&self, scenario: Scenario) -> Check {
-        Check::of_scenario(&self.name, scenario)
-            .keeping_in(self.sim.folder.join(&self.name))
-            .without_binary()
-            .explained_by(story::explain)
-    }
-
     /// Returns the scenario. It has the random faults if it is given the length of a run without them.
-    fn describe(&self, known: &KnownNames, length_ms: Option<u64>) -> Result<Scenario, String> {
+    pub(crate) fn describe(&self, known: &KnownNames, length_ms: Option<u64>) -> Result<Scenario, String> {
         let sim = &self.sim;
         let faults = if length_ms.is_some() { &sim.faults[..] } else { &[] };
         let FaultTimes { longest_ms, chaos_ms } = FaultTimes::new(length_ms.unwrap_or(0), sim.timeout);
@@ -151,7 +118,7 @@ impl Plan {
         }
         let mut scenario =
             scenario::parse(&self.name, &text, &sim.settings, known).map_err(|error| error.to_string())?;
-        // A capsule replays with the faults and settings that it was saved with. This hash shows if they have changed.
+        // A saved run replays with the faults and settings that it had then. This hash shows if they have changed.
         let asked = format!("{:?} {:?}", sim.faults, sim.settings);
         let hash = squall_engine::logbook::digest(asked.as_bytes(), 0);
         scenario.about = format!("A test whose faults and settings have the hash {hash:016x}.");
@@ -182,16 +149,6 @@ impl FaultTimes {
         Self { longest_ms, chaos_ms }
     }
 }
-/// Runs one seed. If it fails, shrinks and saves it.
-fn run_seed(check: &Check, seed: u64) -> Result<(), String> {
-    let Err(mut failure) = check.seed(seed) else {
-        return Ok(());
-    };
-    if let Some(hint) = explain_missing_file(&failure) {
-        failure += &format!("\n{hint}");
-    }
-    Err(format!("seed {seed}: {failure}\n{}", check.keep(seed)))
-}
 
 /// Returns the name of the running test in kebab case, with a number if it has had a simulation before.
 fn choose_name() -> String {
@@ -220,37 +177,4 @@ fn choose_name() -> String {
         name = format!("{base}-sim{number}");
     }
     name
-}
-
-/// The hosts are its nodes. The engine's clients draw no operations, and run the test's clients instead.
-impl Service for Plan {
-    type Client = ();
-
-    fn name(&self) -> &'static str {
-        squall_base::names::intern(&self.name)
-    }
-
-    fn models(&self) -> &'static [Model] {
-        &[]
-    }
-
-    fn shape(&self) -> SystemShape {
-        SystemShape::default()
-            .nodes([self.sim.hosts.len() as u16])
-            .without_clients()
-    }
-
-    async fn serve(&self, host: Host) -> Result<(), Error> {
-        Script::current().run_host(NodeId(host.id())).await;
-        // The tasks that it has spawned go on.
-        std::future::pending().await
-    }
-
-    async fn connect(&self, _: Host, _: NodeId) -> Result<(), Error> {
-        unreachable!("a system without clients draws no operation")
-    }
-
-    async fn call(&self, (): &mut (), _: Operation, _: Attempt) -> Result<Reply, Error> {
-        unreachable!("a system without clients draws no operation")
-    }
 }

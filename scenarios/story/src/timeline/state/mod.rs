@@ -4,9 +4,12 @@
 //! This takes one pass over the events. [`Node::take`] uses only the node's own reports and the faults applied to it.
 //! Unreported state stays unknown, and a message's arrival is never taken to mean that it was accepted.
 
-use super::life::Life;
-use super::{Row, Timeline, first_schema};
+mod inferred;
+pub(crate) mod life;
+
+use super::{Row, Timeline};
 use crate::chronicle::{Chronicle, Event};
+use life::Life;
 use serde::Serialize;
 use simulator::TraceEvent;
 use simulator::trace::events::{
@@ -350,7 +353,7 @@ impl Node {
 }
 
 /// Returns whether an event is of one of the common kinds that never change a [`Node`], and so need not be unpacked.
-pub(super) fn is_traffic(event: &Event) -> bool {
+fn is_traffic(event: &Event) -> bool {
     event.is_own()
         || matches!(
             &*event.kind,
@@ -387,7 +390,7 @@ impl NodeLife {
 }
 
 /// Adds `now` to a list of changes, unless it equals the last. An empty list stands for the default value.
-pub(super) fn note<T: Clone + PartialEq + Default>(noted: &mut Vec<(Row, T)>, row: Row, now: &T) {
+fn note<T: Clone + PartialEq + Default>(noted: &mut Vec<(Row, T)>, row: Row, now: &T) {
     match noted.last() {
         Some((_, last)) if last == now => {}
         None if *now == T::default() => {}
@@ -396,7 +399,7 @@ pub(super) fn note<T: Clone + PartialEq + Default>(noted: &mut Vec<(Row, T)>, ro
 }
 
 /// Returns the value that a list of changes gives for the moment just after `row`.
-pub(super) fn at<T>(noted: &[(Row, T)], row: Row) -> Option<&T> {
+fn at<T>(noted: &[(Row, T)], row: Row) -> Option<&T> {
     let after = noted.partition_point(|(from, _)| *from <= row);
     after.checked_sub(1).map(|at| &noted[at].1)
 }
@@ -416,7 +419,7 @@ pub fn term_at(log: &RetainedLog, index: u64) -> Option<u64> {
 
 /// Appends entries after index `was`. Each span is a term with the index of its last entry, so after index 4,
 /// `[(2, 5), (3, 7)]` adds entry 5 of term 2, and entries 6 and 7 of term 3.
-pub(super) fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
+fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
     truncate(log, was);
     for (term, last) in terms {
         // A trace may be damaged, and the spans must stay sorted.
@@ -432,7 +435,7 @@ pub(super) fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
 }
 
 /// Keeps the entries up to `last`.
-pub(super) fn truncate(log: &mut RetainedLog, last: u64) {
+fn truncate(log: &mut RetainedLog, last: u64) {
     if last >= log.last() {
         return;
     }
@@ -484,7 +487,7 @@ pub fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
 pub(crate) fn list_lives(chronicle: &Chronicle) -> Vec<Life> {
     if chronicle.header.is_first_schema() {
         // The oldest format of traces reports less, so some of the state must be inferred.
-        return first_schema::lives(chronicle);
+        return inferred::lives(chronicle);
     }
     let mut lives = vec![Life::default(); chronicle.nodes()];
     let mut nodes = vec![Node::default(); lives.len()];

@@ -3,9 +3,9 @@
 //! Nearly every change moves only an index of the log. So a change holds the indices, and shares the rest with the
 //! change before it.
 
-use super::Row;
-use super::state::{ActiveMembers, CustomRole, Node, NodeLife, NodeState, at, note};
+use super::{ActiveMembers, CustomRole, Node, NodeLife, NodeState, at, note};
 use crate::chronicle::narrow;
+use crate::timeline::Row;
 use simulator::trace::events::RetainedLog;
 
 /// The state changes of one node over a run.

@@ -1,14 +1,15 @@
 //! What a simulated node or client knows of its run, and what it can report.
 
-use super::node::Node;
-use super::system::Run;
+use super::Node;
 use crate::machine::Machine;
 use crate::machine::addresses::to_ip;
 use serde::Serialize;
 use serde_json::Value;
 use simulator::{Context, Endpoint, NodeId};
 use squall_engine::logbook::{Logbook, RecoveredState};
-use squall_engine::system::{Cluster, NodeProgress, NodeStatus};
+use squall_engine::parameters::Parameters;
+use squall_engine::scenario::{Flips, Scenario};
+use squall_engine::system::{Cluster, NodeProgress, NodeStatus, PlantedBug};
 use std::any::Any;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -39,13 +40,40 @@ impl<T: Serialize + Any + Send + Sync> State for T {
     }
 }
 
+/// A copy of what a [`Cluster`] borrows, which tasks can keep.
+pub(crate) struct OwnedCluster {
+    scenario: Scenario,
+    draw: Parameters,
+    flips: Option<Flips>,
+    bug: Option<&'static PlantedBug>,
+}
+
+impl OwnedCluster {
+    pub(crate) fn new(cluster: &Cluster<'_>) -> Self {
+        Self {
+            scenario: cluster.scenario.clone(),
+            draw: *cluster.draw,
+            flips: cluster.flips,
+            bug: cluster.bug,
+        }
+    }
+
+    pub(crate) fn as_cluster(&self) -> Cluster<'_> {
+        Cluster {
+            flips: self.flips,
+            bug: self.bug,
+            ..Cluster::new(&self.scenario, &self.draw)
+        }
+    }
+}
+
 /// A simulated node or client, as its own tasks see it.
 ///
-/// Only the [`Service`](super::Service) knows this type. To report from inside the program, hand it a callback that
+/// Only the [`Service`](crate::sim::Service) knows this type. To report from inside the program, hand it a callback that
 /// holds a clone. A client's reports, except its [events](Self::trace), are ignored.
 #[derive(Clone)]
 pub struct Host {
-    pub(crate) run: Arc<Run>,
+    pub(crate) cluster: Arc<OwnedCluster>,
     pub(crate) machine: Machine,
     pub(crate) me: Endpoint,
     pub(crate) is_wiped: bool,
@@ -62,7 +90,7 @@ impl Host {
 
     /// Returns the size of the cluster, its settings and its planted bug.
     pub fn cluster(&self) -> Cluster<'_> {
-        let cluster = self.run.cluster();
+        let cluster = self.cluster.as_cluster();
         self.me.node().map_or(cluster, |node| cluster.at(node))
     }
 
@@ -97,12 +125,12 @@ impl Host {
     }
 
     /// Publishes the node's state. Stories and the page show what each event changes in it, and the service's
-    /// [properties](super::Service::properties) read it with [`Node::state`].
+    /// [properties](crate::sim::Service::properties) read it with [`Node::state`].
     pub fn set_state(&self, state: impl Serialize + Send + Sync + 'static) {
         self.report(Report::State(Arc::new(state)));
     }
 
-    /// Reports one of the service's [situations](super::Service::sometimes).
+    /// Reports one of the service's [situations](crate::sim::Service::sometimes).
     pub fn sometimes(&self, name: &'static str) {
         self.report(Report::Sometimes(name));
     }
@@ -119,7 +147,7 @@ impl Host {
     }
 
     /// Has `write` make an entry in that logbook, once all tasks wait. The service's
-    /// [`log_properties`](super::Service::log_properties) judge it. The run panics if the logbook is not open.
+    /// [`log_properties`](crate::sim::Service::log_properties) judge it. The run panics if the logbook is not open.
     pub fn log(&self, write: impl FnOnce(&mut Logbook, &mut Context<'_, Node>) + Send + 'static) {
         self.report(Report::Logged(Box::new(write)));
     }

@@ -1,14 +1,22 @@
 //! The simulator's process around a node's runtime: it turns events into packets and time, and judges how `serve` ends.
 //!
 //! `serve` is the function of the user's `Service` that runs a node, as `main` would.
+//!
+//! The modules below this one name `Node` in their interfaces. `service` is the user's trait, and `host` is what its
+//! tasks report to. `run` is what all nodes and clients share, and `network` is the part of that for their sockets.
 
-use super::host::{Host, Report, State};
-use super::network;
+pub(super) mod host;
+pub(super) mod network;
+pub(super) mod run;
+pub(super) mod service;
+
+use super::error::{explain_missing_file, format_error};
 use super::runtime::{Owner, Runtime};
-use super::system::Run;
 use crate::machine::disk::Disk;
 use crate::machine::packet::Packet;
 use crate::machine::{Machine, Port};
+use host::{Host, Report, State};
+use run::Run;
 use serde_json::{Value, json};
 use simulator::Endpoint;
 use simulator::process::Polled;
@@ -81,7 +89,7 @@ impl Process for Node {
         );
         let runtime = run.start(id.into(), ctx.now().0, random);
         let host = Host {
-            run: Arc::clone(run),
+            cluster: Arc::clone(&run.cluster),
             machine: runtime.machine.clone(),
             me: id.into(),
             is_wiped: ctx.wiped(),
@@ -243,23 +251,6 @@ async fn watch_reads<F: Future + Unpin>(mut future: F, machine: &Machine, is_rea
     .await
 }
 
-/// Returns an error with its causes, on one line.
-pub(crate) fn format_error(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    for cause in std::iter::successors(error.source(), |cause| cause.source()) {
-        text += &format!(": {cause}");
-    }
-    squall_engine::plain::line(&text).to_string()
-}
-
-/// Returns a hint if a failure's text has this error, which names no path.
-pub(crate) fn explain_missing_file(text: &str) -> Option<&'static str> {
-    text.contains("No such file or directory").then_some(
-        "A simulated disk starts empty: real files and folders are not on it, temporary ones included. Create what \
-         the program needs with `tokio::fs`, before it starts.",
-    )
-}
-
 struct NodePort<'a, 'c> {
     ctx: &'a mut Ctx<'c>,
     disk: &'a mut Disk,
@@ -281,6 +272,8 @@ impl Port for NodePort<'_, '_> {
 }
 
 impl Owner for NodePort<'_, '_> {
+    type Report = Report;
+
     fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) {
         self.ctx.trace(kind, fields);
     }

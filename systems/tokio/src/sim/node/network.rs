@@ -1,12 +1,12 @@
 //! What the sockets of one run have in common, and what becomes of a process's connections when it ends.
 
-use super::node::Node;
+use super::Node;
 use super::service::AnyService;
-use super::settings::{ACCEPT_ERRORS, EDITION, PARTIAL_IO, RESETS};
 use crate::machine::Machine;
 use crate::machine::addresses::Directory;
 use crate::machine::packet::Packet;
 use crate::machine::sockets::{Farewell, Wiring};
+use crate::sim::settings::{ACCEPT_ERRORS, EDITION, PARTIAL_IO, RESETS};
 use simulator::{Endpoint, Ratio, Topic};
 use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;

@@ -1,18 +1,14 @@
 //! The trait that describes a Tokio program, and the same without its types, so that the engine is compiled only once.
 
+use super::Node;
 use super::host::Host;
-use super::node::Node;
 use crate::machine::packet::{Describe, Description};
+use crate::sim::error::Error;
 use squall_engine::prelude::*;
 use std::any::Any;
 use std::ops::RangeInclusive;
 use std::panic::RefUnwindSafe;
 use std::pin::Pin;
-
-/// Any error. `?` converts most to it.
-///
-/// A `Box<dyn Error + Send + Sync>` needs `.map_err(|error| error as Error)`.
-pub type Error = Box<dyn std::error::Error>;
 
 /// A server and its client, both on Tokio.
 ///

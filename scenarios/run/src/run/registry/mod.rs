@@ -3,11 +3,13 @@
 //! A scenario or a trace knows its system only by name, and everything else is looked up here. `squall-scenario` and
 //! `squall-base` lie below this crate, so a registration hands them the functions with which they ask.
 
-pub use super::info::Info;
+mod info;
 
-use super::runner::{Runner, SystemRunner};
+pub use info::Info;
+
+use super::handlers::Handler;
+use super::runner::Runner;
 use super::sandbox::Sandbox;
-use super::{assumed, pace};
 use crate::system::System;
 use crate::system::hooks::{HostHooks, Origin};
 use crate::system::own_workload::OwnWorkload;
@@ -36,28 +38,24 @@ fn read_registry() -> RwLockReadGuard<'static, Vec<Registration>> {
     REGISTRY.read().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Registers a system under its name and returns its metadata. The first system registered is the default. If the name
-/// is already taken, this ignores `system` and returns the existing metadata.
-pub fn register<S: System>(system: S) -> &'static Info {
-    register_with(system, None)
-}
-
-/// Like [`register`]. If there is a `sandbox`, it makes all runs of the system.
-pub fn register_with<S: System>(system: S, sandbox: Option<&'static dyn Sandbox>) -> &'static Info {
+/// Adds a system with the runner that `make_runner` returns for it, unless a system of that name has one already.
+pub(super) fn add_with_runner<S: System>(
+    system: S,
+    sandbox: Option<&'static dyn Sandbox>,
+    make_runner: fn(&'static S) -> &'static dyn Runner,
+) -> &'static Info {
     let mut registry = REGISTRY.write().unwrap_or_else(PoisonError::into_inner);
     let registration = find_or_add(&mut registry, &system);
     if registration.runner.is_none() {
         let system: &'static S = Box::leak(Box::new(system));
-        registration.runner = Some(Box::leak(Box::new(SystemRunner(system))));
+        registration.runner = Some(make_runner(system));
         registration.sandbox = sandbox;
-        assumed::register(system);
-        pace::install();
     }
     registration.info
 }
 
-/// Registers a system whose scenarios can then be read, but not run.
-pub(super) fn register_without_runner<S: System>(system: &S) -> &'static Info {
+/// Adds a system whose scenarios can then be read, but not run.
+pub(super) fn add_without_runner<S: System>(system: &S) -> &'static Info {
     let mut registry = REGISTRY.write().unwrap_or_else(PoisonError::into_inner);
     find_or_add(&mut registry, system).info
 }
@@ -213,4 +211,9 @@ pub fn runs_by_default(scenario: &Scenario) -> bool {
 /// Returns the workload that the scenario's system brings, if any.
 pub fn find_own_workload(scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
     find_runner(scenario)?.own_workload(scenario)
+}
+
+/// Returns the handlers of the scenario's system.
+pub fn list_handlers(scenario: &Scenario) -> Vec<Handler> {
+    runner(scenario).list_handlers()
 }

@@ -1,6 +1,5 @@
 //! What is known of a registered system without its type: its names, scenarios, properties and planted bugs.
 
-use super::registry;
 use crate::situations::Situation;
 use crate::system::{NotPlanted, PlantedBug, SHARE_MAX, System, UnknownBug};
 use squall_scenario::scenario::{
@@ -100,7 +99,7 @@ impl Info {
         node_keys.extend(per_node_settings.map(|setting| setting.name));
         let known = KnownNames {
             system: system.name(),
-            systems: |name| registry::find(name).ok().map(|info| info.known),
+            systems: |name| super::find(name).ok().map(|info| info.known),
             models,
             properties: leak(properties),
             fault_classes: leak(simulator::FaultClass::ALL.iter().map(|class| class.name()).collect()),
@@ -137,7 +136,7 @@ impl Info {
 
     /// Returns a scenario's [share](System::shares).
     pub fn share_of(&self, scenario: &str) -> u32 {
-        registry::find_share(self.name, scenario).map_or(1, |share| share.clamp(1, SHARE_MAX))
+        super::find_share(self.name, scenario).map_or(1, |share| share.clamp(1, SHARE_MAX))
     }
 
     /// Returns the properties that were written for this system alone. The others are *generic*: those of replicated

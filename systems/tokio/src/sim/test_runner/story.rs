@@ -1,8 +1,8 @@
-//! Tells the story of a [`Sim`](super::Sim)'s capsule, with the test's names in place of `n0` and `c0`.
+//! Tells the story of a [`Sim`](crate::sim::Sim)'s capsule, with the test's names in place of `n0` and `c0`.
 //!
 //! A capsule is a saved run that has failed. Its story is the steps that led there, and its page shows the run in HTML.
 
-use super::Plan;
+use crate::sim::script::Plan;
 use simulator::Endpoint;
 use simulator::trace::format::Trace;
 use squall_base::text::counted;

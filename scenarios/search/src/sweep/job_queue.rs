@@ -1,0 +1,95 @@
+//! Hands a sweep's jobs out to its threads. A *job* is one seed of one scenario.
+//!
+//! The threads borrow nothing from the sweep, so it can end while one of them is still stuck in a run.
+
+use super::isolate::{Isolated, Isolation, Limits};
+use super::jobs::Jobs;
+use super::{JobOutcome, Sweep, SweepState};
+use squall_base::clock::WallWatch;
+use squall_engine::watchdog::{self, Worker};
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+/// The state shared by a sweep's threads.
+pub(super) struct JobQueue {
+    pub jobs: Jobs,
+    isolation: Option<Isolation>,
+    /// Whether runs go to worker processes, if there are any.
+    is_isolating: AtomicBool,
+    pub total: u64,
+    next: AtomicU64,
+    /// Whether each thread takes its first job even if the time is up.
+    owes_first_jobs: AtomicBool,
+    /// The wall time spent on each scenario, in microseconds.
+    spent_us: Vec<AtomicU64>,
+    /// The jobs that ended out of order before the sweep was resumed, and need not run again.
+    known: BTreeSet<u64>,
+}
+
+impl JobQueue {
+    /// Creates the queue of the jobs that are left after `start`.
+    pub(super) fn new(sweep: &Sweep<'_>, start: &SweepState, is_interrupted: bool) -> Self {
+        // On a busy machine a short time can pass before a thread has had its first turn. The sweep would then end
+        // with no run at all, so any time above zero is good for one run on each thread.
+        let has_time = sweep.time.is_some_and(|time| !time.is_zero());
+        // Runs go to worker processes from the start if they have limits on time and memory, or if a thread of this
+        // process is already stuck in an earlier run.
+        let has_limits = sweep
+            .isolation
+            .is_some_and(|isolation| isolation.limits != Limits::NONE);
+        Self {
+            jobs: Jobs::new(sweep, start),
+            isolation: sweep.isolation.cloned(),
+            is_isolating: AtomicBool::new(has_limits || !watchdog::left_behind().is_empty()),
+            total: sweep.seeds.count().saturating_mul(sweep.scenarios.len() as u64),
+            next: AtomicU64::new(start.next),
+            owes_first_jobs: AtomicBool::new(has_time && !is_interrupted),
+            spent_us: sweep.scenarios.iter().map(|_| AtomicU64::new(0)).collect(),
+            known: start.early.keys().copied().collect(),
+        }
+    }
+
+    /// Sends all further runs to worker processes if there are any, since a process can be killed and a thread cannot.
+    pub(super) fn switch_to_processes(&self) {
+        self.is_isolating.store(true, Ordering::Relaxed);
+        // This follows a stuck run, and the thread that takes over must not start a job after the time limit.
+        self.owes_first_jobs.store(false, Ordering::Relaxed);
+    }
+
+    /// The loop of one thread: takes the next job number, runs that job and sends its outcome, until no job is left or
+    /// the sweep ends.
+    pub(super) fn work(&self, worker: &Worker<u64, (u64, JobOutcome)>) {
+        let isolation = self.isolation.as_ref();
+        let mut isolated = isolation.map(|isolation| Isolated::new(&self.jobs, isolation));
+        let mut owes_first_job = self.owes_first_jobs.load(Ordering::Relaxed);
+        while owes_first_job || worker.is_wanted() {
+            let index = self.next.fetch_add(1, Ordering::Relaxed);
+            if self.known.contains(&index) {
+                continue;
+            }
+            owes_first_job = false;
+            if index >= self.total {
+                return;
+            }
+            let watch = WallWatch::start();
+            let outcome = worker.run_job(index, || match &mut isolated {
+                Some(isolated) if self.is_isolating.load(Ordering::Relaxed) => isolated.run_job(index),
+                _ => self.jobs.run(index),
+            });
+            // There is no outcome if the sweep has given up on this thread meanwhile.
+            let Some(outcome) = outcome else { return };
+            let scenario = self.jobs.schedule.look_up(index).scenario;
+            self.spent_us[scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);
+            worker.send((index, outcome));
+        }
+    }
+
+    /// Returns the wall time spent on each scenario.
+    pub(super) fn spent(&self) -> Vec<Duration> {
+        self.spent_us
+            .iter()
+            .map(|micros| Duration::from_micros(micros.load(Ordering::Relaxed)))
+            .collect()
+    }
+}

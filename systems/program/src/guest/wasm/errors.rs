@@ -1,0 +1,54 @@
+//! How a WASI function fails: with an error number, or by ending the module that called it.
+
+use squall_files::FileError;
+use squall_files::paths::PathError;
+use wasmtime::Error;
+
+/// Why a call did not succeed.
+pub(super) enum Failed {
+    Errno(u16),
+    /// The guest does not go on.
+    Ended(Error),
+}
+
+pub(super) const AGAIN: Failed = Failed::Errno(6);
+pub(super) const BAD_DESCRIPTOR: Failed = Failed::Errno(8);
+const BUSY: Failed = Failed::Errno(10);
+pub(super) const BAD_ADDRESS: Failed = Failed::Errno(21);
+pub(super) const INVALID: Failed = Failed::Errno(28);
+pub(super) const TOO_MANY_FILES: Failed = Failed::Errno(33);
+pub(super) const NOT_SUPPORTED: Failed = Failed::Errno(58);
+pub(super) const NOT_SEEKABLE: Failed = Failed::Errno(70);
+
+impl From<Error> for Failed {
+    fn from(error: Error) -> Self {
+        Self::Ended(error)
+    }
+}
+
+impl From<FileError> for Failed {
+    /// The numbers are WASI's `errno`, which differ from Linux's.
+    fn from(error: FileError) -> Self {
+        Self::Errno(match error {
+            FileError::Exists => 20,
+            FileError::TooLarge => 22,
+            FileError::BadName => 37,
+            FileError::Io => 29,
+            FileError::IsDirectory => 31,
+            FileError::Missing => 44,
+            FileError::NoSpace => 51,
+            FileError::NoDirectory => 54,
+            FileError::NotEmpty => 55,
+        })
+    }
+}
+
+impl From<PathError> for Failed {
+    fn from(error: PathError) -> Self {
+        match error {
+            PathError::Files(error) => error.into(),
+            PathError::Busy => BUSY,
+            PathError::Invalid => INVALID,
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! What the nodes and clients of one run share, and how each starts its runtime from that.
+
+use super::host::OwnedCluster;
+use super::network::Network;
+use super::service::AnyService;
+use crate::machine::packet::Packet;
+use crate::sim::runtime::{Delays, Owner, Runtime, Start};
+use crate::sim::script::{Plan, Script};
+use simulator::{Endpoint, Stream};
+use squall_engine::system::Cluster;
+use squall_files::Names;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
+
+/// What the nodes and clients of one run have in common.
+pub(crate) struct Run {
+    pub service: &'static dyn AnyService,
+    pub cluster: Arc<OwnedCluster>,
+    /// The state of the test, if this is a run of a `Sim` and not of a user's `Service`.
+    pub script: Option<Arc<Script>>,
+    pub network: Network,
+    /// How each node spells its paths on the disk. That outlives a crash.
+    pub file_names: Vec<Arc<Mutex<Names>>>,
+    /// For the nodes and for the clients, whether an unannounced timer has had an effect.
+    has_hidden_timers: [Arc<AtomicBool>; 2],
+    /// Whether a client's packet has reached a node.
+    pub has_requests: AtomicBool,
+}
+
+impl Run {
+    /// Begins a run of `service`. If that stands for a `Sim` test, `plan` is the test.
+    pub(crate) fn new(service: &'static dyn AnyService, plan: Option<&'static Plan>, cluster: &Cluster<'_>) -> Self {
+        Self {
+            service,
+            cluster: Arc::new(OwnedCluster::new(cluster)),
+            script: plan.map(|plan| Script::begin(plan, cluster.scenario)),
+            network: Network::new(cluster.nodes(), plan.map_or(&[], |plan| &plan.names)),
+            file_names: (0..cluster.nodes()).map(|_| Arc::default()).collect(),
+            has_hidden_timers: Default::default(),
+            has_requests: AtomicBool::new(false),
+        }
+    }
+
+    /// Returns the packet that has arrived at `me`, unless a test has cut its link.
+    pub(crate) fn admit(
+        &self,
+        packet: Option<(Endpoint, Packet)>,
+        me: Endpoint,
+        owner: &mut impl Owner,
+    ) -> Option<(Endpoint, Packet)> {
+        let (from, _) = packet.as_ref()?;
+        if self.script.as_ref().is_some_and(|script| script.is_cut(*from, me)) {
+            owner.trace("lost-in-partition", || serde_json::json!({}));
+            return None;
+        }
+        packet
+    }
+
+    /// Starts a machine whose clock reads `local`.
+    pub(crate) fn start(&self, me: Endpoint, local: u64, random: Stream) -> Runtime {
+        let whole = self.cluster.as_cluster();
+        // A node may have settings of its own.
+        let cluster = me.node().map_or(whole, |node| whole.at(node));
+        let wiring = self.network.wire(me, &cluster, self.service);
+        Runtime::new(Start {
+            wiring,
+            local,
+            random,
+            delays: Delays::new(&cluster),
+            // A runtime looks for tasks that another machine has woken, at intervals of its age divided by this. A
+            // test's clients often wake each other through shared memory, and a service's nodes hardly ever.
+            uptime_per_look: if self.script.is_some() { 1_000 } else { 32 },
+            // A test's first timers may each draw a delay, so that tasks without any I/O run in several orders too.
+            timer_events: if self.script.is_some() { 100 } else { 0 },
+            file_names: me.node().map(|node| Arc::clone(&self.file_names[node.index()])),
+            has_hidden_timers: Arc::clone(&self.has_hidden_timers[usize::from(me.node().is_none())]),
+        })
+    }
+}
