@@ -111,6 +111,14 @@ impl Failure {
         self.kind == FailureKind::Safety && names::is_conformance(&self.property)
     }
 
+    /// Returns whether the run was stopped at a limit of its scenario or of the simulator, with nothing found wrong.
+    pub(crate) fn is_at_limit(&self) -> bool {
+        matches!(
+            &*self.signature,
+            "run/events" | "run/time" | "runs-on/queue-full" | "runs-on/disk-full" | "recovers/unexplained"
+        )
+    }
+
     /// Returns whether the code under test did something that cannot be simulated, which is no fault of that code.
     #[doc(hidden)]
     pub fn is_unsupported(&self) -> bool {

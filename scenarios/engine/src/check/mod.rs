@@ -27,6 +27,7 @@
 //! processor time (`SQUALL_STUCK_AFTER`, [`Check::stuck_after`]) fails the test with its seed. A test's signals are
 //! left alone, so a run that takes seconds is named on standard error at once, in case a timeout kills the test.
 
+mod folder;
 mod macros;
 
 use crate::Registered;
@@ -36,7 +37,7 @@ use crate::system::{self, PlantedBug};
 use crate::tally::Tally;
 use crate::{account, divergence, expectation};
 use checker::sort;
-use squall_base::atomic_file;
+use folder::Owner;
 use squall_base::counts::{counted, grouped};
 use squall_base::{program, quantity};
 use squall_run::optimisation;
@@ -228,7 +229,7 @@ impl Check {
         self.memory().tally.clone()
     }
 
-    /// Replays the saved capsules of this scenario, all of which must pass.
+    /// Replays the saved capsules of this scenario and system, all of which must pass.
     ///
     /// # Errors
     /// Returns a description of the first failure, with the command that replays it.
@@ -243,11 +244,11 @@ impl Check {
         for path in paths.into_iter().filter(is_json) {
             let shown = path.display();
             let text = fs::read_to_string(&path).map_err(|error| format!("{shown}: cannot be read: {error}"))?;
-            let mut capsule = Capsule::parse("the capsule", &text).map_err(|error| format!("{shown}: {error}"))?;
-            // The crate's other scenarios share this folder.
-            if capsule.origin.scenario != self.name {
+            // Another test's capsule may not even parse here. One too damaged to name its owner fails every test.
+            if Owner::read(&text).is_some_and(|owner| !self.is_owner(&owner, &path)) {
                 continue;
             }
+            let mut capsule = Capsule::parse("the capsule", &text).map_err(|error| format!("{shown}: {error}"))?;
             // A capsule may be older than the decision to skip the property that it breaks.
             let checked = &self.scenario.expect.properties;
             capsule.scenario.expect.properties.retain(|name| checked.contains(name));
@@ -265,6 +266,31 @@ impl Check {
             return Err(format!("{failure}\n{story}kept from before; {replay}"));
         }
         Ok(())
+    }
+
+    /// Returns whether the capsule at `path` is one for this test to replay.
+    fn is_owner(&self, owner: &Owner, path: &Path) -> bool {
+        if owner.scenario != self.name {
+            return false;
+        }
+        // Several systems may be tested with one scenario file.
+        if let Some(other) = owner
+            .system
+            .as_deref()
+            .filter(|name| *name != self.scenario.known.system)
+        {
+            // If the system was renamed, no test replays the capsule any more, and the user should know.
+            if system::find(other).is_err() {
+                let path = path.display();
+                let _ = writeln!(
+                    std::io::stderr(),
+                    "note: {path} is left to a test of the system `{other}`"
+                );
+            }
+            return false;
+        }
+        // A capsule enables its planted bug again, so it would fail a test of the correct code for ever.
+        owner.bug.is_none() || owner.bug.as_deref() == self.bug.map(|bug| bug.id)
     }
 
     /// Runs one seed and checks that it ends as the scenario expects. Some seeds are run again, and must give the same
@@ -375,12 +401,7 @@ impl Check {
         });
         let captured = watched.map_err(|stuck| stuck.message)?;
         let shrunk = shrink_until_readable(&captured?)?;
-        let signature = shrunk.capsule.signature().unwrap_or("failure");
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
-        let file_stem: String = signature.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
-        let path = self.folder.join(file_stem + ".capsule.json");
-        atomic_file::create_folder(&self.folder)?;
-        atomic_file::write(&path, shrunk.capsule.to_json().as_bytes())?;
+        let path = folder::add(&self.folder, &shrunk.capsule)?;
         // Show the size of the seed's own run. `shrunk.before` is that of its replay, which may differ by an event.
         let before = shrunk.capsule.origin.size;
         let after = shrunk.after;

@@ -49,6 +49,7 @@ pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Vec<C
     run_plan.faults.retain_mut(|fault| {
         if ends_a_fault(&fault.action) {
             // An end has no number of its own. It goes with the fault whose id it has; one without an id stays.
+            // That does no harm: the run skips the restart of a node that is up, and records only what it has applied.
             return cut_id_mut(&mut fault.action).is_none_or(|id| !removed_ids.contains(id));
         }
         let is_removed = (from..to).contains(&index);

@@ -1,6 +1,7 @@
 //! Tests of the engine that need a system to run. Unit tests cannot use one: a system depends on this crate.
 
 mod capsule;
+mod check;
 mod expectation;
 mod fork;
 mod large;

@@ -93,3 +93,24 @@ fn a_situation_that_a_scenario_needs_is_counted_without_the_conformance_checks()
     }
     assert!(missed > 5, "{missed}");
 }
+
+#[test]
+fn a_limit_does_not_hide_a_violation_in_the_history_so_far() {
+    let only_clients = ("expect.properties", r#"["linearizable"]"#);
+    let online = builtin("leader-isolation", &[only_clients]);
+    let mut reports = (0..20).map(|seed| guarded(&online, seed, with_bug("L2")));
+    let found = reports.find(|report| report.failure.is_some()).unwrap();
+
+    let mut limited = builtin("leader-isolation", &[only_clients, ("expect.online", "false")]);
+    limited.time.max_events = found.events as u32 + 10;
+    let broken = guarded(&limited, found.seed, with_bug("L2"));
+    assert_eq!(broken.events, found.events + 11);
+    assert_eq!(name_property(&broken), Some("linearizable"));
+
+    // Operations in flight at the limit are no violation.
+    for limit in (100..2_000).step_by(97) {
+        limited.time.max_events = limit;
+        let correct = guarded(&limited, found.seed, RunOptions::default());
+        assert_eq!(correct.failure.unwrap().signature, "run/events");
+    }
+}

@@ -131,6 +131,24 @@ fn an_excerpt_keeps_the_last_faults_in_order_and_closes_the_gaps() {
 }
 
 #[test]
+fn the_end_of_a_fault_that_was_removed_does_not_stay() {
+    use simulator::{FaultAction, NodeId, Time};
+    let mut capsule = failing("lossy-network", 0, "A1");
+    let node = NodeId(0);
+    let ends = [FaultAction::Restart { node }, FaultAction::Resume { node }];
+    for action in ends.clone() {
+        let end = squall_engine::capsule::ScheduledFault {
+            at: Time(1),
+            after: 0,
+            action,
+        };
+        capsule.run_plan.faults.insert(0, end);
+    }
+    let left = shrunk(&capsule, 1, 20).capsule.run_plan.faults;
+    assert!(left.iter().all(|fault| !ends.contains(&fault.action)), "{left:?}");
+}
+
+#[test]
 fn losses_that_would_leave_no_quorum_do_not_happen() {
     use simulator::{FaultAction, NodeId, Target};
     let crash = |node| FaultAction::Crash {

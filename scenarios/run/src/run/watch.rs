@@ -429,13 +429,21 @@ impl<S: System> Run<'_, S> {
         {
             return self.violated(deferred).err();
         }
-        // The history is checked only after a pass or a failed conformance check, not after an inconclusive end.
-        if ended.as_deref().is_some_and(|failure| !failure.is_conformance()) {
+        // What the clients saw before a limit stopped the run is real. After any other inconclusive end, such as a
+        // call that cannot be simulated, it may be the simulation's doing.
+        let is_cut_short = ended.as_deref().is_some_and(Failure::is_at_limit);
+        if !is_cut_short && ended.as_deref().is_some_and(|failure| !failure.is_conformance()) {
             return ended;
         }
         // A workload that the system brings along judges its own history, unless a built-in model describes it.
         if let Some(own) = self.own_workload.as_deref().filter(|own| !own.follows_model()) {
-            return self.judge_own(own, seen).or(ended);
+            if is_cut_short && own.needs_whole_run() {
+                return ended;
+            }
+            return match self.judge_own(own, seen) {
+                Some(judged) if is_cut_short && is_minor(&judged) => ended,
+                judged => judged.or(ended),
+            };
         }
         if !is_listed(self.scenario, LINEARIZABLE) {
             return ended;
@@ -445,7 +453,7 @@ impl<S: System> Run<'_, S> {
         }
         let judgement = Judgement::of(self.scenario.workload.model, seen, self.draw.clients);
         let judged = judgement.failure();
-        // The failed conformance check stands if the history shows nothing worse.
+        // The minor failure stands if the history shows nothing worse.
         if ended.is_some() && judged.as_ref().is_none_or(is_minor) {
             return ended;
         }

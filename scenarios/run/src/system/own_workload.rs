@@ -52,6 +52,11 @@ pub trait OwnWorkload: Send + Sync {
     /// Judges that history.
     fn judge(&self, records: &[&OperationRecord], history: &History) -> Option<Failure>;
 
+    /// Returns whether `judge` may blame a correct system for a history that ends early, as by missing a last read.
+    fn needs_whole_run(&self) -> bool {
+        true
+    }
+
     /// Returns what a run has cost, or `None` if no operation has completed.
     fn measure(&self, run: &MeasuredRun<'_>) -> Option<Figures>;
 }

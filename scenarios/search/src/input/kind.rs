@@ -150,7 +150,7 @@ fn recognize_object(text: &[u8]) -> Option<Kind> {
     let has = |key: &str| object.keys.iter().any(|own| own == key);
     if has("op") || has("f") || has("process") {
         Some(Kind::History)
-    } else if has("origin") && has("run_plan") {
+    } else if has("course") && (has("bug") || has("origin")) {
         Some(Kind::Capsule)
     } else {
         (has("rng") && has("run")).then_some(Kind::Trace)

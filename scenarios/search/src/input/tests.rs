@@ -101,7 +101,7 @@ fn what_no_command_reads_is_named() {
 #[test]
 fn a_kind_is_told_by_content() {
     let sorted = format!(
-        r#"{{"origin":{{}},"run_plan":"{}","schema":"squall-capsule/1"}}"#,
+        r#"{{"bug":null,"course":"{}","origin":{{}},"schema":"squall-capsule/1"}}"#,
         "x".repeat(HEAD_BYTES)
     );
     for (text, kind) in [

@@ -112,6 +112,12 @@ impl OwnWorkload for Workload {
         judge::judge(self, records, history)
     }
 
+    /// Sets, counters and logs are judged by what their last reads return.
+    fn needs_whole_run(&self) -> bool {
+        let service = self.settings.service;
+        service.is_set() || service.is_counter() || service == Service::Kafka
+    }
+
     fn measure(&self, run: &MeasuredRun<'_>) -> Option<Figures> {
         figures::describe(&self.settings, run)
     }
