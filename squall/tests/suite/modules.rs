@@ -1,8 +1,10 @@
 //! Keeps the modules of each crate of the harness in layers, as Cargo keeps the crates.
 //!
-//! A *module* here is one that `lib.rs` declares, with all the files below it. It uses another if its code, outside
-//! comments and unit tests, has a path into that one. A path through a re-export of `lib.rs` would hide where it leads,
-//! so it is refused too.
+//! *Siblings* are modules with the same parent, at any depth. One uses another if its code or that of a module below
+//! it has a path into the other, outside comments and unit tests. A module and those below it may use each other.
+//!
+//! A path is followed through the imports and re-exports on its way. One through a re-export of `lib.rs` is refused,
+//! because it hides from the reader where it leads.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
@@ -11,8 +13,21 @@ use std::path::{Path, PathBuf};
 /// The text of each source file, by its path below `src`.
 type Sources = BTreeMap<PathBuf, String>;
 
-/// For each module, the modules that it uses and the files that do so.
-type Uses<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a Path>>>;
+/// The names of a path. For a module they start below the crate's root.
+type Names<'a> = Vec<&'a str>;
+
+/// For each module, the siblings that it uses and the files that do so.
+type Uses<'a> = BTreeMap<String, BTreeMap<String, BTreeSet<&'a Path>>>;
+
+type Modules<'a> = BTreeMap<Names<'a>, Module<'a>>;
+
+struct Module<'a> {
+    file: &'a Path,
+    /// The paths that its `use` statements have, and all others that begin with `crate` or `super`.
+    paths: Vec<Names<'a>>,
+    /// The path behind each name that it imports.
+    imports: BTreeMap<&'a str, Names<'a>>,
+}
 
 fn read_sources(package: &Path) -> Sources {
     let src = package.join("src");
@@ -53,52 +68,103 @@ fn split_tokens(text: &str) -> Vec<&str> {
     tokens
 }
 
-/// Returns the first name of each path that `tokens` begin with: `a` for `a::b`, and `a` and `c` for `{a::b, c}`.
-fn list_first_names<'a>(tokens: &[&'a str]) -> Vec<&'a str> {
-    if tokens[0] != "{" {
-        return vec![tokens[0]];
-    }
-    let mut names = Vec::new();
-    let mut depth = 0;
-    for pair in tokens.windows(2) {
-        match pair[0] {
-            "{" => depth += 1,
-            "}" if depth == 1 => break,
-            "}" => depth -= 1,
-            _ => {}
+/// Takes a path such as `a::{b, c as d}` off `tokens`. Returns each of its branches below `prefix`, with the name under
+/// which it would be imported: `b` for `a::b`, and `d` for `a::c`.
+fn take_paths<'a>(tokens: &mut &[&'a str], mut prefix: Names<'a>) -> Vec<(&'a str, Names<'a>)> {
+    let first = *tokens.split_off_first().unwrap();
+    if first == "{" {
+        let mut paths = Vec::new();
+        while !take_token(tokens, "}") {
+            paths.extend(take_paths(tokens, prefix.clone()));
+            take_token(tokens, ",");
         }
-        if depth == 1 && matches!(pair[0], "{" | ",") && pair[1] != "}" {
-            names.push(pair[1]);
-        }
+        return paths;
     }
-    names
+    if first != "self" {
+        prefix.push(first);
+    }
+    if take_token(tokens, "::") {
+        take_paths(tokens, prefix)
+    } else if take_token(tokens, "as") {
+        vec![(*tokens.split_off_first().unwrap(), prefix)]
+    } else {
+        vec![(*prefix.last().unwrap(), prefix)]
+    }
 }
 
-/// Returns the names that a file takes from the root of its crate, by `crate::` or by enough of `super::`.
-fn list_root_names<'a>(file: &Path, text: &'a str) -> BTreeSet<&'a str> {
-    let depth = file.iter().count() - usize::from(file.ends_with("mod.rs"));
-    let upwards = ["super", "::"].repeat(depth);
+/// Takes the first token off if it is `wanted`, and returns whether it was.
+fn take_token(tokens: &mut &[&str], wanted: &str) -> bool {
+    tokens.first() == Some(&wanted) && tokens.split_off_first().is_some()
+}
+
+fn read_module<'a>(file: &'a Path, text: &'a str) -> Module<'a> {
+    let mut paths = Vec::new();
+    let mut imports = BTreeMap::new();
     let tokens = split_tokens(text);
-    let mut names = BTreeSet::new();
-    for start in 0..tokens.len() {
-        let rest = &tokens[start..];
-        if let Some(path) = rest.strip_prefix(&["crate", "::"]).or(rest.strip_prefix(&upwards[..])) {
-            names.extend(list_first_names(path));
+    let mut rest = &tokens[..];
+    while !rest.is_empty() {
+        if !matches!(rest, ["use", _, "::", ..] | ["crate" | "super", "::", ..]) {
+            rest = &rest[1..];
+            continue;
+        }
+        let is_import = take_token(&mut rest, "use");
+        for (name, path) in take_paths(&mut rest, Vec::new()) {
+            if is_import {
+                imports.insert(name, path.clone());
+            }
+            paths.push(path);
         }
     }
-    names
+    Module { file, paths, imports }
 }
 
-fn module_of(file: &Path) -> &str {
-    file.iter().next().unwrap().to_str().unwrap().trim_end_matches(".rs")
+fn name_module(file: &Path) -> Names<'_> {
+    let parts = file.iter().map(|part| part.to_str().unwrap());
+    parts
+        .filter(|part| !matches!(*part, "lib.rs" | "mod.rs"))
+        .map(|part| part.trim_end_matches(".rs"))
+        .collect()
+}
+
+/// Returns the module that `path` leads to from the module `current`.
+///
+/// # Errors
+/// Returns the name that the path takes from a re-export of `lib.rs`.
+fn resolve<'a>(modules: &Modules<'a>, mut current: Names<'a>, path: &[&'a str]) -> Result<Names<'a>, &'a str> {
+    for (index, &name) in path.iter().enumerate() {
+        let child = [&current[..], &[name]].concat();
+        let import = modules.get(&current).and_then(|module| module.imports.get(name));
+        if name == "crate" {
+            current.clear();
+        } else if name == "super" {
+            current.pop();
+        } else if modules.contains_key(&child) {
+            current = child;
+        } else if let Some(import) = import
+            && index > 0
+        {
+            // At index 0 it would be the module's own import, which is among its paths anyway.
+            if current.is_empty() {
+                return Err(name);
+            }
+            current = resolve(modules, current, import)?;
+        } else {
+            // This names an item of the module, or another crate.
+            break;
+        }
+    }
+    Ok(current)
 }
 
 /// Returns the shortest chain of uses that leads from `start` back to it.
-fn find_circle<'a>(uses: &Uses<'a>, start: &'a str) -> Option<Vec<&'a str>> {
+fn find_circle<'a>(uses: &'a Uses<'_>, start: &'a str) -> Option<Vec<&'a str>> {
     let mut seen = BTreeSet::new();
     let mut chains = VecDeque::from([vec![start]]);
     while let Some(chain) = chains.pop_front() {
-        for &next in uses[chain.last().unwrap()].keys() {
+        let Some(used) = uses.get(*chain.last().unwrap()) else {
+            continue;
+        };
+        for next in used.keys().map(String::as_str) {
             let longer = [&chain[..], &[next]].concat();
             if next == start {
                 return Some(longer);
@@ -111,33 +177,37 @@ fn find_circle<'a>(uses: &Uses<'a>, start: &'a str) -> Option<Vec<&'a str>> {
     None
 }
 
-/// Describes each import through a re-export, and a circle for each module that lies on one.
+/// Describes each import through a re-export of `lib.rs`, and a circle for each module that lies on one.
 fn list_problems(sources: &Sources) -> Vec<String> {
-    let root = split_tokens(&sources[Path::new("lib.rs")]);
-    let mut re_exported = BTreeSet::new();
-    for statement in root.split(|token| *token == ";") {
-        re_exported.extend(statement.iter().copied().skip_while(|token| *token != "use"));
-    }
-
+    let modules: Modules<'_> = sources
+        .iter()
+        .map(|(file, text)| (name_module(file), read_module(file, text)))
+        .collect();
     let mut problems = Vec::new();
-    let mut uses: Uses<'_> = sources.keys().map(|file| (module_of(file), BTreeMap::new())).collect();
-    for (file, text) in sources {
-        let module = module_of(file);
-        for name in list_root_names(file, text) {
-            if name == module {
-                continue;
-            }
-            if uses.contains_key(name) {
-                uses.get_mut(module).unwrap().entry(name).or_default().insert(file);
-            } else if re_exported.contains(name) {
-                problems.push(format!("{}: import `{name}` by its real path", file.display()));
+    let mut uses = Uses::new();
+    for (user, module) in &modules {
+        for path in &module.paths {
+            match resolve(&modules, user.clone(), path) {
+                Ok(used) => {
+                    // The siblings are where the two names part. There are none if one module lies below the other.
+                    if let Some(depth) = user.iter().zip(&used).position(|(one, other)| one != other) {
+                        let siblings = uses.entry(user[..=depth].join("::")).or_default();
+                        siblings
+                            .entry(used[..=depth].join("::"))
+                            .or_default()
+                            .insert(module.file);
+                    }
+                }
+                // `lib.rs` may use its own re-exports, as for a prelude.
+                Err(_) if user.is_empty() => {}
+                Err(name) => problems.push(format!("{}: import `{name}` by its real path", module.file.display())),
             }
         }
     }
 
     let mut described = BTreeSet::new();
     for module in uses.keys() {
-        if !described.contains(module)
+        if !described.contains(module.as_str())
             && let Some(circle) = find_circle(&uses, module)
         {
             let mut problem = format!("a circle: {}", circle.join(" -> "));
@@ -175,12 +245,15 @@ fn no_crate_of_the_harness_has_a_circle_of_modules() {
     assert!(problems.is_empty(), "{problems}");
 }
 
-/// Returns the problems of a crate in which `a` uses `b`, `b` uses `c`, and `c/inner.rs` has this code.
+/// Returns the problems of a crate in which `a` uses `b`, `b` uses `c`, and `c/inner.rs` has this code. Both its
+/// parent and its sibling `c::outer` use that file.
 fn list_problems_with(code: &str) -> String {
     let files = [
         ("lib.rs", "mod a; mod b; mod c; pub use a::A;"),
         ("a.rs", "use crate::b::B;"),
         ("b/mod.rs", "use super::c::C;"),
+        ("c/mod.rs", "use inner::I; pub use outer::{O, O as Renamed}; struct C;"),
+        ("c/outer.rs", "use super::inner::I;"),
         ("c/inner.rs", code),
     ];
     list_problems(&files.map(|(file, text)| (file.into(), text.into())).into()).join("\n")
@@ -206,13 +279,30 @@ fn a_circle_is_found_however_its_paths_are_written() {
 }
 
 #[test]
-fn comments_tests_and_inner_modules_of_the_same_name_make_no_circle() {
+fn comments_tests_parents_and_inner_modules_of_the_same_name_make_no_circle() {
     for code in [
         "/// See [`crate::a`].",
         "#[cfg(test)]\nmod tests { use crate::a; }",
         "use super::a;",
+        "use super::C;",
         "use crate::{c::{a, b}};",
     ] {
         assert_eq!(list_problems_with(code), "", "{code}");
+    }
+}
+
+#[test]
+fn a_circle_of_nested_modules_is_found_behind_their_parent_too() {
+    for code in [
+        "use super::outer::O;",
+        "use crate::c::outer::{self};",
+        "use super::{C, O};",
+        "fn f(_: super::Renamed) {}",
+    ] {
+        let problems = list_problems_with(code);
+        assert!(
+            problems.starts_with("a circle: c::inner -> c::outer -> c::inner\n"),
+            "{code}: {problems}"
+        );
     }
 }
