@@ -151,7 +151,8 @@ pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) 
     check_one_sweep(&shards)?;
     // If a shard ran twice, the attempt that got furthest sorts first, and `dedup_by_key` below keeps that one.
     sort::by_any_key(&mut shards, |shard| {
-        let progress = (shard.kept.begun.runs(), shard.kept.took.is_some());
+        let has_ended = shard.kept.took.is_some();
+        let progress = (shard.kept.begun.runs(), has_ended);
         (shard.first, shard.count, std::cmp::Reverse(progress))
     });
     // An attempt that is dropped may have had a failure that depends on its machine, so collect all failures first.

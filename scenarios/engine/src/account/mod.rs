@@ -108,8 +108,15 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
             total.exposure.merge(&tally.exposure);
         }
     }
+    let mut omissions = find_unsuccessful_operations(scenarios, tallies, &total);
+    omissions.extend(find_unreached_assertions(&total));
+    omissions
+}
+
+/// Returns an omission for each kind of operation that never succeeded, although it was tried often enough.
+fn find_unsuccessful_operations(scenarios: &[Scenario], tallies: &[Tally], total: &Tally) -> Vec<Omission> {
     let mut omissions = Vec::new();
-    let operations = count_operations(&total);
+    let operations = count_operations(total);
     for operation in &operations {
         let runs = Counter::Planned.get(&total.exposure, &operation.kind);
         let mismatches = Counter::Mismatched.get(&total.exposure, &operation.kind);
@@ -119,6 +126,7 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
             _ => mismatches >= MISMATCHES_ENOUGH,
         };
         if operation.succeeded == 0 && was_tried_enough {
+            // The omission is reported for the first scenario that has this kind of operation.
             let first = tallies
                 .iter()
                 .position(|tally| Counter::Planned.get(&tally.exposure, &operation.kind) > 0);
@@ -127,20 +135,24 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
             omissions.push(Omission::new(first, &operation.kind, message));
         }
     }
-    // A Tokio service whose only checks are its own assertions has checked nothing if it never got to them.
-    // `MidScript` counts, for each node, the runs that ended that way.
-    let mut waiting = Counter::MidScript.list(&total.exposure);
-    if let Some((node, runs)) = waiting.find(|(_, runs)| *runs == total.runs) {
-        let message = format!(
-            "the `serve` of {node} was still waiting to read from a connection at the end of {runs} of {}, so no \
-             assertion after that read has run. Nothing else was checked: there is no model, no property, and no call \
-             that reaches a node. Find out why nothing arrives, or raise `time.chaos`. If it is meant to wait for \
-             ever, move the read into a task of its own, or give the service a property",
-            counted(runs, "run")
-        );
-        omissions.push(Omission::new(0, "script", message));
-    }
     omissions
+}
+
+/// A Tokio service whose only checks are its own assertions has checked nothing if it never got to them. Returns an
+/// omission if that happened to one node in every run.
+fn find_unreached_assertions(total: &Tally) -> Option<Omission> {
+    // `MidScript` counts, for each node, the runs that ended while it still waited to read.
+    let mut waiting = Counter::MidScript.list(&total.exposure);
+    let (node, runs) = waiting.find(|(_, runs)| *runs == total.runs)?;
+    let message = format!(
+        "the `serve` of {node} was still waiting to read from a connection at the end of {runs} of {}, so no \
+         assertion after that read has run. Nothing else was checked: there is no model, no property, and no call \
+         that reaches a node. Find out why nothing arrives, or raise `time.chaos`. If it is meant to wait for \
+         ever, move the read into a task of its own, or give the service a property",
+        counted(runs, "run")
+    );
+    let first_scenario = 0;
+    Some(Omission::new(first_scenario, "script", message))
 }
 
 /// Returns whether faults and luck fail to explain that `operation` never succeeded, given how `all` kinds fared.

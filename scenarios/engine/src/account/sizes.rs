@@ -21,6 +21,7 @@ pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) ->
             counts.merge(&tally.exposure);
         }
     }
+    // If runs of several sizes have failed, there is nothing to say.
     let [(size, failed)] = list_failures(&counts, signature)[..] else {
         return None;
     };
@@ -30,20 +31,21 @@ pub fn describe_size(signature: &str, scenario: &Scenario, tallies: &[Tally]) ->
         .map(|(_, runs)| runs)
         .sum::<u64>()
         .saturating_sub(runs);
-    // At the rate `failed / runs`, the runs of other sizes should have failed several times.
+    // If the size did not matter, about `others * failed / runs` of the other runs would have failed. None did, which
+    // stands out if several were to be expected.
     let stands_out =
         failed >= FAILURES_MIN && u128::from(failed) * u128::from(others) >= FAILURES_EXPECTED * u128::from(runs);
 
     // A sweep usually stops at its first failure, too soon for that test. Still mention the size if the system may not
     // be meant for it: a scenario written for any system chose it, it is not the usual 3 or 5, and it never passed.
-    let all_runs: u64 = tallies
+    let runs_in_all_scenarios: u64 = tallies
         .iter()
         .map(|tally| Counter::Size.get(&tally.exposure, &size.to_string()))
         .sum();
     let may_be_unsupported = scenario.is_generic()
         && !scenario.system_shape().declares_sizes()
         && !matches!(size, 3 | 5)
-        && failed == all_runs;
+        && failed == runs_in_all_scenarios;
     if !stands_out && !may_be_unsupported {
         return None;
     }

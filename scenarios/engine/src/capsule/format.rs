@@ -303,15 +303,9 @@ pub fn json_schema() -> Value {
     let topics: Vec<&str> = Topic::ALL.iter().map(|(name, _)| *name).collect();
     // A decision's key is its topic, and perhaps the node, client or link that it is about, as in `delay n0>n1`.
     let topics = format!("^({})( [nc][0-9]+(>[nc][0-9]+)?)?$", topics.join("|"));
-    // An object that has only these properties, and must have all but the `optional` ones.
-    let object = |properties: Value, optional: &[&str]| {
-        let keys = properties.as_object().into_iter().flat_map(|keys| keys.keys());
-        let required: Vec<&String> = keys.filter(|key| !optional.contains(&key.as_str())).collect();
-        json!({ "type": "object", "additionalProperties": false, "required": required, "properties": properties })
-    };
     let action = json!({ "type": "object", "required": ["kind"], "properties": { "kind": { "type": "string" } } });
     let operation = json!({ "type": "object", "required": ["op"], "properties": { "op": { "type": "string" } } });
-    let tasks = object(
+    let tasks = closed_object(
         json!({ "tasks": { "type": "array", "items": { "$ref": "#/$defs/task" } }, "rest": count }),
         &["rest"],
     );
@@ -322,28 +316,28 @@ pub fn json_schema() -> Value {
         "$id": SCHEMA,
         "title": "A Squall capsule: one run as data",
         "$defs": {
-            "task": object(json!({ "pause": count, "operation": operation }), &[]),
+            "task": closed_object(json!({ "pause": count, "operation": operation }), &[]),
             "tasks": tasks,
-            "strike": object(json!({ "at": count, "after": count, "action": action }), &["after"]),
+            "strike": closed_object(json!({ "at": count, "after": count, "action": action }), &["after"]),
         },
         "type": "object",
         "additionalProperties": false,
         "required": ["schema", "origin", "bug", "outcome", "scenario", "course"],
         "properties": {
             "schema": { "const": SCHEMA },
-            "origin": object(json!({
+            "origin": closed_object(json!({
                 "tool": { "type": "string" },
                 "scenario": { "type": "string" },
                 "seed": { "type": "string", "pattern": "^0x[0-9a-f]{16}$" },
                 "steered": { "type": "boolean" },
-                "size": object(Value::Object(size), &[]),
+                "size": closed_object(Value::Object(size), &[]),
             }), &["steered"]),
             "bug": { "type": ["string", "null"] },
-            "outcome": object(json!({
+            "outcome": closed_object(json!({
                 "verdict": { "enum": ["pass", "fail"] },
                 "signature": { "type": ["string", "null"] },
                 "message": { "type": ["string", "null"] },
-                "judged": object(json!({
+                "judged": closed_object(json!({
                     "event": count,
                     "time": count,
                     "nodes": { "type": "array", "items": count },
@@ -353,10 +347,10 @@ pub fn json_schema() -> Value {
                 "digest": { "type": "string" },
                 "events": count,
                 "end": count,
-                "marks": object(json!({ "every": count, "digests": { "type": "string" } }), &[]),
+                "marks": closed_object(json!({ "every": count, "digests": { "type": "string" } }), &[]),
             }), &["message", "judged", "marks"]),
             "scenario": { "type": "string", "description": "A scenario file with every choice fixed, and no faults or swarm." },
-            "course": object(json!({
+            "course": closed_object(json!({
                 "faults": { "type": "array", "items": { "$ref": "#/$defs/strike" } },
                 "losses": { "type": "array", "items": action },
                 "clients": { "type": "array", "items": { "$ref": "#/$defs/tasks" } },
@@ -374,4 +368,14 @@ pub fn json_schema() -> Value {
             }), &["losses", "orders", "damageable", "flips", "decisions"]),
         },
     })
+}
+
+/// Returns the schema of an object that has only these properties, and must have all but the `optional` ones.
+#[inline]
+fn closed_object(properties: Value, optional: &[&str]) -> Value {
+    let keys = properties.as_object().into_iter().flat_map(|keys| keys.keys());
+    let required: Vec<&String> = keys.filter(|key| !optional.contains(&key.as_str())).collect();
+    let mut schema = json!({ "type": "object", "additionalProperties": false, "required": required });
+    schema["properties"] = properties;
+    schema
 }

@@ -84,21 +84,31 @@ fn sections(capsule: &Capsule) -> String {
     text
 }
 
+/// Returns the line that names a fault's node, or `None` if the target is no fixed node.
+fn format_target(target: &Target) -> Option<String> {
+    match target {
+        Target::Node(node) => Some(format!("target = \"n{}\"\n", node.0)),
+        _ => None,
+    }
+}
+
 /// Returns the body of a `[[fault]]` section that performs this action, or `None` if the format has none. `until` gives
 /// its duration, if another action ends it.
 fn section(action: &FaultAction, until: impl FnOnce() -> Duration) -> Option<String> {
-    let node = |target: &Target| match target {
-        Target::Node(node) => Some(format!("target = \"n{}\"\n", node.0)),
-        _ => None,
-    };
     match action {
         FaultAction::Crash { target, restart_after } => {
             let lasts = restart_after.unwrap_or_else(until);
-            Some(format!("kind = \"crash\"\n{}for = \"{lasts}\"\n", node(target)?))
+            Some(format!(
+                "kind = \"crash\"\n{}for = \"{lasts}\"\n",
+                format_target(target)?
+            ))
         }
         FaultAction::Pause { target, resume_after } => {
             let lasts = resume_after.unwrap_or_else(until);
-            Some(format!("kind = \"pause\"\n{}for = \"{lasts}\"\n", node(target)?))
+            Some(format!(
+                "kind = \"pause\"\n{}for = \"{lasts}\"\n",
+                format_target(target)?
+            ))
         }
         FaultAction::Isolate {
             target,
@@ -108,7 +118,7 @@ fn section(action: &FaultAction, until: impl FnOnce() -> Duration) -> Option<Str
             ..
         } => Some(format!(
             "kind = \"isolate\"\n{}for = \"{}\"\nclients = {with_clients}\n",
-            node(target)?,
+            format_target(target)?,
             until()
         )),
         FaultAction::ImpairAround {
@@ -125,7 +135,7 @@ fn section(action: &FaultAction, until: impl FnOnce() -> Duration) -> Option<Str
             };
             Some(format!(
                 "kind = \"impair\"\n{}side = \"{side}\"\nclients = {with_clients}\n{}for = \"{}\"\n",
-                node(target)?,
+                format_target(target)?,
                 impairment(by),
                 until()
             ))
@@ -149,7 +159,7 @@ fn section(action: &FaultAction, until: impl FnOnce() -> Duration) -> Option<Str
         }
         FaultAction::ClockStep { target, by } if *by >= 0 => Some(format!(
             "kind = \"clock-step\"\n{}by = \"{}\"\n",
-            node(target)?,
+            format_target(target)?,
             Duration(by.unsigned_abs())
         )),
         _ => None,

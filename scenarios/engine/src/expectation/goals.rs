@@ -63,11 +63,10 @@ pub(super) fn list_goals(scenario: &Scenario, has_switched_on: bool) -> Vec<Rate
     if scenario.has_late_events() {
         // Some fault or command is due after the fault phase, and never happens. The listed goals may depend on it, so
         // only those of the remaining faults apply.
-        return if scenario.swarm.is_some() {
-            all
-        } else {
-            list_fault_goals(scenario).collect()
-        };
+        if scenario.swarm.is_none() {
+            all.extend(list_fault_goals(scenario));
+        }
+        return all;
     }
     let expect = &scenario.expect;
     for expected in expect.fired.iter().flatten() {
@@ -167,7 +166,8 @@ fn hit_rate(ppm: u32, count: u64) -> Rate {
     rate_of_millionths(u64::from(ppm).saturating_mul(count) / 2)
 }
 
-/// Returns the fault classes enabled by sections other than `[[fault]]`, with their rates.
+/// Returns the fault classes enabled by sections other than `[[fault]]`. Each comes with a low estimate of the share of
+/// runs in which it fires.
 fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
     let Scenario {
         network,
@@ -178,58 +178,32 @@ fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
     } = scenario;
     let links = &network.links;
     let pause = scenario.workload.think.max_ns;
-    // Low estimates of how many messages and syncs a run has. Each is one chance for a fault.
+    // Low estimates of how many messages and syncs a run has.
     let messages = scenario.time.chaos_ns / (BETWEEN_MESSAGES_NS + pause);
     let syncs = scenario.time.chaos_ns / (BETWEEN_SYNCS_NS + pause);
-    let unsynced = |ppm: u32| rate_of_millionths(u64::from(ppm) / u64::from(OF_UNSYNCED));
-    // Each class, the setting that switches it on, and the share of runs in which it should then fire.
-    let ratios = [
-        (FaultClass::Loss, network.loss_ppm, hit_rate(network.loss_ppm, messages)),
-        (
-            FaultClass::Duplicate,
-            network.duplicate_ppm,
-            hit_rate(network.duplicate_ppm, messages),
-        ),
-        (
-            FaultClass::Reorder,
-            network.reorder_ppm,
-            hit_rate(network.reorder_ppm, messages / 4),
-        ),
-        (
-            FaultClass::DelayTail,
-            network.tail_ppm,
-            hit_rate(network.tail_ppm, messages),
-        ),
-        (
-            FaultClass::SlowLink,
-            links.slow_ppm,
-            rate_of_millionths(u64::from(links.slow_ppm) / 2),
-        ),
-        (
-            FaultClass::HugeDelay,
-            links.huge_ppm,
-            hit_rate(links.huge_ppm, messages),
-        ),
-        (
-            FaultClass::Corrupt,
-            links.corrupt_ppm,
-            hit_rate(links.corrupt_ppm, messages),
-        ),
-        (FaultClass::SlowSync, disk.slow_ppm, hit_rate(disk.slow_ppm, syncs)),
-        (FaultClass::SyncError, disk.error_ppm, hit_rate(disk.error_ppm, syncs)),
-        (FaultClass::TornWrite, disk.torn_ppm, unsynced(disk.torn_ppm)),
-        (
-            FaultClass::ReorderedWrite,
-            disk.reorder_ppm,
-            unsynced(disk.reorder_ppm / 4),
-        ),
-        (FaultClass::ClockDrift, clock.drift_max_ppm, BY_CLOCK),
+    // Each class, with the probability that the scenario gives it, in parts per million.
+    let probabilities = [
+        (FaultClass::Loss, network.loss_ppm),
+        (FaultClass::Duplicate, network.duplicate_ppm),
+        (FaultClass::Reorder, network.reorder_ppm),
+        (FaultClass::DelayTail, network.tail_ppm),
+        (FaultClass::SlowLink, links.slow_ppm),
+        (FaultClass::HugeDelay, links.huge_ppm),
+        (FaultClass::Corrupt, links.corrupt_ppm),
+        (FaultClass::SlowSync, disk.slow_ppm),
+        (FaultClass::SyncError, disk.error_ppm),
+        (FaultClass::TornWrite, disk.torn_ppm),
+        (FaultClass::ReorderedWrite, disk.reorder_ppm),
     ];
-    let mut all: Vec<(FaultClass, Rate)> = ratios
-        .into_iter()
-        .filter(|(_, ppm, _)| *ppm > 0)
-        .map(|(class, _, rate)| (class, rate))
-        .collect();
+    let mut all = Vec::new();
+    for (class, ppm) in probabilities {
+        if ppm > 0 {
+            all.push((class, estimate_rate(class, ppm, messages, syncs)));
+        }
+    }
+    if clock.drift_max_ppm > 0 {
+        all.push((FaultClass::ClockDrift, BY_CLOCK));
+    }
     // These settings have no probability, so they get the default rate of a goal that `[expect]` names.
     let others = [
         (
@@ -240,11 +214,27 @@ fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
         (FaultClass::ClockOffset, clock.offset_max_ns > 0),
         (FaultClass::SlowApply, cluster.apply.max_ns > 0),
     ];
-    all.extend(
-        others
-            .into_iter()
-            .filter(|(_, is_on)| *is_on)
-            .map(|(class, _)| (class, Rate::NAMED)),
-    );
+    for (class, is_on) in others {
+        if is_on {
+            all.push((class, Rate::NAMED));
+        }
+    }
     all
+}
+
+/// Estimates the share of runs in which a class of probability `ppm` fires, if each has so many `messages` and `syncs`.
+/// The divisors are rough allowances for draws that have no effect.
+fn estimate_rate(class: FaultClass, ppm: u32, messages: u64, syncs: u64) -> Rate {
+    match class {
+        // A delayed message counts only if another overtakes it.
+        FaultClass::Reorder => hit_rate(ppm, messages / 4),
+        // This is drawn for a link, and not for each message.
+        FaultClass::SlowLink => rate_of_millionths(u64::from(ppm / 2)),
+        FaultClass::SlowSync | FaultClass::SyncError => hit_rate(ppm, syncs),
+        // These need a crash while a write is unsynced, and reordering needs several such writes.
+        FaultClass::TornWrite => rate_of_millionths(u64::from(ppm / OF_UNSYNCED)),
+        FaultClass::ReorderedWrite => rate_of_millionths(u64::from(ppm / 4 / OF_UNSYNCED)),
+        // The other classes have one chance with each message.
+        _ => hit_rate(ppm, messages),
+    }
 }

@@ -76,15 +76,8 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
     // What cannot have an effect is a finding after any number of runs.
     let ineffective = scenario::idle(scenario);
     for part in &ineffective {
-        let Ineffective { subject, remedy, .. } = part;
-        let message = format!("scenario `{}`: {part}; {remedy}", scenario.name);
-        let kind = if Situation::from_name(subject).is_some() {
-            UNREACHED
-        } else {
-            UNFIRED
-        };
-        let place = subject.replace('.', "-");
-        let failure = Failure::new(FailureKind::Inconclusive, kind, &place, message);
+        let failure = describe_ineffective(scenario, part);
+        // Several parts may be about one subject, which is reported once.
         if coverage
             .findings
             .iter()
@@ -106,6 +99,7 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
         }
         let enough = runs_needed(rate);
         if tally.runs < enough {
+            // So few runs may have missed the goal by chance. It is noted, but is no finding.
             coverage.thin.push(MissedGoal {
                 what: name,
                 rate,
@@ -179,5 +173,18 @@ fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) 
         }
     };
     let message = format!("scenario `{name}` expects {never}; at a rate of {rate} that is no accident");
+    Failure::new(FailureKind::Inconclusive, kind, &place, message)
+}
+
+/// Returns the finding for a fault or a goal that the rest of its scenario rules out.
+fn describe_ineffective(scenario: &Scenario, part: &Ineffective) -> Failure {
+    let Ineffective { subject, remedy, .. } = part;
+    let message = format!("scenario `{}`: {part}; {remedy}", scenario.name);
+    let kind = if Situation::from_name(subject).is_some() {
+        UNREACHED
+    } else {
+        UNFIRED
+    };
+    let place = subject.replace('.', "-");
     Failure::new(FailureKind::Inconclusive, kind, &place, message)
 }

@@ -5,6 +5,7 @@ use super::network::endpoints;
 use super::{Planner, translate_target};
 use simulator::{Duration, FaultAction, Latency, Ratio, Time};
 use squall_scenario::scenario::{DurationRange, Impaired, Impairment};
+use std::ops::Range;
 
 impl Planner<'_> {
     /// Plans that `links` become lossy, slow or narrow at the time `at`, as `by` says. Each named link gets its own
@@ -17,8 +18,7 @@ impl Planner<'_> {
             // To the simulator, 0 means no limit.
             bandwidth: by.bandwidth.unwrap_or(0),
         };
-        // Each item has the senders, the receivers, and whether only that direction is impaired.
-        let links: Vec<(Vec<u16>, Vec<u16>, bool)> = match links {
+        match links {
             // The target may be known only when the fault fires, so one action covers all its links.
             Impaired::Around { target, side, clients } => {
                 let id = self.new_cut_id();
@@ -31,32 +31,39 @@ impl Planner<'_> {
                 };
                 self.add(at, around);
                 self.add_end(until, FaultAction::Restore { id });
-                return;
             }
             Impaired::Between(groups) => {
-                let apart = groups.list_cuts(self.draw.all_nodes());
-                apart.into_iter().map(|(one, other)| (one, other, false)).collect()
+                for (one, other) in groups.list_cuts(self.draw.all_nodes()) {
+                    let one_way = false;
+                    self.impair_between(&one, &other, one_way, by, at..until);
+                }
             }
-            Impaired::Links(links) => links
-                .links()
-                .map(|(from, to, one_way)| (vec![from], vec![to], one_way))
-                .collect(),
-        };
-        for (from, to, one_way) in links {
-            let id = self.new_cut_id();
-            let from = endpoints(&from);
-            let to = endpoints(&to);
-            self.add(
-                at,
-                FaultAction::Impair {
-                    id,
-                    from,
-                    to,
-                    one_way,
-                    by,
-                },
-            );
-            self.add_end(until, FaultAction::Restore { id });
+            Impaired::Links(links) => {
+                for (from, to, one_way) in links.links() {
+                    self.impair_between(&[from], &[to], one_way, by, at..until);
+                }
+            }
         }
+    }
+
+    /// Impairs the links from some nodes to others for a `period`, and those back too unless it is `one_way`.
+    fn impair_between(
+        &mut self,
+        from: &[u16],
+        to: &[u16],
+        one_way: bool,
+        by: simulator::Impairment,
+        period: Range<Time>,
+    ) {
+        let id = self.new_cut_id();
+        let action = FaultAction::Impair {
+            id,
+            from: endpoints(from),
+            to: endpoints(to),
+            one_way,
+            by,
+        };
+        self.add(period.start, action);
+        self.add_end(period.end, FaultAction::Restore { id });
     }
 }

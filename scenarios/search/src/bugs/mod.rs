@@ -115,6 +115,13 @@ pub struct TrialProgress {
     pub found: u64,
 }
 
+impl TrialProgress {
+    fn count(&mut self, finished: &Trial) {
+        self.done += 1;
+        self.found += u64::from(finished.found.is_some());
+    }
+}
+
 /// Identifies a trial. `bug` indexes the plan's bugs.
 #[derive(Clone, Copy, Debug)]
 struct TrialKey {
@@ -184,16 +191,17 @@ pub fn resume_in_full(
     );
     let mut reports: Vec<BugReport> = plan.bugs.iter().map(|bug| BugReport::new(bug)).collect();
     let all_trials = list_trials(plan);
-    let total = all_trials.len() as u64;
-    let mut done = 0;
-    let mut found = 0;
+    let mut progress = TrialProgress {
+        done: 0,
+        total: all_trials.len() as u64,
+        found: 0,
+    };
     // Count the trials that are known, and keep the others to be run.
     let mut to_run = Vec::new();
     for key in all_trials {
         let bug = plan.bugs[key.bug].id;
         if let Some(finished) = known.iter().find(|finished| finished.is_of(bug, key.range, key.blind)) {
-            done += 1;
-            found += u64::from(finished.trial.found.is_some());
+            progress.count(&finished.trial);
             reports[key.bug].add(key.blind, finished.trial.clone());
         } else {
             to_run.push(key);
@@ -226,14 +234,13 @@ pub fn resume_in_full(
         };
         if ended.is_empty() {
             // The observer is called all the same, so that it can refresh its display.
-            observer(TrialProgress { done, total, found }, None, None);
+            observer(progress, None, None);
         }
         for (key, trial) in ended {
             // A thread may work on several trials at once. A stuck run ends them all, but only those that count it as
             // their finding get its failure.
             let failure = stuck_failure.as_ref().filter(|_| trial.found.is_some());
-            done += 1;
-            found += u64::from(trial.found.is_some());
+            progress.count(&trial);
             reports[key.bug].add(key.blind, trial.clone());
             let finished = FinishedTrial {
                 bug: plan.bugs[key.bug].id.to_owned(),
@@ -241,7 +248,7 @@ pub fn resume_in_full(
                 blind: key.blind,
                 trial,
             };
-            observer(TrialProgress { done, total, found }, Some(&finished), failure);
+            observer(progress, Some(&finished), failure);
         }
     }
     reports

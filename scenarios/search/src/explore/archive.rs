@@ -86,7 +86,10 @@ impl Archive {
         self.pairs_visited + self.shapes.len()
     }
 
-    /// Counts the visits of a run that `reached` these situations, and keeps its moments where they beat a cell's best.
+    /// Adds a finished run, which has `reached` these situations, to the cells that it has visited.
+    ///
+    /// Each sighting is a moment from which a later run could branch. A moment scores higher the rarer the situations
+    /// that led up to it. Each cell counts the visit, and keeps the moment if it beats the one that it has.
     pub(crate) fn add(&mut self, outcome: &CandidateOutcome, reached: &[Situation]) {
         self.runs += 1;
         self.pairs.resize_with(SITUATIONS_MAX * SITUATIONS_MAX, Cell::default);
@@ -112,8 +115,9 @@ impl Archive {
                 score += self.surprise(situation);
             }
             moment.at = sighting.at;
-            // A later moment costs more to return to, and leaves less time. It loses a point per election's time.
-            moment.score = score - (moment.at.0 / outcome.election.0).cast_signed();
+            // A later moment costs more to return to, and leaves less time. So it loses points.
+            let age_in_elections = moment.at.0 / outcome.election.0;
+            moment.score = score - age_in_elections.cast_signed();
             // A run that has failed is a finding already. The moments before the last branch point belong to the run
             // from which this one branched.
             let can_branch =
@@ -121,6 +125,7 @@ impl Archive {
             let branchable = can_branch.then_some(&moment);
             match sighting.landmark {
                 Landmark::Situation(later) => {
+                    // Each situation so far forms one cell with this one.
                     let not_yet_paired = seen & !paired[later.index()];
                     self.visit_pairs(not_yet_paired, later, branchable);
                     paired[later.index()] = seen;

@@ -138,7 +138,7 @@ impl<'a> Fold<'a> {
         };
         let shared = Arc::clone(queue);
         let mut pool = WorkerPool::start(pool_options, move |worker| shared.work(worker));
-        let mut next_look = TICK;
+        let mut next_long_runs_notice = TICK;
         while let Some(event) = pool.next() {
             let now = watch.elapsed();
             match event {
@@ -159,8 +159,9 @@ impl<'a> Fold<'a> {
             if self.is_over {
                 pool.stop();
             }
-            if now >= next_look {
-                next_look = now + TICK;
+            // Tell the user now and then which runs the sweep is waiting for.
+            if now >= next_long_runs_notice {
+                next_long_runs_notice = now + TICK;
                 let long_runs = self.name_runs(pool.under_way(LONG_RUN));
                 observer.wait_for(&long_runs);
             }

@@ -225,8 +225,10 @@ impl Expansion<'_> {
             self.set("network.latency", format_latency(mean_ms));
         }
         // A correct node may need several round trips for one request, so clients wait for ten.
-        if 20 * mean_ms * NANOS_PER_MILLI > self.scenario.workload.timeout_ns {
-            self.set("workload.timeout", format!("{}ms", 20 * mean_ms));
+        let round_trip_ms = 2 * mean_ms;
+        let timeout_ms = 10 * round_trip_ms;
+        if timeout_ms * NANOS_PER_MILLI > self.scenario.workload.timeout_ns {
+            self.set("workload.timeout", format!("{timeout_ms}ms"));
         }
         // A program never sees the election timeout. But the deadlines for recovering from the faults are multiples of
         // it, and must grow with the latency, as must `time.settle`, the time for all of the recovery.
@@ -244,19 +246,23 @@ impl Expansion<'_> {
     fn add_nemesis(&mut self) -> Result<(), String> {
         let interval = read_seconds("nemesis-interval")?;
         let limit = read_seconds("time-limit")?;
+        // A test is a built-in scenario that stands for one of Maelstrom's. Its only faults are partitions.
         let is_test = exercises::is_test(&self.scenario.name);
-        let had_faults = !self.scenario.faults.is_empty();
-        // The empty arms are the cases in which the faults are replaced below.
-        match find_given("nemesis") {
-            Some("partition") => {}
+        let has_partitions = is_test && !self.scenario.faults.is_empty();
+        let replaces_faults = match find_given("nemesis") {
+            Some("partition") => true,
             Some(_) => {
                 let remedy = "write partition; for other faults, name the scenario crashes, pauses, clocks or storm";
                 return Err(complain("nemesis", remedy));
             }
-            // An exercise that has partitions needs them rewritten for another interval, time limit or a single node.
-            None if is_test && had_faults && (interval.or(limit).is_some() || self.count_nodes()? == 1) => {}
-            None if interval.is_some() => return Err(complain("nemesis-interval", "add --nemesis partition")),
-            None => return Ok(()),
+            // A test's partitions must be rewritten for another interval, another time limit or a single node.
+            None => has_partitions && (interval.is_some() || limit.is_some() || self.count_nodes()? == 1),
+        };
+        if !replaces_faults {
+            return match interval {
+                Some(_) => Err(complain("nemesis-interval", "add --nemesis partition")),
+                None => Ok(()),
+            };
         }
         if self.count_nodes()? == 1 {
             binding::warn_once("one node cannot be partitioned, so the runs have no faults");

@@ -164,7 +164,8 @@ impl Process for Node {
         let stream_index = u64::from(id.0) << 32 | u64::from(ctx.boots());
         let mut random = Stream::new(seed, "program-node", stream_index);
         let names = Arc::clone(config.shared().names.entry(id).or_default());
-        // Truncating needs a scratch file. The service `disk` uses the other one.
+        // Truncating needs a scratch file. There are two: the first for the program's own file calls, and the second
+        // for its requests to the service `disk`.
         let files = Files::new(&names, SCRATCH[0]);
         let mut node = Self {
             config: config.clone(),
@@ -415,7 +416,16 @@ impl Node {
         Err(Fault::of_protocol("flood", format!("{what} within one second")))
     }
 
-    /// Carries a line of the guest to its destination.
+    /// Sends a message to another node, and counts it for the run's figures and coverage.
+    fn send_to_peer(&mut self, peer: NodeId, message: Line, ctx: &mut Ctx<'_>) {
+        self.config.shared().ledger.count_message(message.kind);
+        ctx.send(peer, message);
+        self.reached.push(PEER_MESSAGE.name);
+        self.config.shared().has_messages = true;
+        self.reports.note_message();
+    }
+
+    /// Carries a line that the program has written to its destination: a node, a client, a service or the harness.
     fn route(&mut self, line: &[u8], ctx: &mut Ctx<'_>) -> Result<(), Fault> {
         let malformed = |why: String| {
             let why = quote(&why);
@@ -428,11 +438,7 @@ impl Node {
         self.check_envelope(&envelope, text, ctx)?;
         if let Some(node) = parse_name(&envelope.dest, 'n', ctx.nodes().len() as u16) {
             let message = Line::new(text, &envelope, &mut self.config.shared().words);
-            self.config.shared().ledger.count_message(message.kind);
-            ctx.send(NodeId(node), message);
-            self.reached.push(PEER_MESSAGE.name);
-            self.config.shared().has_messages = true;
-            self.reports.note_message();
+            self.send_to_peer(NodeId(node), message, ctx);
             return Ok(());
         }
         if let Some(client) = parse_name(&envelope.dest, 'c', self.config.clients) {
@@ -449,11 +455,8 @@ impl Node {
             // The made-up client that has sent `init` and `topology`.
             client if client == setup::name_client(self.config.clients) => {
                 let reply = envelope.body();
-                if self
-                    .setup
-                    .front()
-                    .is_some_and(|request| request["msg_id"] != reply["in_reply_to"])
-                {
+                let awaited = self.setup.front();
+                if awaited.is_some_and(|request| request["msg_id"] != reply["in_reply_to"]) {
                     ctx.trace("answers-nothing", || json!({ "with": reply }));
                 }
                 self.take_setup_reply(&reply, ctx.id())?;

@@ -214,7 +214,19 @@ impl Reports {
         Ok(())
     }
 
-    /// Checks a report about the log and enters it into the logbook. A write then waits for the report of its sync.
+    /// Starts the logbook with what the node has found on its disk.
+    fn open_recovered_log<P: Process>(&mut self, found: RecoveredState, ctx: &mut Context<'_, P>) {
+        // The checkers may have been told of an empty boot. If there was something to recover, tell them again.
+        if found.term > 0 || !found.entries.is_empty() || found.snapshot.index > 0 {
+            self.is_announced = false;
+        }
+        self.book = Some(open_logbook(found, ctx));
+    }
+
+    /// Checks a report about the log and enters it into the logbook, from which the checkers learn of it.
+    ///
+    /// A node numbers its syncs. The report of a write may name the sync that will make it durable, and the write then
+    /// waits in `unsynced` until the node reports that number as `Synced`.
     fn take_log_report<P: Process>(&mut self, report: Report, ctx: &mut Context<'_, P>) -> Result<(), Objection> {
         let node_count = ctx.nodes().len() as u16;
         if let Report::Recovered {
@@ -228,22 +240,20 @@ impl Reports {
                 return Err(Objection::Unfit("it must be the first report about the log".to_owned()));
             }
             self.snapshot = snapshot.index;
+            let first_index = snapshot.index + 1;
             let found = RecoveredState {
                 term,
                 vote: parse_vote(vote, node_count)?,
+                // A node without a snapshot reports index 0.
                 snapshot: if snapshot.index == 0 {
                     LogMark::default()
                 } else {
                     snapshot.to_last()?
                 },
-                entries: to_entries(&entries.unwrap_or_default(), snapshot.index + 1..=snapshot.index + 1)?,
+                entries: to_entries(&entries.unwrap_or_default(), first_index..=first_index)?,
                 commit: snapshot.index,
             };
-            // The checkers may have been told of an empty boot. If there was something to recover, tell them again.
-            if found.term > 0 || !found.entries.is_empty() || snapshot.index > 0 {
-                self.is_announced = false;
-            }
-            self.book = Some(open_logbook(found, ctx));
+            self.open_recovered_log(found, ctx);
             return Ok(());
         }
         if self.book.is_none() && self.owes_recovery {
@@ -253,45 +263,51 @@ impl Reports {
         let book = self
             .book
             .get_or_insert_with(|| open_logbook(RecoveredState::default(), ctx));
-        // The first three kinds of report are writes, and may name the sync that will make them durable.
-        let mut write = LogWrite::default();
-        let sync = match report {
+        match report {
             Report::Role { role, term, vote, sync } => {
                 let term = term.unwrap_or(0);
                 let vote = parse_vote(vote, node_count)?;
                 book.set_role(parse_role(&role).unwrap_or(Role::Follower), term, vote, ctx);
-                write.hard = Some((term, vote));
-                sync
+                let write = LogWrite {
+                    hard: Some((term, vote)),
+                    ..LogWrite::default()
+                };
+                queue_write(&mut self.unsynced, sync, write, book);
             }
             Report::Append { entries, sync } => {
                 // They may replace any entries after the snapshot, but must leave no gap at the end of the log.
                 let last_index = book.progress().has;
-                write.entries = to_entries(&entries, self.snapshot + 1..=last_index + 1)?;
-                book.appended(&write.entries, ctx);
-                sync
+                let entries = to_entries(&entries, self.snapshot + 1..=last_index + 1)?;
+                book.appended(&entries, ctx);
+                let write = LogWrite {
+                    entries,
+                    ..LogWrite::default()
+                };
+                queue_write(&mut self.unsynced, sync, write, book);
             }
             Report::Install { last, sync } => {
-                write.installed = Some(last.to_last()?);
+                let last = last.to_last()?;
                 self.snapshot = last.index;
-                book.installed(last.to_last()?, ctx);
-                sync
+                book.installed(last, ctx);
+                let write = LogWrite {
+                    installed: Some(last),
+                    ..LogWrite::default()
+                };
+                queue_write(&mut self.unsynced, sync, write, book);
             }
             Report::Synced { sync } => {
                 while let Some((_, synced)) = self.unsynced.pop_front_if(|(number, _)| *number <= sync) {
                     book.durable(synced);
                 }
-                return Ok(());
             }
             Report::Commit { index } if index > NUMBER_MAX => {
                 return Err(Objection::Unfit(format!("an index is at most {NUMBER_MAX}")));
             }
             Report::Commit { index } => {
                 book.committed(index, ctx);
-                return Ok(());
             }
             Report::Apply { entry, state } => {
                 book.applied(entry.to_entry()?, hash(&state), ctx);
-                return Ok(());
             }
             Report::Members {
                 index,
@@ -304,14 +320,8 @@ impl Reports {
                     learners: parse_nodes(&learners.unwrap_or_default(), node_count)?,
                 };
                 book.configured(index, &members, ctx);
-                return Ok(());
             }
             _ => unreachable!("the other reports are not about a log"),
-        };
-        // A write without a sync of its own is durable as soon as all before it are.
-        match sync.or_else(|| self.unsynced.back().map(|(sync, _)| *sync)) {
-            Some(sync) => self.unsynced.push_back((sync, write)),
-            None => book.durable(write),
         }
         Ok(())
     }
@@ -432,4 +442,13 @@ fn excerpt(text: &str, skipped: usize) -> String {
         ""
     };
     format!("{start}{shown}{end}")
+}
+
+/// Has a write wait for the sync with this number.
+fn queue_write(unsynced: &mut VecDeque<(u64, LogWrite)>, sync: Option<u64>, write: LogWrite, book: &mut Logbook) {
+    // A write without a sync of its own is durable as soon as all before it are.
+    match sync.or_else(|| unsynced.back().map(|(sync, _)| *sync)) {
+        Some(sync) => unsynced.push_back((sync, write)),
+        None => book.durable(write),
+    }
 }

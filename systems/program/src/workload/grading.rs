@@ -149,7 +149,8 @@ fn list_latencies(bounds: &Thresholds, costs: &Costs) -> [Latency; 4] {
     ]
 }
 
-/// Names all figures that have reached their thresholds. A figure that the run does not show makes it inconclusive.
+/// Fails a run whose figures, such as its median latency, are not all below the scenario's thresholds. If a figure with
+/// a threshold could not be measured, the run is inconclusive.
 fn check_thresholds(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>) -> Option<Failure> {
     let bounds = settings.thresholds;
     if bounds == Thresholds::default() {
@@ -201,9 +202,15 @@ fn check_thresholds(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>)
             });
         }
     }
-    let Some(first) = misses.first() else {
+    if misses.is_empty() {
         return doubt_stable_latency(settings);
-    };
+    }
+    Some(describe_misses(&misses, &costs, ledger, run))
+}
+
+/// Returns one failure that lists all `misses`, and is named after the first.
+fn describe_misses(misses: &[Miss], costs: &Costs, ledger: &Ledger, run: &FinishedRun<'_>) -> Failure {
+    let first = &misses[0];
     let sentences: Vec<String> = misses
         .iter()
         .map(|miss| format!("{} (`system.{}`)", miss.sentence, miss.setting))
@@ -225,10 +232,10 @@ fn check_thresholds(settings: &Settings, ledger: &Ledger, run: &FinishedRun<'_>)
     let example = first
         .sample
         .and_then(|sample| run.records.iter().find(|record| record.call.0 == sample.call));
-    Some(match example {
+    match example {
         Some(record) => point_at(record, failure),
         None => failure,
-    })
+    }
 }
 
 /// Makes a run inconclusive if it may have met a bound on stable latency only for lack of reads: because it was too

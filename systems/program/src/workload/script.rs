@@ -291,6 +291,17 @@ impl Script {
         acknowledged.keys().filter_map(|key| key.parse().ok()).collect()
     }
 
+    /// Switches to the operations after the faults, which show what the nodes have ended up with.
+    fn begin_last_operations(&mut self) {
+        self.is_ending = true;
+        self.count = LAST_COUNT;
+        // The last polls read each log from its start.
+        self.positions.clear();
+        if self.paced.is_some() && self.service == Service::Kafka {
+            self.left = self.list_sent_keys();
+        }
+    }
+
     /// Returns whether the last polls have not yet reached an acknowledged message of the current key.
     fn is_behind(&self) -> bool {
         let Some(key) = self.left.last().map(u32::to_string) else {
@@ -371,13 +382,7 @@ impl OwnScript for Script {
     /// stays the next until `read_reply` moves on.
     fn draw_last(&mut self) -> Option<(Operation, Option<NodeId>)> {
         if !self.is_ending {
-            self.is_ending = true;
-            self.count = LAST_COUNT;
-            // The last polls read each log from its start.
-            self.positions.clear();
-            if self.paced.is_some() && self.service == Service::Kafka {
-                self.left = self.list_sent_keys();
-            }
+            self.begin_last_operations();
         }
         let next = *self.left.last()?;
         let body = match self.service {
@@ -399,10 +404,9 @@ impl OwnScript for Script {
             }
             Service::Kafka => self.poll([next]),
         };
-        Some((
-            to_operation(&body),
-            self.service.asks_every_node().then_some(NodeId(next as u16)),
-        ))
+        // For these services `left` holds nodes. For the others it holds keys, and any node may answer.
+        let node = self.service.asks_every_node().then_some(NodeId(next as u16));
+        Some((to_operation(&body), node))
     }
 
     fn count_left(&self) -> usize {

@@ -75,21 +75,43 @@ fn name_type(entry: &Entry) -> u8 {
     }
 }
 
-/// Carries out one of WASI's `fd_` functions. The arguments after the descriptor are:
-///
-/// | function | second | third | fourth | fifth |
-/// |---|---|---|---|---|
-/// | `fd_read`, `fd_write` | buffers | their number | result | |
-/// | `fd_pread`, `fd_pwrite` | buffers | their number | offset | result |
-/// | `fd_seek` | offset | from the start, here or the end | result | |
-/// | `fd_allocate` | offset | length | | |
-/// | `fd_filestat_set_times` | access time | modification time | flags | |
-/// | other setters | the new value | | | |
-/// | getters | result | | | |
-///
-/// A result is an address in the guest's memory.
+/// The arguments of a read or a write.
+struct Transfer {
+    buffers_at: u64,
+    buffer_count: u64,
+    /// Where in the file it begins.
+    offset: u64,
+    /// The address for the number of bytes moved.
+    result: u64,
+}
+
+impl Transfer {
+    /// `fd_pread` and `fd_pwrite` have an offset among their arguments. The others begin at the file's `position`.
+    fn read(name: &str, arguments: Arguments, position: u64) -> Result<Self, Failed> {
+        if matches!(name, "fd_pread" | "fd_pwrite") {
+            let [_, buffers_at, buffer_count, offset, result, ..] = arguments;
+            Ok(Self {
+                buffers_at,
+                buffer_count,
+                offset: check_offset(offset)?,
+                result,
+            })
+        } else {
+            let [_, buffers_at, buffer_count, result, ..] = arguments;
+            Ok(Self {
+                buffers_at,
+                buffer_count,
+                offset: position,
+                result,
+            })
+        }
+    }
+}
+
+/// Carries out one of WASI's `fd_` functions. An argument called `result` is the address in the guest's memory to which
+/// the result is written.
 pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
-    let [descriptor, second, third, fourth, fifth, ..] = arguments;
+    let descriptor = arguments[0];
     if descriptor < ROOT {
         return call_on_stream(host, name, arguments).await;
     }
@@ -97,13 +119,14 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
     let open = find(host, descriptor)?.clone();
     match name {
         "fd_read" | "fd_pread" => {
-            let (offset, result) = if name == "fd_read" {
-                (open.position, fourth)
-            } else {
-                (check_offset(fourth)?, fifth)
-            };
+            let Transfer {
+                buffers_at,
+                buffer_count,
+                offset,
+                result,
+            } = Transfer::read(name, arguments, open.position)?;
             let file = open.file(READ)?;
-            let buffers = list_buffers(host, second, third)?;
+            let buffers = list_buffers(host, buffers_at, buffer_count)?;
             let bytes = files
                 .read(file, offset, buffers.iter().map(|(_, len)| len).sum())
                 .await?;
@@ -116,14 +139,16 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
             host.put_u32(result, bytes.len())
         }
         "fd_write" | "fd_pwrite" => {
-            let (offset, result) = match name {
-                "fd_write" => (open.position, fourth),
-                _ => (check_offset(fourth)?, fifth),
-            };
+            let Transfer {
+                buffers_at,
+                buffer_count,
+                offset,
+                result,
+            } = Transfer::read(name, arguments, open.position)?;
             // In append mode, Linux writes at the end (`None`) even if the call gives an offset.
             let offset = (open.flags & APPEND == 0).then_some(offset);
             let file = open.file(WRITE)?;
-            let bytes = gather(host, second, third)?;
+            let bytes = gather(host, buffers_at, buffer_count)?;
             let count = bytes.len();
             let end = files.write(file, offset, bytes).await?;
             if name == "fd_write" && count > 0 {
@@ -136,46 +161,69 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
         }
         "fd_sync" | "fd_datasync" => Ok(files.sync(&open.entry).await?),
         "fd_seek" => {
-            let base = match third {
+            let [_, offset, whence, result, ..] = arguments;
+            let base = match whence {
                 FROM_START => 0,
                 FROM_POSITION => open.position,
                 FROM_END => files.measure(&open.entry).await,
                 _ => return Err(INVALID),
             };
-            let position = check_offset(base.checked_add_signed(second as i64).ok_or(INVALID)?)?;
+            let position = check_offset(base.checked_add_signed(offset as i64).ok_or(INVALID)?)?;
             find(host, descriptor)?.position = position;
-            host.put(fourth, &position.to_le_bytes())
+            host.put(result, &position.to_le_bytes())
         }
-        "fd_tell" => host.put(second, &open.position.to_le_bytes()),
+        "fd_tell" => {
+            let [_, result, ..] = arguments;
+            host.put(result, &open.position.to_le_bytes())
+        }
         "fd_close" => {
             host.state().descriptors.open.remove(&descriptor);
             files.close(open.entry).await;
             Ok(())
         }
-        "fd_filestat_get" => describe_entry(host, &files, &open.entry, second).await,
+        "fd_filestat_get" => {
+            let [_, result, ..] = arguments;
+            describe_entry(host, &files, &open.entry, result).await
+        }
         "fd_filestat_set_size" => {
+            let [_, size, ..] = arguments;
             // Unlike a write, Linux's `ftruncate` answers a read-only descriptor with `EINVAL`.
             let file = open.file(WRITE).map_err(|_| INVALID)?;
-            Ok(files.resize(file, check_offset(second)?).await?)
+            Ok(files.resize(file, check_offset(size)?).await?)
         }
         "fd_allocate" => {
-            let size = second.saturating_add(third).max(files.measure(&open.entry).await);
+            let [_, offset, length, ..] = arguments;
+            let size = offset.saturating_add(length).max(files.measure(&open.entry).await);
             Ok(files.resize(open.file(WRITE)?, size).await?)
         }
-        "fd_fdstat_get" => describe_descriptor(host, second, name_type(&open.entry), open.flags, open.rights),
+        "fd_fdstat_get" => {
+            let [_, result, ..] = arguments;
+            describe_descriptor(host, result, name_type(&open.entry), open.flags, open.rights)
+        }
         "fd_fdstat_set_flags" => {
+            let [_, flags, ..] = arguments;
             // Whether writes are synced is settled when a file is opened.
-            find(host, descriptor)?.flags = open.flags & SYNCS | second as u16 & !SYNCS;
+            find(host, descriptor)?.flags = open.flags & SYNCS | flags as u16 & !SYNCS;
             Ok(())
         }
         "fd_filestat_set_times" => {
-            set_modified(files, &open.entry, third, fourth);
+            let [_, _accessed, modified, flags, ..] = arguments;
+            set_modified(files, &open.entry, modified, flags);
             Ok(())
         }
         "fd_readdir" => list(host, &files, arguments).await,
         // A directory that is open from the start, with a name of one byte.
-        "fd_prestat_get" if descriptor == ROOT => host.put(second, &[0, 0, 0, 0, 1, 0, 0, 0]),
-        "fd_prestat_dir_name" if descriptor == ROOT && third > 0 => host.put(second, b"/"),
+        "fd_prestat_get" if descriptor == ROOT => {
+            let [_, result, ..] = arguments;
+            host.put(result, &[0, 0, 0, 0, 1, 0, 0, 0])
+        }
+        "fd_prestat_dir_name" if descriptor == ROOT => {
+            let [_, result, room, ..] = arguments;
+            if room == 0 {
+                return Err(BAD_DESCRIPTOR);
+            }
+            host.put(result, b"/")
+        }
         "fd_prestat_get" | "fd_prestat_dir_name" => Err(BAD_DESCRIPTOR),
         // These are accepted, and have no effect.
         "fd_advise" | "fd_fdstat_set_rights" => Ok(()),
@@ -183,14 +231,13 @@ pub(super) async fn call_on_descriptor(host: &mut Host<'_>, name: &str, argument
     }
 }
 
-/// Carries out an `fd_` function on a standard stream, which behaves like a pipe. For a read or a write, the arguments
-/// after the descriptor are the buffers, their number and the address of the result. Otherwise `second` is the new
-/// value or the address of the result.
+/// Carries out an `fd_` function on a standard stream, which behaves like a pipe.
 async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
-    let [descriptor, second, third, fourth, ..] = arguments;
+    let descriptor = arguments[0];
     match (name, descriptor) {
         ("fd_write", STDOUT | STDERR) => {
-            let bytes = gather(host, second, third)?;
+            let [_, buffers_at, buffer_count, result, ..] = arguments;
+            let bytes = gather(host, buffers_at, buffer_count)?;
             let written = {
                 let mut port = host.port();
                 let output = &mut port.output;
@@ -206,10 +253,11 @@ async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -
             if written > OUTPUT_MAX {
                 return Err(host.end(Ending::flood()));
             }
-            host.put_u32(fourth, bytes.len())
+            host.put_u32(result, bytes.len())
         }
         ("fd_read", STDIN) => {
-            let buffers = list_buffers(host, second, third)?;
+            let [_, buffers_at, buffer_count, result, ..] = arguments;
+            let buffers = list_buffers(host, buffers_at, buffer_count)?;
             let room: u64 = buffers.iter().map(|(_, len)| len).sum();
             if room > 0 && host.port().stdin.is_empty() {
                 if host.state().descriptors.is_stdin_nonblocking {
@@ -221,18 +269,24 @@ async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -
             let count = host.port().stdin.len().min(room as usize);
             let bytes: Vec<u8> = host.port().stdin.drain(..count).collect();
             scatter(host, &buffers, &bytes)?;
-            host.put_u32(fourth, count)
+            host.put_u32(result, count)
         }
         ("fd_fdstat_get", STDIN) => {
+            let [_, result, ..] = arguments;
             let is_nonblocking = host.state().descriptors.is_stdin_nonblocking;
-            describe_descriptor(host, second, PIPE, if is_nonblocking { NONBLOCK } else { 0 }, !WRITE)
+            describe_descriptor(host, result, PIPE, if is_nonblocking { NONBLOCK } else { 0 }, !WRITE)
         }
-        ("fd_fdstat_get", _) => describe_descriptor(host, second, PIPE, 0, !(READ | LIST)),
+        ("fd_fdstat_get", _) => {
+            let [_, result, ..] = arguments;
+            describe_descriptor(host, result, PIPE, 0, !(READ | LIST))
+        }
         ("fd_fdstat_set_flags", STDIN) => {
-            host.state().descriptors.is_stdin_nonblocking = second as u16 & NONBLOCK != 0;
+            let [_, flags, ..] = arguments;
+            host.state().descriptors.is_stdin_nonblocking = flags as u16 & NONBLOCK != 0;
             Ok(())
         }
         ("fd_filestat_get", _) => {
+            let [_, result, ..] = arguments;
             // The streams are on a device of their own, so that none is the same as a file.
             let stat = Stat {
                 device: 1,
@@ -241,7 +295,7 @@ async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -
                 links: 1,
                 ..Stat::default()
             };
-            stat.put(host, second)
+            stat.put(host, result)
         }
         ("fd_sync" | "fd_datasync" | "fd_filestat_set_size", _) => Err(INVALID),
         ("fd_fdstat_set_flags" | "fd_close", _) => Ok(()),
@@ -253,17 +307,16 @@ async fn call_on_stream(host: &mut Host<'_>, name: &str, arguments: Arguments) -
 /// Carries out one of WASI's `path_` functions. A path is an address and a length, and starts at the directory
 /// `descriptor`.
 pub(super) async fn call_on_path(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
-    let [descriptor, second, third, fourth, ..] = arguments;
+    let descriptor = arguments[0];
     if matches!(name, "path_link" | "path_symlink") {
         return Err(NOT_SUPPORTED);
     }
     let files = view_files(host);
     let base = find_directory(host, descriptor)?;
     // These have flags for the lookup before their path.
-    let path = match name {
-        "path_open" | "path_filestat_get" | "path_filestat_set_times" => host.get_path(third, fourth)?,
-        _ => host.get_path(second, third)?,
-    };
+    let has_lookup_flags = matches!(name, "path_open" | "path_filestat_get" | "path_filestat_set_times");
+    let path_index = if has_lookup_flags { 2 } else { 1 };
+    let path = host.get_path(arguments[path_index], arguments[path_index + 1])?;
     match name {
         "path_open" => {
             let [_, _, _, _, open_flags, rights, _inherited_rights, flags, result] = arguments;

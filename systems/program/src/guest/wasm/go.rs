@@ -113,6 +113,7 @@ impl<'a> Outline<'a> {
                 Payload::ImportSection(section) => {
                     for import in section.into_imports() {
                         let import = import?;
+                        // Imported functions are numbered first, so their count so far is the index of this one.
                         if import.name == ANNOUNCER {
                             outline.announcer = Some(outline.imports);
                         }

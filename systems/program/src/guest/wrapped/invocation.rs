@@ -100,6 +100,7 @@ impl Invocation {
     /// Divides a command after the interpreter's options: `uv run python -u node.py 3` before `node.py`. Returns `None`
     /// if it starts neither Python nor Node.js, or names nothing to run.
     fn divide(words: &[String]) -> Option<Self> {
+        // The interpreter is the first word, unless a launcher such as `uv` comes before it.
         let mut place = 0;
         if LAUNCHERS.contains(&file_name(words.first()?)) {
             place = words.iter().position(|word| Language::of_interpreter(word).is_some())?;
@@ -116,6 +117,7 @@ impl Invocation {
             if language == Language::Python
                 && let Some(PythonTarget { flags, mode, value }) = PythonTarget::parse(&option)
             {
+                // In `-um pkg`, the `-u` is still an option of the interpreter.
                 if flags != "-" {
                     interpreter.push(flags.to_owned());
                 }

@@ -51,15 +51,19 @@ pub(super) fn take(
     let limit = watchdog::limit();
     // `limit` is --stuck-after, and bounds the wall time without any work. Processor time does not grow on a busy
     // machine, so a quarter of that is enough to call a loop endless, though it is not lowered below a second.
-    let work_max = (limit / 4).max(limit.min(Duration::from_secs(1)));
+    let shortest = limit.min(Duration::from_secs(1));
+    let work_max = (limit / 4).max(shortest);
     loop {
         let slice = child.exchange(&mut unsent, output);
         if let Some(report) = take_report(&mut output.stdout) {
-            return match (report.exit, &report.refused) {
-                (_, Some(what)) => Err(Ending::Unavailable(plain::line(what).to_string())),
-                (Some(code), None) => Err(Ending::Exit(format!("exited with code {code}"))),
-                (None, None) => Ok(report),
-            };
+            // The wrapper has refused something that it cannot simulate. If the node then exits, that is the cause.
+            if let Some(what) = &report.refused {
+                return Err(Ending::Unavailable(plain::line(what).to_string()));
+            }
+            if let Some(code) = report.exit {
+                return Err(Ending::Exit(format!("exited with code {code}")));
+            }
+            return Ok(report);
         }
         child.check(output)?;
         meter.add(child.id(), slice);

@@ -220,6 +220,7 @@ impl Runtime {
         if !is_timer_due && !self.is_woken_from_outside() {
             return false;
         }
+        // A test's first timers become events in any case, because only an event can draw a delay.
         if self.timer_events > 0 {
             self.timer_events -= 1;
             return true;
@@ -253,28 +254,39 @@ impl Runtime {
             // Let a server begin to listen before its first packet is delivered.
             self.run_tasks(now);
         }
-        let is_polled = std::mem::take(&mut self.is_polled);
+        let have_tasks_run = std::mem::take(&mut self.is_polled);
         if self.busy_until.is_some() {
             self.receive_while_busy(now, packet, owner);
-        } else if !is_polled || self.turn_at(now).flush(owner) {
-            // The tasks have not run in a poll, or the effects that they left there have just woken some.
-            // The first turn delivers the packet, and each later one carries out what the tasks have done.
-            let mut arrival = Some(packet);
-            self.drive(now, |turn| match arrival.take() {
-                Some(packet) => {
-                    turn.deliver(packet, owner);
-                    true
-                }
-                None => turn.flush(owner),
-            });
-        } else if self.paused.is_some() {
-            // The tasks have run in the poll, and their effects have woken none. Only the next look is left to plan.
-            self.planned = self.machine.lock().clock.plan();
+        } else if have_tasks_run {
+            // They ran in the poll that led to this event, and their effects are still to be carried out.
+            let may_have_woken_task = self.turn_at(now).flush(owner);
+            if may_have_woken_task {
+                self.deliver_and_run(now, packet, owner);
+            } else if self.paused.is_some() {
+                // Nothing is left to run, but a paused runtime must be told when to look at its timers next.
+                self.planned = self.machine.lock().clock.plan();
+            }
+        } else {
+            self.deliver_and_run(now, packet, owner);
         }
         self.take_panic();
         if let Some(failure) = unsupported::find(&self.machine, self.panic.as_ref()) {
             panics::raise(failure);
         }
+    }
+
+    /// Wakes the tasks that an event is for. Then runs them and carries out their effects, in turns, until all wait.
+    fn deliver_and_run(&mut self, now: u64, mut packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
+        let mut is_first_turn = true;
+        self.drive(now, |turn| {
+            if !is_first_turn {
+                return turn.flush(owner);
+            }
+            is_first_turn = false;
+            turn.deliver(packet.take(), owner);
+            // The delivery may have woken a task.
+            true
+        });
     }
 
     /// Moves the clocks, makes the event's draws, and returns the time.
@@ -328,6 +340,7 @@ impl Runtime {
     fn run_tasks(&mut self, now: u64) {
         self.drive(now, |_| false);
     }
+
     /// Runs the tasks, and notes in `planned` when they must run next.
     ///
     /// `take_turn` is called first, and then each time that all tasks wait. It returns whether it may have woken one,

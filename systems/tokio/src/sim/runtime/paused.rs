@@ -84,8 +84,9 @@ impl PausedDriver {
         // 1. Move the clock. While the runtime sleeps, a paused clock stops at each hidden timer in turn, so tasks see
         //    them fire on time. But a process that was paused, or whose clock has jumped, comes later than planned.
         //    It finds them all overdue at once, as a real one would.
-        let fires_timers_in_order =
-            expects_hidden_timers && tick > self.reached + TICK && now < planned.saturating_add(TICK);
+        let passes_several_ticks = tick > self.reached + TICK;
+        let is_on_time = now < planned.saturating_add(TICK);
+        let fires_timers_in_order = expects_hidden_timers && passes_several_ticks && is_on_time;
         if !fires_timers_in_order {
             let _entered = tokio.enter();
             advance_clock(now - self.reached);
@@ -99,7 +100,8 @@ impl PausedDriver {
             turn();
             // 3. Run the tasks and the harness in turns. Tokio looks at its timers only once all tasks wait. If that
             //    may have woken some, they run once more before the harness does.
-            let mut may_be_due = expects_hidden_timers && tick > self.reached || now >= planned;
+            let may_have_passed_hidden_timer = expects_hidden_timers && tick > self.reached;
+            let mut may_be_due = may_have_passed_hidden_timer || now >= planned;
             loop {
                 self.idle.wait().await;
                 let has_passed_deadline = machine.lock().clock.pass_deadlines();

@@ -40,6 +40,7 @@ impl Sockets {
             } => return self.receive_datagram(from, to, (source, bytes)),
             Body::Unreachable { from, to } => return self.receive_unreachable(from, to),
         };
+        // `link` is what the two ends of a connection share, and `end` says which of them the packet is for.
         let key = (link.id, end);
         let Some(connection) = self.connections.get_mut(&key).filter(|it| !it.has_failed) else {
             return self.receive_stray(from, Stray { link, end, signal }, port);
@@ -52,8 +53,10 @@ impl Sockets {
             Signal::Reset => return connection.receive_reset(),
             // An `Accept` ends the connecting below. Once connected, either is a stale answer to an earlier try.
             Signal::Refuse | Signal::Accept => {}
+            // The peer has read some bytes, so there is room to write again.
             Signal::Window => connection.writers.wake(),
-            // Nobody will read these new bytes, and the peer must learn that.
+            // The program has closed its socket, and these bytes are no repeat of earlier ones. Nobody will read them,
+            // and the peer must learn that.
             Signal::Data(segment)
                 if connection.is_dropped
                     && segment.offset + segment.bytes.len() as u64 > link.intakes[end].received.load(Relaxed) =>

@@ -72,8 +72,10 @@ impl Sockets {
         }
     }
 
-    /// Looks at a connection that waits for something to arrive. If that is still missing, breaks the connection, or
-    /// sends it again with twice the pause, or just sets the next look.
+    /// Handles a connection's retransmission timer.
+    ///
+    /// No acknowledgements are simulated: the sender looks directly at how much has arrived. If something is still
+    /// missing, it sends that again with an exponential back-off, or breaks the connection after too long a wait.
     fn retry(&mut self, key: Key, mut retry: Retry, now: u64, port: &mut impl Port) {
         let Wiring {
             retry: first_pause,
@@ -89,7 +91,8 @@ impl Sockets {
         };
         let arrived = connection.measure_arrived();
         if arrived > retry.arrived && !is_first_edition {
-            // The link works again, so the back-off starts over.
+            // The link works again, so the back-off starts over. The first edition of the simulation lacked this, and
+            // the runs that were saved under it must replay unchanged.
             retry = Retry {
                 resend_at: now,
                 pause: first_pause,
