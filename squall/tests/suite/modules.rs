@@ -51,7 +51,13 @@ fn read_sources(package: &Path) -> Sources {
 fn split_tokens(text: &str) -> Vec<&str> {
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
     let mut tokens = Vec::new();
+    let mut is_in_inline_module = false;
     for line in code.lines() {
+        if line.ends_with('{') && line.split(' ').take(2).any(|word| word == "mod") {
+            is_in_inline_module = true;
+        } else if line == "}" {
+            is_in_inline_module = false;
+        }
         let mut rest = line.trim_start();
         while !rest.is_empty() && !rest.starts_with("//") {
             // `$crate` is a word of its own: a macro's paths are followed where it is expanded.
@@ -61,7 +67,9 @@ fn split_tokens(text: &str) -> Vec<&str> {
                 Some(length) => length,
                 None => rest.len(),
             };
-            tokens.push(&rest[..length]);
+            // An inline module counts as part of its file, so the first `super` of a path leads only to that file.
+            let stays_in_file = is_in_inline_module && rest.starts_with("super::") && tokens.last() != Some(&"::");
+            tokens.push(if stays_in_file { "self" } else { &rest[..length] });
             rest = rest[length..].trim_start();
         }
     }
@@ -285,6 +293,7 @@ fn comments_tests_parents_and_inner_modules_of_the_same_name_make_no_circle() {
         "#[cfg(test)]\nmod tests { use crate::a; }",
         "use super::a;",
         "use super::C;",
+        "mod unix {\n    use super::O;\n}",
         "use crate::{c::{a, b}};",
     ] {
         assert_eq!(list_problems_with(code), "", "{code}");
@@ -297,6 +306,7 @@ fn a_circle_of_nested_modules_is_found_behind_their_parent_too() {
         "use super::outer::O;",
         "use crate::c::outer::{self};",
         "use super::{C, O};",
+        "mod unix {\n    use super::super::O;\n}",
         "fn f(_: super::Renamed) {}",
     ] {
         let problems = list_problems_with(code);

@@ -35,11 +35,11 @@ fn a_run_that_meets_a_limit_is_judged_unless_that_needs_its_last_reads() {
         r#"generate) field src; client=$value; field msg_id
            send "$client" '"type":"generate_ok","id":7,"in_reply_to":'$value; type=answered"#,
     );
-    let ran = lab.run_program("--program 'sh node.sh' --workload unique-ids --set time.max_events=40");
+    let ran = lab.run_program("--program 'sh node.sh' --workload unique-ids --set time.max_events=20");
     ran.fails(exit::SAFETY, "unique-ids/duplicate");
 
     let lab = Lab::with_guest(&Guest::new().echo());
-    let ran = lab.run_program("--program node.wasm --workload g-set --set time.max_events=40");
+    let ran = lab.run_program("--program node.wasm --workload g-set --set time.max_events=20");
     ran.says("run/events");
 }
 

@@ -69,8 +69,8 @@ impl OwnedCluster {
 
 /// A simulated node or client, as its own tasks see it.
 ///
-/// Only the [`Service`](crate::sim::Service) knows this type. To report from inside the program, hand it a callback that
-/// holds a clone. A client's reports, except its [events](Self::trace), are ignored.
+/// Only the [`Service`](crate::sim::Service) knows this type. To report from inside the program, hand it a callback
+/// that holds a clone. A client's reports, except its [events](Self::trace), are ignored.
 #[derive(Clone)]
 pub struct Host {
     pub(crate) cluster: Arc<OwnedCluster>,
