@@ -13,12 +13,11 @@ const STEPS_PER_LOOK: u64 = 1 << 12;
 /// The limit that a check reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Spent {
-    /// [`Options::steps_max`](crate::linearizability::Options::steps_max).
+    /// `Options::steps_max`.
     Steps,
-    /// [`Options::configurations_max`](crate::linearizability::Options::configurations_max), or the memory given to
-    /// [`check_within`](crate::linearizability::check_within).
+    /// `Options::configurations_max`, or the memory given to `check_within`.
     Configurations,
-    /// [`Guide::should_stop`](crate::linearizability::Guide::should_stop) returned `true`.
+    /// `Guide::should_stop` returned `true`.
     Stopped,
 }
 

@@ -197,7 +197,7 @@ pub trait Specification {
     }
 
     /// Returns the heap memory, in bytes, that the specification has gathered while it was searched, such as a table of
-    /// states. It counts against the limit of [`check_within`](crate::linearizability::check_within), and is asked for
+    /// states. It counts against the limit of `check_within`, and is asked for
     /// at every step.
     fn heap_bytes(&self) -> usize {
         0

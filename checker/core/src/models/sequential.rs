@@ -120,7 +120,7 @@ pub trait Sequential {
     }
 
     /// Returns the heap memory behind `state`, in bytes. It counts against the limit of
-    /// [`check_within`](crate::linearizability::check_within). The default is twice the bytes that the state hashes.
+    /// `check_within`. The default is twice the bytes that the state hashes.
     fn heap_bytes(&self, state: &Self::State) -> usize {
         estimate_heap_bytes(state)
     }

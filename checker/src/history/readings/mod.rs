@@ -1,7 +1,7 @@
 //! The readings of a file that can mean more than one thing. For the command line of Squall, and no stable interface.
 //!
 //! An importer does not choose among meanings. It makes the most literal history, and keeps the rest as `evidence`.
-//! Each other meaning is a [`Reading`]: a change of that history, with words for both sides.
+//! Each other meaning is a `Reading`: a change of that history, with words for both sides.
 //!
 //! 1. [`settle`] applies the readings that the file itself or the user decides.
 //! 2. The caller checks the history.

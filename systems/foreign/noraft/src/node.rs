@@ -24,6 +24,9 @@ pub(super) enum Awaited {
     Round(u64),
 }
 
+/// A write, and the messages that wait for its sync.
+type Unsynced = (LogWrite, Vec<(NodeId, noraft::Message)>);
+
 /// A server of the key-value service.
 pub struct Server {
     options: Options,
@@ -32,7 +35,7 @@ pub struct Server {
     pub(super) raft: Node,
     pub(super) commands: Commands,
     pub(super) book: Logbook,
-    journal: Journal<Saved, Message, (LogWrite, Vec<(NodeId, noraft::Message)>)>,
+    journal: Journal<Saved, Message, Unsynced>,
     pub(super) service: Service<Awaited>,
     inbox: VecDeque<Input>,
     pub(super) snapshot: Snapshot,

@@ -292,7 +292,8 @@ impl fmt::Debug for Client {
     }
 }
 
-struct ClientPort<'a, 'c, C: ClientOf<Node>> {
+// With the bound `ClientOf<Node>` here, rustdoc 1.95 panics while it works out the auto traits.
+struct ClientPort<'a, 'c, C: simulator::Client> {
     ctx: &'a mut ClientContext<'c, C>,
     stalls: &'a mut Stalls,
 }

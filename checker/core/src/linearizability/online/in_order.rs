@@ -4,7 +4,7 @@
 //! applied to the model when it is reported, and each response is checked against the state that its operation saw, at
 //! a cost of one or two steps per operation. While this succeeds, the order proves that the history so far is
 //! linearizable. When it fails, either the history is not linearizable or the order is wrong;
-//! [`check`](crate::linearizability::check) can decide which at that point.
+//! `check` can decide which at that point.
 //!
 //! The checker keeps the history for that purpose, along with every state that an in-flight operation may still have
 //! seen.

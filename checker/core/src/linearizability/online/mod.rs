@@ -9,7 +9,7 @@
 //! flight or of unknown outcome, not on the total; distinct strings and lists are retained, but integers are not.
 //!
 //! The checker stores no history and gives no explanation; to get one, keep the history and call
-//! [`check`](super::check). [`InOrder`](super::InOrder) is cheaper if the order of effects is known.
+//! `check`. `InOrder` is cheaper if the order of effects is known.
 
 pub mod in_order;
 mod per_key;

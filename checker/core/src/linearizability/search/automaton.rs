@@ -22,7 +22,7 @@ const TABLE_MAX: usize = 1 << 22;
 
 /// A type-erased [`Automaton`]. State 0 is the initial state.
 pub trait AnyAutomaton {
-    /// Returns the state that `step` leads to from `state`, or [`DEAD`]. Returns `None` if there are too many states,
+    /// Returns the state that `step` leads to from `state`, or `DEAD`. Returns `None` if there are too many states,
     /// or no memory for more.
     fn next(&mut self, state: u32, step: u32) -> Option<u32>;
 

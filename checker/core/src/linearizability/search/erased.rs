@@ -66,10 +66,10 @@ pub trait AnyCompiled {
     /// See [`search()`].
     fn search(&self, items: &[Item], budget: &mut Budget<'_>, tails_max: usize) -> Outcome;
 
-    /// See [`search_unless`].
+    /// See `search_unless`.
     fn search_unless(&self, items: &[Item], budget: &mut Budget<'_>, is_futile: &mut dyn FnMut() -> bool) -> Outcome;
 
-    /// See [`search_directed`].
+    /// See `search_directed`.
     fn search_directed(&self, items: &[Item], budget: &mut Budget<'_>) -> Option<Vec<u32>>;
 
     /// Like [`search`](Self::search), but with interference if
