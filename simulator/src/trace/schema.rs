@@ -3,7 +3,7 @@
 //! The world's own events are described in a table here. Vocabulary events are described where they are declared, in
 //! [`super::events`].
 
-use super::events::{self, VOCABULARY};
+use super::events::{self, TypedEvent, VOCABULARY, Violated};
 use super::format::SCHEMA;
 use super::remarks::{LOG, STATE};
 use serde_json::{Map, Value, json};
@@ -352,7 +352,12 @@ pub fn json_schema() -> Value {
             let fields = fields
                 .into_iter()
                 .map(|field| (field.name, described(field.form, field.about)));
-            of_kind(kind, about, &fields.collect::<Vec<_>>(), true)
+            let mut form = of_kind(kind, about, &fields.collect::<Vec<_>>(), true);
+            // This field is optional, and no part of the released struct.
+            if *kind == Violated::KIND {
+                form["then"]["properties"]["witnesses"] = witnesses_form();
+            }
+            form
         });
     let kinds: Vec<Value> = world.chain(vocabulary).collect();
     let number = || Number.form();
@@ -438,6 +443,22 @@ fn state_form() -> Value {
 }
 
 #[inline]
+fn witnesses_form() -> Value {
+    json!({
+        "type": "array",
+        "description": "The events that the property names as evidence; omitted if it names none.",
+        "items": {
+            "type": "object",
+            "required": ["seq", "about"],
+            "properties": {
+                "seq": described(Number.form(), "The number of the event."),
+                "about": described(Text.form(), "What happened in it."),
+            },
+        },
+    })
+}
+
+#[inline]
 fn log_form() -> Value {
     let level = json!({ "enum": ["error", "warn", "info", "debug", "trace"] });
     json!({
@@ -476,7 +497,7 @@ fn of_kind(kind: &str, about: &str, fields: &[(&str, Value)], whole: bool) -> Va
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trace::events::{StatusChanged, TypedEvent};
+    use crate::trace::events::StatusChanged;
 
     fn kinds() -> Vec<Value> {
         let schema = json_schema();
