@@ -25,6 +25,11 @@ pub struct OperationRecord {
 }
 
 impl OperationRecord {
+    /// Returns the number in the client's name, such as 1 for `c1`. Unlike `process`, it stays after a timeout.
+    pub fn client(&self) -> u32 {
+        self.command.0
+    }
+
     /// Returns whether the client took a refusal as final. The operation has then failed, and must have no effect.
     pub fn is_refused(&self) -> bool {
         matches!(self.returned, Some((_, Reply::NotLeader { .. } | Reply::Refused)))

@@ -147,8 +147,8 @@ impl<'s> Judgement<'s> {
     }
 }
 
-/// Gives the clients in a checker's text the names that they have in stories. In a history, a client's number rises by
-/// the number of `clients` after each timeout, so with four of them `client 9` is `c1`.
+/// Gives the clients in a checker's text the names that they have in stories. In a history of sessions, a client's
+/// number rises by the number of `clients` after each timeout, so with four of them `client 9` is `c1`.
 pub(super) fn name_clients(text: &str, clients: u16) -> String {
     const WORD: &str = "client ";
     let mut parts = text.split(WORD);

@@ -65,7 +65,7 @@ pub struct Client {
     round_robin: u16,
     /// The ID by which nodes recognise this client's retries. It never changes.
     session: u32,
-    /// The client's ID in the history. It changes after each unknown outcome.
+    /// The client's process ID, as Jepsen counts them. It changes after each unknown outcome.
     process: u32,
     /// The number of the latest operation, counting from 1. All attempts at it carry this number.
     sequence: u64,

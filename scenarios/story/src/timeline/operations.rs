@@ -45,7 +45,7 @@ pub enum RefusalRole {
 pub struct TracedOperation {
     /// The client's lane, which is its index among the trace's nodes and clients.
     pub lane: usize,
-    /// The client's process id in the history. It changes after an unknown outcome.
+    /// The client's process ID, as Jepsen counts them. It changes after an unknown outcome.
     pub process: u32,
     /// The invocation event.
     pub call: Row,
@@ -110,7 +110,7 @@ fn build_history(chronicle: &Chronicle) -> Option<History> {
         if reply.is_some_and(is_refusal) {
             continue;
         }
-        let id = history.invoke(operation.process, event.t, op);
+        let id = history.invoke(event.client.map_or(operation.process, u32::from), event.t, op);
         // Without a fitting reply the operation stays open: it may or may not have taken effect.
         if let Some(returned) = returned
             && let Some(output) = reply.and_then(read_output)

@@ -127,6 +127,11 @@ fn the_history_of_a_trace_is_the_history_of_the_run() {
     };
     assert!(report.operations > 20, "{}", report.operations);
     assert_eq!(lines(&history), lines(&report.history));
+    assert!(
+        report.unknown_outcomes > 0,
+        "a client goes on under its number after a timeout"
+    );
+    assert!(history.operations().all(|one| one.client < trace.header.clients.into()));
 }
 
 #[test]

@@ -42,7 +42,13 @@ pub(super) fn record(settings: &Settings, records: &[&OperationRecord]) -> Histo
             Name::Add => Op::add(Atom::Null, argument.as_value()),
             Name::Txn => Op::txn(Atom::Null, argument.as_value()),
         };
-        let id = history.invoke(record.process, record.call.0, op);
+        // The checks of transactions and logs rely on the order within a session. As in Maelstrom, a timeout ends the
+        // session, since the client may go on at another node.
+        let client = match name {
+            Name::Txn => record.process,
+            Name::Read | Name::Add => record.client(),
+        };
+        let id = history.invoke(client, record.call.0, op);
         if (service.is_set() || service.is_counter()) && record.call >= settings.faults_end {
             history.mark_last_as_final();
         }

@@ -28,7 +28,7 @@ impl OwnWorkload for Calls {
         let mut history = History::new();
         history.set_clock(Clock::Nanoseconds);
         for record in records {
-            let id = history.invoke(record.process, record.call.0, Op::read(Atom::Null));
+            let id = history.invoke(record.client(), record.call.0, Op::read(Atom::Null));
             if let Some((time, _)) = record.returned {
                 history.complete(id, time.0, Output::Value(Atom::Null));
             }
