@@ -10,6 +10,28 @@ pub(crate) const ABORT: u64 = 14;
 pub(crate) const KEY_DOES_NOT_EXIST: u64 = 20;
 pub(crate) const PRECONDITION_FAILED: u64 = 22;
 
+/// Adds the `name` that Maelstrom gives to an error's code, for the trace. Any other body stays as it is.
+pub(crate) fn name_error(body: &mut Value) {
+    if body["type"] != "error" || body.get("name").is_some() {
+        return;
+    }
+    let name = match body["code"].as_u64() {
+        Some(0) => "timeout",
+        Some(1) => "node-not-found",
+        Some(NOT_SUPPORTED) => "not-supported",
+        Some(11) => "temporarily-unavailable",
+        Some(MALFORMED) => "malformed-request",
+        Some(CRASH) => "crash",
+        Some(ABORT) => "abort",
+        Some(KEY_DOES_NOT_EXIST) => "key-does-not-exist",
+        Some(21) => "key-already-exists",
+        Some(PRECONDITION_FAILED) => "precondition-failed",
+        Some(30) => "txn-conflict",
+        _ => return,
+    };
+    body["name"] = name.into();
+}
+
 /// Removes the numbers that pair a request with its reply.
 pub(crate) fn strip_numbers(body: &mut Value) {
     if let Some(fields) = body.as_object_mut() {

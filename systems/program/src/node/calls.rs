@@ -132,8 +132,14 @@ fn show_reply(line: &str, newer: Option<Value>) -> Value {
     shown
 }
 
-/// Returns a request or a reply for the trace: the service in `field`, and the body without its message IDs.
+/// Returns a request or a reply for the trace: the service in `field`, and the body without its message IDs. The ID of
+/// the request stands beside the body, so that `explain` can find the call that a reply answers.
 fn show_exchange(field: &str, service: &str, mut body: Value) -> Value {
+    let id = body
+        .get("in_reply_to")
+        .filter(|_| field == "from")
+        .or(body.get("msg_id"))
+        .cloned();
     strip_numbers(&mut body);
-    json!({ field: service, "with": body })
+    json!({ field: service, "with": body, "msg_id": id })
 }

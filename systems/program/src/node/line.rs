@@ -1,7 +1,7 @@
 //! A message of the protocol: one JSON object on a line, with `src`, `dest` and `body`.
 
 use super::numbers;
-use crate::maelstrom::protocol::strip_numbers;
+use crate::maelstrom::protocol::{name_error, strip_numbers};
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -186,6 +186,7 @@ impl Serialize for Line {
     /// request with its response.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut body = self.body();
+        name_error(&mut body);
         if let Some(fields) = body
             .as_object_mut()
             .filter(|fields| fields.get("type") == Some(&self.kind.into()))

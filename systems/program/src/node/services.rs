@@ -235,6 +235,40 @@ mod tests {
         assert_replies("lww-kv", &many, &["1"]);
     }
 
+    /// Lets node 0 write 1 and then 2. Returns each reply that node 1 may get, with the newer value if it is stale.
+    fn collect_staleness(service: &str, request: &Value) -> Vec<String> {
+        let mut found = BTreeSet::new();
+        for seed in 0..200 {
+            let mut services = Services::default();
+            let mut random = Stream::new(seed, "test", 0);
+            // The reads let the replicas of `lww-kv` converge, so that the second write wins.
+            for earlier in [vec![write(1)], vec![read(); 200], vec![write(2)]].concat() {
+                services.handle(service, NodeId(0), &earlier, &mut random);
+            }
+            let reply = services.handle(service, NodeId(1), request, &mut random);
+            let said = reply.get("value").or(reply.get("code"));
+            let said = said.map_or("ok".to_owned(), Value::to_string);
+            found.insert(match services.find_newer(service, request, &reply) {
+                Some(newer) => format!("{said}, holds {newer}"),
+                None => said,
+            });
+        }
+        Vec::from_iter(found)
+    }
+
+    #[test]
+    fn a_reply_is_stale_only_if_the_newest_value_would_give_another() {
+        assert_eq!(collect_staleness("lin-kv", &read()), ["2"]);
+        assert_eq!(collect_staleness("lww-kv", &read()), ["1, holds 2", "2"]);
+        assert_eq!(collect_staleness("seq-kv", &read()), ["1, holds 2", "2", "20, holds 2"]);
+        assert_eq!(
+            collect_staleness("seq-kv", &cas(2, false)),
+            ["20, holds 2", "22, holds 2", "ok"]
+        );
+        assert_eq!(collect_staleness("seq-kv", &cas(7, false)), ["20, holds 2", "22"]);
+        assert_eq!(collect_staleness("seq-kv", &write(3)), ["ok"]);
+    }
+
     #[test]
     fn timestamps_rise() {
         assert_replies("lin-tso", &vec![(0, json!({ "type": "ts" })); 3], &["2"]);
