@@ -39,6 +39,51 @@ fn a_stale_read_comes_down_to_a_few_operations() {
     assert_eq!(again, shrunk.capsule, "what was shrunk is a capsule like any other");
 }
 
+/// Returns a run that never recovers, with these settings. The contract would end it with another failure.
+fn stalling(name: &str, seed: u64, bug: &str, settings: &[(&str, &str)]) -> Capsule {
+    let settings = settings
+        .iter()
+        .chain(&[("expect.skip", r#"["contract", "no-spinning"]"#)]);
+    let settings: Vec<_> = settings
+        .map(|&(key, value)| (key.to_owned(), value.to_owned()))
+        .collect();
+    let scenario = parse(name, find(name).unwrap().text, &settings, &raft_kv::known()).unwrap();
+    let capsule = Capsule::of_seed(name, &scenario, seed, Some(raft_kv::bug(bug).unwrap())).unwrap();
+    assert!(capsule.signature().unwrap().starts_with("recovers/"));
+    capsule
+}
+
+#[test]
+fn what_comes_before_a_stall_is_removed_within_a_few_attempts() {
+    let capsule = stalling("calm", 0, "E12", &[]);
+    let Shrunk { before, after, .. } = shrunk(&capsule, 1, 25);
+    assert_eq!((after.clients, after.operations), (1, 0), "{after:?}");
+    assert!(after.events * 20 < before.events, "{before:?} {after:?}");
+}
+
+#[test]
+fn a_stall_is_no_longer_than_before_wherever_the_search_ends() {
+    let capsule = stalling("gusts", 9, "E19", &[]);
+    // Little is left to gain in a run that was shrunk already, so any growth shows.
+    for given in [shrunk(&capsule, 1, 3).capsule, capsule] {
+        for attempts in 1..=12 {
+            let result = shrunk(&given, 1, attempts);
+            assert_eq!(result.capsule.signature(), given.signature());
+            assert!(result.after.events <= result.before.events, "after {attempts} attempts");
+        }
+    }
+}
+
+#[test]
+fn the_search_in_a_long_stall_ends_when_it_gains_nothing() {
+    // The deadline counts in election timeouts, and the client retries all that time.
+    let slow = [("cluster.election", "3s..6s"), ("time.settle", "600s")];
+    let capsule = stalling("gusts", 9, "E19", &slow);
+    let result = shrunk(&capsule, 1, 200);
+    assert!(result.after.events > 3_000, "the stall stays long: {:?}", result.after);
+    assert!(result.finished, "{} attempts", result.attempts);
+}
+
 #[test]
 fn the_result_does_not_depend_on_the_number_of_threads() {
     let capsule = failing("slow-links", 0, "Q1");
