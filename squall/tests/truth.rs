@@ -2,17 +2,20 @@
 //!
 //! A probe inspects the live world after each step: every node's role, log and configuration, and which nodes are down,
 //! paused or cut off. The page, `explain` and the exports derive the same facts from the trace, through independent
-//! code, and are checked against the probe step by step.
+//! code, and are checked against the probe step by step. What a story counts is counted again in the trace.
 //!
 //! A small sample runs with every `cargo test`. `make truth` runs one hundred seeds of every scenario and one failure
 //! of every planted bug.
 
+#[path = "truth/counted.rs"]
+mod counted;
 #[path = "truth/held.rs"]
 mod held;
 #[path = "truth/said.rs"]
 mod said;
 
 use held::run_with_probe;
+use said::Findings;
 use squall::run::RunReport;
 use squall::scenario::{self, Scenario};
 use squall::system::PlantedBug;
@@ -35,11 +38,11 @@ struct Subject {
 }
 
 /// Runs the subject and returns its report and any discrepancies.
-fn checked(subject: &Subject) -> (RunReport, Vec<String>) {
+fn checked(subject: &Subject) -> (RunReport, Findings) {
     let scenario = builtin(&subject.scenario);
-    let (report, seen) = run_with_probe(&scenario, subject.seed, subject.bug);
-    let wrong = said::wrong(&report, &seen, &subject.scenario, subject.thorough);
-    (report, wrong)
+    let (mut report, seen) = run_with_probe(&scenario, subject.seed, subject.bug);
+    let found = said::check(&mut report, &seen, &subject.scenario, subject.thorough);
+    (report, found)
 }
 
 /// Checks all subjects with one thread per CPU. Returns the number of failing runs and all discrepancies.
@@ -47,9 +50,9 @@ fn checked(subject: &Subject) -> (RunReport, Vec<String>) {
     clippy::disallowed_methods,
     reason = "each run has its own world; only the runs are dealt out to threads"
 )]
-fn all_of(subjects: &[Subject], jobs: usize) -> (usize, Vec<String>) {
+fn all_of(subjects: &[Subject], jobs: usize) -> (usize, Findings) {
     let (next, failed) = (AtomicUsize::new(0), AtomicUsize::new(0));
-    let wrong = Mutex::new(Vec::new());
+    let all = Mutex::new(Findings::default());
     std::thread::scope(|scope| {
         for _ in 0..jobs {
             scope.spawn(|| {
@@ -62,17 +65,21 @@ fn all_of(subjects: &[Subject], jobs: usize) -> (usize, Vec<String>) {
                     }
                     let (report, found) = checked(subject);
                     failed.fetch_add(usize::from(report.failure.is_some()), Ordering::Relaxed);
-                    if !found.is_empty() {
+                    let mut all = all.lock().unwrap();
+                    for (sort, count) in found.claims {
+                        *all.claims.entry(sort).or_default() += count;
+                    }
+                    if !found.wrong.is_empty() {
                         let bug = subject.bug.map_or("", |bug| bug.id);
                         let head = format!("{} seed {} {bug}", subject.scenario, subject.seed);
-                        let lines = found.into_iter().take(5).map(|line| format!("{head}: {line}"));
-                        wrong.lock().unwrap().extend(lines.inspect(|line| println!("{line}")));
+                        let lines = found.wrong.into_iter().take(5).map(|line| format!("{head}: {line}"));
+                        all.wrong.extend(lines.inspect(|line| println!("{line}")));
                     }
                 }
             });
         }
     });
-    (failed.into_inner(), wrong.into_inner().unwrap())
+    (failed.into_inner(), all.into_inner().unwrap())
 }
 
 fn of_scenarios(seeds: std::ops::Range<u64>, thorough: u64, names: &[&str]) -> Vec<Subject> {
@@ -91,7 +98,8 @@ fn all_names() -> Vec<&'static str> {
     raft_kv::builtin().iter().map(|builtin| builtin.name).collect()
 }
 
-fn assert_true(wrong: &[String]) {
+fn assert_true(Findings { wrong, claims }: &Findings) {
+    println!("claims that were counted again: {claims:?}");
     assert!(
         wrong.is_empty(),
         "{} wrong words, such as\n{}",
@@ -112,13 +120,20 @@ fn what_is_said_of_passing_runs_is_true() {
         "failing-disks",
         "bank-sagas",
     ];
-    let (failed, wrong) = all_of(&of_scenarios(0..1, 1, &names), 2);
-    assert_true(&wrong);
+    let (failed, found) = all_of(&of_scenarios(0..1, 1, &names), 2);
+    assert_true(&found);
     assert_eq!(failed, 0, "these runs pass");
+    // A claim whose wording has changed would go unchecked. Only a stall has "such steps".
+    for sort in counted::SORTS {
+        assert!(
+            sort == "such" || found.claims.contains_key(sort),
+            "no sentence has `{sort}`"
+        );
+    }
 }
 
 #[test]
-fn no_divergence_is_shown_of_the_storms_that_were_said_to_have_one() {
+fn what_is_said_of_more_storms_is_true() {
     for seed in [7, 12, 18, 21, 27, 37] {
         let subject = Subject {
             scenario: "storm".to_owned(),
@@ -126,15 +141,16 @@ fn no_divergence_is_shown_of_the_storms_that_were_said_to_have_one() {
             bug: None,
             thorough: false,
         };
-        let (report, wrong) = checked(&subject);
+        let (report, found) = checked(&subject);
         assert_eq!(report.failure, None);
-        assert_true(&wrong);
+        assert_true(&found);
     }
 }
 
 /// Quickly reproduced failures of planted bugs, as (scenario, seed, bug).
 #[cfg_attr(not(feature = "bugs"), expect(dead_code, reason = "only planted bugs fail"))]
-const FOUND: [(&str, u64, &str); 5] = [
+const FOUND: [(&str, u64, &str); 6] = [
+    ("calm", 0, "E12"),
     ("leader-isolation", 1, "L2"),
     ("gusts", 0, "E4"),
     ("figure-eight", 0, "R1"),
@@ -154,9 +170,10 @@ fn what_is_said_of_failing_runs_is_true() {
             bug: Some(bug),
             thorough: true,
         };
-        let (report, wrong) = checked(&subject);
-        assert!(report.failure.is_some(), "{subject:?}");
-        assert_true(&wrong);
+        let (report, found) = checked(&subject);
+        let is_stall = report.failure.expect("it fails again").property == "recovers";
+        assert_eq!(found.claims.contains_key("such"), is_stall, "{subject:?}");
+        assert_true(&found);
     }
 }
 
@@ -175,9 +192,13 @@ fn what_is_said_of_one_hundred_seeds_of_every_scenario_is_true() {
     let (first, seeds) = (setting("TRUTH_FIRST", 0), setting("TRUTH_SEEDS", 100));
     let jobs = setting("TRUTH_JOBS", 2) as usize;
     let subjects = of_scenarios(first..first + seeds, 10, &all_names());
-    let (failed, wrong) = all_of(&subjects, jobs);
-    println!("{} runs, {failed} failed, {} wrong words", subjects.len(), wrong.len());
-    assert_true(&wrong);
+    let (failed, found) = all_of(&subjects, jobs);
+    println!(
+        "{} runs, {failed} failed, {} wrong words",
+        subjects.len(),
+        found.wrong.len()
+    );
+    assert_true(&found);
 }
 
 /// One failure of every planted bug that is found within `TRUTH_BUDGET` seconds of processor time.
@@ -216,14 +237,14 @@ fn what_is_said_of_a_failure_of_every_planted_bug_is_true() {
             None => silent.push(bug.id),
         }
     }
-    let (failed, wrong) = all_of(&subjects, jobs);
+    let (failed, found) = all_of(&subjects, jobs);
     println!(
         "{} bugs, {} found, {failed} failed again, {} wrong words; not found: {}",
         bugs.len(),
         subjects.len(),
-        wrong.len(),
+        found.wrong.len(),
         silent.join(" ")
     );
     assert_eq!(failed, subjects.len(), "a failure is found again");
-    assert_true(&wrong);
+    assert_true(&found);
 }

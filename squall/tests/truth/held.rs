@@ -30,21 +30,21 @@ pub struct Core {
     pub members: (u64, BTreeSet<u64>, BTreeSet<u64>, BTreeSet<u64>),
     /// The entry just before the first.
     pub start: (u64, u64),
-    /// The terms of the entries after `start`.
-    pub terms: Vec<u64>,
+    /// The entries after `start`: each run of one term, as that term and its last index.
+    pub spans: Vec<(u64, u64)>,
 }
 
 impl Core {
     pub fn last(&self) -> u64 {
-        self.start.0 + self.terms.len() as u64
+        self.spans.last().map_or(self.start.0, |(_, last)| *last)
     }
 
     pub fn term_at(&self, index: u64) -> Option<u64> {
         if index == self.start.0 && index > 0 {
             return Some(self.start.1);
         }
-        let at = index.checked_sub(self.start.0 + 1)?;
-        self.terms.get(usize::try_from(at).ok()?).copied()
+        let span = self.spans.get(self.spans.partition_point(|(_, last)| *last < index))?;
+        (index > self.start.0).then_some(span.0)
     }
 
     fn of(node: &KvNode) -> Self {
@@ -52,6 +52,15 @@ impl Core {
         let (index, configuration) = raft.configuration();
         let ids = |list: &[raft_core::NodeId]| list.iter().map(|id| id.0).collect();
         let start = raft.log().start();
+        let mut spans: Vec<(u64, u64)> = Vec::new();
+        let mut last = start.index;
+        for entry in raft.log().from(start.index + 1) {
+            last += 1;
+            match spans.last_mut() {
+                Some(span) if span.0 == entry.term => span.1 = last,
+                _ => spans.push((entry.term, last)),
+            }
+        }
         Self {
             role: match raft.role() {
                 Role::Follower => "follower",
@@ -71,7 +80,7 @@ impl Core {
                 configuration.members().map(|id| id.0).collect(),
             ),
             start: (start.index, start.term),
-            terms: raft.log().from(start.index + 1).map(|entry| entry.term).collect(),
+            spans,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Checks the reports about a run against the ground truth.
 
+use super::counted::{Claim, Events};
 use super::held::{Core, Faults, GroundTruth, Observation, ObservedNode};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -14,7 +15,7 @@ use squall::timeline::state::{self, NodeLife};
 use squall::timeline::{Timeline, faults};
 use squall::verdict::FailureKind;
 use squall::view;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
 
 /// Returns whether a run fails with a property violation or a panic, rather than by running out of time.
@@ -27,24 +28,33 @@ pub fn fails(scenario: &Scenario, seed: u64, bug: &'static PlantedBug) -> bool {
     run(scenario, seed, options).failure.is_some()
 }
 
-/// Returns all discrepancies.
-pub fn wrong(report: &RunReport, seen: &GroundTruth, scenario: &str, thorough: bool) -> Vec<String> {
-    let trace = Trace {
+/// The outcome of checking one run.
+#[derive(Default)]
+pub struct Findings {
+    /// All discrepancies.
+    pub wrong: Vec<String>,
+    /// How many claims of each sort were counted again.
+    pub claims: BTreeMap<&'static str, usize>,
+}
+
+/// Checks what is said of a run, whose trace it takes out of the report.
+pub fn check(report: &mut RunReport, seen: &GroundTruth, scenario: &str, thorough: bool) -> Findings {
+    let mut trace = Trace {
         header: report.trace_header(scenario),
-        events: report.trace.clone(),
         footer: report.trace_footer(),
+        events: std::mem::take(&mut report.trace),
     };
     let timeline = Timeline::new(&trace);
     let mut told = Told {
         report,
         seen,
         timeline: &timeline,
-        wrong: Vec::new(),
+        events: Events(&trace.events),
+        found: Findings::default(),
     };
     if report.trace_left_out > 0 {
-        told.wrong
-            .push(format!("{} events were left out of the trace", report.trace_left_out));
-        return told.wrong;
+        told.say(format!("{} events were left out of the trace", report.trace_left_out));
+        return told.found;
     }
     let lives = state::lives(&timeline);
     told.every_step(&lives);
@@ -59,20 +69,60 @@ pub fn wrong(report: &RunReport, seen: &GroundTruth, scenario: &str, thorough: b
         told.page(&trace);
         told.exported(&trace);
     }
-    told.wrong
+    let mut found = told.found;
+    if thorough {
+        // Some sentences are only told of a system that reports no log, which this trace then looks like.
+        trace.events.retain(|event| !REPORTS.contains(&&*event.kind));
+        let story = explain::explain(&Timeline::new(&trace), Question { at: None, last: 0 })
+            .unwrap()
+            .story;
+        found.add(Events(&trace.events).check_story(&story));
+    }
+    found
+}
+
+/// The events by which a node reports its log and its role.
+const REPORTS: [&str; 10] = [
+    "role",
+    "vote",
+    "recovered",
+    "append",
+    "truncate",
+    "compact",
+    "snapshot",
+    "install",
+    "commit",
+    "apply",
+];
+
+impl Findings {
+    fn add(&mut self, claims: Vec<Claim>) {
+        for Claim {
+            sort,
+            is_true,
+            sentence,
+        } in claims
+        {
+            *self.claims.entry(sort).or_default() += 1;
+            if !is_true {
+                self.wrong.push(format!("`{sort}` is not so in {sentence:?}"));
+            }
+        }
+    }
 }
 
 struct Told<'t> {
     report: &'t RunReport,
     seen: &'t GroundTruth,
     timeline: &'t Timeline<'t>,
-    wrong: Vec<String>,
+    events: Events<'t>,
+    found: Findings,
 }
 
 impl Told<'_> {
     fn say(&mut self, what: String) {
-        if self.wrong.len() < 50 {
-            self.wrong.push(what);
+        if self.found.wrong.len() < 50 {
+            self.found.wrong.push(what);
         }
     }
 
@@ -289,6 +339,11 @@ impl Told<'_> {
             (None, None) => u64::MAX,
         };
         self.explained_nodes(&told, until);
+        self.found.add(self.events.check_story(&told.story));
+        if look.is_some() {
+            let (chain, _) = explain::why(self.timeline, moment.seq).expect("the moment is in the trace");
+            self.found.add(self.events.check_cycles(&chain));
+        }
     }
 
     fn explained_nodes(&mut self, told: &Explanation, until: u64) {
@@ -330,13 +385,6 @@ impl Told<'_> {
                 }
             }
             wrong.extend(wrong_origin(remark, &held));
-            if remark.contains(" of term ") && remark.contains("entry") {
-                if self.report.failure.is_none() {
-                    wrong.push(format!("a divergence of a run that passed: {remark}"));
-                } else if let Some(what) = differs(remark, &held) {
-                    wrong.push(what);
-                }
-            }
         }
         wrong.into_iter().for_each(|what| self.say(what));
     }
@@ -521,16 +569,16 @@ impl ReportedNode {
             .filter(|term| *term > 0)
     }
 
-    /// Walks both logs together and returns the first entry whose term is misreported, with its actual term.
+    /// Returns the first entry whose term is misreported, with its actual term.
     fn differs_at(&self, core: &Core) -> Option<(u64, Option<u64>)> {
-        let ends = self.spans.last().map_or(core.last(), |(_, last)| *last);
-        let mut spans = self.spans.iter().copied().peekable();
-        (self.from.min(core.last() + 1)..=core.last().max(ends)).find_map(|index| {
-            while spans.next_if(|(_, last)| *last < index).is_some() {}
-            let said = spans.peek().map(|(term, _)| *term).filter(|term| *term > 0);
-            let is = core.term_at(index);
-            (said != is).then_some((index, is))
-        })
+        // Within a span the term stays the same, so the first difference lies where a span of either log begins.
+        let first = self.from.min(core.last() + 1);
+        let begins = self.spans.iter().chain(&core.spans).map(|(_, last)| last + 1);
+        let index = begins
+            .chain([first, core.start.0, core.start.0 + 1])
+            .filter(|index| *index >= first && self.term_at(*index) != core.term_at(*index))
+            .min()?;
+        Some((index, core.term_at(index)))
     }
 
     /// Returns the discrepancies from the observed state.
@@ -616,7 +664,7 @@ fn wrong_origin(remark: &str, held: &[Option<&ObservedNode>]) -> Option<String> 
 }
 
 /// Parses `n3` or `n0–n7`.
-fn parse_nodes(word: &str) -> Option<std::ops::RangeInclusive<usize>> {
+pub fn parse_nodes(word: &str) -> Option<std::ops::RangeInclusive<usize>> {
     let (first, last) = word.split_once('–').unwrap_or((word, word));
     Some(first.strip_prefix('n')?.parse().ok()?..=last.strip_prefix('n')?.parse().ok()?)
 }
@@ -633,34 +681,6 @@ fn pairs(label: &str) -> Vec<(usize, usize)> {
     let there = from.iter().flat_map(|from| to.iter().map(move |to| (*from, *to)));
     let back = there.clone().filter(|_| !one_way).map(|(from, to)| (to, from));
     there.chain(back).filter(|(from, to)| from != to).collect()
-}
-
-/// Returns a discrepancy if a remark about two logs is false.
-fn differs(remark: &str, held: &[Option<&ObservedNode>]) -> Option<String> {
-    let words: Vec<&str> = remark.split(|c: char| !c.is_ascii_alphanumeric()).collect();
-    let nodes: Vec<usize> = words
-        .iter()
-        .filter_map(|word| word.strip_prefix('n')?.parse().ok())
-        .collect();
-    let after = |name: &str| -> Vec<u64> {
-        let pairs = words.windows(2).filter(|pair| pair[0] == name);
-        pairs.filter_map(|pair| pair[1].parse().ok()).collect()
-    };
-    let (entry, terms) = (*after("entry").first()?, after("term"));
-    let core = |node: usize| -> Option<&Core> { held.get(*nodes.get(node)?)?.as_ref()?.core.as_ref() };
-    for (node, term) in terms.iter().enumerate() {
-        if let Some(core) = core(node)
-            && core.term_at(entry) != Some(*term)
-        {
-            return Some(format!(
-                "{remark:?}: entry {entry} of the other is {:?}",
-                core.term_at(entry)
-            ));
-        }
-    }
-    let committed = |node: usize| core(node).is_none_or(|core| core.commit >= entry);
-    let both = !remark.contains("not committed");
-    (committed(0) != both && core(0).is_some() || !committed(1)).then(|| format!("{remark:?} is not so"))
 }
 
 fn between<'h>(html: &'h str, before: &str, after: &str) -> Option<&'h str> {
