@@ -38,6 +38,8 @@ const REPORTED: u32 = 15;
 const ALIKE_MAX: u32 = 2;
 /// How much a step falls behind if it comes before all origins.
 const EARLY: u32 = 5;
+/// With fewer steps than this, every step is rare, and counting cannot tell what is ordinary.
+const SHORT_RUN: usize = 60;
 /// The most replies of one quorum.
 const REPLIES_MAX: usize = 3;
 
@@ -55,7 +57,8 @@ pub(crate) fn select(past: Past<'_>, origins: &BTreeSet<Row>, selection: &mut Se
     for place in nearest_first {
         let root = roots[place];
         let mut rank = Rank::ROUTINE;
-        if !is_told_elsewhere(past, root) && !is_idle(past, root) {
+        let is_padding = roots.len() < SHORT_RUN && is_ordinary(past, root, distances[place]);
+        if !is_told_elsewhere(past, root) && !is_idle(past, root) && !is_padding {
             let ordinal = seen.entry(traits[place].id).or_default();
             *ordinal += 1;
             rank = rank_by_novelty(past, root, traits[place], *ordinal);
@@ -185,7 +188,7 @@ fn find_sequel(past: Past<'_>, root: Row) -> Option<Row> {
     if past.scene.tells.log || steps.members(root).any(|row| past.event(row).kind == "send") {
         return None;
     }
-    let asked = steps.members(root).find(|row| past.event(*row).kind == "sync-start")?;
+    let asked = steps.of_kind(root, "sync-start").next()?;
     (asked..=past.focus)
         .take(WINDOW)
         .find(|row| past.scene.timeline.cause(*row) == Some(asked))
@@ -213,6 +216,16 @@ pub(crate) fn is_idle(past: Past<'_>, root: Row) -> bool {
     }
 }
 
+/// Returns whether a step is ordinary in any protocol: it is part of the start of the cluster, or takes in a punctual
+/// reply without a reaction. It is still told if a later step waited for it.
+fn is_ordinary(past: Past<'_>, root: Row, distance: u32) -> bool {
+    let first = past.event(find_sender(past, root).unwrap_or(root));
+    let is_reply = find_request(past, root).is_some() && !past.scene.steps.is_late(root);
+    // Just before a witness, the lack of a reaction may be the fault.
+    let is_far = distance > 2 * RARE_DISTANCE;
+    first.t == 0 && matches!(&*first.kind, "boot" | "stand") || is_reply && is_far && !has_effect(past, root)
+}
+
 /// Returns whether the sentences of other steps say all that this one would.
 fn is_told_elsewhere(past: Past<'_>, root: Row) -> bool {
     let event = past.event(root);
@@ -227,6 +240,15 @@ fn is_told_elsewhere(past: Past<'_>, root: Row) -> bool {
         _ if event.client.is_some() => !reports && steps.list_telling_records(root).is_empty(),
         // That nodes start, and connections open, shows in what they do next.
         "boot" => !reports,
+        // A replicated log reports all that matters, so a write without a report is housekeeping.
+        "timer"
+            if steps.has_log
+                && steps
+                    .members(root)
+                    .all(|row| matches!(&*past.event(row).kind, "write" | "sync-start")) =>
+        {
+            steps.describe_reported(root).is_empty()
+        }
         "timer" => event.t == 0 && !reports && steps.members(root).all(|row| past.event(row).kind != "send"),
         _ if past.is_resent(root) => !has_effect(past, root),
         _ => past.name_kind(root) == "connect" && steps.members(root).any(|row| past.name_kind(row) == "accept"),
@@ -236,15 +258,12 @@ fn is_told_elsewhere(past: Past<'_>, root: Row) -> bool {
 /// If a node acts on a message, returns those that it took in silently just before, such as the rest of a quorum.
 fn list_awaited(past: Past<'_>, root: Row) -> Vec<Row> {
     let steps = &past.scene.steps;
-    let acts = past.event(root).kind == "deliver" && steps.members(root).next().is_some();
+    let acts = past.event(root).kind == "deliver" && (root == past.focus || steps.members(root).next().is_some());
     let Some(node) = past.node_of(root).filter(|_| acts) else {
         return Vec::new();
     };
     // The reply to a single peer rests on that peer's message alone.
-    let mut sends = steps
-        .members(root)
-        .filter(|row| past.event(*row).kind == "send")
-        .peekable();
+    let mut sends = steps.of_kind(root, "send").peekable();
     if sends.peek().is_some() && sends.all(|row| past.peer_of(row) == past.peer_of(root)) {
         return Vec::new();
     }

@@ -5,7 +5,7 @@
 
 use crate::chronicle::Chronicle;
 use crate::timeline::Row;
-use crate::values::{self, has_text};
+use crate::values;
 use checker::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -94,11 +94,6 @@ impl Change {
     /// Returns the path without its positions and keys, which is the same for all items of a collection.
     pub(crate) fn generalize_path(&self) -> String {
         self.path.split(['[', ']']).step_by(2).collect::<Vec<_>>().join("[]")
-    }
-
-    /// Returns whether the old or the new value holds `text`.
-    pub(crate) fn has_text(&self, text: &str) -> bool {
-        self.before.iter().chain(&self.after).any(|value| has_text(value, text))
     }
 }
 

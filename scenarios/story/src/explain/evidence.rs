@@ -1,116 +1,99 @@
 //! What the reports of a replicated log say about a violated property: remarks in Raft's terms, and the steps that
-//! they cite.
+//! they cite. A property's *ingredients* are the topics that it is about, such as votes or leases.
 
 use super::ingredients::Ingredient;
 use super::past::{Evidence, Past};
 use super::phrases::MATCH_INDEX;
-use super::steps::is_from_leader;
 use super::witnesses::Witnesses;
 use super::{origins, progress, reads};
 use crate::timeline::Row;
-use std::collections::BTreeSet;
 
 /// The number of recent messages reported between two nodes.
 const EXCHANGE_MAX: usize = 6;
 
-/// Collects the evidence for each ingredient of a violation.
+/// Collects the evidence for each ingredient of a violation. It is about the failing node, and about the first other
+/// node that the violation names, its `peer`.
 pub(crate) fn of_violation(past: Past<'_>, violation: &Witnesses) -> Evidence {
-    let named = &violation.nodes;
     let mut found = Evidence::default();
     let Some(node) = past.node_of(past.focus) else {
         return found;
     };
-    let peer = named.iter().copied().find(|other| *other != node);
-    let involved = || std::iter::once(node).chain(peer);
+    let peer = violation.nodes.iter().copied().find(|other| *other != node);
+    let involved: Vec<usize> = std::iter::once(node).chain(peer).collect();
     for ingredient in &past.scene.steps.ingredients {
         match ingredient {
             Ingredient::Acks if past.leader() == Some(node) => {
-                let is_relevant = |other: &usize| peer.is_none() || named.contains(other);
-                let peers = past.nodes().filter(is_relevant);
+                let peers = past
+                    .nodes()
+                    .filter(|other| peer.is_none() || violation.nodes.contains(other));
                 let acks = peers.filter_map(|peer| past.highest_ack(node, peer, MATCH_INDEX));
                 found.events.extend(acks.map(|(_, row)| row));
             }
             Ingredient::Applies => {
                 found.events.extend(past.since_start(node, &["apply"]).next());
-                // A read is judged by its index, whatever the state holds.
+                // A read is judged by its index, so it does not matter where the state came from.
                 if !past.is_about(Ingredient::Reads) {
-                    found.add(origins::trace_states(past, &involved().collect::<Vec<_>>()));
+                    found.add(involved.iter().filter_map(|node| origins::trace_snapshot(past, *node)));
                 }
             }
-            Ingredient::Silence => {
-                let mut arrivals = past.since_start(node, &["deliver"]);
-                found
-                    .events
-                    .extend(arrivals.find(|row| is_from_leader(past.event(*row))));
-            }
-            Ingredient::Exchange => {
-                let messages = peer.into_iter().flat_map(|peer| past.exchange(node, peer));
-                found.events.extend(messages.take(EXCHANGE_MAX));
-                // If the failure names no peer, it may be about any that the node has left waiting.
-                for other in past
-                    .nodes()
-                    .filter(|other| peer.is_none() && *other != node)
-                    .take(EXCHANGE_MAX)
-                {
-                    found.events.extend(
-                        past.latest(node, &["send"])
-                            .find(|row| past.peer_of(*row) == Some(other)),
-                    );
-                }
-            }
-            Ingredient::Leases => found.add(involved().filter_map(|node| reads::lease_basis(past, node))),
-            Ingredient::Members => found.events.extend(reconfigurations(past, node).take(2)),
+            Ingredient::Silence => found.events.extend(past.last_from_leader(node)),
+            Ingredient::Exchange => found.events.extend(list_last_messages(past, node, peer)),
+            Ingredient::Leases => found.add(involved.iter().filter_map(|node| reads::lease_basis(past, *node))),
+            // If the step answers no read, the failure is about one that is waiting.
             Ingredient::Reads => {
-                // If the step answers no read, the failure is about one that is waiting.
-                let waiting = || progress::unanswered(past, &BTreeSet::from([node]));
-                found.add(reads::confirmation(past, node).or_else(waiting));
+                found.add(reads::confirmation(past, node).or_else(|| progress::unanswered(past, [node])));
+            }
+            // The last two of each show what the node has now, and what that replaced.
+            Ingredient::Members => {
+                let steps = past
+                    .latest(node, &["configuration"])
+                    .map(|row| past.scene.steps.root(row));
+                let changes = steps.filter(|root| !matches!(&*past.event(*root).kind, "boot" | "restart"));
+                found.events.extend(changes.take(2));
             }
             Ingredient::Votes => {
                 found.events.extend(past.latest(node, &["vote"]).take(2));
                 found.events.extend(past.latest(node, &["role"]).take(2));
             }
+            // These only add columns to the table and details to sentences.
             Ingredient::Acks | Ingredient::Logs | Ingredient::Disks => {}
         }
     }
-    // A leader may neither change the members nor serve reads before it has committed an entry of its own term.
-    if past.is_about(Ingredient::Members) && !past.is_about(Ingredient::Votes) || past.is_about(Ingredient::Reads) {
+    // A leader may neither change the members nor serve reads before it has committed an entry of its own term. In a
+    // failure about votes the leader is new, and it is no news that it has not.
+    let needs_commit = past.is_about(Ingredient::Members) || past.is_about(Ingredient::Acks);
+    if needs_commit && !past.is_about(Ingredient::Votes) || past.is_about(Ingredient::Reads) {
         found.add(progress::uncommitted_term(past, node));
     }
     found
 }
 
-/// Collects the evidence of where a recovery is stuck. `members` holds the nodes that should have recovered.
-pub(crate) fn of_recovery(past: Past<'_>, members: &BTreeSet<usize>) -> Evidence {
-    let mut found = Evidence::default();
-    if !past.scene.tells.roles {
-        return found;
+/// Returns the last messages between a node and its peer. Without a peer, the failure may be about any node that it has
+/// left waiting, so this returns its last message to each.
+fn list_last_messages(past: Past<'_>, node: usize, peer: Option<usize>) -> Vec<Row> {
+    if let Some(peer) = peer {
+        return past.exchange(node, peer).take(EXCHANGE_MAX).collect();
     }
-    match past.leader() {
-        Some(_) if past.scene.timeline.footer.verdict.ends_with("request-unanswered") => {
-            found.add(progress::unanswered(past, members));
-        }
-        Some(leader) => {
-            found.events.extend(past.latest(leader, &["commit"]).next());
-            // If the leader's last entry is not committed, show when its own disk had it.
-            if let Some(appended) = past.latest(leader, &["append"]).next()
-                && past.state(leader).commit < past.state(leader).last
-            {
-                let synced = past.latest(leader, &["sync"]).take_while(|row| *row > appended);
-                found.events.extend(synced.last().into_iter().chain([appended]));
-            }
-            found.add(progress::laggard(past, leader, members));
-        }
-        None => found.add(members.iter().filter_map(|node| progress::stale_redirect(past, *node))),
-    }
-    found
+    let others = past.nodes().filter(|other| *other != node).take(EXCHANGE_MAX);
+    others
+        .filter_map(|other| {
+            past.latest(node, &["send"])
+                .find(|row| past.peer_of(*row) == Some(other))
+        })
+        .collect()
 }
 
-/// Returns the events at which a node's members changed, latest first.
-fn reconfigurations(past: Past<'_>, node: usize) -> impl Iterator<Item = Row> {
-    past.scene.lives[node].members.windows(2).rev().filter_map(move |pair| {
-        let ((_, old), (row, new)) = (&pair[0], &pair[1]);
-        let differs = (&old.voters, &old.outgoing, &old.learners) != (&new.voters, &new.outgoing, &new.learners);
-        let is_restart = past.event(past.scene.steps.root(*row)).kind == "restart";
-        (*row <= past.focus && differs && !is_restart).then_some(*row)
-    })
+/// Collects the evidence of where a recovery is stuck although there is a leader: the request that has no answer, or
+/// how far the leader's log has come and how far each node has acknowledged it.
+pub(crate) fn of_recovery(past: Past<'_>) -> Option<Evidence> {
+    let leader = past.leader().filter(|_| past.scene.tells.roles)?;
+    if past.scene.timeline.footer.verdict.ends_with("request-unanswered") {
+        return progress::unanswered(past, past.nodes());
+    }
+    let acks = past
+        .nodes()
+        .filter_map(|peer| past.highest_ack(leader, peer, MATCH_INDEX));
+    let behind = acks.filter(|(index, _)| *index < past.state(leader).last);
+    let own = past.latest(leader, &["append", "commit"]).take(2);
+    Some(Evidence::new(behind.map(|(_, row)| row).chain(own), None))
 }

@@ -120,7 +120,7 @@ fn fold_items(items: &[String], mask: Mask) -> Vec<String> {
 /// Which numbers of a text are ignored when it is compared with another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Mask {
-    /// Durations, and the number of a client's attempt.
+    /// Durations.
     Times,
     /// All but those in the names of nodes.
     Numbers,
@@ -132,17 +132,16 @@ fn trim_punctuation(word: &str) -> &str {
     word.trim_matches(|c: char| !c.is_alphanumeric() && c != '"')
 }
 
-/// Returns a key for comparing texts: durations and attempts become `#`, and other masked numbers lose their digits.
+/// Returns a key for comparing texts: durations become `#`, and other masked numbers lose their digits.
 fn blur(text: &str, mask: Mask) -> String {
     let is_unit = |word: &str| ["ns", "µs", "ms", "s"].contains(&trim_punctuation(word));
     let words: Vec<&str> = text.split(' ').collect();
     let mut blurred = String::with_capacity(text.len());
     for (place, word) in words.iter().enumerate() {
         let is_duration = is_unit(word) || words.get(place + 1).is_some_and(|next| is_unit(next));
-        let is_attempt = place > 0 && words[place - 1] == "(attempt";
         let node_id = trim_punctuation(word).strip_prefix('n');
         let is_node_name = node_id.is_some_and(|id| id.parse::<u16>().is_ok());
-        if is_duration || is_attempt {
+        if is_duration {
             blurred.push('#');
         } else if mask == Mask::Times || (mask == Mask::Numbers && is_node_name) {
             blurred += word;
@@ -170,17 +169,12 @@ mod tests {
     }
 
     #[test]
-    fn a_cycle_is_told_once_whatever_its_durations_and_attempts() {
-        let cycle = |n| {
-            [
-                format!("asks n1 (attempt {n})"),
-                format!("is refused, sent {n}.5 ms earlier"),
-            ]
-        };
+    fn a_cycle_is_told_once_whatever_its_durations() {
+        let cycle = |n| ["asks n1".to_owned(), format!("is refused, sent {n}.5 ms earlier")];
         assert_eq!(
             folded((1..=40).flat_map(cycle)),
             [
-                "asks n1 (attempt 1)",
+                "asks n1",
                 "is refused, sent 1.5 ms earlier; these 2 steps happen 40 times, the last at 79.000000000 s",
                 "fails"
             ]

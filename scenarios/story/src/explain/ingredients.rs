@@ -2,10 +2,11 @@
 //! (`evidence`), remarks (`reads`, `progress`) and detail to sentences (`phrases`).
 //!
 //! The properties named here are those of `checker` and the engine, which serve any replicated log. The
-//! ingredients of any other are inferred.
+//! ingredients of any other follow from its witnesses.
 
 use crate::chronicle::Chronicle;
 use crate::timeline::state::ReportedState;
+use serde_json::Value;
 use simulator::trace::events::Violated;
 
 /// An aspect of a run that a reader needs in order to understand some failures.
@@ -39,60 +40,33 @@ pub(crate) fn of_failure(timeline: &Chronicle) -> Vec<Ingredient> {
         return Vec::new();
     }
     match timeline.violated() {
-        Some(violated) if of_property(&violated.property).is_empty() => infer(timeline, &violated),
+        Some(violated) if of_property(&violated.property).is_empty() => of_witnesses(timeline, &violated),
         Some(violated) => of_property(&violated.property).to_vec(),
         None => of_property(timeline.footer.verdict.split('/').next().unwrap_or_default()).to_vec(),
     }
 }
 
-/// The beginnings of the words that speak of each group of ingredients.
-const STEMS: [(&[&str], &[Ingredient]); 10] = {
-    use Ingredient::{Acks, Applies, Disks, Exchange, Leases, Logs, Members, Reads, Silence, Votes};
-    [
-        (&["vote", "voting", "elect", "campaign", "candidate"], &[Votes, Members]),
-        (&["heartbeat", "quiet", "timeout"], &[Exchange, Silence]),
-        (&["append", "reject", "flight", "probe"], &[Exchange, Logs]),
-        (
-            &["change", "config", "member", "learner", "join", "leave"],
-            &[Members, Acks],
-        ),
-        (&["snapshot", "compact", "install", "truncat"], &[Logs, Disks]),
-        (&["sync", "disk", "durable", "restart", "persist"], &[Disks]),
-        (&["appl", "session"], &[Applies]),
-        (&["commit", "transfer", "quorum"], &[Acks]),
-        (&["read"], &[Reads]),
-        (&["lease"], &[Leases]),
-    ]
-};
-
-/// Infers the ingredients of a system's own property, from the words of its violation and from what the node was
-/// handling. They only decide what is shown, so a wrong one costs a few lines and makes nothing false.
-fn infer(timeline: &Chronicle, violated: &Violated) -> Vec<Ingredient> {
-    let handled = timeline.events.iter().rfind(|event| event.seq == violated.event);
-    let trigger = handled.map(|event| event.fields.text("type").unwrap_or_else(|| event.kind.to_string()));
-    let text = [
-        &*violated.property,
-        &violated.rule,
-        &violated.message,
-        &trigger.unwrap_or_default(),
-    ]
-    .join(" ");
-    let text = text.to_lowercase();
-    // "Ready" is no read, and "voters" speaks of members, not of votes.
-    let words: Vec<&str> = text
-        .split(|c: char| !c.is_alphabetic())
-        .filter(|word| *word != "ready")
-        .map(|word| if word.starts_with("voter") { "member" } else { word })
-        .collect();
-    let is_spoken = |stem: &&str| words.iter().any(|word| word.starts_with(stem));
-    let mut found = Vec::new();
-    for ingredient in STEMS
-        .iter()
-        .filter(|(stems, _)| stems.iter().any(is_spoken))
-        .flat_map(|(_, of)| *of)
-    {
-        if !found.contains(ingredient) {
-            found.push(*ingredient);
+/// Returns the ingredients of a system's own property, by what the nodes did in the failing step and in the steps that
+/// the property names. They only decide what is shown, so a needless one costs a few lines and makes nothing false.
+fn of_witnesses(timeline: &Chronicle, violated: &Violated) -> Vec<Ingredient> {
+    let mut triggers = vec![violated.event];
+    let violation = timeline.events.iter().rfind(|event| event.kind == "violation");
+    if let Some(Value::Array(named)) = violation.and_then(|event| event.fields.value("witnesses")) {
+        triggers.extend(named.iter().filter_map(|witness| witness["seq"].as_u64()));
+    }
+    // The fault may be that a node did nothing, which shows only in the messages that it got and sent.
+    let mut found = vec![Ingredient::Exchange, Ingredient::Logs, Ingredient::Acks];
+    for event in &timeline.events {
+        let ingredient = match &*event.kind {
+            "role" | "vote" => Ingredient::Votes,
+            "configuration" => Ingredient::Members,
+            "apply" => Ingredient::Applies,
+            "lease" => Ingredient::Leases,
+            "recovered" | "snapshot" | "install" | "compact" => Ingredient::Disks,
+            _ => continue,
+        };
+        if event.cause().is_some_and(|cause| triggers.contains(&cause)) && !found.contains(&ingredient) {
+            found.push(ingredient);
         }
     }
     found

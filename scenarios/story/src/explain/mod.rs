@@ -2,7 +2,7 @@
 //!
 //! This module builds the [`Explanation`] of a trace, in these stages:
 //!
-//! 1. `steps` groups the events into steps, and `past` answers questions about them.
+//! 1. `steps` groups the events into steps, each a trigger with all that a node did in response. `past` queries them.
 //! 2. `witnesses` finds the steps that contradict each other.
 //! 3. `narrative` ranks them and their past (`causes`, by `novelty` and `takeovers`), the faults (`disturbances`), the
 //!    way of the values at fault (`trails`), and what repeats in a stall (`standstill`).
@@ -16,7 +16,6 @@ mod causes;
 mod changes;
 mod columns;
 mod disturbances;
-mod elections;
 mod evidence;
 mod folded;
 mod ingredients;
@@ -58,7 +57,7 @@ pub use sentence::Sentence;
 pub use table::IngredientColumn;
 pub use witnesses::Witness;
 
-use crate::chronicle::{Chronicle, Event};
+use crate::chronicle::Chronicle;
 use crate::timeline::operations::{self, Operations, RefusalRole};
 use crate::timeline::state::life::Life;
 use crate::timeline::state::{self, NodeState, ReportedState};
@@ -66,7 +65,6 @@ use crate::timeline::{Row, Timeline};
 use checker::properties::PROPERTIES;
 use past::Past;
 use serde::Serialize;
-use serde_json::Value;
 use simulator::trace::events::Violated;
 use squall_base::names;
 use steps::Steps;
@@ -205,7 +203,7 @@ pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanatio
     timeline.chronicle.explain(question)
 }
 
-/// Like [`explain`], with a story of about `lines` lines, and with what the system itself reports.
+/// Explains a trace with a story of about `lines` lines, and also returns what the system itself reports.
 ///
 /// # Errors
 /// Fails if the requested event is not in the trace.
@@ -220,12 +218,13 @@ pub fn explain_within(
 /// Returns the explanation, and what the system itself reports.
 fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Explanation, Reported), NoSuchEvent> {
     let timeline = scene.timeline;
+    // The focus is the last event that the explanation covers. Only an empty trace has none.
     let focus = match question.at {
         // Include the event's immediate effects.
         Some(seq) => Some(scene.steps.end(scene.row_of(seq)?)),
         None => scene.focus(),
     };
-    let (header, footer) = (&timeline.header, &timeline.footer);
+    let Chronicle { header, footer, .. } = timeline;
     // A trace that is truncated after the violation still shows the verdict.
     let verdict = match &scene.violated {
         Some(violated) if footer.is_missing() => format!("{}/{}", violated.property, violated.rule),
@@ -247,14 +246,13 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
         scene.steps.terse = length::list_terse(&told, lines);
         story = length::fit(scene.past(focus), &told, lines);
     }
-    let short = |text: &str| phrases::plain(text);
     let explanation = Explanation {
         schema: "squall-explain/1",
-        verdict: short(&verdict),
+        verdict: phrases::plain(&verdict),
         cut_short: timeline.cut_short(),
-        scenario: short(&header.scenario),
-        seed: short(&header.seed),
-        digest: short(&footer.digest),
+        scenario: phrases::plain(&header.scenario),
+        seed: phrases::plain(&header.seed),
+        digest: phrases::plain(&footer.digest),
         property: timeline.failed().then(|| property(&verdict)),
         message: scene.message(),
         violation: scene.violated.clone(),
@@ -264,7 +262,9 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
         tells: scene.tells,
         remarks: focus.map(|row| remarks::remarks(scene, row, &told)).unwrap_or_default(),
         ingredients: focus.map(|row| table::columns(scene.past(row))).unwrap_or_default(),
-        nodes: focus.map(|row| scene.nodes(row)).unwrap_or_default(),
+        nodes: (0..scene.lives.len())
+            .filter_map(|node| Some(scene.summarize_node(node, focus?)))
+            .collect(),
         chain: focus
             .filter(|_| told.has_cause)
             .map(|row| scene.chain(row, false).0)
@@ -302,29 +302,29 @@ pub fn between(timeline: &Timeline<'_>, after: u64, until: u64) -> Vec<Sentence>
 }
 
 impl Chronicle {
-    /// Like [`explain`].
+    /// Explains the trace, with a story of the default length.
     pub(crate) fn explain(&self, question: Question) -> Result<Explanation, NoSuchEvent> {
         Ok(tell(&mut Scene::new(self), question, LINES)?.0)
     }
 
-    /// Like [`explain_within`].
+    /// Explains the trace with a story of about `lines` lines, and also returns what the system itself reports.
     pub fn explain_within(&self, question: Question, lines: usize) -> Result<(Explanation, Reported), NoSuchEvent> {
         tell(&mut Scene::new(self), question, lines)
     }
 
-    /// Like [`why`].
+    /// Returns an event's causal chain, first cause first, and whether earlier causes were omitted.
     pub fn why(&self, seq: u64) -> Result<(Vec<Sentence>, bool), NoSuchEvent> {
         let scene = Scene::new(self);
         Ok(scene.chain(scene.row_of(seq)?, true))
     }
 
-    /// Like [`failed_at`].
+    /// Returns the true time of the failure in nanoseconds, if the run failed.
     pub fn failed_at(&self) -> Option<u64> {
         let focus = Scene::new(self).focus().filter(|_| self.failed())?;
         Some(self.events[focus].t)
     }
 
-    /// Like [`between`].
+    /// Describes the changes and faults in `(after, until]`, or every step there if there are none.
     pub fn between(&self, after: u64, until: u64) -> Vec<Sentence> {
         let steps = Steps::new(self);
         let inside = |row: &Row| (after.saturating_add(1)..=until).contains(&self.events[*row].t);
@@ -361,28 +361,26 @@ fn property(signature: &str) -> PropertyDescription {
     }
 }
 
-/// Puts each paragraph of a refusal on one line, so that it can be wrapped for its reader. Older traces
-/// hold it wrapped at 100 columns, and `sentence`, its main paragraph, whole.
+/// Puts each paragraph of a refusal, the checker's account of an impossible history, on one line, so that it can be
+/// wrapped for its reader. Older traces hold it wrapped at 100 columns, and its main paragraph, `sentence`, unwrapped.
 fn unwrap_refusal(whole: &str, sentence: &str) -> String {
     // Wrapping has put line breaks in place of spaces, so the sentence has kept its length.
-    let start = whole.replace('\n', " ").find(sentence).filter(|_| !sentence.is_empty());
-    let Some(start) = start else {
+    let Some(start) = whole.replace('\n', " ").find(sentence).filter(|_| !sentence.is_empty()) else {
         return whole.to_owned();
     };
-    let (before, after) = (&whole[..start], &whole[start + sentence.len()..]);
-    let join_from = |text: &str, opening: &str| match text.split_once(opening) {
-        Some((head, rest)) => {
-            let paragraph = rest.trim_end();
-            format!(
-                "{head}{opening}{}{}",
-                paragraph.replace('\n', " "),
-                &rest[paragraph.len()..]
-            )
-        }
-        None => text.to_owned(),
+    let before = unwrap_last_paragraph(&whole[..start], "\nmeanwhile: ");
+    // The items of the list after the sentence go on in lines that are indented by four.
+    let after = whole[start + sentence.len()..].replace("\n    ", " ");
+    format!("{before}{sentence}{}", unwrap_last_paragraph(&after, "\nit "))
+}
+
+/// Joins the lines from `opening` to the end of a text.
+fn unwrap_last_paragraph(text: &str, opening: &str) -> String {
+    let Some((head, rest)) = text.split_once(opening) else {
+        return text.to_owned();
     };
-    let after = join_from(&after.replace("\n    ", " "), "\nit ");
-    format!("{}{sentence}{after}", join_from(before, "\nmeanwhile: "))
+    let (paragraph, line_break) = rest.split_at(rest.trim_end().len());
+    format!("{head}{opening}{}{line_break}", paragraph.replace('\n', " "))
 }
 
 /// Replaces control characters other than newlines with spaces.
@@ -397,14 +395,16 @@ fn printable(text: &str) -> String {
 pub(crate) struct Scene<'t> {
     timeline: &'t Chronicle,
     steps: Steps<'t>,
+    /// Each node's states over time.
     lives: Vec<Life>,
+    /// Which kinds of state the nodes report.
     tells: ReportedState,
     operations: Operations,
     violated: Option<Violated>,
 }
 
 impl<'t> Scene<'t> {
-    /// Returns the event up to `focus` at which the faults ended. Every trace has one, even if no fault came before.
+    /// Returns the event at which the faults ended. A run without faults has a `heal` too, which is ignored.
     fn find_end_of_faults(&self, focus: Row) -> Option<Row> {
         let events = &self.timeline.events[..=focus];
         let healed = events.iter().rposition(|event| event.kind == "heal")?;
@@ -436,26 +436,20 @@ impl<'t> Scene<'t> {
 
     /// Returns the violating event, else the impossible response, else the last event.
     fn focus(&self) -> Option<Row> {
-        let stuck = || {
-            let stuck = self.operations.list.iter().find(|one| one.part == RefusalRole::Stuck)?;
-            stuck.returned
-        };
-        let is_told = |event: &Event| !matches!(&*event.kind, "verdict" | "history" | "violation");
-        let last = || self.timeline.events.iter().rposition(is_told);
-        self.timeline.failing().or_else(stuck).or_else(last)
+        let stuck = self.operations.list.iter().find(|one| one.part == RefusalRole::Stuck);
+        // These are the notes of the checks, and nothing that happened in the run.
+        let mut events = self.timeline.events.iter();
+        let last = events.rposition(|event| !matches!(&*event.kind, "verdict" | "history" | "violation"));
+        self.timeline.failing().or(stuck.and_then(|one| one.returned)).or(last)
     }
 
     /// Returns the failure message that the run recorded.
     fn message(&self) -> Option<String> {
-        let noted = self
-            .timeline
-            .events
-            .iter()
-            .rev()
-            .find(|event| matches!(&*event.kind, "violation" | "verdict"));
-        let message = noted.and_then(|event| event.fields.get("message"));
-        let refusal = || self.operations.refusal.as_ref().map(|(sentence, _)| sentence.as_str());
-        message.as_ref().and_then(Value::as_str).or_else(refusal).map(printable)
+        let mut events = self.timeline.events.iter();
+        let noted = events.rfind(|event| matches!(&*event.kind, "violation" | "verdict"));
+        let message = noted.and_then(|event| event.fields.text("message"));
+        let refusal = self.operations.refusal.as_ref().map(|(sentence, _)| sentence);
+        Some(printable(message.as_ref().or(refusal)?))
     }
 
     /// Returns the run's account of which operations contradict each other.
@@ -463,14 +457,9 @@ impl<'t> Scene<'t> {
         if let Some((sentence, whole)) = &self.operations.refusal {
             return Some(printable(&unwrap_refusal(whole, sentence)));
         }
-        let mut verdicts = self
-            .timeline
-            .events
-            .iter()
-            .rev()
-            .filter(|event| event.kind == "verdict");
-        let noted = verdicts.find_map(|event| Some(event.fields.get("details")?.as_str()?.to_owned()));
-        noted.as_deref().filter(|text| !text.is_empty()).map(printable)
+        let verdict = self.timeline.events.iter().rfind(|event| event.kind == "verdict")?;
+        let details = verdict.fields.text("details").filter(|text| !text.is_empty())?;
+        Some(printable(&details))
     }
 
     fn bug(&self) -> Option<String> {
@@ -491,29 +480,26 @@ impl<'t> Scene<'t> {
         self.lives[node].state_at(row)
     }
 
-    fn nodes(&self, row: Row) -> Vec<NodeSummary> {
-        let then = |node: usize| {
-            let state = self.state(node, row);
-            // What a node held before its crash may be the very thing that it failed to recover.
-            let is_known = !crate::timeline::first_schema::is_unknown(self.timeline, node, row);
-            NodeSummary {
-                node: self.timeline.lanes[node].to_string(),
-                stand: state.name().to_owned(),
-                paused: state.paused,
-                epoch: state.own.filter(|_| self.tells.epochs).map(|own| own.epoch),
-                elected: (self.tells.roles && is_known).then_some(ElectionSummary {
-                    term: state.term,
-                    vote: state.vote,
-                }),
-                log: (self.tells.log && is_known).then(|| LogSummary {
-                    commit: state.commit,
-                    applied: state.applied,
-                    last: state.last,
-                    spans: self.log(node, row),
-                }),
-            }
-        };
-        (0..self.lives.len()).map(then).collect()
+    fn summarize_node(&self, node: usize, row: Row) -> NodeSummary {
+        let state = self.state(node, row);
+        // The oldest traces do not say what a node recovered, and it may not be what it held before its crash.
+        let is_known = !crate::timeline::first_schema::is_unknown(self.timeline, node, row);
+        NodeSummary {
+            node: self.timeline.lanes[node].to_string(),
+            stand: state.name().to_owned(),
+            paused: state.paused,
+            epoch: state.own.filter(|_| self.tells.epochs).map(|own| own.epoch),
+            elected: (self.tells.roles && is_known).then_some(ElectionSummary {
+                term: state.term,
+                vote: state.vote,
+            }),
+            log: (self.tells.log && is_known).then(|| LogSummary {
+                commit: state.commit,
+                applied: state.applied,
+                last: state.last,
+                spans: self.log(node, row),
+            }),
+        }
     }
 
     /// Returns the most recent terms in a node's log, each as (term, first index, last index).

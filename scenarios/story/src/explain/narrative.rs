@@ -1,12 +1,10 @@
 //! Selects the steps of a story: the witnesses, the faults, the way of the values at fault, and the past of all these.
 
-use super::Scene;
 use super::past::Past;
 use super::selection::{Rank, Selection};
 use super::witnesses::Witnesses;
 use super::{causes, disturbances, evidence, standstill, trails};
 use crate::timeline::Row;
-use simulator::{Endpoint, NodeId};
 use std::collections::BTreeSet;
 
 /// How much an invocation ranks behind the arrival of its request, which says nearly the same.
@@ -57,9 +55,8 @@ pub(crate) fn select_for_stall(past: Past<'_>, witnesses: &Witnesses) -> Selecti
     let healed = past.scene.find_end_of_faults(past.focus);
     selection.add(past, Rank::ANCHOR, healed);
     let mut origins: BTreeSet<Row> = selection.ranks.keys().copied().collect();
-    let members = latest_members(past.scene, past.focus);
-    origins.extend(members.iter().filter_map(|node| find_last_step(past, *node)));
-    let evidence = evidence::of_recovery(past, &members);
+    origins.extend(past.nodes().filter_map(|node| find_last_step(past, node)));
+    let evidence = evidence::of_recovery(past).unwrap_or_default();
     selection.add(past, Rank::EVIDENCE, evidence.events);
     selection.remarks = evidence.remarks;
     disturbances::select(past, &mut selection);
@@ -87,20 +84,4 @@ fn begin(past: Past<'_>, witnesses: &Witnesses) -> Selection {
 
 fn find_last_step(past: Past<'_>, node: usize) -> Option<Row> {
     past.roots().rfind(|root| past.node_of(*root) == Some(node))
-}
-
-/// Returns the nodes in the latest configuration, or all nodes if none was reported.
-fn latest_members(scene: &Scene<'_>, focus: Row) -> BTreeSet<usize> {
-    let all = 0..scene.lives.len();
-    let latest = scene
-        .lives
-        .iter()
-        .filter_map(|life| life.members_at(focus))
-        .max_by_key(|members| members.index);
-    let Some(members) = latest.filter(|members| members.index > 0) else {
-        return all.collect();
-    };
-    let named = [&members.voters, &members.outgoing, &members.learners];
-    let lane = |node: &u64| scene.timeline.lane(Endpoint::Node(NodeId(u16::try_from(*node).ok()?)));
-    named.into_iter().flatten().filter_map(lane).collect()
 }

@@ -1,4 +1,4 @@
-//! Where a node's state came from, and what it gave up too soon: snapshots, and the compactions that rest on them.
+//! Which snapshot a node's state came from.
 //!
 //! A node that installs a snapshot inherits whatever its maker put in or left out, so the story follows the snapshot
 //! back to the step that took it. A *step* is a trigger, its *root*, with all that a node did in response. `Past` is
@@ -7,33 +7,13 @@
 use super::changes::compare_states;
 use super::past::{Evidence, Past};
 use super::phrases;
-use super::steps::{Steps, listed};
+use super::steps::listed;
 use crate::timeline::Row;
 use checker::sort;
 use simulator::trace::events::Recovered;
 
-/// Says where the state machines of these nodes got their state, unless they all applied every entry themselves.
-pub(crate) fn trace_states(past: Past<'_>, nodes: &[usize]) -> Vec<Evidence> {
-    let origins: Vec<Option<Evidence>> = nodes.iter().map(|node| trace_snapshot(past, *node)).collect();
-    if origins.iter().all(Option::is_none) {
-        return Vec::new();
-    }
-    let mut evidence = Vec::new();
-    for (origin, &node) in origins.into_iter().zip(nodes) {
-        evidence.push(origin.unwrap_or_else(|| {
-            let state = past.state(node);
-            let name = past.name(node);
-            let remark = format!("{name} built its state from the log alone, with no snapshot");
-            // The oldest format of traces does not say what a node recovered, which may have been a snapshot.
-            let is_known = state.is_up() && !past.scene.timeline.header.is_first_schema();
-            Evidence::new([], (is_known && state.applied > 0).then_some(remark))
-        }));
-    }
-    evidence
-}
-
 /// Follows the snapshot from which a node last restored its state, if it did.
-fn trace_snapshot(past: Past<'_>, node: usize) -> Option<Evidence> {
+pub(crate) fn trace_snapshot(past: Past<'_>, node: usize) -> Option<Evidence> {
     let row = past.since_start(node, &["install", "recovered"]).next()?;
     let event = past.event(row);
     let step = past.scene.steps.root(row);
@@ -90,23 +70,4 @@ fn compare_restored(past: Past<'_>, taken: Row, restored: Row) -> Option<String>
         past.event(taken).seq,
         listed(&told)
     ))
-}
-
-/// Returns whether this event is a compaction, and the node has completed no sync since it took its latest snapshot.
-pub(crate) fn is_compacted_early(steps: &Steps<'_>, row: Row) -> bool {
-    let events = &steps.timeline.events;
-    let compaction = &events[row];
-    // Some nodes report a snapshot only once the disk has it, so in steps with these triggers it may be durable
-    // already.
-    if compaction.kind != "compact" || matches!(&*events[steps.root(row)].kind, "sync" | "worked" | "restart") {
-        return false;
-    }
-    let latest_first = || events[..row].iter().rev().filter(|event| event.node == compaction.node);
-    let latest = latest_first().find(|event| matches!(&*event.kind, "snapshot" | "sync" | "restart"));
-    if latest.is_none_or(|event| event.kind != "snapshot") {
-        return false;
-    }
-    // The snapshot before the latest, which is durable, may cover all that the compaction drops.
-    let mut snapshots = latest_first().filter(|event| matches!(&*event.kind, "snapshot" | "install"));
-    snapshots.nth(1).and_then(|event| event.fields.number("index")) < compaction.fields.number("index")
 }

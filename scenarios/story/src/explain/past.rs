@@ -1,8 +1,10 @@
-//! Queries about the events up to the explained moment. Nodes are identified by their lanes.
+//! Queries about the events up to the explained moment. A *row* is the index of an event, and a *lane* that of a node
+//! or a client. A *step* is a trigger, its *root*, with all that a node did in response.
 
 use super::Scene;
 use super::ingredients::Ingredient;
 use super::phrases::{carried, is_message, span};
+use super::steps::is_from_leader;
 use crate::chronicle::Event;
 use crate::timeline::Row;
 use crate::timeline::state::NodeState;
@@ -23,7 +25,7 @@ impl<'s> Past<'s> {
         Self { focus, ..self }
     }
 
-    /// Returns whether the failure has this ingredient.
+    /// Returns whether the failure is about this topic.
     pub(crate) fn is_about(self, ingredient: Ingredient) -> bool {
         self.scene.steps.ingredients.contains(&ingredient)
     }
@@ -69,13 +71,11 @@ impl<'s> Past<'s> {
 
     /// Returns the explained step or, if that is a response's arrival, the step that sent the response.
     pub(crate) fn deciding_step(self) -> Row {
-        let (steps, root) = (&self.scene.steps, self.scene.steps.root(self.focus));
-        let sent = self
-            .scene
-            .timeline
-            .cause(root)
-            .filter(|_| self.event(root).kind == "response");
-        sent.map_or(root, |sent| steps.root(sent))
+        let root = self.scene.steps.root(self.focus);
+        match self.scene.timeline.cause(root) {
+            Some(sent) if self.event(root).kind == "response" => self.scene.steps.root(sent),
+            _ => root,
+        }
     }
 
     /// Returns the kind of an event's message.
@@ -103,10 +103,10 @@ impl<'s> Past<'s> {
 
     /// Says how long ago an event happened.
     pub(crate) fn ago(self, row: Row) -> String {
-        match self.event(row).t == self.event(self.focus).t {
-            true => "just now".to_owned(),
-            false => format!("{} ago", self.age(row)),
+        if self.event(row).t == self.event(self.focus).t {
+            return "just now".to_owned();
         }
+        format!("{} ago", self.age(row))
     }
 
     /// Returns a node's events of these kinds, latest first.
@@ -115,10 +115,16 @@ impl<'s> Past<'s> {
         (0..=self.focus).rev().filter(fits)
     }
 
-    /// Like [`latest`](Self::latest), but only since the node last stopped.
+    /// Returns a node's events of these kinds since it last stopped, latest first.
     pub(crate) fn since_start(self, node: usize, kinds: &'static [&'static str]) -> impl Iterator<Item = Row> {
         let stopped = self.latest(node, &["crash", "exit"]).next();
         self.latest(node, kinds).take_while(move |row| Some(*row) > stopped)
+    }
+
+    /// Returns the last arrival of a leader's message since the node started.
+    pub(crate) fn last_from_leader(self, node: usize) -> Option<Row> {
+        self.since_start(node, &["deliver"])
+            .find(|row| is_from_leader(self.event(*row)))
     }
 
     /// Returns the arrivals of a peer's messages at a node, latest first.
@@ -127,19 +133,14 @@ impl<'s> Past<'s> {
         arrivals.filter(move |row| self.peer_of(*row) == Some(peer))
     }
 
-    /// Returns the arrivals of a peer's acknowledgements in a node's current term, latest first.
-    pub(crate) fn acks(self, node: usize, peer: usize) -> impl Iterator<Item = Row> {
-        let term = Some(self.state(node).term);
-        self.received(node, peer).filter(move |row| {
-            is_message(self.event(*row), &["append-accepted"]) && carried(self.event(*row), "/term") == term
-        })
-    }
-
-    /// Returns the highest number at `pointer` in those acknowledgements, and the first arrival that carried it.
+    /// Returns the highest number at the JSON `pointer` in a peer's acknowledgements of a node's current term, and the
+    /// first arrival that carried it.
     pub(crate) fn highest_ack(self, node: usize, peer: usize, pointer: &str) -> Option<(u64, Row)> {
-        let numbered = |row| Some((carried(self.event(row), pointer)?, row));
-        let acks = self.acks(node, peer).filter_map(numbered);
-        acks.max_by_key(|(number, _)| *number)
+        self.received(node, peer)
+            .filter(|row| is_message(self.event(*row), &["append-accepted"]))
+            .filter(|row| carried(self.event(*row), "/term") == Some(self.state(node).term))
+            .filter_map(|row| Some((carried(self.event(row), pointer)?, row)))
+            .max_by_key(|(number, _)| *number)
     }
 
     /// Returns the arrivals and losses of messages between two nodes, latest first.
@@ -153,12 +154,8 @@ impl<'s> Past<'s> {
     /// Returns the arrivals and losses of the messages that a step sent.
     pub(crate) fn outcomes(self, root: Row) -> impl Iterator<Item = Row> {
         (root..=self.focus).filter(move |row| {
-            matches!(&*self.event(*row).kind, "deliver" | "drop")
-                && self
-                    .scene
-                    .timeline
-                    .cause(*row)
-                    .is_some_and(|sent| self.scene.steps.root(sent) == root)
+            let sender = self.scene.timeline.cause(*row).map(|sent| self.scene.steps.root(sent));
+            matches!(&*self.event(*row).kind, "deliver" | "drop") && sender == Some(root)
         })
     }
 

@@ -1,17 +1,15 @@
-//! The remarks below the table of nodes: who leads, which faults are in force, and where the nodes disagree.
+//! The remarks below the table of nodes: who leads, which faults are in force, and who the members are.
 //! `focus` is the explained event. `scene.lives` has each node's states over time, and `scene.tells` says which kinds
 //! of state the nodes report.
 
-use super::elections::elections;
 use super::folded::{abridge, fold_remarks};
 use super::ingredients::Ingredient;
 use super::phrases::{self, span};
 use super::selection::Selection;
-use super::steps::{Steps, listed};
+use super::steps::listed;
 use super::{Row, Scene};
-use crate::chronicle::Chronicle;
 use crate::timeline::state::life::Life;
-use crate::timeline::state::{ActiveMembers, RoleName, term_at};
+use crate::timeline::state::{ActiveMembers, RoleName};
 use crate::timeline::{faults, first_schema};
 use checker::sort;
 use std::collections::BTreeMap;
@@ -40,17 +38,10 @@ pub(crate) fn remarks(scene: &Scene<'_>, focus: Row, told: &Selection) -> Vec<St
         (1, Some(word)) => remarks.push(format!("{word} is {}", leaders[0])),
         (count, Some(word)) => remarks.push(format!("{count} nodes are {word}: {}", listed(&leaders))),
     }
-    let is_first_schema = timeline.header.is_first_schema();
-    // The account of the elections rests on who votes and on the recovered logs, and the oldest traces have neither.
-    if leaders.is_empty() && super::is_liveness(&timeline.footer.verdict) && !is_first_schema {
-        remarks.extend(abridge(elections(scene, focus), "voters are running"));
-    }
     remarks.extend(faults_in_force(scene, focus, &name));
     remarks.extend(configurations(scene, focus, &name));
     remarks.extend(told.remarks.iter().cloned());
-    remarks.extend(conflicting_logs(scene, focus, &name));
-    remarks.extend(served(timeline, &scene.steps, focus).filter(|_| told.has_cause));
-    if is_first_schema {
+    if timeline.header.is_first_schema() {
         remarks.extend(first_schema::caveats(timeline, focus));
     }
     remarks
@@ -155,57 +146,4 @@ fn describe_leader(scene: &Scene<'_>, node: usize, focus: Row) -> String {
         said.push(format!("committed up to {}", state.commit));
     }
     format!("{} ({})", scene.timeline.lanes[node], said.join(", "))
-}
-
-/// The maximum number of entries compared below the commit index.
-const COMPARED_MAX: u64 = 10_000;
-
-/// Describes nodes whose logs conflict with a committed entry. If both nodes committed the entry, they have diverged.
-/// If only one did, the other's entry is merely waiting to be overwritten, which is not worth mentioning in a passing
-/// run.
-fn conflicting_logs(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
-    let all = 0..scene.lives.len();
-    let commit = |node: usize| scene.state(node, focus).commit;
-    // All are compared with the first of the nodes that have committed most.
-    let Some(best) = all.clone().max_by_key(|node| (commit(*node), std::cmp::Reverse(*node))) else {
-        return Vec::new();
-    };
-    let term = |node: usize, index: u64| term_at(&scene.lives[node].log_at(focus)?, index);
-    let first_conflict = |other: usize, until: u64| {
-        let from = until.saturating_sub(COMPARED_MAX).max(1);
-        (from..=until)
-            .filter_map(|index| Some((index, term(other, index)?, term(best, index)?)))
-            .find(|(_, its_term, best_term)| its_term != best_term)
-    };
-    let mut remarks = Vec::new();
-    for other in all.filter(|other| *other != best) {
-        let [node, best_node] = [other, best].map(name);
-        let last = scene.state(other, focus).last;
-        if let Some((index, own, right)) = first_conflict(other, commit(other).min(commit(best))) {
-            remarks.push(format!(
-                "{node} has committed entry {index} of term {own}, and {best_node} one of term {right} there"
-            ));
-        } else if !scene.timeline.passed()
-            && let Some((index, own, right)) = first_conflict(other, commit(best).min(last))
-        {
-            remarks.push(format!(
-                "{node} has entry {index} of term {own}, not committed; \
-                 {best_node} has committed one of term {right} there"
-            ));
-        }
-    }
-    remarks
-}
-
-/// If the explained event is a response, says which node sent it.
-fn served(timeline: &Chronicle, steps: &Steps<'_>, focus: Row) -> Option<String> {
-    let root = &timeline.events[steps.root(focus)];
-    (root.kind == "response").then_some(())?;
-    let sent = timeline.cause(steps.root(focus))?;
-    let server = &timeline.events[sent];
-    let from = server.place()?;
-    Some(format!(
-        "{from} sent this response {} earlier",
-        span(root.t.saturating_sub(server.t))
-    ))
 }

@@ -13,7 +13,7 @@ use crate::values;
 use checker::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
-use simulator::trace::{LogLevel, LogRecord};
+use simulator::trace::{LogLevel, LogRecord, OwnEvent};
 
 /// The most changes, and log records, in one sentence.
 const CHANGES_MAX: usize = 5;
@@ -73,33 +73,28 @@ pub fn collect_reported(timeline: &Timeline<'_>, explanation: &Explanation) -> R
     collect(&Steps::new(&timeline.chronicle), explanation)
 }
 
-/// Like [`collect_reported`].
+/// Collects the state at the explained moment, and what the system reports in each step of the story.
 pub(super) fn collect(steps: &Steps<'_>, explanation: &Explanation) -> Reported {
     let timeline = steps.timeline;
     let row_of = |seq: u64| timeline.events.iter().position(|event| event.seq == seq);
-    let report = |root: Row| {
+    let mut reported = Reported::default();
+    for root in explanation.story.iter().filter_map(|sentence| row_of(sentence.seq)) {
         let events = steps.rows(root).filter_map(|row| timeline.events[row].to_own());
-        let events = events.map(|own| ReportedEvent {
-            name: own.name,
-            fields: own.fields,
-        });
-        ReportedStep {
+        let events = events.map(|OwnEvent { name, fields, .. }| ReportedEvent { name, fields });
+        let step = ReportedStep {
             seq: timeline.events[root].seq,
             events: events.collect(),
             changes: read_changes(timeline, root).list,
             log: timeline.events[root].log_records(),
+        };
+        if !(step.events.is_empty() && step.changes.is_empty() && step.log.is_empty()) {
+            reported.steps.push(step);
         }
-    };
-    let steps = explanation.story.iter().filter_map(|one| row_of(one.seq)).map(report);
-    let is_silent = |step: &ReportedStep| step.events.is_empty() && step.changes.is_empty() && step.log.is_empty();
-    let moment = explanation.moment.as_ref().and_then(|moment| row_of(moment.seq));
-    Reported {
-        leads: Vec::new(),
-        witnesses: Vec::new(),
-        hint: None,
-        state: moment.map_or_else(Vec::new, |root| tabulate(timeline, root)),
-        steps: steps.filter(|step| !is_silent(step)).collect(),
     }
+    if let Some(root) = explanation.moment.as_ref().and_then(|moment| row_of(moment.seq)) {
+        reported.state = tabulate(timeline, root);
+    }
+    reported
 }
 
 /// Returns the state of all nodes after a step, with one column per field.
@@ -125,12 +120,13 @@ fn tabulate(timeline: &Chronicle, root: Row) -> Vec<IngredientColumn> {
 /// Adds a column for these values of the nodes, or one for each of their fields if they are structs too large for it.
 fn add_columns(path: &str, values: &[Option<&Value>], columns: &mut Vec<IngredientColumn>) {
     let known = || values.iter().flatten();
-    // The keys of a map are data, and a capital begins the name of a variant.
+    // The fields of a struct begin with a small letter, unlike the name of a variant or the numbers that key a map.
     let is_struct = |value: &&Value| {
         let fields = value.as_object().filter(|fields| !fields.is_empty());
         fields.is_some_and(|fields| fields.keys().all(|name| name.starts_with(char::is_lowercase)))
     };
     let is_long = |value: &&Value| values::describe(value, usize::MAX).chars().count() > CELL_MAX;
+    // The whole state is always split into its fields, one of those only if it is long, and nothing below that.
     if known().all(is_struct) && (path.is_empty() || !path.contains('.') && known().any(is_long)) {
         let names = known().filter_map(|value| value.as_object()).flat_map(Map::keys);
         for name in names.collect::<std::collections::BTreeSet<_>>() {
@@ -141,20 +137,15 @@ fn add_columns(path: &str, values: &[Option<&Value>], columns: &mut Vec<Ingredie
         return;
     }
     let own_name = path.rsplit('.').next().unwrap_or(path);
-    let cell = |value: &Option<&Value>| {
-        Some(phrases::plain(&values::describe(
-            values::unwrap(own_name, (*value)?),
-            CELL_MAX,
-        )))
-    };
+    let cell = |value| phrases::plain(&values::describe(values::unwrap(own_name, value), CELL_MAX));
     let name: String = path.chars().take(CELL_MAX).collect();
     columns.push(IngredientColumn {
         name: phrases::plain(if name.is_empty() { "shows" } else { &name }),
-        cells: values.iter().map(cell).collect(),
+        cells: values.iter().map(|value| value.map(cell)).collect(),
     });
 }
 
-/// Returns whether a library that only carries bytes reports its routine. Each message brings several such records,
+/// Returns whether a record is debug output of a network library. Each message brings several such records,
 /// which would take the room of the steps. The page and JSON have them.
 fn is_chatter(record: &LogRecord) -> bool {
     const TRANSPORTS: [&str; 9] = [
@@ -219,15 +210,15 @@ impl Steps<'_> {
             let since = if is_restart { "since before it stopped, " } else { "" };
             text += &format!("{state}{since}{changes}");
         }
-        let records = self.list_telling_records(root).into_iter().map(|record| {
-            // A program's standard error has no levels.
-            let text = record.to_string();
-            (
-                record.level,
-                phrases::plain(text.strip_prefix("INFO stderr: ").unwrap_or(&text)),
-            )
-        });
-        let (records, more) = keep_first_by(count_equal(records), RECORDS_MAX);
+        let all = self.list_telling_records(root);
+        let mut distinct = Vec::new();
+        for (place, record) in all.iter().enumerate() {
+            if !all[..place].contains(record) {
+                let times = all.iter().filter(|other| *other == record).count();
+                distinct.push((record.level, describe_record(record, times)));
+            }
+        }
+        let (records, more) = keep_first_by(distinct, RECORDS_MAX);
         text.extend(records.iter().map(|record| format!("{log}{record}")));
         if more > 0 {
             text += &format!(" (and {})", squall_base::text::counted(more as u64, "more record"));
@@ -238,59 +229,56 @@ impl Steps<'_> {
     /// Lists a step's changes. If there are too many, those that bear on the failure are kept.
     pub(crate) fn describe_changes(&self, root: Row) -> Option<String> {
         let changes = read_changes(self.timeline, root);
-        let rank = |change: &Change| {
-            let has_text = self.values_at_fault.iter().any(|text| change.has_text(text));
-            // A field at the top, such as a view or a commit number, sums up what lies deeper.
-            let depth = change.path.matches(['.', '[']).count();
-            (!has_text, depth, !change.is_backward())
-        };
-        let mut groups: Vec<Vec<&Change>> = Vec::new();
-        for change in &changes.list {
-            // A value at fault is told with its content, and not as one of several new items.
-            let is_apart = |one: &Change| one.name_group().1.is_some() && !rank(one).0;
-            let joins = |group: &&mut Vec<&Change>| group[0].name_group() == change.name_group() && !is_apart(group[0]);
-            match groups.iter_mut().find(joins).filter(|_| !is_apart(change)) {
-                Some(group) => group.push(change),
-                None => groups.push(vec![change]),
-            }
+        let mut clauses = Vec::new();
+        for group in self.group_changes(&changes.list) {
+            // Values at fault come first. Then come the fields at the top, such as a view, which sum up what lies
+            // deeper. Of equally deep ones, what fell or was removed comes first.
+            let ranks = group.iter().map(|change| {
+                let depth = change.path.matches(['.', '[']).count();
+                (!self.has_value_at_fault(change), depth, !change.is_backward())
+            });
+            clauses.push((ranks.min(), phrases::plain(&describe_group(&group))));
         }
-        let describe = |group: &Vec<&Change>| {
-            (
-                group.iter().map(|one| rank(one)).min(),
-                phrases::plain(&describe_group(group)),
-            )
-        };
-        let described: Vec<_> = groups.iter().map(describe).collect();
-        let room = if self.terse.contains(&root) {
-            CHANGES_ROOM_TERSE
-        } else {
-            CHANGES_ROOM
-        };
-        let selections = (1..=CHANGES_MAX)
-            .rev()
-            .map(|most| keep_first_by(described.clone(), most));
-        let mut selections = selections.filter(|(kept, _)| kept.len() == 1 || kept.join(", ").chars().count() <= room);
-        let (mut kept, more) = selections.next().filter(|(kept, _)| !kept.is_empty())?;
+        let is_terse = self.terse.contains(&root);
+        let room = if is_terse { CHANGES_ROOM_TERSE } else { CHANGES_ROOM };
+        // Keep as many clauses as fit, and at least one.
+        let (mut kept, more) = (1..=CHANGES_MAX.min(clauses.len()))
+            .map(|count| keep_first_by(clauses.clone(), count))
+            .rfind(|(kept, _)| kept.len() == 1 || kept.join(", ").chars().count() <= room)?;
         let more = changes.more.saturating_add(more as u64);
         kept.extend((more > 0).then(|| format!("and {more} more")));
         Some(kept.join(", "))
     }
+
+    /// Groups the changes that share a clause: those within one item, and those that add to or take from a collection.
+    fn group_changes<'c>(&self, changes: &'c [Change]) -> Vec<Vec<&'c Change>> {
+        // A clause on several items has only their keys, so an item with a value at fault gets a clause of its own.
+        let stands_alone = |change: &Change| change.name_group().1.is_some() && self.has_value_at_fault(change);
+        let mut groups: Vec<Vec<&Change>> = Vec::new();
+        for change in changes {
+            let mut open = groups.iter_mut().filter(|group| !stands_alone(group[0]));
+            match open.find(|group| group[0].name_group() == change.name_group()) {
+                Some(group) if !stands_alone(change) => group.push(change),
+                _ => groups.push(vec![change]),
+            }
+        }
+        groups
+    }
+
+    /// Returns whether a change involves a value that the failure is about, such as that of a lost write.
+    fn has_value_at_fault(&self, change: &Change) -> bool {
+        let mut sides = change.before.iter().chain(&change.after);
+        sides.any(|side| self.values_at_fault.iter().any(|text| values::has_text(side, text)))
+    }
 }
 
-/// Replaces equal texts with the first of them and a count.
-fn count_equal<R>(items: impl Iterator<Item = (R, String)>) -> Vec<(R, String)> {
-    let mut counted: Vec<(R, String, usize)> = Vec::new();
-    for (rank, text) in items {
-        match counted.iter_mut().find(|(_, known, _)| *known == text) {
-            Some((_, _, count)) => *count += 1,
-            None => counted.push((rank, text, 1)),
-        }
+fn describe_record(record: &LogRecord, times: usize) -> String {
+    // A program's standard error has no levels.
+    let text = phrases::plain(record.to_string().trim_start_matches("INFO stderr: "));
+    match times {
+        1 => text,
+        _ => format!("{text} ({times} times)"),
     }
-    let label = |(rank, text, count)| match count {
-        1 => (rank, text),
-        _ => (rank, format!("{text} ({count} times)")),
-    };
-    counted.into_iter().map(label).collect()
 }
 
 /// Returns the `most` texts of the lowest ranks in their original order, and the number of the others.

@@ -52,7 +52,9 @@ impl Steps<'_> {
     /// Describes a step's messages, except those that are among its effects.
     pub(crate) fn describe_sends(&self, root: Row, detail: Detail, story: Option<&StoryContext<'_>>) -> Vec<String> {
         let has_acks = detail != Detail::Acks || self.ingredients.contains(&Ingredient::Acks);
-        let spelled = story.map(|story| self.choose_spelled(root, story));
+        let spelled = story
+            .filter(|_| detail == Detail::Contents)
+            .map(|story| self.choose_spelled(root, story));
         // What a client sends follows from its operation, unless something else happens, such as a cancellation.
         let reports = self.members(root).any(|row| self.timeline.events[row].is_own());
         let mut batches: Vec<Batch> = Vec::new();
@@ -104,9 +106,11 @@ impl Steps<'_> {
 
     /// Names the values at fault that an event's message has, and for which its `description` had no room.
     pub(crate) fn mention_hidden_values(&self, row: Row, description: &str) -> String {
-        let message = self.timeline.events[row].fields.value("message").unwrap_or_default();
+        let fields = &self.timeline.events[row].fields;
         let mut hidden = self.values_at_fault.clone();
-        hidden.retain(|text| has_text(&message, text) && !description.contains(text));
+        hidden.retain(|text| {
+            !description.contains(text) && fields.value("message").is_some_and(|it| has_text(&it, text))
+        });
         if hidden.is_empty() {
             return String::new();
         }
@@ -118,10 +122,7 @@ impl Steps<'_> {
     fn choose_spelled(&self, root: Row, story: &StoryContext<'_>) -> BTreeSet<String> {
         const SHORT: usize = 60;
         let mut by_type: BTreeMap<String, Vec<Row>> = BTreeMap::new();
-        for row in self
-            .members(root)
-            .filter(|row| self.timeline.events[*row].kind == "send")
-        {
+        for row in self.of_kind(root, "send") {
             by_type
                 .entry(phrases::name_type(&self.timeline.events[row]))
                 .or_default()

@@ -1,35 +1,42 @@
 //! Describes a step in one sentence: its trigger, what it changed, what it sent, and what became of its writes.
+//!
+//! A step is a trigger and all that a node did in response. It goes by the index (*row*) of its trigger, its *root*.
+//! The `ingredients` are the topics that the failure is about, and details on other topics are left out.
 
 use super::folded::fold_clauses;
 use super::ingredients::Ingredient;
-use super::origins;
 use super::phrases;
 use super::sends::{Detail, StoryContext};
 use super::sentence::Sentence;
 use super::steps::{Steps, is_from_leader, listed};
 use crate::chronicle::Event;
 use crate::timeline::Row;
-use serde_json::Value;
 use simulator::trace::events::{Install, Recovered};
 use squall_base::text::{counted, grouped};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Steps<'_> {
-    /// Describes the effects of a step.
+    /// Describes the effects of a step. Most of its messages are left to `describe_sends`.
     pub(crate) fn effects(&self, root: Row) -> Vec<String> {
-        let clauses = self
-            .members(root)
-            .filter_map(|row| match &*self.timeline.events[row].kind {
-                "apply" => Some((row, self.applied(row)?)),
+        let mut clauses = Vec::new();
+        for row in self.members(root) {
+            let event = &self.timeline.events[row];
+            let clause = phrases::effect(&event.restore(), &self.ingredients);
+            clauses.extend(match &*event.kind {
+                // One clause sums up all events of such a kind, and stands at the first of them.
+                "apply" | "kept" | "lost" | "torn" if self.of_kind(root, &event.kind).next() != Some(row) => None,
+                "apply" if self.ingredients.contains(&Ingredient::Applies) => {
+                    let indices = self.list_numbers(root, "apply", "index");
+                    Some(format!("applies {}", phrases::indices(&indices)))
+                }
+                "kept" | "lost" | "torn" => clause.map(|one| self.sum_up_writes(root, &event.kind).unwrap_or(one)),
                 "stand" if self.is_told_as_role(row) => None,
-                "kept" | "lost" | "torn" => Some((row, self.describe_writes(row)?)),
-                _ => Some((
-                    row,
-                    phrases::effect(&self.timeline.events[row].restore(), &self.ingredients)?,
-                )),
-            })
-            .map(|(row, effect)| effect + &self.votes(row) + &self.dropped(row) + self.haste(row));
-        fold_clauses(&clauses.collect::<Vec<_>>())
+                "role" if is_election_won(event) => clause.map(|clause| clause + &self.name_voters(row)),
+                "install" => clause.map(|clause| clause + &self.name_dropped_entries(row)),
+                _ => clause,
+            });
+        }
+        fold_clauses(&clauses)
     }
 
     /// Describes a step in one sentence.
@@ -37,58 +44,22 @@ impl Steps<'_> {
         self.describe(root, None)
     }
 
+    /// Describes a step, as a part of `story` or standing alone.
     fn describe(&self, root: Row, story: Option<&StoryContext<'_>>) -> Sentence {
-        let event = &self.timeline.events[root];
-        let mut text = phrases::trigger(self.timeline, root, &self.ingredients);
-        // In a story, only an unusual latency is worth its words.
-        let is_punctual = matches!(&*event.kind, "deliver" | "request" | "response" | "drop") && !self.is_late(root);
-        text += &self.mention_hidden_values(root, &text);
-        if let Some(asked) = self
-            .timeline
-            .cause(root)
-            .filter(|_| story.is_some() && event.kind == "sync")
-        {
-            // A sync may have begun on the end of another, which has no sentence of its own.
-            let writers = std::iter::successors(Some(self.root(asked)), |step| self.written(*step));
-            text = format!(
-                "its sync of #{} completes",
-                self.timeline.events[writers.last().unwrap_or(asked)].seq
-            );
-        } else if let Some(more) = self.since(root).filter(|_| story.is_none() || !is_punctual) {
-            text += &more;
-        }
-        let mut effects = self.effects(root);
-        // A system's own events do not say what it sent, as the reports of a replicated log do.
-        let own = self.members(root).filter(|row| self.timeline.events[*row].is_own());
-        let is_unexplained = effects.len() <= own.count();
-        let is_verdict = |row: &Row| self.timeline.events[*row].kind == "violation";
-        let verdict = self.members(root).find(is_verdict).and_then(|_| effects.pop());
-        let detail = match (&verdict, is_unexplained) {
-            (Some(_), _) => Detail::Contents,
-            _ if story.is_some() && !self.has_log => Detail::Contents,
-            (None, true) if self.ingredients.contains(&Ingredient::Exchange) => Detail::Contents,
-            (None, true) => Detail::Kinds,
-            (None, false) => Detail::Acks,
-        };
-        effects.extend(self.describe_sends(root, detail, story));
-        // A timer that fails by doing nothing would otherwise seem to lack its description.
-        if effects.is_empty() && verdict.is_some() && event.kind == "timer" && event.node.is_some() {
-            effects.push("sends nothing".to_owned());
-        }
-        effects.extend(verdict);
-        if effects.is_empty() && event.client.is_some() {
-            text = self.asks_again(root).unwrap_or(text);
-        }
-        // Client operations always start on a timer, so the timer is not worth mentioning. Nor is the one by which
-        // a program's host delivers the reply of a service.
-        let is_reply = self
-            .members(root)
-            .any(|row| phrases::is_reply_of_service(&self.timeline.events[row]));
-        let begins = (event.client.is_some() || is_reply) && event.kind == "timer" && !effects.is_empty();
-        let text = match (begins, effects.is_empty()) {
-            (true, _) => effects.join(", "),
-            (false, true) => text,
-            (false, false) => format!("{text}: {}", listed(&effects)),
+        let events = &self.timeline.events;
+        let event = &events[root];
+        let reactions = self.list_reactions(root, story);
+        // A client acts, and a service's reply reaches a program, on a timer of the harness, which is not worth a word.
+        let is_reply = self.members(root).any(|row| phrases::is_reply_of_service(&events[row]));
+        let is_harness_timer = event.kind == "timer" && (event.client.is_some() || is_reply);
+        let text = if reactions.is_empty() {
+            let resent = self.of_kind(root, "send").next().filter(|_| self.is_retry(root));
+            self.describe_trigger(resent.unwrap_or(root), story.is_some())
+        } else if is_harness_timer {
+            reactions.join(", ")
+        } else {
+            let trigger = self.describe_trigger(root, story.is_some());
+            format!("{trigger}: {}", listed(&reactions))
         };
         Sentence {
             seq: event.seq,
@@ -98,78 +69,86 @@ impl Steps<'_> {
         }
     }
 
+    /// Describes what set off a step, and how long after its cause.
+    fn describe_trigger(&self, root: Row, is_in_story: bool) -> String {
+        let events = &self.timeline.events;
+        let mut text = phrases::trigger(self.timeline, root, &self.ingredients);
+        text += &self.mention_hidden_values(root, &text);
+        let Some(cause) = self.timeline.cause(root) else {
+            return text;
+        };
+        let is_later = events[cause].t < events[root].t;
+        let delay = phrases::span(events[root].t.saturating_sub(events[cause].t));
+        match &*events[root].kind {
+            // In a story, only an unusual latency is worth its words.
+            "deliver" | "request" | "response" | "drop" if is_later && (!is_in_story || self.is_late(root)) => {
+                format!("{text}, sent {delay} earlier")
+            }
+            "sync" if is_in_story => {
+                // A sync may have begun on the end of another, which has no sentence of its own.
+                let writers = std::iter::successors(Some(self.root(cause)), |step| self.find_writer(*step));
+                format!("its sync of #{} completes", events[writers.last().unwrap_or(cause)].seq)
+            }
+            "sync" if is_later => format!("{text}, requested {delay} earlier"),
+            "timer" => text + &self.describe_silence(root).unwrap_or_default(),
+            "restart" if events[cause].kind == "crash" => format!("{text}, {delay} after its crash"),
+            "restart" => format!("{text}, {delay} after it stopped"),
+            _ => text,
+        }
+    }
+
+    /// Lists what a step did: its effects, then its messages, and last the violation.
+    fn list_reactions(&self, root: Row, story: Option<&StoryContext<'_>>) -> Vec<String> {
+        let events = &self.timeline.events;
+        let mut clauses = self.effects(root);
+        // A report such as "becomes candidate" implies the messages. An event that the system named itself does not.
+        let implies_sends = clauses.len() > self.members(root).filter(|row| events[*row].is_own()).count();
+        let violation = self.of_kind(root, "violation").next().and_then(|_| clauses.pop());
+        let detail = if violation.is_some() || story.is_some() && !self.has_log {
+            Detail::Contents
+        } else if implies_sends {
+            Detail::Acks
+        } else if self.ingredients.contains(&Ingredient::Exchange) {
+            Detail::Contents
+        } else {
+            Detail::Kinds
+        };
+        clauses.extend(self.describe_sends(root, detail, story));
+        // If the fault is that a node did nothing on its timer, the sentence must say so.
+        if clauses.is_empty() && violation.is_some() && events[root].kind == "timer" && events[root].node.is_some() {
+            clauses.push("sends nothing".to_owned());
+        }
+        clauses.extend(violation);
+        clauses
+    }
+
     /// Returns whether a node's own status only repeats the role and term that its step reports too.
     fn is_told_as_role(&self, row: Row) -> bool {
-        let fields = &self.timeline.events[row].fields;
-        let roles = self.members(self.root(row)).map(|row| &self.timeline.events[row]);
-        roles.filter(|event| event.kind == "role").last().is_some_and(|role| {
-            let (word, role_word) = (fields.text("word"), role.fields.text("role"));
-            word.zip(role_word)
-                .is_some_and(|(word, role)| word.eq_ignore_ascii_case(&role))
-                && [Some(0), role.fields.number("term")].contains(&fields.number("epoch"))
+        let status = &self.timeline.events[row].fields;
+        self.of_kind(self.root(row), "role").last().is_some_and(|role| {
+            let role = &self.timeline.events[role].fields;
+            // A status without an epoch has 0.
+            status.text("word").map(|word| word.to_lowercase()) == role.text("role")
+                && [Some(0), role.number("term")].contains(&status.number("epoch"))
         })
     }
 
-    /// Describes all the entries that a step applies, if that matters and this event is the first of them.
-    fn applied(&self, row: Row) -> Option<String> {
-        let events = &self.timeline.events;
-        let mut applies = self.members(self.root(row)).filter(|row| events[*row].kind == "apply");
-        (self.ingredients.contains(&Ingredient::Applies) && applies.next() == Some(row)).then_some(())?;
-        let indices = std::iter::once(row).chain(applies);
-        let indices: Vec<u64> = indices.filter_map(|row| events[row].fields.number("index")).collect();
-        Some(format!("applies {}", phrases::indices(&indices)))
+    /// Returns a field of each of a step's events of one kind.
+    fn list_numbers(&self, root: Row, kind: &str, field: &str) -> Vec<u64> {
+        let events = self.of_kind(root, kind).map(|row| &self.timeline.events[row]);
+        events.filter_map(|event| event.fields.number(field)).collect()
     }
 
-    /// Describes all the writes of a step that share this event's fate, if that matters and it is the first of them.
-    fn describe_writes(&self, row: Row) -> Option<String> {
-        let events = &self.timeline.events;
-        let alike = || {
-            self.members(self.root(row))
-                .filter(|other| events[*other].kind == events[row].kind)
-        };
-        (alike().next() == Some(row)).then_some(())?;
-        let one = phrases::effect(&events[row].restore(), &self.ingredients)?;
-        let sum = |field| {
-            let lengths = alike().filter_map(|other| events[other].fields.number(field));
-            lengths.fold(0, u64::saturating_add)
-        };
-        let bytes = counted(sum("len"), "byte");
-        Some(match (alike().count(), &*events[row].kind) {
-            (1, _) => one,
-            (count, "kept") => format!("keeps {count} unsynced writes ({bytes})"),
-            (count, "lost") => format!("loses {count} unsynced writes ({bytes})"),
-            (count, _) => format!(
-                "has {count} torn writes: {} of {bytes} survive",
-                grouped(sum("survived"))
-            ),
-        })
-    }
-
-    /// Says that a compaction did not wait for the disk, if disks matter.
-    fn haste(&self, row: Row) -> &'static str {
-        match self.ingredients.contains(&Ingredient::Disks) && origins::is_compacted_early(self, row) {
-            true => ", without waiting for a sync",
-            false => "",
-        }
-    }
-
-    /// Describes a client's retry: a send on a timer that starts no operation.
-    fn asks_again(&self, root: Row) -> Option<String> {
-        let sent = self
-            .members(root)
-            .find(|row| self.timeline.events[*row].kind == "send")?;
-        let sends = phrases::trigger(self.timeline, sent, &self.ingredients);
-        if !self.is_attempt(root) {
-            return None;
-        }
-        // The client of a test runs its own code, and has no operations to attempt.
-        let has_operations = self.timeline.events[..root]
-            .iter()
-            .any(|event| matches!(&*event.kind, "invoke" | "order"));
-        Some(if has_operations {
-            format!("{sends} (attempt {})", self.attempts(root))
-        } else {
-            sends
+    /// Describes the writes that a crash has `kept`, `lost` or `torn`, if there are several with that `fate`.
+    fn sum_up_writes(&self, crash: Row, fate: &str) -> Option<String> {
+        let count = Some(self.of_kind(crash, fate).count()).filter(|count| *count > 1)?;
+        let [written, survived] = ["len", "survived"].map(|field| self.list_numbers(crash, fate, field));
+        let written = counted(written.into_iter().fold(0, u64::saturating_add), "byte");
+        let survived = grouped(survived.into_iter().fold(0, u64::saturating_add));
+        Some(match fate {
+            "kept" => format!("keeps {count} unsynced writes ({written})"),
+            "lost" => format!("loses {count} unsynced writes ({written})"),
+            _ => format!("has {count} torn writes: {survived} of {written} survive"),
         })
     }
 
@@ -179,71 +158,55 @@ impl Steps<'_> {
         unsynced.or_else(|| self.lost_write_note(root, end))
     }
 
-    /// Names the crash that loses or tears a step's write, if one does by `end`.
+    /// Names the crash that loses or tears a step's write, if one does by the event `end`.
     fn lost_write_note(&self, root: Row, end: Row) -> Option<String> {
         let events = &self.timeline.events;
-        let writes = self.members(root).filter(|row| events[*row].kind == "write");
-        let writes: Vec<u64> = writes.map(|row| events[row].seq).collect();
-        writes.first()?;
-        let hits = |row: &Row| {
-            matches!(&*events[*row].kind, "lost" | "torn")
-                && events[*row]
-                    .fields
-                    .number("write")
-                    .is_some_and(|write| writes.contains(&write))
-        };
-        let row = (root..=end).find(hits)?;
-        let verb = if events[row].kind == "lost" { "loses" } else { "tears" };
-        let crash = events[self.root(row)].seq;
+        let first_write = self.of_kind(root, "write").next()?;
+        let mut losses = (first_write..=end).filter(|row| matches!(&*events[*row].kind, "lost" | "torn"));
+        let loss = losses.find(|loss| {
+            let seq = events[*loss].fields.number("write");
+            self.of_kind(root, "write").any(|write| Some(events[write].seq) == seq)
+        })?;
+        let verb = if events[loss].kind == "lost" { "loses" } else { "tears" };
+        let crash = events[self.root(loss)].seq;
         Some(format!("; the crash #{crash} {verb} what it wrote here"))
     }
 
-    /// Describes a step's write if the disk has not confirmed it by `end`. Returns `None` after a later sync, which
-    /// covers earlier writes, and after a crash, which leaves the write's fate unknown.
+    /// Says so if the last sync that a step asked for has failed, or is still under way at the event `end`.
     fn unsynced_write_note(&self, root: Row, end: Row) -> Option<&'static str> {
         let events = &self.timeline.events;
-        let is_asked = |row: &Row| events[*row].kind == "sync-start";
-        let asked = self
-            .members(root)
-            .filter(is_asked)
-            .last()
-            .filter(|asked| *asked <= end)?;
-        let is_of_this = |row: Row| self.timeline.cause(row).is_none_or(|cause| cause >= asked);
-        let own = (asked..=end).filter(|row| events[*row].node == events[asked].node);
-        let mut settled = own.filter_map(|row| match &*events[row].kind {
-            "crash" => Some(None),
-            "sync" if is_of_this(row) => Some(None),
-            "sync-failed" if is_of_this(row) => Some(Some("; its disk failed to write that")),
-            _ => None,
-        });
-        let concerns = [Ingredient::Disks, Ingredient::Acks, Ingredient::Votes];
-        let matters = self.ingredients.is_empty() || concerns.iter().any(|one| self.ingredients.contains(one));
-        settled
-            .next()
-            .unwrap_or(matters.then_some("; what it wrote here is not durable yet"))
+        let start = self.of_kind(root, "sync-start").last().filter(|start| *start <= end)?;
+        for row in (start..=end).filter(|row| events[*row].node == events[start].node) {
+            // The cause of a sync's end is its start. A sync that started earlier does not cover this step's write.
+            let covers_write = self.timeline.cause(row).is_none_or(|cause| cause >= start);
+            match &*events[row].kind {
+                "sync" if covers_write => return None,
+                "sync-failed" if covers_write => return Some("; its disk failed to write that"),
+                // The write may have survived the crash. If not, `lost_write_note` says so.
+                "crash" => return None,
+                _ => {}
+            }
+        }
+        // The sync is under way. That is told unless the failure is known to have nothing to do with durability.
+        let topics = [Ingredient::Disks, Ingredient::Acks, Ingredient::Votes];
+        let matters = self.ingredients.is_empty() || topics.iter().any(|topic| self.ingredients.contains(topic));
+        matters.then_some("; what it wrote here is not durable yet")
+    }
+
+    /// Returns the earlier events of this event's node, latest first.
+    fn look_back(&self, row: Row) -> impl Iterator<Item = &Event> {
+        let events = &self.timeline.events;
+        let node = events[row].node;
+        events[..row].iter().rev().filter(move |event| event.node == node)
     }
 
     /// Describes the entries after a snapshot that the node dropped when installing it.
-    fn dropped(&self, row: Row) -> String {
-        let event = &self.timeline.events[row];
-        let Some(Install { log, .. }) = event.read() else {
-            return String::new();
-        };
-        let last_of = |before: &Event| match &*before.kind {
-            "append" | "truncate" => before.fields.number("last"),
-            "install" => before.read::<Install>().map(|install| install.log.last()),
-            "recovered" => before.read::<Recovered>().map(|recovered| recovered.log.last()),
-            _ => None,
-        };
-        let mut own = self.timeline.events[..row]
-            .iter()
-            .rev()
-            .filter(|before| before.node == event.node);
-        let was = own.find_map(last_of).unwrap_or(0);
-        match was.saturating_sub(log.last()) {
-            0 => String::new(),
-            1 => format!(" and drops its entry {was}"),
-            _ => format!(" and drops its entries {} to {was}", log.last() + 1),
+    fn name_dropped_entries(&self, row: Row) -> String {
+        let before = self.look_back(row).find_map(read_last_index);
+        match before.zip(read_last_index(&self.timeline.events[row])) {
+            Some((old, new)) if old.checked_sub(1) == Some(new) => format!(" and drops its entry {old}"),
+            Some((old, new)) if old > new => format!(" and drops its entries {} to {old}", new + 1),
+            _ => String::new(),
         }
     }
 
@@ -253,126 +216,91 @@ impl Steps<'_> {
         self.describe_all(roots, None).into_values().collect()
     }
 
-    /// Like [`sentences`](Self::sentences), with each sentence under the first event of its step.
+    /// Describes steps, and returns each sentence under the root of its step.
     pub(crate) fn describe_all(&self, roots: &[Row], story: Option<&StoryContext<'_>>) -> BTreeMap<Row, Sentence> {
-        let mut told: BTreeMap<Row, Sentence> = BTreeMap::new();
+        let mut sentences = BTreeMap::new();
         // For each step, the one in whose sentence it is told.
-        let mut places: BTreeMap<Row, Row> = BTreeMap::new();
+        let mut told_in: BTreeMap<Row, Row> = BTreeMap::new();
         let mut notes = BTreeMap::new();
         for &root in roots {
-            let written = self.written(root).and_then(|written| places.get(&written));
-            if let Some(&place) = written {
-                let event = &self.timeline.events[root];
-                let later = event.t.saturating_sub(told[&place].t);
-                let lies = |row: Row| {
-                    self.timeline.events[row].kind == "sync-lies"
-                        && self.timeline.cause(row) == self.timeline.cause(root)
-                };
-                // Of several syncs, the last says when all of the step's writes were durable.
-                if (self.timeline.cause(root).unwrap_or(root)..root).any(lies) {
-                    notes.insert(place, "; its disk falsely reports that as durable".to_owned());
-                } else if later > 0 {
-                    notes.insert(place, format!("; durable {} later", phrases::span(later)));
-                } else if self.ingredients.contains(&Ingredient::Disks) {
-                    notes.insert(place, "; synced at once".to_owned());
-                }
-                places.insert(root, place);
+            if let Some(&writer) = self.find_writer(root).and_then(|writer| told_in.get(&writer)) {
+                notes.extend(self.describe_sync(writer, root).map(|note| (writer, note)));
+                told_in.insert(root, writer);
             } else {
-                places.insert(root, root);
-                told.insert(root, self.describe(root, story));
+                told_in.insert(root, root);
+                sentences.insert(root, self.describe(root, story));
             }
         }
-        for (place, note) in notes {
-            told.entry(place).and_modify(|sentence| sentence.add_note(&note));
+        for (writer, note) in notes {
+            sentences.entry(writer).and_modify(|sentence| sentence.add_note(&note));
         }
-        told
+        sentences
     }
 
-    /// Describes the time since a step's cause, such as a message's latency or the silence before a timeout.
-    fn since(&self, root: Row) -> Option<String> {
-        let event = &self.timeline.events[root];
-        let cause = self.timeline.cause(root)?;
-        let before = phrases::span(event.t.saturating_sub(self.timeline.events[cause].t));
-        match &*event.kind {
-            "deliver" | "request" | "response" => Some(format!(", sent {before} earlier")),
-            "timer" if event.node.is_some() => self.silence(root),
-            "drop" if self.timeline.events[cause].t < event.t => Some(format!(", sent {before} earlier")),
-            "sync" if self.timeline.events[cause].t < event.t => Some(format!(", requested {before} earlier")),
-            "restart" if self.timeline.events[cause].kind == "crash" => Some(format!(", {before} after its crash")),
-            "restart" => Some(format!(", {before} after it stopped")),
-            _ => None,
+    /// Describes the end of a sync, as a note on the step that made the write.
+    fn describe_sync(&self, writer: Row, sync: Row) -> Option<String> {
+        let events = &self.timeline.events;
+        let start = self.timeline.cause(sync)?;
+        if (start..sync).any(|row| events[row].kind == "sync-lies" && self.timeline.cause(row) == Some(start)) {
+            return Some("; its disk falsely reports that as durable".to_owned());
+        }
+        match events[sync].t.saturating_sub(events[writer].t) {
+            // Of several syncs, only the last makes all of the step's writes durable.
+            _ if self.of_kind(writer, "sync-start").last() > Some(start) => None,
+            0 if self.ingredients.contains(&Ingredient::Disks) => Some("; synced at once".to_owned()),
+            0 => None,
+            delay => Some(format!("; durable {} later", phrases::span(delay))),
         }
     }
 
-    /// Describes how long a campaigning node has not heard from a leader.
-    fn silence(&self, root: Row) -> Option<String> {
-        let event = &self.timeline.events[root];
-        self.members(root)
-            .any(|row| self.timeline.events[row].kind == "role")
-            .then_some(())?;
-        let from_leader = |before: &&Event| before.node == event.node && is_from_leader(before);
-        let before = &self.timeline.events[..root];
-        let at = before.iter().rposition(|event| from_leader(&event))?;
-        let heard = &before[at];
-        // The message is irrelevant if the node has led or restarted since, or if the sender's term was already over.
-        let is_own = |event: &&Event| event.node == heard.node;
-        let leads = |event: &Event| event.kind == "role" && event.fields.text("role").as_deref() == Some("leader");
-        if before[at..]
-            .iter()
-            .filter(is_own)
-            .any(|event| event.kind == "restart" || leads(event))
-        {
+    /// If a node changes its role on a timer, says how long it has not heard from a leader.
+    fn describe_silence(&self, root: Row) -> Option<String> {
+        self.of_kind(root, "role").next()?;
+        let mut earlier = self.look_back(root);
+        // What it heard before it led or restarted did not set this timer.
+        let heard = earlier.find(|event| is_from_leader(event) || is_election_won(event) || event.kind == "restart")?;
+        // Nor did a message from a term that was already over.
+        let own_term = earlier
+            .find(|event| event.kind == "role")
+            .and_then(|role| role.fields.number("term"));
+        if !is_from_leader(heard) || phrases::carried(heard, "/term").is_some_and(|term| Some(term) < own_term) {
             return None;
         }
-        let term = heard
-            .fields
-            .get("message")
-            .and_then(|message| message.get("term")?.as_u64());
-        let later = |event: &Event| event.kind == "role" && event.fields.number("term") > term;
-        if term.is_some() && before[..at].iter().filter(is_own).any(later) {
-            return None;
-        }
-        let from = heard.fields.get("from").unwrap_or_default();
-        let silent = phrases::span(event.t.saturating_sub(heard.t));
-        Some(format!(
-            ", {silent} after it last heard from a leader ({})",
-            phrases::plain(from.as_str().unwrap_or("?"))
-        ))
+        let leader = phrases::plain(&heard.fields.text("from")?);
+        let silence = phrases::span(self.timeline.events[root].t.saturating_sub(heard.t));
+        Some(format!(", {silence} after it last heard from a leader ({leader})"))
     }
 
     /// Names the nodes whose votes elected a leader.
-    fn votes(&self, row: Row) -> String {
-        let event = &self.timeline.events[row];
-        let is_leader = event.kind == "role" && event.fields.get("role").is_some_and(|role| role == "leader");
-        let term = event.fields.number("term");
-        let (Some(node), true) = (event.node, is_leader) else {
-            return String::new();
-        };
-        let granted = |before: &Event| {
-            let is_reply = before.kind == "deliver"
-                && before.node == Some(node)
-                && before.fields.text("type").as_deref() == Some("vote-reply");
-            is_reply && {
-                let message = before.fields.get("message");
-                let message = message.as_ref();
-                let body = message.and_then(|message| message.get("body"));
-                message.and_then(|message| message.get("term")).and_then(Value::as_u64) == term
-                    && body.and_then(|body| body.get("granted")) == Some(&Value::Bool(true))
-            }
-        };
-        let mut voters: Vec<String> = Vec::new();
-        // The node forgot any votes it received before its last restart.
-        let restarts = |event: &Event| event.kind == "restart" && event.node == Some(node);
-        let since = self.timeline.events[..row].iter().rposition(restarts).unwrap_or(0);
-        for vote in self.timeline.events[since..row].iter().filter(|event| granted(event)) {
-            let from = phrases::plain(vote.fields.text("from").as_deref().unwrap_or("?"));
-            if !voters.contains(&from) {
-                voters.push(from);
+    fn name_voters(&self, row: Row) -> String {
+        let term = self.timeline.events[row].fields.number("term");
+        let mut voters = BTreeSet::new();
+        // The node forgot any votes that it received before its last restart.
+        let earlier = self.look_back(row).take_while(|event| event.kind != "restart");
+        for reply in earlier.filter(|event| event.kind == "deliver" && phrases::is_message(event, &["vote-reply"])) {
+            let message = reply.fields.value("message").unwrap_or_default();
+            if message["term"].as_u64() == term && message["body"]["granted"] == true {
+                voters.extend(self.timeline.peer_of(reply));
             }
         }
         if voters.is_empty() {
             return String::new();
         }
-        format!(" with votes from {}", listed(&voters))
+        let names = voters.into_iter().map(|lane| self.timeline.lanes[lane].to_string());
+        format!(" with votes from {}", listed(&Vec::from_iter(names)))
+    }
+}
+
+fn is_election_won(event: &Event) -> bool {
+    event.kind == "role" && event.fields.text("role").as_deref() == Some("leader")
+}
+
+/// Returns the index of the last entry of a node's log, if this event sets it.
+fn read_last_index(event: &Event) -> Option<u64> {
+    match &*event.kind {
+        "append" | "truncate" => event.fields.number("last"),
+        "install" => event.read::<Install>().map(|install| install.log.last()),
+        "recovered" => event.read::<Recovered>().map(|recovered| recovered.log.last()),
+        _ => None,
     }
 }

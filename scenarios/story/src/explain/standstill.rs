@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 const TIMES_LEAST: usize = 3;
 /// The least number of times that a field must have changed for its standstill to be worth a word.
 const CHANGES_LEAST: usize = 5;
-/// The most fields that are named as changing, and as standing still.
+/// The most fields that are named as standing still.
 const FIELDS_MAX: usize = 4;
 
 /// How much a repeating step falls behind for each other node that is told to do the same.
@@ -63,7 +63,7 @@ pub(crate) fn select(past: Past<'_>, healed: Option<Row>, selection: &mut Select
             .notes
             .insert(last, format!("{} such steps {since}", grouped(steps.len() as u64)));
     }
-    compare_fields(past, middle, selection);
+    find_still_fields(past, middle, selection);
     find_silent_nodes(past, middle, selection);
 }
 
@@ -91,8 +91,8 @@ fn find_silent_nodes(past: Past<'_>, middle: u64, selection: &mut Selection) {
     }
 }
 
-/// Says which fields at the top of the nodes' state have not changed since the time `middle`, and which have.
-fn compare_fields(past: Past<'_>, middle: u64, told: &mut Selection) {
+/// Names the fields at the top of the nodes' state that used to change, and have not since the time `middle`.
+fn find_still_fields(past: Past<'_>, middle: u64, selection: &mut Selection) {
     // For each field, how often it changed and the last step that changed it.
     let mut fields: BTreeMap<String, (usize, Row)> = BTreeMap::new();
     // The last step of which the trace lacks some changes.
@@ -103,44 +103,23 @@ fn compare_fields(past: Past<'_>, middle: u64, told: &mut Selection) {
             incomplete = row;
         }
         for change in &changes.list {
-            let name = change.path.split(['.', '[']).next().unwrap_or_default().to_owned();
-            let (count, last) = fields.entry(name).or_default();
-            (*count, *last) = (*count + 1, row);
+            let name = change.path.split(['.', '[']).next().unwrap_or_default();
+            let (count, last) = fields.entry(phrases::plain(name)).or_default();
+            *count += 1;
+            *last = row;
         }
     }
-    let mut fields: Vec<(String, (usize, Row))> = fields.into_iter().collect();
-    sort::by_any_key(&mut fields, |(_, (count, _))| Reverse(*count));
-    let (still, moving): (Vec<_>, Vec<_>) = fields
-        .into_iter()
-        .partition(|(_, (_, last))| past.event(*last).t < middle);
-    let still: Vec<_> = still
-        .iter()
-        .filter(|(_, (count, last))| *count >= CHANGES_LEAST && *last >= incomplete)
-        .take(FIELDS_MAX)
-        .collect();
-    if still.is_empty() {
-        return;
-    }
-    let describe = |(name, (_, last)): &&(String, (usize, Row))| {
-        format!(
-            "{} for {} (#{})",
-            phrases::plain(name),
-            past.age(*last),
-            past.event(*last).seq
-        )
-    };
-    let names: Vec<String> = still.iter().map(describe).collect();
-    told.leads
-        .push(format!("no step of any node has changed {}", listed(&names)));
-    let mut steps = still.iter().map(|(_, (_, last))| *last);
+    fields.retain(|_, (count, last)| *count >= CHANGES_LEAST && *last >= incomplete && past.event(*last).t < middle);
+    let mut still = Vec::from_iter(fields);
     // The field that used to change most often is the likeliest measure of progress.
-    told.add(past, Rank::EVIDENCE, steps.next());
-    let mut names: Vec<String> = moving
-        .iter()
-        .take(FIELDS_MAX)
-        .map(|(name, _)| phrases::plain(name))
-        .collect();
-    names.extend((moving.len() > FIELDS_MAX).then(|| "more".to_owned()));
-    told.leads
-        .extend((!names.is_empty()).then(|| format!("what still changes: {}", listed(&names))));
+    sort::by_any_key(&mut still, |(_, (count, _))| Reverse(*count));
+    let Some((_, (_, last))) = still.first() else { return };
+    selection.add(past, Rank::EVIDENCE, [*last]);
+    let mut names = Vec::new();
+    for (name, (_, last)) in still.into_iter().take(FIELDS_MAX) {
+        names.push(format!("{name} for {} (#{})", past.age(last), past.event(last).seq));
+    }
+    selection
+        .leads
+        .push(format!("no step of any node has changed {}", listed(&names)));
 }

@@ -1,8 +1,9 @@
 //! Groups events into steps. A step is a trigger and everything the node or client did in response at the same instant.
-//! Causal chains link steps, so a message is one hop rather than a send and an arrival. `sentences` puts steps
-//! into words.
+//! A *row* is the index of an event. A step goes by the row of its trigger, its *root*, and its other events are its
+//! *members*. Causal chains link steps, so a message is one hop. `sentences` puts steps into words.
 
 use super::ingredients::{self, Ingredient};
+use super::phrases::{is_message, is_reply_of_service};
 use crate::chronicle::{Chronicle, Event, narrow};
 use crate::timeline::Row;
 use crate::timeline::state::ReportedState;
@@ -31,7 +32,7 @@ pub(crate) struct Steps<'t> {
     usual_latencies: [u64; 2],
     /// Whether the nodes report a replicated log, which says more than the content of their messages.
     pub has_log: bool,
-    /// The steps that are only context, of whose changes of state a sentence keeps fewer.
+    /// The less important steps, whose sentences list fewer changes of state.
     pub terse: BTreeSet<Row>,
 }
 
@@ -41,9 +42,9 @@ impl<'t> Steps<'t> {
         let count = timeline.events.len();
         let mut roots = Vec::with_capacity(count);
         for (row, event) in timeline.events.iter().enumerate() {
-            // A client's immediate next action belongs to the response it received, but a node's timer starts a new
-            // step.
-            let arrives = matches!(
+            // These begin a step even at the instant of their cause. A client's timer is not among them, so that what
+            // a client does right after a response belongs to that response.
+            let is_trigger = matches!(
                 &*event.kind,
                 "deliver" | "request" | "response" | "drop" | "restart" | "sync" | "worked"
             ) || (event.kind == "timer" && event.node.is_some());
@@ -51,11 +52,11 @@ impl<'t> Steps<'t> {
                 let cause = &timeline.events[*cause];
                 // A violation belongs to the step that caused it, however late it was detected.
                 let is_verdict = event.kind == "violation";
-                is_verdict || !arrives && cause.t == event.t && cause.place() == event.place()
+                is_verdict || !is_trigger && cause.t == event.t && cause.place() == event.place()
             });
             roots.push(cause.map_or(narrow(row), |cause| roots[cause]));
         }
-        // From the last event back, each goes between its root and the members found so far.
+        // Each step is a linked list. Inserting right behind the root, from the last event back, leaves it in order.
         let mut next: Vec<u32> = (0..narrow(count)).collect();
         for (row, &root) in roots.iter().enumerate().rev() {
             if root != narrow(row) {
@@ -87,6 +88,12 @@ impl<'t> Steps<'t> {
         std::iter::successors(first, move |row| after(*row))
     }
 
+    /// Returns those events of a step after its root that are of one kind.
+    pub(crate) fn of_kind(&self, root: Row, kind: &str) -> impl Iterator<Item = Row> {
+        self.members(root)
+            .filter(move |row| self.timeline.events[*row].kind == kind)
+    }
+
     /// Returns all events of a step, in order.
     pub(crate) fn rows(&self, root: Row) -> impl Iterator<Item = Row> {
         std::iter::once(root).chain(self.members(root))
@@ -97,44 +104,39 @@ impl<'t> Steps<'t> {
         self.members(self.root(row)).last().unwrap_or(row).max(row)
     }
 
-    /// Returns the steps that led to an event, first cause first, and whether the chain was truncated. Unless `whole`
-    /// is set, the chain stops at a spontaneous event: a client operation or a node's timer.
-    pub(crate) fn chain(&self, row: Row, whole: bool) -> (Vec<Row>, bool) {
+    /// Returns the steps that led to an event, first cause first, and whether there were too many to return them all.
+    /// Unless `is_whole` is set, the chain begins at the nearest spontaneous step, and has only a client's last retry.
+    pub(crate) fn chain(&self, row: Row, is_whole: bool) -> (Vec<Row>, bool) {
         let mut chain = Vec::new();
-        let mut at = Some(row);
-        while let Some(row) = at {
-            let root = self.root(row);
-            if chain.len() == HOPS_MAX {
-                chain.reverse();
-                if !whole {
-                    self.skip_attempts(&mut chain);
-                }
-                return (chain, true);
-            }
+        let mut next = Some(self.root(row));
+        while let Some(root) = next.filter(|_| chain.len() < HOPS_MAX) {
+            // A response's step may also begin the client's next operation, but the question is about the response.
+            let is_answer = chain.is_empty() && self.timeline.events[root].kind == "response";
             chain.push(root);
-            // A response also starts the client's next operation, but here we want the origin of the response.
-            let is_answer = chain.len() == 1 && self.timeline.events[root].kind == "response";
-            at = self
-                .timeline
-                .cause(root)
-                .filter(|_| whole || is_answer || !self.begins(root));
+            let goes_on = is_whole || is_answer || !self.is_spontaneous(root);
+            let cause = self.find_call_of_service(root).or(self.timeline.cause(root));
+            next = cause.filter(|_| goes_on).map(|cause| self.root(cause));
         }
         chain.reverse();
-        if !whole {
-            self.skip_attempts(&mut chain);
+        if !is_whole && let Some(last_retry) = chain.iter().rposition(|root| self.is_retry(*root)) {
+            // The invocation stays, if the chain reaches back to it.
+            chain.drain(usize::from(self.is_spontaneous(chain[0]))..last_retry);
         }
-        (chain, false)
+        (chain, next.is_some())
     }
 
-    /// Removes all but the last of a client's retries from the chain.
-    fn skip_attempts(&self, chain: &mut Vec<Row>) {
-        let begun = chain
-            .iter()
-            .position(|root| self.begins(*root))
-            .map_or(0, |begun| begun + 1);
-        if let Some(last) = chain.iter().rposition(|root| self.is_attempt(*root)) {
-            chain.drain(begun..last.max(begun));
-        }
+    /// If a program gets a reply from one of Maelstrom's services in this step, returns its call. The cause in the
+    /// trace is of no use here: the host carries calls and replies on the node's timer.
+    fn find_call_of_service(&self, root: Row) -> Option<Row> {
+        let events = &self.timeline.events;
+        let reply = &events[self.members(root).find(|row| is_reply_of_service(&events[*row]))?];
+        let id = reply
+            .fields
+            .value("msg_id")
+            .filter(|id| !id.is_null() && events[root].kind == "timer")?;
+        events[..root].iter().rposition(|call| {
+            call.kind == "call" && call.node == reply.node && call.fields.value("msg_id").as_ref() == Some(&id)
+        })
     }
 
     /// Returns whether an arrival took much longer than most of its kind.
@@ -143,41 +145,29 @@ impl<'t> Steps<'t> {
         measure_latency(self.timeline, row) > Some(usual.saturating_mul(2).saturating_add(JITTER))
     }
 
-    /// Returns whether this step is a client retry.
-    pub(crate) fn is_attempt(&self, root: Row) -> bool {
+    /// Returns whether this step is a client's timer that begins no new operation.
+    pub(crate) fn is_retry(&self, root: Row) -> bool {
         let event = &self.timeline.events[root];
-        event.client.is_some() && event.kind == "timer" && !self.begins(root)
+        event.client.is_some() && event.kind == "timer" && !self.is_spontaneous(root)
     }
 
-    /// Returns the number of this attempt within its operation, starting at 1.
-    pub(crate) fn attempts(&self, root: Row) -> usize {
-        let mut count = 1;
-        let mut at = Some(root);
-        while let Some(row) = at {
-            let root = self.root(row);
-            count += usize::from(self.is_attempt(root));
-            if self.begins(root) || count > 1_000 {
-                break;
-            }
-            at = self.timeline.cause(root);
-        }
-        count
+    /// Returns whether a step begins something new: a node acts on its timer, or a client invokes an operation.
+    fn is_spontaneous(&self, root: Row) -> bool {
+        let events = &self.timeline.events;
+        (events[root].kind == "timer" && events[root].node.is_some() && self.find_call_of_service(root).is_none())
+            || self
+                .members(root)
+                .any(|row| matches!(&*events[row].kind, "invoke" | "order"))
     }
 
-    fn begins(&self, root: Row) -> bool {
-        let kind = |row: Row| &*self.timeline.events[row].kind;
-        (kind(root) == "timer" && self.timeline.events[root].node.is_some())
-            || self.members(root).any(|row| matches!(kind(row), "invoke" | "order"))
-    }
-
-    /// If this step is only a completed sync, returns the step that made the write.
-    pub(crate) fn written(&self, root: Row) -> Option<Row> {
-        let is_done = self.timeline.events[root].kind == "sync"
+    /// If this step is a completed sync and has nothing else to tell, returns the step that asked for the sync.
+    pub(crate) fn find_writer(&self, root: Row) -> Option<Row> {
+        let is_bare_sync = self.timeline.events[root].kind == "sync"
             && self.effects(root).is_empty()
-            // The reports of a replicated log make its messages predictable. Elsewhere they are all that shows.
-            && (self.has_log || self.members(root).all(|row| self.timeline.events[row].kind != "send"))
+            // What a replicated log sends after a sync follows from its reports. Of other systems it is all we know.
+            && (self.has_log || self.of_kind(root, "send").next().is_none())
             && self.describe_reported(root).is_empty();
-        let cause = self.timeline.cause(root).filter(|_| is_done)?;
+        let cause = self.timeline.cause(root).filter(|_| is_bare_sync)?;
         Some(self.root(cause))
     }
 }
@@ -198,11 +188,7 @@ fn find_median_latency(timeline: &Chronicle, kind: &str) -> u64 {
 
 /// Returns whether the event delivers a message that only leaders send.
 pub(crate) fn is_from_leader(event: &Event) -> bool {
-    event.kind == "deliver"
-        && matches!(
-            event.fields.text("type").as_deref(),
-            Some("heartbeat" | "append-entries" | "install-snapshot")
-        )
+    event.kind == "deliver" && is_message(event, &["heartbeat", "append-entries", "install-snapshot"])
 }
 
 /// Joins words as `a, b and c`. Many names of nodes become ranges.

@@ -5,7 +5,6 @@ use super::ingredients::Ingredient;
 use super::past::Past;
 use super::phrases::{self, MATCH_INDEX, ROUND};
 use super::reads;
-use super::steps::is_from_leader;
 use crate::chronicle::Event;
 use serde::Serialize;
 
@@ -56,8 +55,7 @@ pub(crate) fn columns(past: Past<'_>) -> Vec<IngredientColumn> {
         });
     }
     add(Ingredient::Silence, "heard from a leader", &|node| {
-        let mut arrivals = past.since_start(node, &["deliver"]);
-        let row = arrivals.find(|row| is_from_leader(past.event(*row)))?;
+        let row = past.last_from_leader(node)?;
         Some(format!("{} ({})", past.ago(row), past.name(past.peer_of(row)?)))
     });
     if past.nodes().any(|node| reads::lease(past, node).is_some()) {
@@ -76,7 +74,7 @@ pub(crate) fn columns(past: Past<'_>) -> Vec<IngredientColumn> {
 }
 
 /// Returns what a node is in its own configuration. In a system that reports none, every node votes.
-pub(crate) fn membership(past: Past<'_>, node: usize) -> &'static str {
+fn membership(past: Past<'_>, node: usize) -> &'static str {
     let id = past.scene.timeline.lanes[node].node().map(|id| u64::from(id.0));
     let has = |nodes: &[u64]| id.is_some_and(|id| nodes.contains(&id));
     let is_reported = past.scene.lives.iter().any(|life| !life.members.is_empty());

@@ -41,7 +41,8 @@ pub(crate) fn find(past: Past<'_>, roots: &[Row]) -> Vec<Row> {
         for (kind, _) in receivers.into_iter().filter(|(_, peers)| peers.len() > 1) {
             let traffic = by_type.entry(kind).or_default();
             traffic.broadcasts += 1;
-            if traffic.senders.insert(node) {
+            // A node that leads from its start has taken nothing over.
+            if traffic.senders.insert(node) && past.event(root).kind != "boot" {
                 traffic.takeovers.push(root);
             }
         }

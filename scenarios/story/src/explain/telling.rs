@@ -20,7 +20,7 @@ const REPEATS_LEAST: usize = 5;
 pub(crate) struct Telling<'s> {
     past: Past<'s>,
     selection: &'s Selection,
-    /// The sends of which no copy has arrived, and one was lost.
+    /// The sends of which no copy arrives, and one was lost.
     lost: BTreeSet<Row>,
     /// For each step, the one before it at its node that has the same sender, trigger and reaction.
     repetitions: BTreeMap<Row, Row>,
@@ -34,15 +34,16 @@ impl<'s> Telling<'s> {
         let mut lost = BTreeSet::new();
         let mut arrived = BTreeSet::new();
         let mut syncs = BTreeMap::new();
-        for row in 0..=focus {
+        // A copy of a lost message may still arrive after the explained event.
+        for row in 0..scene.timeline.events.len() {
             let cause = scene.timeline.cause(row);
             let Some(cause) = cause.filter(|cause| selection.ranks.contains_key(&scene.steps.root(*cause))) else {
                 continue;
             };
             match &*past.event(row).kind {
-                "drop" => _ = lost.insert(cause),
-                "deliver" => _ = arrived.insert(cause),
-                "sync" => syncs.extend(scene.steps.written(row).map(|write| (write, row))),
+                "drop" if row <= focus => _ = lost.insert(cause),
+                "deliver" | "request" => _ = arrived.insert(cause),
+                "sync" if row <= focus => syncs.extend(scene.steps.find_writer(row).map(|write| (write, row))),
                 _ => {}
             }
         }
@@ -86,7 +87,7 @@ impl<'s> Telling<'s> {
             // The steps that matter most only look like their predecessors.
             let is_essential = self.selection.ranks.get(&root) <= Some(&Rank::EVIDENCE);
             let note = note.or_else(|| self.count_repetitions(root, &told).filter(|_| !is_essential));
-            for note in progress::step_down(self.past, root).into_iter().chain(note) {
+            for note in progress::note_brief_lead(self.past, root).into_iter().chain(note) {
                 sentence.add_note(&format!("; {note}"));
             }
             // A panic is no event. It happened in the last step, which the node was handling.

@@ -6,6 +6,7 @@ mod wording;
 
 use super::*;
 use crate::timeline::tests::{STALE, traced, untraced, written};
+use serde_json::Value;
 use squall_engine::system::PlantedBug;
 
 const QUESTION: Question = Question { at: None, last: 6 };
@@ -170,11 +171,6 @@ fn a_cluster_that_does_not_recover_is_told_from_the_end_of_the_faults_on() {
         "{:#?}",
         told.story
     );
-    assert!(
-        told.story.iter().all(|one| !one.text.contains("attempt")),
-        "{:#?}",
-        told.story
-    );
     assert!(told.remarks.contains(&"no node leads".to_owned()), "{:?}", told.remarks);
 }
 
@@ -300,24 +296,6 @@ fn hostile_and_empty_traces_are_explained_all_the_same() {
 }
 
 #[test]
-fn why_nobody_is_elected_is_told() {
-    // Every message resets the timer, so a node that keeps receiving requests never campaigns.
-    let told = first_failure("follower-reads", "E19", "recovers");
-    let what = "has asked nobody for a vote since the faults ended; it never went without a message for more than";
-    assert!(
-        told.remarks.iter().any(|remark| remark.contains(what)),
-        "{:?}",
-        told.remarks
-    );
-    let told = first_failure("tight-limits", "M12", "recovers");
-    let stood = told
-        .remarks
-        .iter()
-        .any(|remark| remark.contains("has campaigned") && remark.contains("refused"));
-    assert!(stood, "{:?}", told.remarks);
-}
-
-#[test]
 fn in_what_two_states_differ_is_told() {
     let told = (0..20).filter_map(|seed| untraced("calm", seed, bug("A6")).failure);
     let told: Vec<String> = told.map(|failure| failure.message).collect();
@@ -352,14 +330,8 @@ fn the_decisive_fact_is_in_the_remarks_or_the_story() {
         ("transfer-cut", "E2", "one-durable-vote", ", its vote for n"),
         ("failing-disks", "N3", "log-matching", "has a torn write"),
         ("leader-isolation", "R15", "bounded-catch-up", ", hinting at T"),
-        ("snapshot-catch-up", "S13", "recovers", "install-snapshot × "),
+        ("snapshot-catch-up", "S13", "recovers", "receives install-snapshot"),
         ("gusts", "E12", "recovers", "receives a granted pre-vote-reply"),
-        (
-            "gusts",
-            "E16",
-            "recovers",
-            "refused, without having a more up-to-date log",
-        ),
         ("gusts", "L13", "recovers", "sends read-index to "),
     ] {
         let told = first_failure(scenario, bug, property);
@@ -369,10 +341,20 @@ fn the_decisive_fact_is_in_the_remarks_or_the_story() {
 }
 
 #[test]
-fn a_campaigner_that_still_redirects_to_its_old_leader_is_named() {
-    let failing = (0..20).filter(|seed| untraced("gusts", *seed, bug("E16")).failure.is_some());
-    let mut remarks = failing.flat_map(|seed| explained(&traced("gusts", seed, bug("E16")).0).remarks);
-    assert!(remarks.any(|remark| remark.ends_with("was the leader, which it was not")));
+fn why_nobody_is_elected_shows_in_what_repeats() {
+    for (scenario, bug, fact) in [
+        ("follower-reads", "E19", ": not the leader"),
+        ("tight-limits", "M12", "refuse"),
+        ("gusts", "E16", "refuses n"),
+    ] {
+        let story = story(&first_failure(scenario, bug, "recovers"));
+        assert!(
+            story
+                .lines()
+                .any(|line| line.contains(fact) && line.contains(" such steps ")),
+            "{bug}: {story}"
+        );
+    }
 }
 
 #[test]
@@ -427,18 +409,20 @@ fn equal_members_from_different_entries_are_not_given_one_origin() {
 }
 
 #[test]
-fn a_leader_that_steps_down_in_its_own_term_is_told_with_the_silence_before() {
+fn a_step_is_not_durable_before_the_last_of_its_syncs() {
     let lines = [
-        r#"{"seq":1,"t":1,"node":0,"kind":"role","role":"leader","term":1}"#,
-        r#"{"seq":2,"t":10,"node":0,"kind":"deliver","from":"n1","to":"n0","type":"append-accepted"}"#,
-        r#"{"seq":3,"t":90,"node":0,"kind":"timer"}"#,
-        r#"{"seq":4,"t":90,"node":0,"kind":"role","cause":3,"role":"follower","term":1}"#,
+        r#"{"seq":1,"t":1,"node":0,"kind":"timer"}"#,
+        r#"{"seq":2,"t":1,"node":0,"kind":"sync-start","cause":1}"#,
+        r#"{"seq":3,"t":1,"node":0,"kind":"sync-start","cause":1}"#,
+        r#"{"seq":4,"t":5,"node":0,"kind":"sync","cause":2}"#,
+        r#"{"seq":5,"t":9,"node":0,"kind":"sync","cause":3}"#,
     ];
-    let story = story(&explained(&written(&lines, "pass")));
-    assert!(
-        story.contains("it steps down, not having heard from n1 for 80 ns"),
-        "{story}"
+    let after = |count: usize| story(&explained(&written(&lines[..count], "pass")));
+    assert_eq!(
+        after(4),
+        "n0 its timer expires; what it wrote here is not durable yet\n"
     );
+    assert_eq!(after(5), "n0 its timer expires; durable 8 ns later\n");
 }
 
 #[test]

@@ -58,15 +58,7 @@ pub(crate) fn list_values(past: Past<'_>, witnesses: &Witnesses) -> Vec<String> 
 
 /// Returns the value that an invocation writes, unless it is so short that other things would match it by chance.
 fn read_written(past: Past<'_>, call: Row) -> Option<String> {
-    let operation = past.event(call).fields.value("operation")?;
-    let written = ["value", "to", "message", "element", "msg"]
-        .iter()
-        .find_map(|field| operation.get(field))?;
-    let text = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
-    // A long value is abbreviated in messages, so its beginning must do. Its padding is left out.
-    let head: String = text.chars().take(24).collect();
-    let head = head.trim_end_matches('-');
-    (head.len() >= 3).then(|| head.to_owned())
+    witnesses::read_written(&past.event(call).fields.value("operation")?).filter(|text| text.len() >= 3)
 }
 
 /// Selects the moves of each value, and returns them. `nodes` holds the nodes involved in the failure.

@@ -5,10 +5,13 @@
 
 use super::past::Past;
 use super::phrases;
+use crate::chronicle::Chronicle;
 use crate::timeline::Row;
-use crate::timeline::operations::{OperationStatus, RefusalRole, TracedOperation};
+use crate::timeline::operations::{OperationStatus, RefusalRole, TracedOperation, is_refusal};
+use crate::values::has_text;
 use checker::sort;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use simulator::{Endpoint, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,8 +43,6 @@ pub(crate) struct Witnesses {
     pub calls: Vec<Row>,
     /// The lanes of the nodes.
     pub nodes: BTreeSet<usize>,
-    /// The indices of the log entries.
-    pub entries: BTreeSet<u64>,
 }
 
 impl Witnesses {
@@ -51,7 +52,11 @@ impl Witnesses {
         if !past.is_failure() {
             return found;
         }
-        found.add_named_events(past);
+        for witness in read_named(past.scene.timeline) {
+            if let Ok(row) = past.scene.row_of(witness.seq) {
+                found.add(past, row, &witness.about);
+            }
+        }
         for operation in list_operations(past) {
             found.add_operation(past, operation);
         }
@@ -59,7 +64,6 @@ impl Witnesses {
             let nodes = violated.nodes.iter().filter_map(|node| u16::try_from(*node).ok());
             let lanes = nodes.filter_map(|node| past.scene.timeline.lane(Endpoint::Node(NodeId(node))));
             found.nodes = lanes.collect();
-            found.entries = violated.entries.iter().copied().collect();
             for entry in violated.entries.iter().take(FOLLOWED_MAX) {
                 found.add_entry(past, *entry);
             }
@@ -86,25 +90,15 @@ impl Witnesses {
         }
     }
 
-    fn add_named_events(&mut self, past: Past<'_>) {
-        let events = &past.scene.timeline.events;
-        let violation = events.iter().rfind(|event| event.kind == "violation");
-        let named = violation.and_then(|event| event.fields.value("witnesses"));
-        let named: Vec<Witness> = serde_json::from_value(named.unwrap_or_default()).unwrap_or_default();
-        for witness in named.iter().take(WITNESSES_MAX) {
-            if let Ok(row) = past.scene.row_of(witness.seq) {
-                self.add(past, row, &witness.about);
-            }
-        }
-    }
-
     /// Adds the step in which a node answered an operation. Without an answer, its invocation is the witness.
     fn add_operation(&mut self, past: Past<'_>, operation: &TracedOperation) {
         let timeline = past.scene.timeline;
         let client = past.name(operation.lane);
         let asked = &operation.asked;
-        let end = operation.returned.filter(|row| *row <= past.focus);
-        let Some(end) = end.filter(|_| operation.outcome == OperationStatus::Answered) else {
+        let Some(end) = operation
+            .returned
+            .filter(|_| operation.outcome == OperationStatus::Answered)
+        else {
             return self.add(
                 past,
                 operation.call,
@@ -117,8 +111,19 @@ impl Witnesses {
         });
         let sent = response.and_then(|row| timeline.cause(row));
         let Some((sent, server)) = sent.zip(sent.and_then(|row| past.node_of(row))) else {
-            return self.add(past, end, &format!("{client}'s {asked} returns {}", operation.answer));
+            let row = if end <= past.focus { end } else { operation.call };
+            return self.add(past, row, &format!("{client}'s {asked} returns {}", operation.answer));
         };
+        // The story ends at the failure, so it can only point to a later answer.
+        if past.scene.steps.root(sent) > past.focus {
+            let seq = past.event(past.scene.steps.root(sent)).seq;
+            let answer = format!(
+                "{} answers after the failure, in #{seq}: {}",
+                past.name(server),
+                operation.answer
+            );
+            return self.add(past, operation.call, &format!("{client} asks for {asked}; {answer}"));
+        }
         let about = format!("{} answers {client}'s {asked}: {}", past.name(server), operation.answer);
         self.add(past, sent, &about);
         let mut requests = past.until(sent).latest(server, &["request"]);
@@ -188,5 +193,53 @@ pub(crate) fn list_operations(past: Past<'_>) -> Vec<&TracedOperation> {
         involved.retain(|one| one.outcome != OperationStatus::Answered || one.returned >= Some(begin));
     }
     involved.truncate(WITNESSES_MAX);
+    let refused = involved.iter().find_map(|reader| find_refused_write(past, reader));
+    involved.extend(refused.filter(|write| !involved.contains(write)));
     involved
+}
+
+/// Finds a refused write whose value `reader` saw, although no other operation wrote it. A refused operation is no part
+/// of the history, so the check cannot name it.
+fn find_refused_write<'s>(past: Past<'s>, reader: &TracedOperation) -> Option<&'s TracedOperation> {
+    let end = reader.returned?;
+    let asked = past.event(reader.call).fields.value("operation")?;
+    let reply = past.event(end).fields.value("reply")?;
+    // A compare-and-set that succeeds has seen the value that it expected.
+    let has_swapped = reply["swapped"]["swapped"] == true;
+    let seen = if has_swapped { &asked["from"] } else { &reply };
+    let mut refused = Vec::new();
+    let mut accepted = BTreeSet::new();
+    for write in past.scene.operations.list.iter().filter(|one| one.call < end) {
+        let operation = past.event(write.call).fields.value("operation").unwrap_or_default();
+        if let Some(value) = read_written(&operation).filter(|_| operation["key"] == asked["key"]) {
+            let outcome = write.returned.and_then(|row| past.event(row).fields.value("reply"));
+            if outcome.is_some_and(|outcome| is_refusal(&outcome)) {
+                refused.push((value, write));
+            } else {
+                accepted.insert(value);
+            }
+        }
+    }
+    let (_, write) = refused
+        .iter()
+        .rfind(|(value, _)| !accepted.contains(value) && has_text(seen, value))?;
+    Some(write)
+}
+
+/// Returns the value that an operation writes. A long one is abbreviated in messages, so this returns only its
+/// beginning, without padding.
+pub(crate) fn read_written(operation: &Value) -> Option<String> {
+    const FIELDS: [&str; 5] = ["value", "to", "message", "element", "msg"];
+    let written = FIELDS.iter().find_map(|field| operation.get(field))?;
+    let text = written.as_str().map_or_else(|| written.to_string(), str::to_owned);
+    let head: String = text.chars().take(24).collect();
+    Some(head.trim_end_matches('-').to_owned()).filter(|head| !head.is_empty())
+}
+
+/// Returns the events that the violated property itself names.
+fn read_named(timeline: &Chronicle) -> Vec<Witness> {
+    let violation = timeline.events.iter().rfind(|event| event.kind == "violation");
+    let named = violation.and_then(|event| event.fields.value("witnesses"));
+    let named: Vec<Witness> = serde_json::from_value(named.unwrap_or_default()).unwrap_or_default();
+    named.into_iter().take(WITNESSES_MAX).collect()
 }

@@ -38,7 +38,7 @@ pub(crate) fn describe(value: &Value, most: usize) -> String {
     fit(most, |detail| render(value, detail))
 }
 
-/// Like [`describe`], but lists the fields of a struct or the items of a tuple without brackets.
+/// Describes a value in about `most` characters, without brackets around a struct's fields or a tuple's items.
 pub(crate) fn describe_parts(value: &Value, most: usize) -> String {
     fit(most, |detail| match value {
         Value::Object(fields) if !is_operation(fields) => render_fields(fields, detail),
@@ -71,6 +71,7 @@ fn is_operation(fields: &Map<String, Value>) -> bool {
 
 /// Returns whether a value is the reply to a client's operation, which has words of its own.
 fn is_reply(value: &Value) -> bool {
+    // A reply is a variant with one field of the same name, as in `{"value": {"value": 1}}`.
     let has = |name: &str| {
         value[name]
             .as_object()
@@ -85,6 +86,7 @@ pub(crate) fn unwrap<'v>(name: &str, value: &'v Value) -> &'v Value {
     only.and_then(|fields| fields.get(name)).unwrap_or(value)
 }
 
+/// Describes a value at one level of detail. Below its depth, lists and maps are only summed up.
 fn render(value: &Value, detail: Detail) -> String {
     let inner = Detail {
         depth: detail.depth.saturating_sub(1),
@@ -92,6 +94,7 @@ fn render(value: &Value, detail: Detail) -> String {
     };
     match value {
         Value::Null => "none".to_owned(),
+        // An enum's variant `None` is serialized as a string.
         Value::String(text) if text == "None" => "none".to_owned(),
         Value::String(text) => render_string(text),
         // The largest number stands for "never" or "no limit", and its twenty digits say nothing.
@@ -126,10 +129,11 @@ pub(crate) const HIDDEN: &str = "…";
 
 /// Returns the size of a list or map of which the trace has only the end, or `None` for any other object.
 pub(crate) fn count_partial(fields: &Map<String, Value>) -> Option<u64> {
+    // The key `HIDDEN` itself is no item.
     Some(fields.get(HIDDEN)?.as_u64()?.saturating_add(fields.len() as u64 - 1))
 }
 
-/// Describes such a list or map by its size and its last item.
+/// Describes a list or map of which the trace has only the end, by its size and its last item.
 fn render_partial(fields: &Map<String, Value>, detail: Detail) -> String {
     let size = counted(count_partial(fields).unwrap_or(0), "item");
     let numbered = fields
@@ -159,7 +163,7 @@ fn summarize(fields: &Map<String, Value>, detail: Detail) -> String {
     }
 }
 
-/// Quotes a string unless it is a plain word, such as the name of a variant.
+/// Quotes a string unless it is a plain word, such as the name of a variant, or a time such as `1.5 s`.
 fn render_string(text: &str) -> String {
     if let Some(message) = render_http(text) {
         return message;
@@ -205,7 +209,7 @@ fn render_http(text: &str) -> Option<String> {
 }
 
 fn render_items(items: &[Value], detail: Detail) -> String {
-    // A tuple looks like a short list, and each of its items counts.
+    // JSON has no tuples. A short list of mixed types is taken for one, and none of its items is left out.
     const TUPLE_MAX: usize = 6;
     let is_mixed = |pair: &[Value]| std::mem::discriminant(&pair[0]) != std::mem::discriminant(&pair[1]);
     let is_tuple = items.len() <= TUPLE_MAX && items.windows(2).any(is_mixed);
@@ -213,6 +217,7 @@ fn render_items(items: &[Value], detail: Detail) -> String {
     abridge(items, most, |item| render(item, detail))
 }
 
+/// Describes a map with numbers for keys as `1 = a, 2 = b`, and a struct as `view 2, op 5`, without its null fields.
 fn render_fields(fields: &Map<String, Value>, detail: Detail) -> String {
     let numbered: Option<Vec<(i128, &Value)>> = fields
         .iter()
@@ -257,6 +262,7 @@ fn is_within(text: &str, string: &str) -> bool {
         .any(|(at, _)| !splits_number(&string[..at], text) && !splits_number(text, &string[at + text.len()..]))
 }
 
+/// Returns whether the border between two texts lies within a number.
 fn splits_number(left: &str, right: &str) -> bool {
     left.ends_with(char::is_numeric) && right.starts_with(char::is_numeric)
 }

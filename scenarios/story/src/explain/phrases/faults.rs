@@ -18,7 +18,10 @@ pub(super) fn describe(timeline: &Chronicle, event: &TraceEvent) -> Option<Strin
         "disk" => disk_fault(event.fields.get("fault")) + &describe_aim(event),
         "restore" => "impaired links are restored".to_owned(),
         "heal" => "all faults end".to_owned(),
-        "skip" => skipped(text(event, "reason")).to_owned(),
+        "skip" => format!(
+            "a planned fault does nothing ({})",
+            text(event, "reason").replace('-', " ")
+        ),
         "release" => match begun(timeline, event, "hold-links") {
             Some(hold) => add_verb(&label(timeline, &hold), " held back", " no longer"),
             None => "held messages are released".to_owned(),
@@ -45,17 +48,6 @@ fn begun(timeline: &Chronicle, event: &TraceEvent, kind: &str) -> Option<TraceEv
     let id = event.fields.number("id")?;
     let is_it = |begun: &&Event| begun.kind == kind && begun.seq < event.seq && begun.fields.number("id") == Some(id);
     timeline.events.iter().rev().find(is_it).map(Event::restore)
-}
-
-/// Describes why a planned fault had no effect.
-fn skipped(reason: &str) -> &'static str {
-    match reason {
-        "no-target" => "a planned fault finds no target",
-        "too-many-down" => "a planned fault does nothing, as too many nodes are down",
-        "already-so" => "a planned fault changes nothing",
-        "nothing-settled" => "a planned fault finds nothing on the disk that may decay",
-        _ => "a planned fault does nothing",
-    }
 }
 
 /// Describes the rate of a clock that drifts by so many parts per million.

@@ -43,15 +43,15 @@ pub(super) fn request(timeline: &Chronicle, row: Row, about: &[Ingredient]) -> S
         "send" => Some(row),
         _ => timeline.cause(row),
     };
-    let invoked = || {
-        let client = timeline.events[sent?].client?;
-        let mut before = timeline.events[..sent?].iter().rev();
-        before.find(|event| event.client == Some(client) && matches!(&*event.kind, "invoke" | "order"))
-    };
     if event.fields.get("message").is_some_and(has_names) {
         return content;
     }
-    match invoked().map(|invoked| operation(&invoked.restore())) {
+    let invocation = sent.and_then(|sent| {
+        let client = timeline.events[sent].client?;
+        let mut before = timeline.events[..sent].iter();
+        before.rfind(|event| event.client == Some(client) && matches!(&*event.kind, "invoke" | "order"))
+    });
+    match invocation.map(|invocation| operation(&invocation.restore())) {
         Some(asked) if content.is_empty() => asked,
         Some(asked) if asked.starts_with(text(event, "type")) => content,
         Some(asked) => format!("{asked}, as {content}"),
@@ -60,48 +60,48 @@ pub(super) fn request(timeline: &Chronicle, row: Row, about: &[Ingredient]) -> S
 }
 
 /// Splits a message into its name and its content. A serialized enum wraps the content in the variant's name.
-fn unwrap_variant<'m>(sort: &'m str, message: &'m Value) -> (&'m str, &'m Value) {
+fn unwrap_variant<'m>(kind: &'m str, message: &'m Value) -> (&'m str, &'m Value) {
     let letters = |name: &str| name.to_lowercase().replace(['-', '_'], "");
     // Without a kind of its own, only a capital tells a variant from a struct with one field.
     let is_variant = |name: &str| {
-        letters(name) == letters(sort) || sort == "message" || is_unnamed(sort) && name.starts_with(char::is_uppercase)
+        letters(name) == letters(kind) || kind == "message" || is_unnamed(kind) && name.starts_with(char::is_uppercase)
     };
-    let name_of = |name: &'m str| if is_unnamed(sort) { name } else { sort };
+    let name_of = |name: &'m str| if is_unnamed(kind) { name } else { kind };
     match message {
         Value::Object(fields) if fields.len() == 1 => {
             let variant = fields.iter().find(|(name, _)| is_variant(name));
-            variant.map_or((sort, message), |(name, content)| (name_of(name), content))
+            variant.map_or((kind, message), |(name, content)| (name_of(name), content))
         }
         Value::String(name) if is_variant(name) => (name_of(name), &Value::Null),
-        _ => (sort, message),
+        _ => (kind, message),
     }
 }
 
 /// Returns whether a kind says no more than the surrounding sentence does.
-fn is_unnamed(sort: &str) -> bool {
+fn is_unnamed(kind: &str) -> bool {
     let plain = ["request", "response", "message", "?"];
-    plain.iter().any(|plain| sort.eq_ignore_ascii_case(plain))
+    plain.iter().any(|plain| kind.eq_ignore_ascii_case(plain))
 }
 
 /// Describes a message of an unknown protocol by its kind and its content. The result is empty if it has neither.
-fn foreign(sort: &str, message: Option<&Value>) -> String {
-    let (sort, content) = unwrap_variant(sort, message.unwrap_or(&Value::Null));
+fn foreign(kind: &str, message: Option<&Value>) -> String {
+    let (kind, content) = unwrap_variant(kind, message.unwrap_or(&Value::Null));
     let parts = values::describe_parts(content, CONTENT_MAX);
-    match (is_unnamed(sort), parts.is_empty()) {
+    match (is_unnamed(kind), parts.is_empty()) {
         // Without brackets, the items of a tuple would read as the clauses of the sentence.
         (true, false) if content.is_array() => format!("({parts})"),
         (true, _) => parts,
-        (false, true) => sort.to_owned(),
-        (false, false) => format!("{sort} ({parts})"),
+        (false, true) => kind.to_owned(),
+        (false, false) => format!("{kind} ({parts})"),
     }
 }
 
 /// Describes a message between nodes as the object of "sends" or "receives".
 pub(crate) fn name_message(event: &TraceEvent, about: &[Ingredient]) -> String {
     let content = describe_message(event, about);
-    let sort = text(event, "type");
-    let (sort, _) = unwrap_variant(sort, event.fields.get("message").unwrap_or(&Value::Null));
-    match is_unnamed(sort) {
+    let kind = text(event, "type");
+    let (kind, _) = unwrap_variant(kind, event.fields.get("message").unwrap_or(&Value::Null));
+    match is_unnamed(kind) {
         true if content.is_empty() => "a message".to_owned(),
         true if content.starts_with('(') => format!("a message {content}"),
         true => format!("a message ({content})"),
@@ -109,48 +109,36 @@ pub(crate) fn name_message(event: &TraceEvent, about: &[Ingredient]) -> String {
     }
 }
 
-/// Describes a message briefly.
+/// Describes a message briefly. `about` lists the topics of the failure, which decide on the details.
 fn describe_message(event: &TraceEvent, about: &[Ingredient]) -> String {
-    let message = event.fields.get("message");
-    // Between nodes, the fields beside an operation, such as its view and number, matter as much as the operation.
+    let message = event.fields.get("message").unwrap_or(&Value::Null);
+    let kind = text(event, "type");
+    // A client's message is told by its operation or reply alone. Between nodes, the other fields matter as much.
     let is_of_client = ["from", "to"].iter().any(|end| text(event, end).starts_with('c'));
-    if let Some(message) = message.filter(|_| is_of_client) {
-        if let Some(asked) = message.get("operation").filter(|asked| asked["op"].is_string()) {
-            return plain(&operations::asked(asked));
-        }
-        if message.get("reply").is_some() {
-            return plain(&answer(event));
-        }
+    if is_of_client && message["operation"]["op"].is_string() {
+        return plain(&operations::asked(&message["operation"]));
     }
-    let body = message.and_then(|message| message.get("body"));
-    // For other protocols, only the message's JSON is available.
-    if body.is_none() || message.and_then(|message| message.get("term")).is_none() {
-        let content = strip_routing(event, message.unwrap_or(&Value::Null));
+    if is_of_client && message.get("reply").is_some() {
+        return plain(&answer(event));
+    }
+    // A message of `raft-core` has a term and a body. Of any other, only the JSON is known.
+    let Some(body) = message.get("body").filter(|_| message.get("term").is_some()) else {
+        let content = strip_routing(event, message);
         return plain(&match open_envelope(&content) {
             Some((variant, fields)) => foreign(&variant, Some(&fields)),
-            None => foreign(text(event, "type"), Some(&content)),
+            None => foreign(kind, Some(&content)),
         });
-    }
-    let field = |name: &str| body.and_then(|body| body.get(name));
-    let (sort, term) = (
-        text(event, "type"),
-        number(message.and_then(|message| message.get("term"))),
-    );
-    let index = |mark: &str| number(field(mark).and_then(|mark| mark.get("index")));
-    let words = match sort {
-        "heartbeat" => format!("a heartbeat of term {term}"),
-        "append-accepted" => format!(
-            "append-accepted of term {term} up to entry {}",
-            number(field("match_index"))
-        ),
-        "vote-reply" | "pre-vote-reply" => match field("granted").and_then(Value::as_bool) {
-            Some(true) => format!("a granted {sort} of term {term}"),
-            _ => format!("a refused {sort} of term {term}"),
-        },
-        "install-snapshot" => format!("install-snapshot of term {term} up to entry {}", index("last")),
-        _ => format!("{sort} of term {term}"),
     };
-    match details(sort, body.unwrap_or(&Value::Null), about).join(", ") {
+    let name = format!("{kind} of term {}", number(message.get("term")));
+    let words = match kind {
+        "heartbeat" => format!("a {name}"),
+        "append-accepted" => format!("{name} up to entry {}", number(body.get("match_index"))),
+        "vote-reply" | "pre-vote-reply" if body["granted"] == true => format!("a granted {name}"),
+        "vote-reply" | "pre-vote-reply" => format!("a refused {name}"),
+        "install-snapshot" => format!("{name} up to entry {}", number(body["last"].get("index"))),
+        _ => name,
+    };
+    match details(kind, body, about).join(", ") {
         details if details.is_empty() => plain(&words),
         details => plain(&format!("{words} ({details})")),
     }
@@ -193,15 +181,18 @@ fn open_envelope(message: &Value) -> Option<(String, Value)> {
 /// Returns the type of an event's message, or nothing if it has none.
 pub(crate) fn name_type(event: &Event) -> String {
     let fields = event.fields.unpack();
-    let opened = fields.value("message").and_then(|message| open_envelope(&message));
-    match opened {
+    // Parsing is slow, and without a capital a message has no variant.
+    let has_capital = fields
+        .line()
+        .is_none_or(|line| line.bytes().any(|byte| byte.is_ascii_uppercase()));
+    match has_capital.then(|| open_envelope(&fields.value("message")?)).flatten() {
         Some((variant, _)) => plain(&variant),
         None => plain(&fields.text("type").unwrap_or_default()),
     }
 }
 
 /// Lists the fields of a Raft message that matter to the failure.
-fn details(sort: &str, body: &Value, about: &[Ingredient]) -> Vec<String> {
+fn details(kind: &str, body: &Value, about: &[Ingredient]) -> Vec<String> {
     let entry = |name: &str| match (body[name]["index"].as_u64()?, body[name]["term"].as_u64()) {
         (0, _) => Some("entry 0".to_owned()),
         (index, Some(term)) => Some(format!("T{term}:{index}")),
@@ -210,9 +201,9 @@ fn details(sort: &str, body: &Value, about: &[Ingredient]) -> Vec<String> {
     let labelled = |label: &str, value: &Value| Some(format!("{label} {}", value.as_u64()?));
     let flag = |name: &str, words: &str| (body[name] == true).then(|| words.to_owned());
     let has_logs = about.contains(&Ingredient::Logs);
-    let mut details = match sort {
+    let mut details = match kind {
         "append-entries" | "heartbeat" => vec![
-            (sort != "heartbeat").then(|| entries(body.get("entries"))),
+            (kind != "heartbeat").then(|| entries(body.get("entries"))),
             entry("prev").filter(|_| has_logs).map(|prev| format!("after {prev}")),
             labelled("commit", &body["commit"]).filter(|_| has_logs),
             flag("quiesce", "going quiet"),
@@ -224,9 +215,9 @@ fn details(sort: &str, body: &Value, about: &[Ingredient]) -> Vec<String> {
             flag("lost", "reporting lost entries"),
         ],
         "request-vote" | "pre-vote" => vec![
-            match body["last"]["index"] == 0 {
-                true => Some("empty log".to_owned()),
-                false => entry("last").map(|last| format!("log up to {last}")),
+            match body["last"]["index"].as_u64() {
+                Some(0) => Some("empty log".to_owned()),
+                _ => entry("last").map(|last| format!("log up to {last}")),
             },
             flag("transfer", "for a transfer"),
         ],
@@ -240,11 +231,6 @@ fn details(sort: &str, body: &Value, about: &[Ingredient]) -> Vec<String> {
 }
 
 fn entries(entries: Option<&Value>) -> String {
-    let marks: Vec<u64> = entries
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
-        .filter_map(|entry| entry.get("index")?.as_u64())
-        .collect();
-    indices(&marks)
+    let entries = entries.and_then(Value::as_array).into_iter().flatten();
+    indices(&Vec::from_iter(entries.filter_map(|entry| entry["index"].as_u64())))
 }

@@ -1,5 +1,6 @@
 //! Describes events as phrases whose subject is the node or client where the event happened.
 //!
+//! `about` lists the topics of the failure, and details on other topics are left out.
 //! Traces are untrusted: missing data is omitted and control characters are removed.
 
 mod cache;
@@ -128,7 +129,7 @@ pub(crate) fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String>
             field("index")
         ),
         "recovered" => recovers(&Recovered::read(event)?, about)?,
-        "configuration" => acts_under(Configured::read(event)?)?,
+        "configuration" => adopts(Configured::read(event)?)?,
         "commit" => match (event.fields.number("was"), event.fields.number("index")) {
             (Some(was), Some(index)) if was > index => {
                 format!("moves its commit index back from entry {was} to entry {index}")
@@ -249,28 +250,11 @@ pub(crate) fn trigger(timeline: &Chronicle, row: Row, about: &[Ingredient]) -> S
         ),
         "send" if event.client.is_some() => format!("sends {} to {}", request(timeline, row, about), text(event, "to")),
         "send" => format!("sends {} to {}", name_message(event, about), text(event, "to")),
-        "duplicate" => "the network duplicates its message".to_owned(),
         "sync" => "its disk completes a sync".to_owned(),
         "sync-failed" => "learns that its disk has failed to write".to_owned(),
         "trigger" => format!("a planned fault is triggered: {} was reached", text(event, "when")),
-        "discard" => "discards the oldest part of its file".to_owned(),
-        "sync-start" if event.fields.get("directory").is_some() => "starts a sync of its directory".to_owned(),
-        "sync-start" => "starts a disk sync".to_owned(),
-        "write" => format!("writes {}", bytes(event, "len")),
-        "rename" => match event.fields.get("to").filter(|to| !to.is_null()) {
-            Some(to) => format!(
-                "renames its file {} to {}",
-                number(event.fields.get("from")),
-                number(Some(to))
-            ),
-            None => format!("removes its file {}", number(event.fields.get("from"))),
-        },
-        "squall:cache-kept" => cache::describe(event).unwrap_or_else(|| "keeps its power".to_owned()),
         "disk-mended" => "its disk works again".to_owned(),
-        "apply" => format!("applies entry {}", number(event.fields.get("index"))),
         "worked" => "finishes a piece of background work".to_owned(),
-        "work" => "starts a piece of background work".to_owned(),
-        "kept" => format!("keeps an unsynced write of {}", bytes(event, "len")),
         "hold" => format!("{} from {} is held back", text(event, "type"), from()),
         "replay" => "the network sends an old message again".to_owned(),
         "history" => "the history of the clients is checked".to_owned(),
@@ -282,16 +266,17 @@ pub(crate) fn trigger(timeline: &Chronicle, row: Row, about: &[Ingredient]) -> S
 }
 
 fn appends(Append { last, was, terms }: &Append) -> String {
-    let mut before = *was;
-    let spans = terms.iter().map(|(term, last)| {
-        let first = std::mem::replace(&mut before, *last).saturating_add(1);
-        if first == *last {
-            format!("entry {first} (term {term})")
+    let mut first = was.saturating_add(1);
+    let mut spans = Vec::new();
+    // Each term comes with the index of its last entry.
+    for &(term, end) in terms {
+        if first == end {
+            spans.push(format!("entry {first} (term {term})"));
         } else {
-            format!("entries {first} to {last} (term {term})")
+            spans.push(format!("entries {first} to {end} (term {term})"));
         }
-    });
-    let spans: Vec<String> = spans.collect();
+        first = end.saturating_add(1);
+    }
     match &spans[..] {
         [] => format!("appends up to entry {last}"),
         spans => format!("appends {}", spans.join(", ")),
@@ -300,8 +285,11 @@ fn appends(Append { last, was, terms }: &Append) -> String {
 
 /// Describes the state a node recovered from disk, unless it was empty and disks do not matter.
 fn recovers(recovered: &Recovered, about: &[Ingredient]) -> Option<String> {
-    let (term, last, snapshot) = (recovered.term, recovered.log.last(), recovered.snapshot.index);
-    (term > 0 || last > 0 || about.contains(&Ingredient::Disks)).then_some(())?;
+    let term = recovered.term;
+    let last = recovered.log.last();
+    if term == 0 && last == 0 && !about.contains(&Ingredient::Disks) {
+        return None;
+    }
     let vote = match recovered.vote {
         _ if !about.contains(&Ingredient::Votes) => String::new(),
         Some(vote) => format!(", its vote for n{vote}"),
@@ -311,23 +299,18 @@ fn recovers(recovered: &Recovered, about: &[Ingredient]) -> Option<String> {
         0 => "an empty log".to_owned(),
         _ => format!("a log up to entry {last}"),
     };
-    let snapshot = match snapshot {
+    let snapshot = match recovered.snapshot.index {
         0 => String::new(),
-        _ => format!(" (a snapshot up to {snapshot})"),
+        index => format!(" (a snapshot up to {index})"),
     };
     Some(format!("recovers term {term}{vote} and {log}{snapshot}"))
 }
 
 /// Describes a node's new configuration, unless it is the initial one.
-fn acts_under(configured: Configured) -> Option<String> {
-    let members = ActiveMembers::from(configured);
-    (members.index > 0).then(|| {
-        format!(
-            "adopts the configuration of entry {}: {}",
-            members.index,
-            self::members(&members)
-        )
-    })
+fn adopts(configured: Configured) -> Option<String> {
+    let index = configured.index;
+    let members = members(&configured.into());
+    (index > 0).then(|| format!("adopts the configuration of entry {index}: {members}"))
 }
 
 /// Lists the members of a configuration.
@@ -349,13 +332,14 @@ pub(crate) fn members(members: &ActiveMembers) -> String {
 
 /// Describes an event that has no meaning here by its name and its fields.
 fn report(name: &str, fields: Map<String, Value>) -> String {
+    // A host that disturbs its program, for example by delaying a task, says so in words of its own.
     if let Some(Value::String(words)) = fields.get(squall_base::names::DISTURBANCE) {
         return words.clone();
     }
     if let Some(words) = services::describe(name, &fields) {
         return words;
     }
-    // That is how the trace keeps a value that is no struct.
+    // The trace wraps a value that is no struct in a field called `value`.
     let bare = fields.get("value").filter(|_| fields.len() == 1).cloned();
     match values::describe_parts(&bare.unwrap_or(Value::Object(fields)), TEXT_MAX / 2) {
         parts if parts.is_empty() => format!("reports {name}"),
@@ -380,15 +364,15 @@ fn operation(event: &TraceEvent) -> String {
 }
 
 /// Describes log entries by their indices, with consecutive ones as ranges.
-pub(crate) fn indices(marks: &[u64]) -> String {
-    let runs = marks.chunk_by(|one, next| one.checked_add(1) == Some(*next));
+pub(crate) fn indices(entries: &[u64]) -> String {
+    let runs = entries.chunk_by(|one, next| one.checked_add(1) == Some(*next));
     let runs: Vec<String> = runs
         .map(|run| match run {
             [first, .., last] => format!("{first} to {last}"),
             _ => run[0].to_string(),
         })
         .collect();
-    match marks.len() {
+    match entries.len() {
         0 => "no entries".to_owned(),
         1 => format!("entry {}", runs[0]),
         _ => format!("entries {}", runs.join(", ")),

@@ -28,7 +28,7 @@ fn the_story_leads_to_what_the_node_did_wrong() {
             "stale-node",
             "S10",
             "committed-immutable",
-            &["without waiting for a sync"],
+            &[" and discards its entries up to "],
         ),
         (
             "stale-node",
@@ -48,18 +48,6 @@ fn the_story_leads_to_what_the_node_did_wrong() {
             assert!(text.contains(fact), "{bug}: {fact}\n{text}");
         }
     }
-}
-
-#[test]
-fn a_correct_node_is_not_said_to_compact_early() {
-    let (trace, _) = traced("stale-node", 0, None);
-    let timeline = Timeline::new(&trace);
-    let steps = Steps::new(&timeline.chronicle);
-    let compactions: Vec<Row> = (0..timeline.events.len())
-        .filter(|row| timeline.events[*row].kind == "compact")
-        .collect();
-    assert!(compactions.len() > 3, "{compactions:?}");
-    assert!(!compactions.iter().any(|row| origins::is_compacted_early(&steps, *row)));
 }
 
 #[test]

@@ -36,10 +36,7 @@ fn what_repeats_without_progress_is_told_once_with_its_count() {
     );
     assert_eq!(
         reported.leads,
-        [
-            "no step of any node has changed decided for 1.2 µs (#5)",
-            "what still changes: retries"
-        ]
+        ["no step of any node has changed decided for 1.2 µs (#5)",]
     );
 }
 

@@ -154,3 +154,62 @@ fn an_envelope_is_told_by_what_it_holds() {
         "{text}"
     );
 }
+
+#[test]
+fn a_refused_write_is_a_witness_if_nobody_else_wrote_the_value_that_was_read() {
+    for (other_key, is_witness) in [(1, true), (0, false)] {
+        let mut script = Script::default();
+        let mut call = 0;
+        for (operation, reply) in [
+            (json!({ "op": "write", "key": other_key, "value": "4" }), json!("done")),
+            (json!({ "op": "write", "key": 0, "value": "4" }), json!("refused")),
+            (json!({ "op": "write", "key": 0, "value": "44" }), json!("refused")),
+            (json!({ "op": "read", "key": 0 }), json!({ "value": { "value": "4" } })),
+        ] {
+            call = script.step(json!({ "client": 0, "kind": "invoke", "operation": operation }));
+            script.step(json!({ "client": 0, "kind": "return", "reply": reply }));
+        }
+        script.fail(&Value::Null);
+        script.events.last_mut().unwrap()["operations"] = json!([call]);
+        let leads = script.tell(LINES).1.leads;
+        let refusal = leads.iter().map(String::as_str).find(|lead| lead.contains("refused"));
+        assert_eq!(
+            refusal,
+            is_witness.then_some(r#"#4: c0's write k0 "4" returns refused"#)
+        );
+    }
+}
+
+#[test]
+fn the_cause_of_a_reply_of_a_service_is_its_call() {
+    let mut script = Script::default();
+    let mut last = 0;
+    for id in [1, 2] {
+        last = script.step(json!({ "node": 0, "kind": "request", "from": "c0" }));
+        let body = json!({ "type": "read" });
+        script.add(json!({ "node": 0, "kind": "call", "cause": last, "of": "lin-kv", "with": body, "msg_id": id }));
+    }
+    // The service takes its turn on one timer, and its reply arrives on the next.
+    for _ in 0..2 {
+        last = script.step(json!({ "node": 0, "kind": "timer", "cause": last }));
+    }
+    let body = json!({ "type": "read_ok", "value": 7 });
+    script.add(json!({ "node": 0, "kind": "reply", "cause": last, "from": "lin-kv", "with": body, "msg_id": 1 }));
+    let chain = script.tell(LINES).0.chain;
+    assert_eq!(Vec::from_iter(chain.iter().map(|step| step.seq)), [1, last]);
+}
+
+#[test]
+fn a_short_story_is_not_padded_with_the_start_or_with_plain_acknowledgements() {
+    let mut script = Script::default();
+    let boot = script.add(json!({ "node": 0, "kind": "boot" }));
+    script.send(boot, "hello", &json!({}), "deliver");
+    script.exchange(0, "store", &json!({}));
+    script.fail(&Value::Null);
+    let text = story(&script.tell(LINES).0);
+    assert!(
+        text.contains("receives store") && !text.contains("hello") && !text.contains("receives ack"),
+        "{text}"
+    );
+    assert!(story(&script.tell(300).0).contains("receives ack"));
+}
