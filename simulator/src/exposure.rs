@@ -43,9 +43,9 @@ classes! {
     Partition "partition" "messages stopped by a cut in both directions";
     OneWayPartition "one-way-partition" "messages stopped by a cut in one direction";
     IsolatePrimary "isolate-primary" "messages stopped by a cut around the primary";
-    FarLatency "far-latency" "messages that took the far mode of a bimodal or the tail of a long-tailed link";
+    FarLatency "far-latency" "messages that drew a high latency on a bimodal or long-tailed link";
     SlowLink "slow-link" "messages sent along a slow link";
-    HugeDelay "huge-delay" "messages with a huge delay, and overtaken";
+    HugeDelay "huge-delay" "messages delayed greatly while others overtook them";
     Bandwidth "bandwidth" "messages queued on a congested link";
     Overflow "overflow" "messages dropped because the queue of a link was full";
     Clog "clog" "messages that waited for a clogged link";
@@ -81,7 +81,7 @@ classes! {
     CrashLoop "crash-loop" "processes killed again soon after they had started";
     Wipe "wipe" "disks wiped while they held durable data";
     Upgrade "upgrade" "processes started with the settings of another version";
-    SlowApply "slow-apply" "pieces of work, such as applying agreed operations, that a process finished later";
+    SlowApply "slow-apply" "delayed tasks of a process, such as applying committed entries";
     // --- links (added later) ---
     ImpairedLink "impaired-link" "messages lost, delayed or dropped because their link was impaired for a while";
 }

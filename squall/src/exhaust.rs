@@ -370,10 +370,10 @@ impl SearchReport {
         };
         let kept_out = self.kept_out().into_iter().filter(may_be);
         let kept_out: Vec<String> = kept_out
-            .map(|(what, times)| format!("{} by {what}", grouped(times)))
+            .map(|(what, times)| format!("{what} ({})", grouped(times)))
             .collect();
         if !kept_out.is_empty() {
-            let _ = writeln!(text, "pruned    steps: {}", kept_out.join(", "));
+            let _ = writeln!(text, "pruned    steps over the limit on {}", kept_out.join(", "));
         }
         let _ = writeln!(text, "searched  {states} states in {}", span(self.wall.as_nanos()));
         if let (Some(bug), false) = (self.scope.bug, matches!(self.ending, Ending::Violated(_))) {
@@ -386,7 +386,7 @@ impl SearchReport {
         let _ = match &self.ending {
             Ending::Complete => writeln!(
                 text,
-                "{GOOD}PASS{GOOD:#} no run within these bounds breaks any of {} properties: all {states} states, up to {depth} steps away",
+                "{GOOD}PASS{GOOD:#} no run within these bounds breaks any of {} properties: all {states} states, to depth {depth}",
                 Scope::properties().len()
             ),
             Ending::Violated(violation) => writeln!(
@@ -402,7 +402,7 @@ impl SearchReport {
             ),
             Ending::Stopped { frontier } => writeln!(
                 text,
-                "{BAD}INCONCLUSIVE{BAD:#} stopped by {}: no violation in {states} states, up to {depth} steps away; {} more were reached but not expanded",
+                "{BAD}INCONCLUSIVE{BAD:#} stopped by {}: no violation in {states} states, to depth {depth}; {} more were reached but not expanded",
                 self.stopped_by,
                 grouped(*frontier)
             ),

@@ -10,9 +10,9 @@ use clap::{Arg, Args, Command, Subcommand, ValueHint};
 use serde::Serialize;
 use squall_base::file_error::FileError;
 use squall_base::seed::parse_seed;
-use squall_base::text::grouped;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::table::Table;
+use squall_base::text::{counted, grouped};
 use squall_base::{exit, program};
 use squall_engine::capsule::{Expectation, compare};
 use squall_engine::run::RunOptions;
@@ -275,13 +275,14 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
     } else {
         (BAD, "FAIL")
     };
+    let capsules = counted(lines.len() as u64, "capsule");
     let suite = Suite {
         name: program::named("squall corpus verify"),
-        verdict: format!("{word} {} capsules", lines.len()),
+        verdict: format!("{word} {capsules}"),
         of: "capsule",
         cases,
     };
-    let verdict = || format!("{style}{word}{style:#} {} capsules\n", lines.len());
+    let verdict = || format!("{style}{word}{style:#} {capsules}\n");
     publish(global, drafts, &lines, &suite, || table(&lines) + &verdict());
     Ok(code)
 }
@@ -293,7 +294,8 @@ fn prune(dir: &Path, global: &Global) -> Done {
     for Removed { name, why } in &removed {
         let _ = writeln!(text, "removed {name}: {why}");
     }
-    let _ = writeln!(text, "{} of {} capsules removed", removed.len(), entries.len());
+    let capsules = counted(entries.len() as u64, "capsule");
+    let _ = writeln!(text, "{} of {capsules} removed", removed.len());
     let names: Vec<&String> = removed.iter().map(|removed| &removed.name).collect();
     output::result(global, &names, || text)?;
     Ok(exit::PASSED)

@@ -59,7 +59,7 @@ pub(crate) struct ExplainArgs {
     /// With --when: stop starting futures after this long
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse::parse_time, requires = "when")]
     time: Duration,
-    /// With --when: how much later than the run itself a future may fail, in simulated time
+    /// With --when: count a future's failure only up to this much simulated time after the original failure
     #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = parse::parse_time, requires = "when")]
     within: Duration,
     /// With --when: number of threads (default: one per CPU)

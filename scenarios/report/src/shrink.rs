@@ -65,7 +65,7 @@ impl ShrinkSummary {
         let counts = |of: fn(&Size) -> u64, noun| format!("{} → {}", grouped(of(before)), counted(of(after), noun));
         // The operations that follow the faults are the same in every run, and are not counted.
         let closing = if after.operations == 0 && before.operations > 0 {
-            " before the final checks"
+            " (plus recovery probes)"
         } else {
             ""
         };

@@ -51,7 +51,7 @@ fn a_sweep_without_failures_counts_and_passes() {
         "{text}"
     );
     assert!(
-        text.starts_with("PASS 40 runs of 2 scenarios, 2 of them twice\n"),
+        text.starts_with("PASS 40 runs of 2 scenarios, 2 repeated to check determinism\n"),
         "{text}"
     );
     let tables = squall(&[&TWO[..5], &["--verbose"]].concat()).out;

@@ -7,6 +7,7 @@
 #[path = "../support/environment.rs"]
 mod environment;
 mod links;
+mod references;
 
 use regex::Regex;
 use snapbox::{Assert, Data, IntoData};
@@ -85,7 +86,7 @@ fn lasting(printed: &str) -> String {
     const VARYING: [(&str, &str); 4] = [
         (r"sweep [0-9a-f]{12}\b", "sweep …"),
         (
-            r"(simulated|operations?|final checks|attempts|states) in [\d.,]+ \w+",
+            r"(simulated|operations?|probes\)|attempts|states) in [\d.,]+ \w+",
             "$1 in …",
         ),
         (r"[\d.,]+ runs per CPU second", "… runs per CPU second"),

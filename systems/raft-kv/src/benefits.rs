@@ -85,7 +85,7 @@ pub(super) const ENTRIES_REGAINED: Sometimes = Sometimes {
 };
 pub(super) const VOUCHED: Sometimes = Sometimes {
     name: "last-write-vouched",
-    about: "an idle node added a record that vouches for its last write",
+    about: "an idle node appended an empty record, so that damage to its last write can be detected",
 };
 pub(super) const COMPRESSED: Sometimes = Sometimes {
     name: "frame-compressed",

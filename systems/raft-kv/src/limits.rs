@@ -78,7 +78,7 @@ pub(super) const MAX_ENTRY_BYTES: Setting = Setting::size(
     "max_entry_bytes",
     16 * MIB,
     (1, 16 * MIB),
-    "a leader refuses larger commands; a run recovers only if a client's write fits",
+    "the largest command that a leader accepts; if the clients' writes are larger, the run fails to recover",
 );
 
 /// The number of entries for which an unused session is kept, or 0 to keep it forever.
@@ -99,15 +99,16 @@ pub(super) const SESSION_LIFETIME: Setting = Setting::count(
 pub(super) const DRIVER: Setting = Setting::word(
     "driver",
     &["inline", "background"],
-    "`background` takes snapshots while the node goes on, in `cluster.apply`, and fetches outputs one by one",
+    "how a node drives raft-core: with `inline`, snapshots take no time; with `background`, they take as long as \
+     `cluster.apply` while the node keeps working, and the core's outputs are polled one at a time",
 );
 
 /// A key that scenarios and stored runs may have. No node reads it.
 const LEASE_VOTES: Setting = Setting::word(
     "lease_votes",
     &["wait", "early"],
-    "has no effect: a node always waits with its vote while a lease may rest on its promise, and `early` gets a \
-     warning",
+    "ignored, and accepted only so that older files load (`early` prints a warning): a node never votes while a lease \
+     that it has confirmed may still be valid",
 )
 .fixed()
 .added_later();
@@ -129,8 +130,8 @@ pub(super) fn replace_early_votes(scenario: &mut Scenario) -> Option<String> {
         "The early vote is the planted bug L15, which needs a build with the cargo feature `bugs`"
     };
     Some(format!(
-        "`system.lease_votes = \"early\"` has no effect: a node always waits with its vote while a lease may rest on \
-         its promise. Remove the key. {remedy}"
+        "`system.lease_votes = \"early\"` has no effect: a node never votes while a lease that it has confirmed may \
+         still be valid. Remove the key. {remedy}"
     ))
 }
 
@@ -184,7 +185,7 @@ pub(super) const TOO_MANY_UNAPPLIED: Sometimes = Sometimes {
 };
 pub(super) const MEMBERS_REFUSED: Sometimes = Sometimes {
     name: "members-refused",
-    about: "a leader refused members with no voter, or with a node twice",
+    about: "a leader refused a membership that has no voter or names a node twice",
 };
 pub(super) const TARGET_REFUSED: Sometimes = Sometimes {
     name: "target-refused",

@@ -77,8 +77,8 @@ pub fn file() -> String {
         .map(|of| parse(of.name, of.text, &[], &raft_kv::known()).expect("a built-in scenario is valid"))
         .collect();
     let mut text = "# Faults\n\n\
-        The faults that can be injected, by class. `squall list faults` says the same. Each class counts its effects, not its\n\
-        intentions. In brackets: the kind of value, and the default; every setting is described in full by\n\
+        The faults that can be injected, by class. `squall list faults` says the same. A fault is counted only when it has an\n\
+        effect. In brackets: the kind of value, and the default; every setting is described in full by\n\
         `squall list settings` and `squall schema scenario`.\n\n\
         A sweep of the scenarios in the last column fails when the class never fires in it (`[expect] fired`); `swarm` names all\n\
         but `impaired-link`. This file is written by `cargo run -p squall-generators -- faults`, and a test compares the two.\n\n\

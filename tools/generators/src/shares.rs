@@ -1,11 +1,12 @@
-//! The command `shares`: how a sweep that is given only a time divides it, by how many rare bugs each scenario finds.
+//! The command `shares`: computes how `sweep --time` divides its time among scenarios. Those that find more rare bugs
+//! get more time.
 //!
-//! Each planted bug is sought with generic checks only, and with equal work for every scenario. A bug that is not
-//! found at once has one vote, which the scenarios divide as they found it. Work is counted in events, so the table is
-//! the same on every machine.
+//! Every scenario gets the same amount of work to find each planted bug, with generic checks only. Bugs that are found
+//! quickly are ignored. Each other bug is worth one point, called a vote, which is split among the scenarios in
+//! proportion to how often they found it. Work is counted in events, so the table is the same on every machine.
 //!
-//! Of raft-kv's scenarios only the swarms compete. Most others were written with its planted bugs in view, so they
-//! would win those, which says nothing about the next bug.
+//! Of raft-kv's scenarios, only the swarms are measured. Most others were written to find its planted bugs, so their
+//! success says nothing about unknown bugs.
 
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, parse};
@@ -19,10 +20,10 @@ const OVERHEAD: u64 = 1_000;
 const FINDS: u64 = 10;
 /// A bug whose finds take less work than this needs no help from the table.
 const COMMON: u64 = 126_000;
-/// The share of a scenario with `expect.steady`. It checks what no other does, so no votes need to speak for it.
+/// The share of a scenario with `expect.steady`. It checks what no other does, so its share is fixed.
 const STEADY: u64 = 12;
 /// The share of the generic `swarm`, which is over half of the time. It is there for systems that report nothing, whose
-/// bugs must reach a client to be seen. The example systems do report, so their votes cannot speak for it.
+/// bugs must reach a client to be seen. The example systems do report, so they cannot measure its worth.
 const SWARM: u64 = 400;
 /// The parts of a vote.
 const VOTE: u64 = 1_000;

@@ -15,7 +15,8 @@ use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "bounded-catch-up",
-    about: "a leader acts on a member's refusals, and needs one per term to find where the logs agree",
+    about: "a leader backs up when a member rejects an append, and skips a whole term per rejection until their logs \
+            match",
     source: "Raft §5.3; openraft 50f7269d; ClickHouse NuRaft #657",
 };
 

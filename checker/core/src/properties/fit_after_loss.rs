@@ -17,8 +17,8 @@ use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "fit-after-loss",
-    about: "a node that has lost acknowledged entries votes for nobody who is behind them, itself included, and one \
-            that has lost a vote helps no earlier leader",
+    about: "a node that has lost acknowledged entries votes for no candidate that lacks them, not even itself; a node \
+            that has forgotten its vote helps no leader of an earlier term",
     source: "Alagappan et al. 2018, protocol-aware recovery; Michael et al. 2017, diskless recovery",
 };
 

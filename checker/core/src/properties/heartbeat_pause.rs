@@ -13,7 +13,8 @@ use super::violation::{PropertyResult, Step, span};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "heartbeat-pause",
-    about: "an active leader leaves no member without a message for an election timeout, nor one that answers for two intervals",
+    about: "an active leader sends each member a message at least once per election timeout, and within two heartbeat \
+            intervals of that member's reply",
     source: "Raft section 5.2; thesis section 3.4; exponential back-off with a cap",
 };
 

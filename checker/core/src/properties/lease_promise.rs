@@ -16,8 +16,8 @@ use super::violation::{PropertyResult, Step, span};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "lease-promise",
-    about: "a node that has promised a leader to wait does not vote while its lease lasts, even after a restart, and \
-            a leader that has ordered a campaign gets no lease again",
+    about: "a node that has confirmed a leader's lease does not vote until it expires, even after a restart; a leader \
+            that has told another node to campaign gets no further lease",
     source: "thesis sections 6.4.1 and 3.10",
 };
 

@@ -29,14 +29,14 @@
 //! | `apply-order` | entries are applied in order, without gap or repetition, and only when committed | Raft figure 2, §5.3; thesis §3.8 |
 //! | `state-determinism` | the state machine is the same on all nodes at the same applied index | Raft §2; thesis §3.1 |
 //! | `configuration-of-log` | a node acts under the last configuration in its log, committed or not | Raft §6; thesis §4.1 |
-//! | `one-change-at-a-time` | a leader appends a configuration only when the one before, and an entry of its term, are committed | Raft §6; thesis §4.1, §4.3 |
+//! | `one-change-at-a-time` | a leader appends a configuration only after the previous configuration and an entry of its own term are committed | Raft §6; thesis §4.1, §4.3 |
 //! | `quorum-overlap` | the quorums of successive elections and commits intersect | Raft §6; thesis §4.1, §4.3 |
 //! | `lease-disjointness` | while a leader's lease lasts, no other node has one and no later leader commits | thesis §6.4.1 |
 //! | `read-freshness` | a read sees everything committed anywhere before it was requested | Raft §8; thesis §6.4 |
 //! | `exactly-once` | a session's command is executed at one log index, and always gets the same reply | Raft §8; thesis §6.3 |
 //! | `no-disruption` | a node with a leader supports no candidate; a candidate has a quorum of pre-votes | thesis §9.6, §4.2.3 |
 //! | `leader-progress` | a leader's match indices are accurate and never decrease | Raft figure 2; CCF `MonotonicMatchIndexProp` |
-//! | `bounded-catch-up` | a leader acts on a member's refusals, and needs one per term to find where the logs agree | Raft §5.3 |
+//! | `bounded-catch-up` | a leader backs up when a member rejects an append, and skips a whole term per rejection until their logs match | Raft §5.3 |
 //! | `nothing-under-way` | a leader's in-flight and uncommitted counters are zero when nothing is outstanding | etcd's `Inflights`, `uncommittedSize` |
 //! | `heartbeat-pause` | an active leader leaves no member without a message for an election timeout | Raft §5.2; thesis §3.4 |
 //! | `check-quorum` | a leader that has heard from no quorum for an election timeout steps down | thesis §6.2 |

@@ -22,7 +22,8 @@ use super::violation::{PropertyResult, Step, span};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "no-disruption",
-    about: "a node with a leader supports no candidate, and a candidate has a quorum of pre-votes",
+    about: "a node that has recently heard from a leader supports no candidate, and a node campaigns only after a \
+            quorum of pre-votes",
     source: "thesis sections 9.6 and 4.2.3",
 };
 

@@ -20,7 +20,8 @@ use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "one-change-at-a-time",
-    about: "a leader appends a configuration only when the one before, and an entry of its term, are committed",
+    about: "a leader appends a configuration only after the previous configuration and an entry of its own term are \
+            committed",
     source: "Raft section 6; thesis sections 4.1 and 4.3; Ongaro 2015, bug in single-server membership changes",
 };
 

@@ -11,7 +11,7 @@ use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "state-machine-safety",
-    about: "what was committed first at an index is what every node commits and applies there, for ever",
+    about: "once an entry is committed at an index, no node ever commits or applies a different one there",
     source: "Raft figure 3 and section 5.4.3; etcd and CCF LogInv; Vanlightly NoLogDivergence",
 };
 

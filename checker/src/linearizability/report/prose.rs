@@ -39,13 +39,15 @@ impl Refusal {
         });
         push_lines(&mut text, &[(&self.stuck, "")]);
         let minimal = if self.is_core_minimal {
-            "minimal"
+            "a minimal set"
         } else {
-            "not shown to be minimal"
+            "possibly not a minimal set"
         };
-        let plural = if self.core.len() == 1 { "" } else { "s" };
-        let count = self.core.len();
-        let heading = format!("impossible already ({count} operation{plural}, {minimal}), whatever the others did:");
+        let operations = match self.core.len() {
+            1 => "this operation".to_owned(),
+            count => format!("these {count} operations"),
+        };
+        let heading = format!("no order explains {operations}, whatever the others did ({minimal}):");
         if is_shown {
             text += &wrapped(&heading, width, "");
             text.push('\n');

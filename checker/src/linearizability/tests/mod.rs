@@ -347,7 +347,7 @@ fn a_stale_read_is_explained_with_the_write_it_returns() {
 not linearizable: 5 operations, 2 keys, model kv
 first operation that cannot be placed:
   client 2  read \"x\" -> \"old\"  [5, 6]
-impossible already (2 operations, minimal), whatever the others did:
+no order explains these 2 operations, whatever the others did (a minimal set):
   client 1  write \"x\" \"old\"    [1, 2]  (for context)
   client 1  write \"x\" \"new\"    [3, 4]
   client 2  read \"x\" -> \"old\"  [5, 6]

@@ -26,7 +26,10 @@ fn it_passes_with_every_kind_of_fault_and_runs_alike_twice() {
         &format!("sweep {scenarios} --seeds 0..1 {SHORT} --verify-determinism all"),
         0,
     );
-    assert!(text.contains("PASS 4 runs of 4 scenarios, 4 of them twice"), "{text}");
+    assert!(
+        text.contains("PASS 4 runs of 4 scenarios, 4 repeated to check determinism"),
+        "{text}"
+    );
 }
 
 #[test]

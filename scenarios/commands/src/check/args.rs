@@ -64,7 +64,7 @@ pub(crate) struct CheckArgs {
     /// Treat a read of nil in a Jepsen file as an absent key. By default it matches any value, as in Knossos
     #[arg(long)]
     pub(super) keep_nil_reads: bool,
-    /// Let a read of null match any value also in events that are written as JSON or as a table
+    /// Let a read of null match any value in JSON or tabular events too, as it does in a Jepsen file
     #[arg(long, conflicts_with = "keep_nil_reads")]
     pub(super) drop_nil_reads: bool,
     /// What gives the real-time order of events
@@ -113,7 +113,7 @@ pub(crate) struct CheckArgs {
     /// Verify the order in this file instead of searching
     #[arg(long, value_name = "FILE", conflicts_with_all = ["witness", "svg", "html", "budget", "time", "consistency"])]
     pub(super) verify: Option<PathBuf>,
-    /// Draw the refusal, or the cycles that the isolation level forbids, into this file
+    /// Draw why the history fails into this file: the conflicting operations, or the forbidden cycles
     #[arg(long, value_name = "FILE")]
     pub(super) svg: Option<PathBuf>,
     /// Write the whole history as an HTML page with one lane per client, showing when each operation took effect

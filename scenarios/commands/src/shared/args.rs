@@ -40,7 +40,7 @@ pub(crate) struct Skipped {
     /// Do not check this property (`squall list properties`); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     skip_property: Vec<String>,
-    /// Check only what any system gets: the log's properties, the history, recovery and panics
+    /// Skip the system's own properties; check only the log's properties, the history, recovery and panics
     #[arg(long)]
     pub(crate) generic_only: bool,
 }
@@ -97,7 +97,7 @@ pub(crate) struct IsolateArgs {
     /// that seed (`process/aborted`, `process/timeout`, …)
     #[arg(long)]
     isolate: bool,
-    /// With --isolate: CPU time limit per run; it may sleep ten times as long (default: 60s)
+    /// With --isolate: CPU time limit per run; a blocked run gets ten times as long (default: 60s)
     #[arg(long, value_name = "TIME", value_parser = parse::parse_time, requires = "isolate")]
     run_time: Option<Duration>,
     /// With --isolate: address space limit per run, such as 512MiB or 2GiB (default: 4GiB)

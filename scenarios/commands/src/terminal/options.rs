@@ -52,7 +52,7 @@ pub(crate) struct Global {
     /// The system under test, unless a file names it (default: the first in `squall list systems`)
     #[arg(long, global = true, value_name = "NAME")]
     pub(crate) system: Option<String>,
-    /// Fail a run that stays in one event for this much CPU time, or sleeps there ten times as long
+    /// Fail a run if one event takes this much CPU time, or blocks for ten times as long
     #[arg(
         long,
         global = true,

@@ -350,7 +350,7 @@ impl Check {
         }
         let unapplied = account::list_unapplied_faults(&tally);
         if !unapplied.is_empty() {
-            line += &format!("; not applied: {}", unapplied.join(", "));
+            line += &format!("; not tested: {}", unapplied.join(", "));
         }
         Ok(line)
     }

@@ -78,7 +78,7 @@ impl SweepResult {
                 let of = counted(self.scenarios.len() as u64, "scenario");
                 let twice = match self.total.verified {
                     0 => String::new(),
-                    twice => format!(", {} of them twice", grouped(twice)),
+                    twice => format!(", {} repeated to check determinism", grouped(twice)),
                 };
                 let left = match self.out_of_time {
                     0 => String::new(),
@@ -195,7 +195,7 @@ impl SweepResult {
         });
         let mut lines: Vec<(&str, Vec<String>)> = vec![
             (
-                "not applied",
+                "not tested",
                 self.not_applied.iter().map(|kind| (*kind).to_owned()).collect(),
             ),
             ("succeeded", operations.collect()),
@@ -220,7 +220,7 @@ impl SweepResult {
             .iter()
             .max_by_key(|row| row.slowest_recovery.last())
             .filter(|row| row.slowest_recovery.last() > 0)?;
-        let took = counted(slowest.slowest_recovery.last(), "timeout");
+        let took = counted(slowest.slowest_recovery.last(), "election timeout");
         Some(format!("{}, where a run took {took} to recover", slowest.name))
     }
 

@@ -80,8 +80,8 @@ situations! {
     // Partitions.
     LeaderIsolated "leader-isolated" "a leader was cut off from a majority of the voters and not deposed yet",
     LeaderReachesOne "leader-reaches-one" "a leader of four or more voters had exactly one other left to reach",
-    LeaderMute "leader-mute" "a leader heard a majority of the voters and could not send to one",
-    LeaderDeaf "leader-deaf" "a leader could send to a majority of the voters and heard none",
+    LeaderMute "leader-mute" "a leader could hear a majority of the voters but could not send to a majority",
+    LeaderDeaf "leader-deaf" "a leader could send to a majority of the voters but could not hear a majority",
     PartialPartition "partial-partition" "two nodes were cut off from each other and both reached a third",
     ElectedUnderPartition "elected-under-partition" "a node became leader while links between nodes were cut",
     // Snapshots.

@@ -86,8 +86,8 @@ fn first_fault_ns(faults: &[Fault]) -> u64 {
 pub(super) fn declare_generic(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
     keys.key(
         "generic",
-        "whether the scenario is for any system, so that a sweep names faults that hit nothing, and does \
-         not demand them",
+        "whether the scenario is meant for any system; if so, a fault that never has an effect is reported, but does \
+         not fail the sweep",
     )
     .added_later()
     .flag(&mut scenario.settings.extensions.is_generic, false)
@@ -98,14 +98,13 @@ pub(super) fn declare_promises(keys: &mut Keys<'_>, scenario: &mut Scenario) -> 
     let strictness = &mut scenario.settings.extensions.strictness;
     keys.key(
         "bounded",
-        "whether logs and disks must shrink, after recovery, to what the system says that its settings \
-         promise",
+        "whether each node's log and disk must shrink after recovery to the size that `System::footprint` promises",
     )
     .added_later()
     .flag(&mut strictness.is_growth_bounded, false)?;
     keys.key(
         "steady",
-        "whether the system must be as steady as it promises, until the first fault",
+        "whether the promises of `System::steadiness`, such as keeping its leader, are checked until the first fault",
     )
     .added_later()
     .flag(&mut strictness.is_steady, false)

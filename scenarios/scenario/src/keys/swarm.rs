@@ -16,12 +16,17 @@ pub(super) fn declare_swarm(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Res
     )
     .ratio(&mut swarm.share_ppm, 400_000, 1..=WHOLE)?;
     let classes = keys
-        .key("classes", "the classes that a seed may enable")
-        .default_in_words("all of its edition, except the opt-in ones in a swarm of edition 1 that is not pairwise")
+        .key(
+            "classes",
+            "the fault classes that a seed may enable; in edition 1, opt-in classes must be named here \
+             unless `pairwise` is set",
+        )
+        .default_in_words("the classes of `edition`")
         .names(swarm.classes.as_deref(), known.swarm_classes, "[\"crash\", \"loss\"]")?;
     keys.key(
         "pairwise",
-        "seeds follow a covering design: each enables a few features and classes, and every two of them meet",
+        "whether each seed enables a few features and fault classes, chosen so that every pair occurs together in \
+         some seed",
     )
     .added_later()
     .flag(&mut swarm.pairwise, false)?;
@@ -65,15 +70,14 @@ pub(super) fn declare_swarm_extensions(keys: &mut Keys<'_>, scenario: &mut Scena
     .flag(&mut extensions.is_swarm_unbounded, false)?;
     keys.key(
         "edition",
-        "2 draws the newer classes too, and only those that the system has a use for; 1 keeps the runs of \
-         old seeds",
+        "the set of fault classes: 2 adds the newer ones, and leaves out those that do not apply to the system; with \
+         1, old seeds give the same runs as before",
     )
     .added_later()
     .count(&mut extensions.swarm_edition, 1, 1..=2)?;
     keys.key(
         "turnover",
-        "the share of seeds in which leaders change all the time, at the pace that the system is seen to \
-         have",
+        "the share of seeds in which leaders change all the time, at a pace measured from the system itself",
     )
     .added_later()
     .ratio(&mut extensions.turnover_ppm, 0, 0..=WHOLE)

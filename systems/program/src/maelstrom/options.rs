@@ -32,11 +32,11 @@ const OPTIONS: &[Shorthand] = &[
     of_test(
         "node-count",
         "N",
-        "Number of nodes; this and the next seven make `maelstrom` the default scenario",
+        "Number of nodes; this option or any of the next seven makes `maelstrom` the default scenario",
     ),
-    of_test("concurrency", "N", "Number of clients, or 2n for two a node"),
+    of_test("concurrency", "N", "Number of clients, or 2n for two per node"),
     of_test("time-limit", "SECONDS", "Simulated time in which clients work"),
-    of_test("rate", "N", "Requests a second, of all clients together"),
+    of_test("rate", "N", "Requests per second, of all clients together"),
     of_test(
         "latency",
         "MILLIS",
@@ -51,7 +51,7 @@ const OPTIONS: &[Shorthand] = &[
     of_test(
         "nemesis-interval",
         "SECONDS",
-        "Mean time for which a partition lasts, and between two",
+        "Mean length of a partition, and of the pause between partitions",
     ),
     of_any(
         "topology",

@@ -105,12 +105,15 @@ impl Costs {
 
     pub(super) fn describe_messages(&self) -> String {
         let tenths = 10 * self.messages / self.operations;
-        format!("{}.{} messages an operation", tenths / 10, tenths % 10)
+        format!("{}.{} messages per operation", tenths / 10, tenths % 10)
     }
 
     pub(super) fn list_phrases(&self) -> Vec<String> {
         let mut phrases = vec![self.describe_messages()];
-        for (label, spread) in [("latency", self.latency), ("stable", self.stable)] {
+        for (label, spread) in [
+            ("latency", self.latency),
+            ("time until every read sees a value", self.stable),
+        ] {
             if let Some(Spread { median, max }) = spread {
                 phrases.push(format!(
                     "{label}: median {}, at most {}",

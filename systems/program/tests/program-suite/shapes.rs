@@ -60,7 +60,7 @@ fn pass_default_runs(seeds: u64) {
         (SLOW_COUNTER, "g-counter --set system.converge=25s"),
     ] {
         let ran = sweep(&write_node(node), &format!("--seeds 0..{seeds} --workload {options}"));
-        ran.exits(0).says("of 4 scenarios").says("not applied");
+        ran.exits(0).says("of 4 scenarios").says("not tested");
     }
 }
 

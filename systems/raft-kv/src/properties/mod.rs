@@ -14,18 +14,19 @@ pub(super) fn all() -> Vec<OwnProperty<KvNode>> {
     vec![
         OwnProperty::new::<Breaches>(
             CONTRACT,
-            "a node reacts to each input as documented: it answers, keeps its limits and timers, and does not dawdle",
+            "a node handles each input as raft-core documents: it sends the required replies, respects its limits and \
+             timers, and delays nothing that is due",
         )
         .conformance(),
         OwnProperty::with(
             "loss-detected",
-            "a node that restarts without some of its durable state knows it, and one with a sound disk trusts it",
+            "a restarting node notices if it has lost durable data, and reports no loss if its disk is intact",
             loss_detected::LossDetected::new,
         )
         .deferred(),
         OwnProperty::new::<no_spinning::NoSpinning>(
             "no-spinning",
-            "a node's timer does not fire again and again at once",
+            "a node's timer does not keep firing without a pause",
         ),
     ]
 }

@@ -22,8 +22,8 @@
 //!    Draw no random number unless the key is given, or the seeds of existing scenarios become other runs. Timed
 //!    faults start in `Planner::fault`, and triggered ones in `Triggers::react`. Faults that a search adds have no
 //!    extras. If the key changes when a fault fires, also look at `check_start` and the callers of `When::is_late`.
-//! 4. Tell the generator of random scenarios which values to try, in `tools/generators/src/alarms/rules.rs`. Then run
-//!    the tests with `SNAPSHOTS=overwrite`, which updates `docs/reference/settings.md`, and add to the changelog.
+//! 4. Tell the generator of random scenarios which values to try, in `tools/generators/src/alarms/rules.rs`. Then
+//!    describe the key in `docs/reference/settings.md` (a test fails if it is missing), and add to the changelog.
 
 mod extras;
 mod fields;

@@ -66,7 +66,8 @@ fn declare_trigger(keys: &mut Keys<'_>, trigger: &mut Trigger, known: &KnownName
         .ratio(&mut trigger.probability_ppm, WHOLE, 1..=WHOLE)?;
     keys.key(
         "limit",
-        "with `when`, the most times that the fault fires in a run; at a cue about messages, for each kind",
+        "with `when`, the most times that the fault fires in a run; a cue about messages has this limit for each kind \
+         of message",
     )
     .count(&mut trigger.limit, 10, 1..=100_000)
 }

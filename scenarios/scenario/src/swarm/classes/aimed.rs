@@ -167,7 +167,7 @@ pub(super) const TAIL_ROT: Class = Class {
 
 pub(super) const AMBUSH: Class = Class {
     name: "ambush",
-    about: "faults strike at a few of the system's situations, whichever it has",
+    about: "a few of the system's situations, chosen at random, trigger faults",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
         let situations = scenario.known.situations;

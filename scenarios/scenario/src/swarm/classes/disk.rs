@@ -57,7 +57,7 @@ pub(super) const DISK_FULL: Class = Class {
 
 pub(super) const DISK_LIE: Class = Class {
     name: "disk-lie",
-    about: "syncs of a minority, which is not trusted with votes, complete and leave the writes volatile",
+    about: "on a minority of nodes, syncs falsely report success; those nodes stop voting after a restart",
     apply: |scenario, draws| {
         // Raft guarantees nothing if nodes trust disks that lie.
         scenario.disk.distrust = true;
@@ -152,7 +152,7 @@ pub(super) const AIMED_ROT: Class = Class {
 
 pub(super) const AIMED_LIE: Class = Class {
     name: "aimed-lie",
-    about: "syncs lie about the start or the end of one file, on a minority that is not trusted with votes",
+    about: "syncs lie about the start or the end of one file, on a minority that stops voting after a restart",
     apply: |scenario, draws| {
         scenario.disk.distrust = true;
         let lasts = draws.lasts();

@@ -20,7 +20,7 @@ const THINK_MAX: u64 = 60_000_000_000;
 
 pub(super) const MID_EXCHANGE: Class = Class {
     name: "mid-exchange",
-    about: "the leader is lost in the middle of an exchange of messages, whichever the system has",
+    about: "the leader is lost just after a message is sent, whatever the protocol",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
         for _ in 0..2 {
@@ -94,7 +94,8 @@ pub(super) const LEASE_TRANSFER: Class = Class {
 
 pub(super) const AFTER_WIPE: Class = Class {
     name: "after-wipe",
-    about: "a wiped node, told so once, meets a deposed leader, transfers, long snapshots and a second restart",
+    about: "a disk is wiped and its node is notified only once; leader changes, long snapshots or another restart \
+            follow",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
         scenario.settings.extensions.strictness.is_wipe_said_once = true;
@@ -111,7 +112,7 @@ pub(super) const AFTER_WIPE: Class = Class {
 
 pub(super) const AFTER_ROT: Class = Class {
     name: "after-rot",
-    about: "a node whose data has rotted meets a deposed leader, transfers, long snapshots and a second restart",
+    about: "a node restarts with corrupted data; leader changes, long snapshots or another restart follow",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
         scenario.disk.rot_age_ns = scales.heartbeat;
@@ -130,7 +131,7 @@ pub(super) const AFTER_ROT: Class = Class {
 
 pub(super) const CUE_AMBUSH: Class = Class {
     name: "cue-ambush",
-    about: "faults strike at the sender or receiver of a message, at a restart, a new epoch and a new leader",
+    about: "faults are triggered by sent or incoming messages, restarts, new epochs and new leaders",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
         let of_messages = [Cue::Sent, Cue::Incoming].map(|end| at_message(scenario, draws, end));
@@ -144,7 +145,7 @@ pub(super) const CUE_AMBUSH: Class = Class {
 
 pub(super) const FINAL_REFUSALS: Class = Class {
     name: "final-refusals",
-    about: "clients give up what is refused, which must then have no effect, while leaders change",
+    about: "leaders change, and clients never retry a refused operation, which must have no effect",
     apply: |scenario, draws| {
         let scales = Scales::of(scenario);
         scenario.settings.extensions.strictness.is_refusal_final = true;
