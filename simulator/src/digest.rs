@@ -10,6 +10,8 @@ use twox_hash::XxHash3_128;
 
 /// The number of bytes hashed at a time: few enough to leave the first-level cache to the run.
 const BLOCK: usize = 2 * 1024;
+/// The size of what [`Digester::entry`] writes.
+const ENTRY_HEAD_BYTES: usize = 21;
 
 /// The hash function of a digest. It does not affect the run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,30 +78,30 @@ impl fmt::Debug for Digest {
 /// Fold in everything that distinguishes two payloads, with a length before each list and a tag before each variant. Do
 /// not use floats, addresses or unordered iteration.
 pub struct Stamp<'a> {
-    buffer: &'a mut Vec<u8>,
-    /// Where the buffer goes, and long bytes without a copy. Tests of the encoding have none.
-    hasher: Option<&'a mut Hasher>,
+    digester: &'a mut Digester,
 }
 
 impl fmt::Debug for Stamp<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Stamp").field("buffer", &self.buffer).finish()
+        f.debug_struct("Stamp")
+            .field("buffer", &self.digester.buffered())
+            .finish()
     }
 }
 
+/// Returns the bytes that `write` folds in, which must be fewer than a block.
 #[cfg(test)]
-impl<'a> Stamp<'a> {
-    /// Creates a stamp that writes to `buffer`.
-    pub(crate) fn into(buffer: &'a mut Vec<u8>) -> Self {
-        Self { buffer, hasher: None }
-    }
+pub(crate) fn collect_stamp(write: impl FnOnce(&mut Stamp<'_>)) -> Vec<u8> {
+    let digester = &mut Digester::new(DigestAlgorithm::default());
+    write(&mut Stamp { digester });
+    digester.buffered().to_vec()
 }
 
 impl Stamp<'_> {
     /// Folds in one byte.
     #[inline]
     pub fn u8(&mut self, value: u8) {
-        self.buffer.push(value);
+        self.digester.put([value]);
     }
 
     /// Folds in a boolean.
@@ -111,26 +113,25 @@ impl Stamp<'_> {
     /// Folds in 16 bits.
     #[inline]
     pub fn u16(&mut self, value: u16) {
-        self.buffer.extend_from_slice(&value.to_le_bytes());
+        self.digester.put(value.to_le_bytes());
     }
 
     /// Folds in 32 bits.
     #[inline]
     pub fn u32(&mut self, value: u32) {
-        self.buffer.extend_from_slice(&value.to_le_bytes());
+        self.digester.put(value.to_le_bytes());
     }
 
     /// Folds in 64 bits.
     #[inline]
     pub fn u64(&mut self, value: u64) {
-        self.buffer.extend_from_slice(&value.to_le_bytes());
+        self.digester.put(value.to_le_bytes());
     }
 
     /// Folds in several numbers, as [`u64`](Self::u64) would one by one.
     #[inline]
     pub fn words<const N: usize>(&mut self, values: &[u64; N]) {
-        self.buffer
-            .extend_from_slice(values.map(u64::to_le_bytes).as_flattened());
+        self.digester.put_slice(values.map(u64::to_le_bytes).as_flattened());
     }
 
     /// Folds in an optional number.
@@ -141,13 +142,10 @@ impl Stamp<'_> {
     }
 
     /// Folds in length-prefixed bytes.
-    #[inline]
+    #[inline(never)]
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.u64(bytes.len() as u64);
-        match &mut self.hasher {
-            Some(hasher) if bytes.len() >= BLOCK / 2 => hasher.flush(self.buffer, bytes),
-            _ => self.buffer.extend_from_slice(bytes),
-        }
+        self.digester.put_slice(bytes);
     }
 
     /// Folds in a length-prefixed string.
@@ -192,7 +190,10 @@ pub(crate) enum Entry {
 #[derive(Clone)]
 pub(crate) struct Digester {
     hasher: Hasher,
-    buffer: Vec<u8>,
+    /// The bytes that are not hashed yet are `buffer[..filled]`. A `Vec` would cost a call for each number in a user's
+    /// development build, which does not inline its `reserve`.
+    buffer: [u8; BLOCK],
+    filled: usize,
 }
 
 #[derive(Clone)]
@@ -202,14 +203,6 @@ enum Hasher {
 }
 
 impl Hasher {
-    /// Hashes and empties `buffer`, and then hashes `more`.
-    #[cold]
-    fn flush(&mut self, buffer: &mut Vec<u8>, more: &[u8]) {
-        self.update(buffer);
-        self.update(more);
-        buffer.clear();
-    }
-
     fn update(&mut self, bytes: &[u8]) {
         match self {
             Self::Xxh3(hasher) => hasher.write(bytes),
@@ -225,33 +218,75 @@ impl Digester {
                 DigestAlgorithm::Xxh3 => Hasher::Xxh3(Box::default()),
                 DigestAlgorithm::Blake3 => Hasher::Blake3(Box::default()),
             },
-            buffer: Vec::with_capacity(2 * BLOCK),
+            buffer: [0; BLOCK],
+            filled: 0,
         }
     }
 
     /// Starts an entry with its kind, time, queue ticket and two endpoints (`u16::MAX` for none).
     #[inline(always)]
     pub fn entry(&mut self, entry: Entry, time: u64, ticket: u64, to: u16, from: u16) -> Stamp<'_> {
-        if self.buffer.len() >= BLOCK {
-            self.hasher.flush(&mut self.buffer, &[]);
+        // One test for room lets the compiler drop those of the five parts.
+        if self.filled > BLOCK - ENTRY_HEAD_BYTES {
+            self.flush(&[]);
         }
-        let mut head = [0; 21];
-        head[0] = entry as u8;
-        head[1..9].copy_from_slice(&time.to_le_bytes());
-        head[9..17].copy_from_slice(&ticket.to_le_bytes());
-        head[17..19].copy_from_slice(&to.to_le_bytes());
-        head[19..21].copy_from_slice(&from.to_le_bytes());
-        self.buffer.extend_from_slice(&head);
-        Stamp {
-            buffer: &mut self.buffer,
-            hasher: Some(&mut self.hasher),
+        self.put([entry as u8]);
+        self.put(time.to_le_bytes());
+        self.put(ticket.to_le_bytes());
+        self.put(to.to_le_bytes());
+        self.put(from.to_le_bytes());
+        Stamp { digester: self }
+    }
+
+    #[inline(always)]
+    fn put<const N: usize>(&mut self, bytes: [u8; N]) {
+        if self.filled > BLOCK - N {
+            self.flush(&[]);
         }
+        let start = self.filled;
+        // The compiler turns this loop into one store. `copy_from_slice` stays a call in a development build.
+        let mut done = 0;
+        while done < N {
+            self.buffer[start + done] = bytes[done];
+            done += 1;
+        }
+        self.filled = start + N;
+    }
+
+    #[inline(always)]
+    fn put_slice(&mut self, bytes: &[u8]) {
+        let end = self.filled + bytes.len();
+        match self.buffer.get_mut(self.filled..end) {
+            Some(room) => {
+                room.copy_from_slice(bytes);
+                self.filled = end;
+            }
+            None => self.flush(bytes),
+        }
+    }
+
+    /// Hashes and empties the buffer, and then hashes `more`.
+    #[inline(always)]
+    fn flush(&mut self, more: &[u8]) {
+        self.hash_buffer_and(more);
+        self.filled = 0;
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn hash_buffer_and(&mut self, more: &[u8]) {
+        self.hasher.update(&self.buffer[..self.filled]);
+        self.hasher.update(more);
+    }
+
+    fn buffered(&self) -> &[u8] {
+        &self.buffer[..self.filled]
     }
 
     /// The digest of all entries so far.
     pub fn digest(&self) -> Digest {
         let mut hasher = self.hasher.clone();
-        hasher.update(&self.buffer);
+        hasher.update(self.buffered());
         match hasher {
             Hasher::Xxh3(hasher) => Digest::Xxh3(hasher.finish_128().to_be_bytes()),
             Hasher::Blake3(hasher) => Digest::Blake3(*hasher.finalize().as_bytes()),

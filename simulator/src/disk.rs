@@ -38,12 +38,13 @@ pub(crate) use fate::{Fate, WriteOutcome};
 pub use fault::DiskFault;
 pub use files::FileId;
 pub(crate) use files::{Files, Inode};
-pub use image::DiskImage;
 use image::Pages;
+pub use image::{DiskImage, SavedImage};
 pub use model::{DiskEffect, DiskModel};
 use serde::{Deserialize, Serialize};
 use settled::Settling;
 use std::collections::VecDeque;
+use std::hint::cold_path;
 use std::ops::Range;
 use stray::Stray;
 
@@ -381,6 +382,7 @@ impl Disk {
             };
             let misdirected = self.faults.misdirects.then(pick_landing).flatten();
             if misdirected.is_some() {
+                cold_path();
                 self.faults.misdirects = false;
                 self.misdirected = Some(bytes.clone());
                 self.broken_promises += 1;
@@ -393,6 +395,7 @@ impl Disk {
                 self.settling.add(bytes, now, config.settle_age, self.vouchers());
             }
             if let Some(misdirected) = misdirected {
+                cold_path();
                 // The overwritten range is freshly written too: no later write vouches for it yet.
                 let bytes = misdirected..misdirected + write.len as u64;
                 self.stray = Some(Stray::new(bytes.clone()));

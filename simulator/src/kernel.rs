@@ -41,6 +41,7 @@ use late::LateMessages;
 use memory::Memory;
 use serde::Serialize;
 use std::collections::VecDeque;
+use std::hint::cold_path;
 use streams::StreamName;
 
 /// The kernel's side of one node.
@@ -104,6 +105,7 @@ impl<M, Q, R> NodeState<M, Q, R> {
         if file == FileId::MAIN {
             return (Inode::MAIN, &mut self.disk);
         }
+        cold_path();
         let inode = self.files.open(file, self.disk.faults, seq);
         (
             inode,
@@ -117,6 +119,7 @@ impl<M, Q, R> NodeState<M, Q, R> {
         if file == Inode::MAIN {
             return Some(&mut self.disk);
         }
+        cold_path();
         self.files.inode_mut(file)
     }
 
@@ -373,6 +376,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     #[inline(always)]
     fn schedule_with(&mut self, at: Time, event: impl FnOnce() -> Event<M, Q, R>) {
         if !self.queue.push(at, event) && self.halt.is_none() {
+            cold_path();
             self.halt = Some(Halt::QueueFull {
                 at: self.now,
                 queued: self.queue.len(),

@@ -20,6 +20,7 @@ use links::{LinkDelivery, Links};
 use litemap::LiteMap;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::hint::cold_path;
 
 pub use impairment::Impairment;
 pub use links::{LinkConfig, Shape};
@@ -311,16 +312,19 @@ impl Network {
             return Sent::Dropped(DropReason::Partition);
         }
         if lost {
+            cold_path();
             seen.add(FaultClass::Loss);
             return Sent::Dropped(DropReason::Loss);
         }
         if in_tail {
+            cold_path();
             seen.add(FaultClass::DelayTail);
         }
         let order = link.sent.wrapping_add(1);
         let mut is_damaged = false;
         let is_plain = || is_connection || config.links.is_plain();
         if let Some(profiles) = self.profiles.as_deref_mut().filter(|_| !is_plain()) {
+            cold_path();
             profiles.about(from, to);
             let message = (order, if config.links.bandwidth > 0 { size() } else { 0 });
             match profiles.pass(index, message, (now, &config.links), (latency, delay), seen) {
@@ -338,6 +342,7 @@ impl Network {
         let impaired = if self.impairments.is_empty() {
             None
         } else {
+            cold_path();
             let load = Load {
                 size: size(),
                 is_connection,
@@ -353,14 +358,19 @@ impl Network {
             None => None,
         };
         let arrival = if let Some(extra) = behind {
+            cold_path();
             now + delay + extra
         } else {
             link.last_arrival = link.last_arrival.max(now + delay);
             link.last_arrival
         };
         link.sent = order;
-        let late = late_by.map(|by| self.impairments.arrival(index as u32, arrival, by, behind.is_none()));
-        let late = late.filter(|late| *late > arrival);
+        let mut late = None;
+        if let Some(by) = late_by {
+            cold_path();
+            let delayed = self.impairments.arrival(index as u32, arrival, by, behind.is_none());
+            late = (delayed > arrival).then_some(delayed);
+        }
         Sent::Passes {
             arrival,
             late,
@@ -403,10 +413,13 @@ impl Network {
         let index = self.expect_link(from, to);
         let link = &mut self.links[index];
         if tag == MessageTag::Copy {
+            cold_path();
             seen.add(FaultClass::Duplicate);
         } else if tag == MessageTag::Replayed {
+            cold_path();
             seen.add(FaultClass::Replay);
         } else if order.wrapping_sub(link.arrived) > u32::MAX / 2 {
+            cold_path();
             seen.add(FaultClass::Reorder);
         } else {
             link.arrived = order;

@@ -15,6 +15,7 @@ use blake3::hazmat::{ContextKey, HasherExt as _, hash_derive_key_context};
 pub(crate) use generator::Generator;
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use std::hint::cold_path;
 use std::sync::LazyLock;
 
 /// Identifies the generator and its key derivation in traces. Changing either requires a new name.
@@ -139,6 +140,7 @@ impl Stream {
     #[inline]
     pub(crate) fn about(&mut self, topic: Topic, scope: impl Into<DecisionScope>) {
         if let Some(tape) = &mut self.tape {
+            cold_path();
             tape.about(topic, scope.into());
         }
     }
@@ -156,6 +158,7 @@ impl Stream {
         let before = self.tape.as_mut().map(|tape| tape.topic(topic));
         let drawn = draw(self);
         if let (Some(before), Some(tape)) = (before, &mut self.tape) {
+            cold_path();
             tape.resume(before);
         }
         drawn

@@ -197,11 +197,13 @@ impl Serializer for StampSerializer<'_, '_> {
         serialize_char: char => u32 as u32,
     }
 
+    #[inline]
     fn serialize_f32(self, value: f32) -> Result<(), SerializeError> {
         self.stamp.u32(value.to_bits());
         Ok(())
     }
 
+    #[inline]
     fn serialize_f64(self, value: f64) -> Result<(), SerializeError> {
         self.stamp.u64(value.to_bits());
         Ok(())
@@ -213,6 +215,7 @@ impl Serializer for StampSerializer<'_, '_> {
         Ok(())
     }
 
+    #[inline]
     fn serialize_bytes(self, value: &[u8]) -> Result<(), SerializeError> {
         self.stamp.bytes(value);
         Ok(())
@@ -224,28 +227,34 @@ impl Serializer for StampSerializer<'_, '_> {
         Ok(())
     }
 
+    #[inline]
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), SerializeError> {
         self.stamp.u8(1);
         value.serialize(self)
     }
 
+    #[inline]
     fn serialize_unit(self) -> Result<(), SerializeError> {
         Ok(())
     }
 
+    #[inline]
     fn serialize_unit_struct(self, _: &'static str) -> Result<(), SerializeError> {
         Ok(())
     }
 
+    #[inline]
     fn serialize_unit_variant(self, _: &'static str, index: u32, _: &'static str) -> Result<(), SerializeError> {
         self.stamp.u32(index);
         Ok(())
     }
 
+    #[inline]
     fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<(), SerializeError> {
         value.serialize(self)
     }
 
+    #[inline]
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
         self,
         _: &'static str,
@@ -257,20 +266,24 @@ impl Serializer for StampSerializer<'_, '_> {
         value.serialize(self)
     }
 
+    #[inline]
     fn serialize_seq(self, len: Option<usize>) -> Result<Self, SerializeError> {
         let len = len.ok_or_else(|| SerializeError("a list of unknown length".to_owned()))?;
         self.stamp.u64(len as u64);
         Ok(self)
     }
 
+    #[inline]
     fn serialize_tuple(self, _: usize) -> Result<Self, SerializeError> {
         Ok(self)
     }
 
+    #[inline]
     fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Self, SerializeError> {
         Ok(self)
     }
 
+    #[inline]
     fn serialize_tuple_variant(
         self,
         _: &'static str,
@@ -282,10 +295,12 @@ impl Serializer for StampSerializer<'_, '_> {
         Ok(self)
     }
 
+    #[inline]
     fn serialize_map(self, len: Option<usize>) -> Result<Self, SerializeError> {
         self.serialize_seq(len)
     }
 
+    #[inline]
     fn serialize_struct(self, _: &'static str, _: usize) -> Result<Self, SerializeError> {
         Ok(self)
     }
@@ -407,9 +422,7 @@ mod tests {
     }
 
     fn bytes(value: &impl Serialize) -> Vec<u8> {
-        let mut bytes = Vec::new();
-        stamp(value, &mut Stamp::into(&mut bytes));
-        bytes
+        crate::digest::collect_stamp(|into| stamp(value, into))
     }
 
     #[test]

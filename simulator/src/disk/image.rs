@@ -108,6 +108,20 @@ impl Pages {
         out
     }
 
+    /// Returns whether `other` has the same bytes in `range`. Pages that the two share are not read.
+    fn agrees_with(&self, other: &Self, range: Range<u64>) -> bool {
+        let mut agrees = true;
+        each_part(range.start, (range.end - range.start) as usize, |number, place, _| {
+            agrees &= match (self.pages.get(&number), other.pages.get(&number)) {
+                (Some(own), Some(its)) => Arc::ptr_eq(own, its) || own[place.clone()] == its[place],
+                // A page that was never written reads as zeros.
+                (Some(page), None) | (None, Some(page)) => page[place].iter().all(|byte| *byte == 0),
+                (None, None) => true,
+            };
+        });
+        agrees
+    }
+
     /// Calls `act` with a page, which is created or unshared if necessary.
     #[inline(always)]
     fn change(&mut self, number: u64, act: impl FnOnce(&mut [u8; PAGE_BYTES])) {
@@ -147,6 +161,22 @@ pub struct DiskImage<'a> {
     source: Source<'a>,
     /// Set if `source` shows data that is only in the page cache.
     views: Option<&'a BootViews>,
+}
+
+/// A copy of a [`DiskImage`] that outlives it. It shares the disk's pages until these change.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SavedImage(Pages);
+
+impl SavedImage {
+    /// Returns whether both images begin at one offset, reach `end`, and have the same bytes before it.
+    pub fn agrees_up_to(&self, other: &Self, end: u64) -> bool {
+        let start = self.0.start;
+        start == other.0.start
+            && (start..=self.0.len.min(other.0.len)).contains(&end)
+            && self.0.agrees_with(&other.0, start..end)
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -249,6 +279,23 @@ impl<'a> DiskImage<'a> {
         self.read(self.start(), usize::MAX)
     }
 
+    /// Keeps the contents, to compare them with those of a later boot.
+    #[doc(hidden)]
+    pub fn save(&self) -> SavedImage {
+        match self.source {
+            Source::Pages(pages) => SavedImage(pages.clone()),
+            Source::Flat { start, bytes } => {
+                let mut pages = Pages {
+                    start,
+                    len: start,
+                    ..Pages::default()
+                };
+                pages.write(start, bytes);
+                SavedImage(pages)
+            }
+        }
+    }
+
     /// Returns the byte range of each unreadable sector (a latent sector error), in order.
     pub fn unreadable(&self) -> impl Iterator<Item = Range<u64>> + 'a {
         let sectors = match self.source {
@@ -263,6 +310,23 @@ impl<'a> DiskImage<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_saved_image_agrees_up_to_the_first_changed_byte() {
+        let mut pages = Pages::default();
+        pages.write(5_000, &[7; 10_000]);
+        let saved = DiskImage::of(&pages).save();
+        assert!(saved.agrees_up_to(&saved, 15_000) && !saved.agrees_up_to(&saved, 15_001));
+        // The first of these is in a page that was never written.
+        for offset in [10, 8_192, 14_999] {
+            let mut changed = pages.clone();
+            changed.flip(offset, 0);
+            let changed = DiskImage::of(&changed).save();
+            assert!(saved.agrees_up_to(&changed, offset) && !saved.agrees_up_to(&changed, offset + 1));
+        }
+        pages.discard(1);
+        assert!(!saved.agrees_up_to(&DiskImage::of(&pages).save(), 15_000));
+    }
 
     #[test]
     fn clones_share_their_pages_until_one_of_them_writes() {

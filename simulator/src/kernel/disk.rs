@@ -15,6 +15,7 @@ use crate::random::Stream;
 use crate::step::Halt;
 use crate::time::Duration;
 use serde_json::{Value, json};
+use std::hint::cold_path;
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     #[inline]
@@ -86,6 +87,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     #[inline]
     fn name_file(&mut self, node: NodeId, file: FileId) {
         if file != FileId::MAIN {
+            cold_path();
             let (now, ticket) = (self.now.0, self.ticket);
             self.digester
                 .entry(Entry::File, now, ticket, node.0, NO_ENDPOINT)
@@ -108,6 +110,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         if self.armed_crashes == 0 {
             return Some(bytes);
         }
+        cold_path();
         let Some(crash) = self.count_operation(node) else {
             return Some(bytes);
         };
@@ -207,12 +210,14 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 stream.topic(Topic::Damage);
                 let (done, landed) = disk.complete(config, stream, self.now);
                 if let Some(place) = landed {
+                    cold_path();
                     self.exposure.add(FaultClass::MisdirectedWrite);
                     self.note_damage(node, "misdirected", (name, place));
                 }
                 done
             }
             SyncResult::Lie => {
+                cold_path();
                 let (done, promised) = disk.lie();
                 self.note_lie(node, done.seq, promised);
                 done

@@ -11,6 +11,7 @@ use crate::process::Payload;
 use crate::step::Departure;
 use crate::time::{Duration, Time};
 use serde_json::json;
+use std::hint::cold_path;
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     #[inline]
@@ -20,7 +21,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             "process: {from} sends to {to}, which does not exist"
         );
         if let Some(recipients) = &mut self.recipients {
-            std::hint::cold_path();
+            cold_path();
             recipients.push(to);
         }
         self.transmit(Message::Peer { from, to, message }, Duration::ZERO);
@@ -54,6 +55,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     #[inline(always)]
     fn transmit(&mut self, message: Message<M, Q, R>, stall: Duration) {
         if self.fired_crash.is_some() {
+            cold_path();
             return;
         }
         let (from, to) = message.ends();
@@ -76,17 +78,20 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 damaged,
             } => {
                 if stall != Duration::ZERO {
+                    cold_path();
                     self.exposure.add(FaultClass::DelayTail);
                     self.exposure.add_named(LATE_REQUESTS, 1);
                     arrival += stall;
                     late = late.map(|late| late + stall);
                 }
                 if let (Some(departures), Message::Peer { from, to, message }) = (&mut self.departures, &message) {
+                    cold_path();
                     let (from, to, kind) = (*from, *to, message.kind());
                     departures.push(Departure { from, to, kind });
                 }
                 let memory = self.network.config.links.memory;
                 if memory > 0 && !self.network.is_connection(from, to) {
+                    cold_path();
                     self.memory.offer(&message, cause, order, memory);
                 }
                 let tag = if damaged {

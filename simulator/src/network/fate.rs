@@ -6,6 +6,7 @@ use crate::id::Endpoint;
 use crate::latency::Latency;
 use crate::random::{Generator, Ratio, Stream};
 use crate::time::Duration;
+use std::hint::cold_path;
 
 /// What chance does to one message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +31,7 @@ impl Fate {
         stream: &mut Stream,
     ) -> Self {
         if stream.is_taped() {
+            cold_path();
             return Self::on_tape(config, latency, link, stream);
         }
         let generator = stream.generator();
@@ -77,7 +79,7 @@ impl Fate {
 #[inline(always)]
 fn maybe_delay(generator: &mut Generator, ratio: Ratio, max: Duration) -> Option<Duration> {
     generator.chance(ratio).then(|| {
-        std::hint::cold_path();
+        cold_path();
         Duration(generator.range(0, max.0))
     })
 }

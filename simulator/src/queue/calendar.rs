@@ -7,6 +7,7 @@
 use crate::time::Time;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::hint::cold_path;
 
 /// A bucket spans 2^19 ns, about half a millisecond.
 const WIDTH_BITS: u32 = 19;
@@ -128,7 +129,7 @@ impl Calendar {
             bucket.first = self.links[due.slot as usize].next;
             self.occupied[at / 64] ^= u64::from(bucket.last == due.slot) << (at % 64);
         } else {
-            std::hint::cold_path();
+            cold_path();
             self.overflow.pop();
         }
         self.start = self.start.max(due.time.0 >> WIDTH_BITS);
@@ -142,10 +143,11 @@ impl Calendar {
         if let Some(at) = self.first_bucket() {
             let slot = self.buckets[at].first;
             let Link { time, ticket, .. } = self.links[slot as usize];
-            if spilled.is_none_or(|other| (time.0, ticket) < (other.time.0, other.ticket)) {
+            if spilled.is_none_or(|other| time < other.time || is_tie_won(time, ticket, other)) {
                 return Some((Due { time, ticket, slot }, Some(at)));
             }
         }
+        cold_path();
         spilled.map(|due| (*due, None))
     }
 
@@ -164,4 +166,10 @@ impl Calendar {
         }
         None
     }
+}
+
+/// Returns whether an event is due at the same time as `other`, and was scheduled before it.
+#[cold]
+fn is_tie_won(time: Time, ticket: u64, other: &Due) -> bool {
+    time == other.time && ticket < other.ticket
 }
