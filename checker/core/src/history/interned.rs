@@ -60,6 +60,12 @@ impl Interned {
         }
     }
 
+    /// Makes room for `count` more texts, so that the index need not hash all earlier ones again as it grows.
+    pub(super) fn reserve_texts(&mut self, count: usize) {
+        let Texts { buffer, ends, index } = &mut self.texts;
+        index.reserve(count, |&id| hash(&buffer[span(ends, id)]));
+    }
+
     /// Interns `value`. Returns `None` if the tables are full.
     pub(super) fn intern(&mut self, value: Value<'_>) -> Option<Atom> {
         Some(match value {

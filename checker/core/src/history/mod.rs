@@ -80,6 +80,13 @@ impl Default for History {
 }
 
 impl History {
+    /// Makes room for this many more operations, each with a text of its own.
+    #[doc(hidden)]
+    pub fn reserve(&mut self, operations: usize) {
+        self.records.reserve(operations);
+        self.values.reserve_texts(operations);
+    }
+
     /// Creates an empty history.
     pub fn new() -> Self {
         History {

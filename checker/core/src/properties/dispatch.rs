@@ -239,7 +239,7 @@ impl Properties {
                     effect,
                     reply,
                 };
-                self.exactly_once.processed(&self.ghost, step, processed)
+                self.session_applied(step, processed)
             }
             Observation::TransferReceived { term } => {
                 let node = self.ghost.node_mut(step.node);
@@ -277,7 +277,15 @@ impl Properties {
         self.lease_promise.booted(step, hard_state.term);
         self.transfer_holds_writes.ended(step);
         self.ghost.boot(step.node, hard_state, snapshot, base);
-        for entry in entries {
+        // While the log repeats the committed one, it was checked before. Only the node's term is new.
+        let repeated = entries
+            .iter()
+            .take_while(|entry| entry.term <= hard_state.term && self.repeats.find_state_after(entry).is_some())
+            .count();
+        for entry in &entries[..repeated] {
+            self.ghost.recover_entry(step.node, self.committed_mark(entry.index));
+        }
+        for entry in &entries[repeated..] {
             self.enabled.pass(monotonic_term::appended(&self.ghost, step, entry))?;
             let mark = self.ghost.node(step.node).log.mark_next(entry);
             let verdict = self.log_matching.appended(&self.ghost, step, entry.index, mark);
@@ -430,11 +438,32 @@ impl Properties {
             // Only reachable when apply-order is disabled.
             return Ok(());
         }
-        self.enabled
-            .pass(state_machine_safety::applied(&self.ghost, step, entry))?;
-        let verdict = self.state_determinism.applied(step, entry.index, state_hash);
-        self.enabled.pass(verdict)?;
+        if self.repeats.find_state_after(entry) != Some(state_hash) {
+            self.applied_first(step, entry, state_hash)?;
+        }
         self.ghost.node_mut(step.node).applied = entry.index;
+        Ok(())
+    }
+
+    /// Checks an applied entry and a state that have not passed before.
+    #[inline(never)]
+    fn applied_first(&mut self, step: Step, entry: &EntryMark, state_hash: u64) -> PropertyResult {
+        let is_committed = state_machine_safety::applied(&self.ghost, step, entry);
+        let is_same_state = self.state_determinism.applied(step, entry.index, state_hash);
+        // A violation that is ignored is no pass: a boot takes what is remembered for the committed log.
+        if is_committed.is_ok() && is_same_state.is_ok() {
+            self.repeats.remember_applied(entry, state_hash);
+        }
+        self.enabled.pass(is_committed)?;
+        self.enabled.pass(is_same_state)
+    }
+
+    fn session_applied(&mut self, step: Step, command: SessionCommand) -> PropertyResult {
+        let index = self.ghost.node(step.node).applied;
+        if !self.repeats.has_command(index, command) {
+            self.exactly_once.processed(&self.ghost, step, command)?;
+            self.repeats.remember_command(index, command);
+        }
         Ok(())
     }
 

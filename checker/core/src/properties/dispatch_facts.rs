@@ -6,6 +6,7 @@ use super::acknowledged_durable::{self, Acknowledgement};
 use super::lease_promise::Promise;
 use super::violation::{PropertyResult, Step, Violation};
 use super::{At, Fact, Properties};
+use std::hint::cold_path;
 
 impl Properties {
     /// Keeps the first violation of a property over [facts](Fact) until [`at_rest`](Self::at_rest), and goes on
@@ -32,6 +33,7 @@ impl Properties {
     /// If `node`, or a node that the fact names, is 1024 or above.
     pub fn observe_fact(&mut self, at: At, node: u32, fact: &Fact) -> PropertyResult {
         if let Some(violation) = &self.violation {
+            cold_path();
             return Err(violation.clone());
         }
         if self.lost || self.deferred.is_some() {

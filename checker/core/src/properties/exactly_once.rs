@@ -38,7 +38,7 @@ impl Hash for Command {
 }
 
 /// One command of a session, as a node processed it.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionCommand {
     pub session: u32,
     pub sequence: u64,
@@ -55,6 +55,7 @@ pub struct ExactlyOnce {
 
 impl ExactlyOnce {
     /// Checks a command that the node's state machine processed in its last applied entry.
+    #[inline(never)]
     pub fn processed(&mut self, ghost: &Ghost, step: Step, processed: SessionCommand) -> PropertyResult {
         let index = ghost.node(step.node).applied;
         let SessionCommand {

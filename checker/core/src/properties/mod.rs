@@ -113,6 +113,7 @@ mod proposal_outcome;
 mod quiet_when_settled;
 mod quorum_overlap;
 mod read_freshness;
+mod repeats;
 mod state_determinism;
 mod state_hash;
 mod state_machine_safety;
@@ -123,6 +124,7 @@ mod transfer_when_caught_up;
 mod violation;
 
 use serde::Serialize;
+use std::hint::cold_path;
 
 use enabled::EnabledProperties;
 pub use enabled::UnknownProperty;
@@ -236,6 +238,7 @@ pub struct Properties {
     proposal_outcome: proposal_outcome::ProposalOutcomes,
     lease_promise: lease_promise::LeasePromise,
     fit_after_loss: fit_after_loss::FitAfterLoss,
+    repeats: repeats::Repeats,
     /// Whether violations of the properties over facts wait for the end of the run, and the first that does.
     defers_facts: bool,
     deferred: Option<Box<Violation>>,
@@ -279,6 +282,7 @@ impl Properties {
             proposal_outcome: proposal_outcome::ProposalOutcomes::default(),
             lease_promise: lease_promise::LeasePromise::default(),
             fit_after_loss: fit_after_loss::FitAfterLoss::default(),
+            repeats: repeats::Repeats::default(),
             defers_facts: false,
             deferred: None,
             pre_vote: true,
@@ -365,6 +369,7 @@ impl Properties {
     /// If `node` is 1024 or above.
     pub fn observe(&mut self, at: At, node: u32, observation: &Observation<'_>) -> PropertyResult {
         if let Some(violation) = &self.violation {
+            cold_path();
             return Err(violation.clone());
         }
         if self.lost {
@@ -392,6 +397,7 @@ impl Properties {
     /// See [`observe`](Self::observe).
     pub fn event_over(&mut self) -> PropertyResult {
         if let Some(violation) = &self.violation {
+            cold_path();
             return Err(violation.clone());
         }
         if self.lost {

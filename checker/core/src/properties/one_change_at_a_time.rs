@@ -63,7 +63,11 @@ impl OneChangeAtATime {
     /// Runs the checks deferred by events before `event`.
     #[inline]
     pub fn settle(&mut self, ghost: &Ghost, event: u64) -> PropertyResult {
-        if self.open.first().is_none_or(|open| open.step.at.event == event) {
+        if self.open.is_empty() {
+            return Ok(());
+        }
+        std::hint::cold_path();
+        if self.open[0].step.at.event == event {
             return Ok(());
         }
         let verdict = self.at_rest(ghost);

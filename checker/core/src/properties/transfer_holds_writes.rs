@@ -58,7 +58,11 @@ impl TransferHoldsWrites {
     /// Runs the check deferred by an event before `event`.
     #[inline]
     pub fn settle(&mut self, event: u64) -> PropertyResult {
-        if self.open.first().is_none_or(|(step, ..)| step.at.event == event) {
+        if self.open.is_empty() {
+            return Ok(());
+        }
+        std::hint::cold_path();
+        if self.open[0].0.at.event == event {
             return Ok(());
         }
         let verdict = self.at_rest();

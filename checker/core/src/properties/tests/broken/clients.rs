@@ -1,6 +1,6 @@
 //! Streams that break the properties of leases, reads and sessions.
 
-use super::super::{Feed, Observation, Role, applied, entry, role};
+use super::super::{Feed, Observation, Role, applied, booted, entry, role};
 use super::{committed, led};
 
 /// Node 0 held a lease of term 1 until `until` when node 1 was elected for term 2 by 1 and 2, and stored an entry
@@ -117,6 +117,35 @@ fn exactly_once_carried_out_twice() {
     feed.ok(1, applied(entry(1, 1), 1));
     feed.ok(1, applied(entry(2, 1), 2));
     feed.breaks(1, processed(true, 70), "exactly-once/carried-out-twice");
+}
+
+#[test]
+fn a_replay_after_a_restart_passes_only_if_it_is_the_same() {
+    let log = [entry(1, 1), entry(2, 1), entry(3, 1)];
+    let restarted = || {
+        let mut feed = carried_out();
+        feed.ok(1, Observation::Crashed);
+        feed.ok(1, booted(1, Some(0), 0, &log));
+        feed.commit(1, 3);
+        feed
+    };
+    let mut other = log;
+    other[0].digest += 1;
+    restarted().breaks(1, applied(other[0], 1), "state-machine-safety/applied-another-entry");
+    restarted().breaks(1, applied(log[0], 9), "state-determinism/state-differs");
+
+    let mut feed = restarted();
+    feed.ok(1, applied(log[0], 1));
+    feed.breaks(1, processed(true, 71), "exactly-once/answer-differs");
+
+    let mut feed = carried_out();
+    feed.ok(1, Observation::Crashed);
+    feed.breaks(1, booted(1, Some(0), 0, &other), "log-matching/other-log");
+
+    let mut feed = carried_out();
+    feed.ok(1, Observation::Crashed);
+    feed.ok(1, Observation::Damaged);
+    feed.breaks(1, booted(0, None, 0, &log[..2]), "monotonic-term/entry-of-a-later-term");
 }
 
 #[test]
