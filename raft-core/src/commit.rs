@@ -117,7 +117,7 @@ impl Server {
             if term == self.storage.term() {
                 bytes += entry.content.size();
             }
-            self.outbox.push_back(Output::Apply(entry.clone()));
+            self.outbox.push(Output::Apply(entry.clone()));
             while let Some((id, outcome)) = self.committed.next_decided(index, term) {
                 self.answer(id, outcome);
             }

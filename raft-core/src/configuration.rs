@@ -54,9 +54,7 @@ impl Configuration {
     #[must_use]
     #[inline]
     pub fn is_voter(&self, id: NodeId) -> bool {
-        // No early exit: a node's position in the list would be a mispredicted branch, several times per event.
-        let is_in = |list: &[NodeId]| list.iter().fold(false, |found, voter| found | (*voter == id));
-        is_in(&self.voters) || is_in(&self.outgoing)
+        self.voters.contains(&id) || self.outgoing.contains(&id)
     }
 
     /// Returns all members, without duplicates.
@@ -184,13 +182,25 @@ impl From<Members> for Configuration {
 pub(crate) struct Configurations {
     /// Each configuration with the index of its entry. Never empty: the first is the initial one or a snapshot's.
     history: Vec<(Index, Configuration)>,
+    /// The node whose log this is.
+    own: NodeId,
+    /// The entry from which on that node votes in no configuration, or `Index::MAX` if it votes in the active one.
+    /// It follows from `history`, and is kept because it is needed after every input.
+    vote_ends_at: Index,
     planted: Planted,
 }
 
 impl Configurations {
-    pub(crate) fn new(index: Index, first: Configuration, planted: Planted) -> Self {
+    pub(crate) fn new(own: NodeId, index: Index, first: Configuration, planted: Planted) -> Self {
         let history = alloc::vec![(index, first)];
-        Self { history, planted }
+        let mut configurations = Self {
+            history,
+            own,
+            vote_ends_at: 0,
+            planted,
+        };
+        configurations.find_end_of_vote();
+        configurations
     }
 
     /// Returns the active configuration. This is the single source of truth for it.
@@ -213,19 +223,18 @@ impl Configurations {
 
     /// Whether the node votes in a configuration that may still decide: the one active as of `commit`, or any after it.
     #[inline(always)]
-    pub(crate) fn may_be_voter(&self, id: NodeId, commit: Index) -> bool {
-        if self.active_index() <= commit {
-            return self.active().is_voter(id);
-        }
-        self.may_be_voter_in_change(id, commit)
+    pub(crate) fn may_be_voter(&self, commit: Index) -> bool {
+        commit < self.vote_ends_at
     }
 
+    /// Updates `vote_ends_at` after a change of `history`.
     #[cold]
-    fn may_be_voter_in_change(&self, id: NodeId, commit: Index) -> bool {
-        let at = self.history.partition_point(|(from, _)| *from <= commit);
-        self.history[at.saturating_sub(1)..]
-            .iter()
-            .any(|(_, configuration)| configuration.is_voter(id))
+    fn find_end_of_vote(&mut self) {
+        let last_with_vote = self.history.iter().rposition(|(_, members)| members.is_voter(self.own));
+        self.vote_ends_at = match last_with_vote {
+            Some(last) => self.history.get(last + 1).map_or(Index::MAX, |(index, _)| *index),
+            None => 0,
+        };
     }
 
     /// Records the configurations among newly appended entries.
@@ -238,6 +247,7 @@ impl Configurations {
                     "configurations are appended in order"
                 );
                 self.history.push((entry.index, (**configuration).clone()));
+                self.find_end_of_vote();
             }
         }
     }
@@ -246,6 +256,7 @@ impl Configurations {
     pub(crate) fn truncated(&mut self, from: Index) {
         let kept = self.history.partition_point(|(index, _)| *index < from).max(1);
         mutate!(self, ConfigNotRolledBack, self.history.truncate(kept) => ());
+        self.find_end_of_vote();
     }
 
     /// Records that a snapshot with this configuration has replaced the log up to `index`. Later entries stay.
@@ -253,5 +264,6 @@ impl Configurations {
         self.history
             .retain(|(at, _)| mutate!(self, JoinerAcceptsOlderConfig, *at > index => false));
         self.history.insert(0, (index, configuration));
+        self.find_end_of_vote();
     }
 }

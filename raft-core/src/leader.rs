@@ -12,6 +12,7 @@ use crate::server::Server;
 use crate::transfer::Transfer;
 use crate::types::{NodeId, RequestId, Time};
 use alloc::vec::Vec;
+use core::cell::Cell;
 
 /// Whether a node is still the leader after an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -104,10 +105,15 @@ impl Leader {
     /// Returns the largest value reached by a quorum, given `own` for this node and `of_peer` for each peer.
     #[inline(always)]
     pub(crate) fn reached_by_quorum(&self, server: &Server, own: u64, of_peer: impl Fn(&Progress) -> u64) -> u64 {
-        let value = |id| match self.peer(id) {
-            Some(peer) => of_peer(peer),
-            None if id == server.config.id => own,
-            None => 0,
+        // The peers are usually in the order of the voters, and then none has to be searched for.
+        let next_peer = Cell::new(0);
+        let value = |id| match self.peers.get(next_peer.get()) {
+            Some(peer) if peer.id == id => {
+                next_peer.set(next_peer.get() + 1);
+                of_peer(peer)
+            }
+            _ if id == server.config.id => own,
+            _ => self.peer(id).map_or(0, &of_peer),
         };
         let members = server.storage.configuration();
         mutate!(server, HalfQuorum | UnionQuorum | LearnerCounted,

@@ -108,6 +108,7 @@ mod liveness;
 mod log;
 mod membership;
 mod message;
+mod outbox;
 mod progress;
 mod promises;
 pub mod quorum;

@@ -9,6 +9,7 @@ use crate::raft::{Raft, RoleState};
 use crate::random::Jitter;
 use crate::server::Server;
 use crate::types::{NodeId, Time};
+use core::hint::cold_path;
 
 /// Tracks when a server should campaign, and whether it believes that a leader is active.
 #[derive(Clone, Debug)]
@@ -55,7 +56,7 @@ impl Server {
     /// case.
     #[inline(always)]
     pub(crate) fn may_campaign(&self) -> bool {
-        let is_voter = self.storage.may_be_voter(self.config.id, self.committed.index);
+        let is_voter = self.storage.may_be_voter(self.committed.index);
         mutate!(self, LearnerCampaigns, is_voter => true) && self.storage.promises().are_known()
     }
 
@@ -75,10 +76,14 @@ impl Raft {
     pub fn next_deadline(&self) -> Option<Time> {
         let server = &self.server;
         if server.storage.has_failed() {
+            cold_path();
             return None;
         }
         let of_role = match &self.role {
-            _ if server.timer.quiet => None,
+            _ if server.timer.quiet => {
+                cold_path();
+                None
+            }
             RoleState::Leader(leader) => leader.deadline(),
             _ => server.may_campaign().then_some(server.timer.deadline),
         };
@@ -93,7 +98,7 @@ impl Raft {
         }
         self.server.give_up_forwarded_reads();
         match &self.role {
-            _ if self.server.timer.quiet => {}
+            _ if self.server.timer.quiet => cold_path(),
             RoleState::Leader(_) => {
                 mutate!(self.server, TermBumpWithoutStepDown, self.lead(Leader::on_timer) => self.step_down_late());
             }
@@ -167,6 +172,7 @@ impl Raft {
             leader.busy_at = self.server.now;
         }
         if is_woken {
+            cold_path();
             self.server.reset_election_timer();
             self.lead(Leader::wake);
             self.wake_leader_for(input);

@@ -75,7 +75,10 @@ impl Leader {
     #[inline]
     pub(crate) fn forget_former_members(&mut self, server: &Server) {
         let (index, active) = (server.storage.configuration_index(), server.storage.configuration());
-        if index <= server.committed.index {
+        // This runs after most replies. Usually one pass shows that the peers are voters, in the same order.
+        let mut voters = active.voters.iter();
+        let are_all_voters = self.peers.iter().all(|peer| voters.any(|voter| *voter == peer.id));
+        if !are_all_voters && index <= server.committed.index {
             self.peers
                 .retain(|peer| active.contains(peer.id) || peer.match_index() < index);
         }

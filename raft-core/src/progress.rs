@@ -8,6 +8,7 @@ use crate::types::{EntryId, Index, NodeId, Snapshot, Time};
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use core::hash::{Hash, Hasher};
+use core::hint::cold_path;
 
 /// How a leader brings a follower up to date.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
@@ -227,6 +228,7 @@ impl Progress {
     #[inline]
     pub(crate) fn leave_snapshot(&mut self) {
         if matches!(self.state, ProgressState::Snapshot { .. }) {
+            cold_path();
             mutate!(self, SnapshotAckLost, self.probe_from(self.match_index + 1) => ());
         }
     }

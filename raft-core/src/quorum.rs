@@ -15,20 +15,33 @@ pub fn majority(voters: usize) -> usize {
 /// use raft_core::quorum::{majority, reached};
 /// assert_eq!(reached(&mut [7, 3, 5], majority(3)), 5);
 /// assert_eq!(reached(&mut [7, 3, 5, 1], majority(4)), 3);
+/// assert_eq!(reached(&mut [9, 0, 8, 1, 7, 2, 6, 3, 5, 4], majority(10)), 4);
 /// ```
 #[must_use]
 #[inline(always)]
 pub fn reached(acknowledged: &mut [Index], quorum: usize) -> Index {
     assert!(quorum > 0, "a quorum has at least one member");
-    // A selection sort without branches. For a handful of voters it beats the library's sort.
-    let mut rest = &mut *acknowledged;
+    if acknowledged.len() <= FEW_VOTERS {
+        sort_few_descending(acknowledged);
+    } else {
+        acknowledged.sort_unstable();
+        acknowledged.reverse();
+    }
+    acknowledged.get(quorum - 1).copied().unwrap_or(0)
+}
+
+/// Up to this many voters, [`sort_few_descending`] beats the library's sort.
+const FEW_VOTERS: usize = 8;
+
+/// A selection sort without branches.
+#[inline(always)]
+fn sort_few_descending(mut rest: &mut [Index]) {
     while let [first, others @ ..] = rest {
         for other in &mut *others {
             (*first, *other) = ((*first).max(*other), (*first).min(*other));
         }
         rest = others;
     }
-    acknowledged.get(quorum - 1).copied().unwrap_or(0)
 }
 
 /// The state of an election.

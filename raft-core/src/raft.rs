@@ -1,7 +1,6 @@
 //! The entry points of the core, and the rules for all servers (paper, figure 2). The rules for each kind of message
 //! are in their own modules.
 
-#[cfg(feature = "bugs")]
 use crate::bugs::Memory;
 use crate::bugs::Planted;
 use crate::config::{Config, ConfigError};
@@ -14,6 +13,8 @@ use crate::snapshot::Incoming;
 use crate::types::{DurableState, EntryId, Index, NodeId, RequestId, Term, Time, WriteId};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+#[cfg(feature = "bugs")]
+use core::hint::cold_path;
 
 /// The role of a server (paper, figure 4; pre-candidates are those of the thesis, section 9.6).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -128,7 +129,7 @@ impl Raft {
         if self.server.outbox.is_empty() {
             self.flush();
         }
-        self.server.outbox.pop_front()
+        self.server.outbox.pop()
     }
 
     /// Replaces the contents of `outputs` with everything that [`poll_output`](Self::poll_output) would return. The
@@ -136,9 +137,7 @@ impl Raft {
     #[inline(always)]
     pub fn poll_outputs(&mut self, outputs: &mut Vec<Output>) {
         self.flush();
-        outputs.clear();
-        let spare = core::mem::take(outputs).into();
-        *outputs = core::mem::replace(&mut self.server.outbox, spare).into();
+        self.server.outbox.take_all(outputs);
     }
 
     /// Builds the write and the appends for everything that has changed since the last call.
@@ -173,6 +172,7 @@ impl Raft {
         let is_stale = mutate!(self.server, StaleVoteRespCounted | AcceptStaleTermAppend,
             term < self.term() => term < self.term() && !self.takes_stale(&body));
         if is_stale {
+            cold_path();
             return self.server.answer_stale(from, &body);
         }
         match body {
@@ -273,7 +273,7 @@ impl Raft {
     fn write_failed(&mut self, id: WriteId) {
         self.server.storage.write_failed(id);
         self.become_follower(self.term(), None);
-        self.server.outbox.retain(|output| !matches!(output, Output::Send(_)));
+        self.server.outbox.drop_messages();
         self.server.give_up_proposals();
         self.server.refuse_reads(Refusal::StorageFailed);
     }
@@ -293,6 +293,7 @@ impl Server {
         if !self.storage.has_failed() {
             return false;
         }
+        cold_path();
         match input {
             Input::Propose { id, .. }
             | Input::Read { id }

@@ -11,6 +11,7 @@ use crate::state_hash::ago;
 use crate::types::{Index, NodeId, RequestId, Time};
 use alloc::collections::VecDeque;
 use core::hash::{Hash, Hasher};
+use core::hint::cold_path;
 
 /// Pending reads from this node's clients that outlive a change of role.
 #[derive(Clone, Debug)]
@@ -243,6 +244,7 @@ impl Server {
     pub(crate) fn give_up_forwarded_reads(&mut self) {
         let now = self.now;
         while let Some(read) = self.reads.forwarded.pop_front_if(|read| read.deadline <= now) {
+            cold_path();
             mutate!(self, ForwardedReadForgotten, self.refuse(read.id, Refusal::NoAnswer) => ());
         }
     }

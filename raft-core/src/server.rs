@@ -6,12 +6,12 @@ use crate::config::Config;
 use crate::io::{Answer, Outcome, Output, Refusal};
 use crate::liveness::ElectionTimer;
 use crate::message::{Body, Message, RequestStamp};
+use crate::outbox::Outbox;
 use crate::progress::Progress;
 use crate::random::Jitter;
 use crate::read::Reads;
 use crate::storage::Storage;
 use crate::types::{DurableState, Index, NodeId, RequestId, Term, Time};
-use alloc::collections::VecDeque;
 
 /// The state of a server that does not depend on its role.
 #[derive(Clone, Debug)]
@@ -29,7 +29,7 @@ pub(crate) struct Server {
     /// The highest round and session so far. Both keep increasing across this node's terms as leader.
     pub(crate) stamp: RequestStamp,
     /// Outputs that the driver has not fetched yet.
-    pub(crate) outbox: VecDeque<Output>,
+    pub(crate) outbox: Outbox,
     pub(crate) planted: Planted,
 }
 
@@ -40,7 +40,7 @@ impl Server {
         let leader_heard = (config.check_quorum && durable.hard_state.term > 0).then_some(now);
         let mut jitter = Jitter::new(config.seed);
         let reads = Reads::named_after(jitter.between(0, u64::MAX));
-        let storage = Storage::restore(&config.members, durable, planted);
+        let storage = Storage::restore(config.id, &config.members, durable, planted);
         let mut server = Self {
             now,
             committed: Committed::up_to(storage.snapshot_index(), planted),
@@ -48,7 +48,7 @@ impl Server {
             timer: ElectionTimer::new(jitter, now, leader_heard),
             reads,
             stamp: RequestStamp::default(),
-            outbox: VecDeque::new(),
+            outbox: Outbox::default(),
             planted,
             config,
         };
@@ -63,12 +63,12 @@ impl Server {
     /// Hands the next write to the driver.
     #[inline(never)]
     pub(crate) fn write(&mut self) {
-        self.outbox.push_back(Output::Persist(self.storage.next_write()));
+        self.outbox.push(Output::Persist(self.storage.next_write()));
     }
 
     #[inline(always)]
     pub(crate) fn answer(&mut self, id: RequestId, outcome: Outcome) {
-        self.outbox.push_back(Output::Answer(Answer { id, outcome }));
+        self.outbox.push(Output::Answer(Answer { id, outcome }));
     }
 
     pub(crate) fn refuse(&mut self, id: RequestId, refusal: Refusal) {
@@ -84,7 +84,7 @@ impl Server {
     #[inline(always)]
     pub(crate) fn send_in_term(&mut self, term: Term, to: NodeId, body: Body) {
         let from = self.config.id;
-        self.outbox.push_back(Output::Send(Message { from, to, term, body }));
+        self.outbox.push(Output::Send(Message { from, to, term, body }));
     }
 
     /// Replies as soon as term and vote are durable, which may be immediately.

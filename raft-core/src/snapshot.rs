@@ -62,7 +62,7 @@ impl Server {
             .is_some_and(|threshold| since_last >= threshold);
         if is_due && !self.storage.snapshot_requested {
             self.storage.snapshot_requested = true;
-            self.outbox.push_back(Output::TakeSnapshot { index });
+            self.outbox.push(Output::TakeSnapshot { index });
         }
     }
 
@@ -200,7 +200,7 @@ impl Server {
         }
         self.skip_to(index);
         self.storage.confirm(index);
-        self.outbox.push_back(Output::Restore(Arc::clone(&snapshot)));
+        self.outbox.push(Output::Restore(Arc::clone(&snapshot)));
         self.keep_snapshot(snapshot);
     }
 }

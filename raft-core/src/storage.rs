@@ -36,7 +36,7 @@ pub(crate) struct Storage {
 
 impl Storage {
     /// Restores the durable state. If neither log nor snapshot has a configuration, the members are `founders`.
-    pub(crate) fn restore(founders: &Members, durable: DurableState, planted: Planted) -> Self {
+    pub(crate) fn restore(own: NodeId, founders: &Members, durable: DurableState, planted: Planted) -> Self {
         let DurableState {
             hard_state,
             snapshot,
@@ -59,7 +59,7 @@ impl Storage {
             Some(snapshot) => snapshot.configuration.clone(),
             None => Configuration::from(founders.clone()),
         };
-        let mut configurations = Configurations::new(snapshot_index, first, planted);
+        let mut configurations = Configurations::new(own, snapshot_index, first, planted);
         configurations.append_all(log.from(snapshot_index + 1));
         let mut storage = Self {
             hard_state,
@@ -166,8 +166,8 @@ impl Storage {
 
     /// Whether the node votes in a configuration that may still decide when entries up to `commit` are committed.
     #[inline(always)]
-    pub(crate) fn may_be_voter(&self, id: NodeId, commit: Index) -> bool {
-        self.configurations.may_be_voter(id, commit)
+    pub(crate) fn may_be_voter(&self, commit: Index) -> bool {
+        self.configurations.may_be_voter(commit)
     }
 
     /// Appends a leader's new entry in the current term. A configuration takes effect immediately.

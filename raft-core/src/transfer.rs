@@ -7,6 +7,7 @@ use crate::server::Server;
 use crate::state_hash::ago;
 use crate::types::{NodeId, RequestId, Time};
 use core::hash::{Hash, Hasher};
+use core::hint::cold_path;
 
 /// A leadership transfer in progress.
 #[derive(Clone, Copy, Debug)]
@@ -67,6 +68,7 @@ impl Leader {
     /// Abandons the transfer if it has taken longer than an election timeout.
     pub(crate) fn give_up_transfer_if_due(&mut self, server: &mut Server) {
         if let Some(transfer) = self.transfer.take_if(|transfer| transfer.deadline <= server.now) {
+            cold_path();
             server.answer(transfer.id, Outcome::Refused(Refusal::TransferTimedOut));
         }
     }
