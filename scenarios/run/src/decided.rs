@@ -9,9 +9,10 @@
 //! ```
 
 use crate::logbook::digest;
+use crate::operation::Command;
 use crate::system::{Broken, Moment, Property};
-use litemap::LiteMap;
 use simulator::{NodeId, Process};
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::panic::RefUnwindSafe;
@@ -34,13 +35,19 @@ const HEAD_BYTES: usize = 40;
 /// What a message can say of an entry. Nothing is formatted until then.
 #[derive(Clone)]
 enum Entry {
-    Bytes { len: usize, head: [u8; HEAD_BYTES] },
+    Bytes {
+        len: usize,
+        head: [u8; HEAD_BYTES],
+    },
+    /// The usual name, which is kept without an allocation.
+    Command(Command),
     Named(Arc<dyn Display + Send + Sync + RefUnwindSafe>),
 }
 
 impl Display for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (len, head) = match self {
+            Self::Command(command) => return Display::fmt(command, f),
             Self::Named(name) => return name.fmt(f),
             Self::Bytes { len: 0, .. } => return f.write_str("an empty entry"),
             Self::Bytes { len, head } => (*len, &head[..HEAD_BYTES.min(*len)]),
@@ -98,9 +105,16 @@ impl Decided {
     }
 
     /// Like [`push`](Self::push), but a failure calls the entry `name`, which may be its
-    /// [`Command`](crate::operation::Command). Only `content` is compared.
+    /// [`Command`]. Only `content` is compared.
     pub fn push_named(&mut self, content: &[u8], name: impl Display + Send + Sync + RefUnwindSafe + 'static) {
-        self.add(content, Entry::Named(Arc::new(name)));
+        // In an `Option`, a command can be moved out through `dyn Any`.
+        let mut name = Some(name);
+        let command = <dyn Any>::downcast_mut::<Option<Command>>(&mut name).and_then(Option::take);
+        if let Some(command) = command {
+            self.add(content, Entry::Command(command));
+        } else if let Some(name) = name {
+            self.add(content, Entry::Named(Arc::new(name)));
+        }
     }
 
     fn add(&mut self, content: &[u8], entry: Entry) {
@@ -127,9 +141,42 @@ impl Decided {
 /// The agreement property. For each log length, it remembers the digest from the first node that decided that far.
 #[derive(Clone, Debug, Default)]
 pub struct DecidedAgrees {
-    first: BTreeMap<u64, Decision>,
-    /// The log length up to which each node has been checked.
-    compared: LiteMap<NodeId, u64>,
+    first: FirstDecisions,
+    /// The end of each node's log when it was last checked, by the node's number.
+    compared: Vec<LogEnd>,
+}
+
+/// The length and the digest of a node's log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct LogEnd {
+    len: u64,
+    /// `None` until the node has an entry or a snapshot.
+    hash: Option<u64>,
+}
+
+/// The first decision for each length of the log.
+#[derive(Clone, Debug, Default)]
+struct FirstDecisions {
+    /// The lengths from 0 on, as far as they have no gap.
+    dense: Vec<Decision>,
+    /// All that came after a gap. A node may start from a snapshot of any length.
+    sparse: BTreeMap<u64, Decision>,
+}
+
+impl FirstDecisions {
+    fn get(&self, len: u64) -> Option<&Decision> {
+        let dense = usize::try_from(len).ok().and_then(|len| self.dense.get(len));
+        dense.or_else(|| self.sparse.get(&len))
+    }
+
+    /// Adds the decision for a length that has none.
+    fn insert(&mut self, len: u64, decision: Decision) {
+        if len == self.dense.len() as u64 {
+            self.dense.push(decision);
+        } else {
+            self.sparse.insert(len, decision);
+        }
+    }
 }
 
 /// A node's log up to some length.
@@ -202,19 +249,30 @@ impl DecidedAgrees {
     /// Compares what `node` has decided since it was last compared with what was decided first.
     fn compare(&mut self, node: NodeId, decided: &Decided, event: u64) -> Result<(), Broken> {
         let decided_len = decided.len();
-        let compared = self.compared.entry(node).or_default();
-        if decided_len < *compared {
+        if node.index() >= self.compared.len() {
+            self.compared.resize(node.index() + 1, LogEnd::default());
+        }
+        let end = LogEnd {
+            len: decided_len,
+            hash: decided.chain.last().copied(),
+        };
+        // Most events decide nothing.
+        if self.compared[node.index()] == end {
+            return Ok(());
+        }
+        let compared = self.compared[node.index()].len;
+        if decided_len < compared {
             let message =
                 format!("{node} had decided {compared} entries, but has undone those from index {decided_len} on");
             let broken = Broken::new("moved-back", message).of(node);
             // As evidence, show where the first undone entry was decided. It ends the log that is one entry longer.
-            return Err(match self.first.get(&(decided_len + 1)) {
+            return Err(match self.first.get(decided_len + 1) {
                 Some(undone) => broken.witness(undone.event, undone.describe(decided_len)),
                 None => broken,
             });
         }
         // Logs shorter than the node's snapshot have no digests left to compare.
-        let from_len = (*compared).max(decided.start);
+        let from_len = compared.max(decided.start);
         let hashes = &decided.chain[(from_len - decided.start) as usize..];
         for (len, hash) in (from_len..).zip(hashes) {
             let decision = || Decision {
@@ -223,12 +281,13 @@ impl DecidedAgrees {
                 hash: *hash,
                 last: decided.last_of(len).cloned(),
             };
-            let first = self.first.entry(len).or_insert_with(decision);
-            if first.hash != *hash {
-                return Err(decision().contradict(first, len));
+            match self.first.get(len) {
+                Some(first) if first.hash == *hash => {}
+                Some(first) => return Err(decision().contradict(first, len)),
+                None => self.first.insert(len, decision()),
             }
         }
-        *compared = decided_len;
+        self.compared[node.index()] = end;
         Ok(())
     }
 }
@@ -238,8 +297,10 @@ impl<P: Process + AsRef<Decided>> Property<P> for DecidedAgrees {
         let Some((node, process)) = moment.node() else {
             return Ok(());
         };
-        if moment.has_restarted() {
-            self.compared.remove(&node);
+        if moment.has_restarted()
+            && let Some(compared) = self.compared.get_mut(node.index())
+        {
+            *compared = LogEnd::default();
         }
         self.compare(node, process.as_ref(), moment.event())
     }
@@ -260,6 +321,21 @@ mod tests {
         other.push(b"c");
         assert_eq!((one.len(), one.hash()), (3, other.hash()));
         assert_eq!(other.len(), 3);
+    }
+
+    #[test]
+    fn logs_are_compared_after_a_snapshot_of_any_length() {
+        for len in [0, 1, 1 << 60] {
+            let mut property = DecidedAgrees::default();
+            let mut log = Decided::default();
+            log.install(len, 7);
+            log.push(b"a");
+            property.compare(NodeId(0), &log, 1).unwrap();
+            property.compare(NodeId(1), &log, 2).unwrap();
+            // The length stays, and only the digest shows the change.
+            log.install(len + 1, 8);
+            assert_eq!(property.compare(NodeId(1), &log, 3).unwrap_err().rule, "another-entry");
+        }
     }
 
     #[test]

@@ -39,14 +39,22 @@ impl postcard::ser_flavors::Flavor for Appender<'_> {
     fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
         match *bytes {
             [byte] => self.0.push(byte),
-            [first, second] => self.0.extend_from_slice(&[first, second]),
-            _ => self.0.extend_from_slice(bytes),
+            _ => append(self.0, bytes),
         }
         Ok(())
     }
 
     fn finalize(self) -> postcard::Result<()> {
         Ok(())
+    }
+}
+
+/// Not inlined: it would be copied into every encoder, and be slow in those of a user's development build.
+#[inline(never)]
+fn append(list: &mut Vec<u8>, bytes: &[u8]) {
+    match *bytes {
+        [first, second] => list.extend_from_slice(&[first, second]),
+        _ => list.extend_from_slice(bytes),
     }
 }
 

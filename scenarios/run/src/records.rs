@@ -99,15 +99,9 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
     #[track_caller]
     pub fn append<P: Process>(&mut self, record: &T, ctx: &mut Context<'_, P>) {
         let bytes = &mut self.buffer;
-        bytes.clear();
-        // Leave room for the header, which depends on the encoded body.
-        bytes.resize(HEAD, 0);
+        begin_record(bytes);
         crate::encoding::encode_into(record, bytes);
-        let (head, body) = bytes.split_at_mut(HEAD);
-        self.chain = xxh3_64_with_seed(body, self.chain);
-        let len = u32::try_from(body.len()).expect("a record takes less than 4 GiB");
-        head[..4].copy_from_slice(&len.to_le_bytes());
-        head[4..].copy_from_slice(&self.chain.to_le_bytes());
+        self.chain = finish_record(bytes, self.chain);
         ctx.write(self.end, bytes);
         self.end += bytes.len() as u64;
         self.len += 1;
@@ -135,18 +129,41 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
     }
 }
 
-/// Decodes the first record in `bytes` if it is intact and follows checksum `chain`. Also returns its length and
-/// checksum.
+/// Empties `bytes`, but for room for the header, which depends on the encoded body.
+fn begin_record(bytes: &mut Vec<u8>) {
+    bytes.clear();
+    bytes.resize(HEAD, 0);
+}
+
+/// Fills in the header of a record that follows the checksum `chain`, and returns its own checksum.
 #[track_caller]
-fn decode_first<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64)> {
+fn finish_record(bytes: &mut [u8], chain: u64) -> u64 {
+    let (head, body) = bytes.split_at_mut(HEAD);
+    let checksum = xxh3_64_with_seed(body, chain);
+    let len = u32::try_from(body.len()).expect("a record takes less than 4 GiB");
+    head[..4].copy_from_slice(&len.to_le_bytes());
+    head[4..].copy_from_slice(&checksum.to_le_bytes());
+    checksum
+}
+
+/// Returns the body and the checksum of the first record in `bytes`, if it is intact and follows the checksum `chain`.
+fn find_first_body(bytes: &[u8], chain: u64) -> Option<(&[u8], u64)> {
     let len = u32::from_le_bytes(bytes.get(..4)?.try_into().ok()?) as usize;
     let checksum = u64::from_le_bytes(bytes.get(4..HEAD)?.try_into().ok()?);
     let body = bytes.get(HEAD..HEAD.checked_add(len)?)?;
     if checksum != xxh3_64_with_seed(body, chain) {
         return None;
     }
+    Some((body, checksum))
+}
+
+/// Decodes the first record in `bytes` if it is intact and follows checksum `chain`. Also returns its length and
+/// checksum.
+#[track_caller]
+fn decode_first<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64)> {
+    let (body, checksum) = find_first_body(bytes, chain)?;
     match postcard::from_bytes(body) {
-        Ok(record) => Some((record, HEAD + len, checksum)),
+        Ok(record) => Some((record, HEAD + body.len(), checksum)),
         // Not in a closure, so that the panic is located in the caller's code, and not blamed on the harness.
         Err(error) => panic!(
             "a record of {} was written and cannot be read back ({error}): does it contain an enum with `#[serde(tag = …)]`?",

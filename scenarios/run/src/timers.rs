@@ -20,13 +20,13 @@
 //! assert_eq!(timers.take_due(LocalTime(60)), None);
 //! ```
 
+use litemap::LiteMap;
 use simulator::{Context, LocalTime, Process};
-use std::collections::BTreeMap;
 
 /// A set of timers and their deadlines, in the node's local time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timers<K> {
-    due: BTreeMap<K, LocalTime>,
+    due: LiteMap<K, LocalTime>,
 }
 
 /// For [`System::inspect`](crate::system::System::inspect): each timer's deadline, as in `1.250000 s`.
@@ -39,7 +39,7 @@ impl<K: serde::Serialize> serde::Serialize for Timers<K> {
 
 impl<K: Ord> Default for Timers<K> {
     fn default() -> Self {
-        Self { due: BTreeMap::new() }
+        Self { due: LiteMap::new() }
     }
 }
 
@@ -61,7 +61,14 @@ impl<K: Ord + Copy> Timers<K> {
 
     /// Returns the earliest deadline.
     pub fn next(&self) -> Option<LocalTime> {
-        self.due.values().copied().min()
+        // A loop, because `Iterator::min` is several calls in a development build, and this follows every event.
+        let mut earliest = None;
+        for (_, at) in self.due.as_slice() {
+            if earliest.is_none_or(|earliest: LocalTime| at.0 < earliest.0) {
+                earliest = Some(*at);
+            }
+        }
+        earliest
     }
 
     /// Removes and returns the earliest timer that is due at `now`. Ties are broken by key order.

@@ -39,28 +39,36 @@ impl Command {
 /// [`Records`](crate::records::Records). They cannot deserialize [`Operation`] directly because it is internally
 /// tagged.
 mod compact {
-    use super::{Call, Key, Operation, Value};
+    use super::{Call, Key, Operation};
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
+    use std::borrow::Cow;
 
+    /// The texts `T` and the call `C` have one type for writing and one for reading.
     #[derive(Serialize, Deserialize)]
-    enum Compact {
+    enum Compact<T, C> {
         Read(Key),
-        Write(Key, Value),
-        Cas(Key, Value, Value),
-        Append(Key, Value),
-        Call(Key, Call),
+        Write(Key, T),
+        Cas(Key, T, T),
+        Append(Key, T),
+        Call(Key, C),
     }
 
+    /// A text that is borrowed from the input if possible, so that it is copied only once.
+    #[derive(Deserialize)]
+    #[serde(transparent)]
+    struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+
+    #[inline]
     pub(super) fn serialize<S: Serializer>(operation: &Operation, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {
             return operation.serialize(serializer);
         }
-        let compact = match operation.clone() {
-            Operation::Read { key } => Compact::Read(key),
-            Operation::Write { key, value } => Compact::Write(key, value),
-            Operation::Cas { key, from, to } => Compact::Cas(key, from, to),
-            Operation::Append { key, value } => Compact::Append(key, value),
-            Operation::Call { key, call } => Compact::Call(key, call),
+        let compact = match operation {
+            Operation::Read { key } => Compact::Read(*key),
+            Operation::Write { key, value } => Compact::Write(*key, value),
+            Operation::Cas { key, from, to } => Compact::Cas(*key, from, to),
+            Operation::Append { key, value } => Compact::Append(*key, value),
+            Operation::Call { key, call } => Compact::Call(*key, call),
             order => {
                 return Err(serde::ser::Error::custom(format!(
                     "\"{order}\" is an operator's command, not a client operation"
@@ -74,11 +82,21 @@ mod compact {
         if deserializer.is_human_readable() {
             return Operation::deserialize(deserializer);
         }
-        Ok(match Compact::deserialize(deserializer)? {
+        Ok(match Compact::<Text<'de>, Call>::deserialize(deserializer)? {
             Compact::Read(key) => Operation::Read { key },
-            Compact::Write(key, value) => Operation::Write { key, value },
-            Compact::Cas(key, from, to) => Operation::Cas { key, from, to },
-            Compact::Append(key, value) => Operation::Append { key, value },
+            Compact::Write(key, value) => Operation::Write {
+                key,
+                value: value.0.into(),
+            },
+            Compact::Cas(key, from, to) => Operation::Cas {
+                key,
+                from: from.0.into(),
+                to: to.0.into(),
+            },
+            Compact::Append(key, value) => Operation::Append {
+                key,
+                value: value.0.into(),
+            },
             Compact::Call(key, call) => Operation::Call { key, call },
         })
     }
@@ -129,14 +147,14 @@ impl Store {
                 Reply::Done
             }
             Operation::Cas { key, from, to } => {
-                let swapped = self.text(*key) == *from;
+                let swapped = self.peek(*key) == &**from;
                 if swapped {
                     self.texts.insert(*key, to.clone());
                 }
                 Reply::Swapped { swapped }
             }
             Operation::Append { key, value } => {
-                let longer = [&*self.text(*key), value].concat();
+                let longer = [self.peek(*key), value].concat();
                 self.texts.insert(*key, longer.into());
                 Reply::Done
             }
@@ -152,6 +170,11 @@ impl Store {
     /// Returns the string stored at `key`, or the empty string if the key is absent.
     pub fn text(&self, key: Key) -> Value {
         self.texts.get(&key).cloned().unwrap_or_default()
+    }
+
+    /// Borrows the string that [`text`](Self::text) returns.
+    fn peek(&self, key: Key) -> &str {
+        self.texts.get(&key).map_or("", |text| text)
     }
 
     /// Clears the session table, as happens in a protocol that transfers only its data.

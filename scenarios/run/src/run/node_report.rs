@@ -6,6 +6,7 @@ use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use checker::properties::{At, EntryMark, Fact, Observation, Properties, Violation};
 use simulator::{Clock, LocalTime};
+use std::hint::cold_path;
 
 /// Receives one node's reports for one event.
 pub(super) struct NodeReport<'a> {
@@ -28,6 +29,7 @@ impl Reporter for NodeReport<'_> {
         let in_true_time;
         let observation = match observation {
             Observation::LeaseHeld { until } => {
+                cold_path();
                 let until = self.clock.true_time(LocalTime(*until)).0;
                 in_true_time = Observation::LeaseHeld { until };
                 &in_true_time
@@ -37,6 +39,7 @@ impl Reporter for NodeReport<'_> {
         self.watcher.observe(self.node, observation);
         self.effects.observe(observation);
         if let Some(online) = &mut self.online {
+            cold_path();
             online.observe(observation);
         }
         self.properties.observe(self.at, self.node, observation)

@@ -12,6 +12,7 @@ use crate::workloads::client::Client;
 use crate::workloads::history::ClientHistory;
 use checker::sort;
 use simulator::{ClientId, Step};
+use std::hint::cold_path;
 
 impl<S: System> Run<'_, S> {
     /// Fails if the response that a client has just got does not fit its request.
@@ -21,6 +22,7 @@ impl<S: System> Run<'_, S> {
             return Ok(());
         };
         let Some(misfit) = client.misfit() else { return Ok(()) };
+        cold_path();
         let request = client.describe_request().unwrap_or_default();
         let message = format!("{id} sent `{request}`, and the answer {misfit}");
         Err(Box::new(Failure {

@@ -258,6 +258,7 @@ impl<S: System> Run<'_, S> {
     ///
     /// Several events can share one instant, and a fault can be queued to fire after a certain number of them.
     /// `events_done` says how many have run at this instant.
+    #[cold]
     #[inline(never)]
     fn fire_due_faults(&mut self, events_done: u64) -> Checked {
         loop {

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use simulator::pulse::Stage;
 use simulator::trace::events::{StatusChanged, TypedEvent, Verdict, Violated};
 use simulator::{ClientId, Digest, NodeId, Step, StepKind, Time};
+use std::hint::cold_path;
 use std::num::NonZeroU64;
 
 /// The property that compares the states of nodes.
@@ -51,15 +52,18 @@ impl<S: System> Run<'_, S> {
         self.feed_checkers(step)?;
         self.own_properties_hold(Some(step))?;
         // A gated bug is a planted one that waits for the run to reach certain situations.
-        if let Some(bug) = self.gated.filter(|_| !self.watcher.is_waiting()) {
-            self.plant(bug);
+        if let Some(bug) = self.gated {
+            self.plant_if_due(bug);
         }
         self.nothing_forbidden(step)
     }
 
-    /// Enables a gated bug on all nodes that are up.
+    /// Enables a gated bug on all nodes that are up, once its situations have been reached.
     #[cold]
-    fn plant(&mut self, bug: &PlantedBug) {
+    fn plant_if_due(&mut self, bug: &PlantedBug) {
+        if self.watcher.is_waiting() {
+            return;
+        }
         for node in self.world.nodes() {
             if let Some(process) = self.world.process_mut(node) {
                 self.system.plant(process, bug);
@@ -94,7 +98,7 @@ impl<S: System> Run<'_, S> {
         let Some((situation, node)) = self.watcher.broken() else {
             return Ok(());
         };
-        std::hint::cold_path();
+        cold_path();
         let message = format!(
             "`{}` was reached ({}), which `[expect] never` rules out",
             situation.name(),
@@ -113,13 +117,13 @@ impl<S: System> Run<'_, S> {
     /// (`properties`). Also shows it to `watcher`, which detects situations such as a split vote.
     fn feed_checkers(&mut self, step: &Step) -> Checked {
         if let Some(probe) = &mut self.probe {
+            cold_path();
             (probe.0)(&self.world, step);
         }
         self.watcher.at(step.time.0);
         // A mark is a sample of the digest, taken at regular intervals to find where two runs diverge.
-        let is_due = |every: NonZeroU64| self.world.steps() / every > self.marks.len() as u64;
-        if self.mark_every.is_some_and(is_due) {
-            self.mark(step);
+        if let Some(every) = self.mark_every {
+            self.mark_if_due(every, step);
         }
         if matches!(
             step.kind,
@@ -129,8 +133,12 @@ impl<S: System> Run<'_, S> {
         }
         if let StepKind::Response { client, .. } | StepKind::ClientTimer { client } = step.kind {
             self.check_reply(client, step)?;
-            self.feed_online_check(client);
-            self.recheck_suspect_history(step)?;
+            // A sweep checks the history only at the end of a run.
+            if self.online.is_some() {
+                cold_path();
+                self.feed_online_check(client);
+                self.recheck_suspect_history(step)?;
+            }
         }
         self.within_limits(step)?;
         let Some(node) = step.node else { return Ok(()) };
@@ -149,6 +157,7 @@ impl<S: System> Run<'_, S> {
         }
         match step.kind {
             StepKind::Crashed => {
+                cold_path();
                 // A crash implies that the node loses its status, so no trace event is needed.
                 self.statuses[node.index()] = None;
                 self.watcher.observe(node.0.into(), &Observation::Crashed);
@@ -177,6 +186,7 @@ impl<S: System> Run<'_, S> {
         let steps = self.world.steps();
         // The allowance is the caller's limit on events and faults together. The other two limits are the scenario's.
         let is_spent = |allowance: &mut Allowance| {
+            cold_path();
             allowance.charge(self.world.applied());
             allowance.is_spent(steps)
         };
@@ -198,7 +208,7 @@ impl<S: System> Run<'_, S> {
         } else {
             return Ok(());
         };
-        std::hint::cold_path();
+        cold_path();
         Err(Box::new(Failure::new(FailureKind::Inconclusive, "run", place, message)))
     }
 
@@ -210,6 +220,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Feeds a client's new invocations and responses to the online check.
+    #[inline(never)]
     fn feed_online_check(&mut self, client: ClientId) {
         if let (Some(online), Some(kv)) = (&mut self.online, self.world.client(client).client()) {
             // With thousands of operations of unknown outcome this takes seconds, and no user's code is stuck.
@@ -221,11 +232,12 @@ impl<S: System> Run<'_, S> {
 
     /// Runs the full linearizability check if the cheap online check has failed. That one first assumes that operations
     /// take effect in the order of the log, so its failure is only a suspicion.
+    #[inline(never)]
     fn recheck_suspect_history(&mut self, step: &Step) -> Checked {
         let Some(online) = self.online.take_if(|online| online.is_broken()) else {
             return Ok(());
         };
-        std::hint::cold_path();
+        cold_path();
         let seen = self.collect_history();
         let judgement = Judgement::of(self.scenario.workload.model, &seen, self.draw.clients);
         match judgement.failure() {
@@ -244,7 +256,10 @@ impl<S: System> Run<'_, S> {
     }
 
     #[cold]
-    fn mark(&mut self, step: &Step) {
+    fn mark_if_due(&mut self, every: NonZeroU64, step: &Step) {
+        if self.world.steps() / every <= self.marks.len() as u64 {
+            return;
+        }
         let (Digest::Xxh3([first, second, ..]) | Digest::Blake3([first, second, ..])) = self.world.digest();
         self.marks.push(DigestMark {
             seq: step.seq,
@@ -307,10 +322,17 @@ impl<S: System> Run<'_, S> {
     /// Traces a node's status if it has changed.
     #[inline(always)]
     fn trace_status(&mut self, at: At, node: NodeId, status: Option<NodeStatus>) {
-        if self.statuses[node.index()] == status {
+        let is_same = match (&self.statuses[node.index()], &status) {
+            // The word is nearly always the same constant, whose bytes then need no comparison.
+            (Some(old), Some(new)) if std::ptr::eq(old.word, new.word) => {
+                old.epoch == new.epoch && old.is_primary == new.is_primary
+            }
+            (old, new) => old == new,
+        };
+        if is_same {
             return;
         }
-        std::hint::cold_path();
+        cold_path();
         self.statuses[node.index()] = status;
         let change = || StatusChanged {
             word: status.map(|status| status.word.to_owned()),

@@ -215,9 +215,13 @@ impl Situation {
 
     /// Looks up a situation by name.
     pub fn from_name(name: &str) -> Option<Self> {
-        let declared = DECLARED.iter().map_while(|slot| Some(slot.get()?.name));
-        let mut names = Self::NAMES.iter().copied().chain(declared);
-        names.position(|known| known == name).map(|place| Self(place as u8))
+        // Nodes report their declared situations by name during a run, so those are searched first.
+        let mut declared = DECLARED.iter().map_while(OnceLock::get);
+        let place = match declared.position(|known| known.name == name) {
+            Some(place) => Self::ALL.len() + place,
+            None => Self::NAMES.iter().position(|known| *known == name)?,
+        };
+        Some(Self(place as u8))
     }
 }
 

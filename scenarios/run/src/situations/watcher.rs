@@ -10,6 +10,7 @@ use super::node_mask::{NodeMask, bit, first_nodes, select_nodes};
 use super::view::{Lease, MemberMasks, NodeView};
 use super::{ServiceSignal, Situation, Situations};
 use checker::properties::{EntryMark, Observation, Role};
+use std::hint::cold_path;
 
 /// The minimum number of truncated entries in a long divergence.
 const LONG_DIVERGENCE: u64 = 5;
@@ -131,6 +132,7 @@ impl Watcher {
         if let (Some(trail), Some((leader, term))) = (&mut self.trail, self.latest)
             && std::mem::take(&mut trail.is_stale)
         {
+            cold_path();
             let shape = ClusterShape::of(&self.views, leader, term);
             if std::mem::replace(&mut trail.shape, shape) != shape {
                 self.record_sighting(Landmark::Shape(shape));
@@ -141,6 +143,7 @@ impl Watcher {
     /// Records a landmark for a search, if one has asked for them.
     fn record_sighting(&mut self, landmark: Landmark) {
         if let Some(trail) = &mut self.trail {
+            cold_path();
             let at = simulator::Time(self.now);
             trail.sightings.push(Sighting { landmark, at });
         }
@@ -150,6 +153,7 @@ impl Watcher {
     #[inline]
     fn mark_shape_stale_if(&mut self, is_so: impl FnOnce(&[NodeView]) -> bool) {
         if let Some(trail) = &mut self.trail {
+            cold_path();
             trail.is_stale |= is_so(&self.views);
         }
     }
@@ -218,9 +222,11 @@ impl Watcher {
         self.record_sighting(Landmark::Situation(situation));
         self.awaited.pop_if(|next| *next == situation);
         if self.forbidden & situation.bit() != 0 && self.now >= self.forbidden_from {
+            cold_path();
             self.broken.get_or_insert((situation, node.map(|node| node as u32)));
         }
         if self.wanted & situation.bit() != 0 {
+            cold_path();
             self.queued.push((situation, node.map(|node| node as u32)));
         }
     }

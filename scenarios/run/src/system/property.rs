@@ -146,6 +146,7 @@ pub struct Moment<'a, P: Process> {
 }
 
 impl<'a, P: Process> Moment<'a, P> {
+    #[inline(always)]
     pub(crate) fn new<C: simulator::ClientOf<P>>(world: &'a simulator::World<P, C>, step: Option<&'a Step>) -> Self {
         Self {
             step,
@@ -329,18 +330,27 @@ struct Deferred<J> {
 /// The most events for which a violation is kept. It may have started a storm of messages that never ends.
 const DEFERRED_MAX: u32 = 100_000;
 
+impl<J> Deferred<J> {
+    #[cold]
+    #[inline(never)]
+    fn keep<P: Process>(&mut self, broken: Broken, moment: &Moment<'_, P>) {
+        // It is reported later, so note when it occurred, unless the property has done that.
+        let dated = if broken.occurred.is_some() {
+            broken
+        } else {
+            broken.at(moment)
+        };
+        self.kept = Some((dated, 0));
+    }
+}
+
 impl<P: Process, J: Property<P>> Property<P> for Deferred<J> {
+    #[inline(always)]
     fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken> {
         match &mut self.kept {
             None => {
                 if let Err(broken) = Property::judge(&mut self.property, moment) {
-                    // It is reported later, so note when it occurred, unless the property has done that.
-                    let dated = if broken.occurred.is_some() {
-                        broken
-                    } else {
-                        broken.at(moment)
-                    };
-                    self.kept = Some((dated, 0));
+                    self.keep(broken, moment);
                 }
             }
             // It has waited long enough: report it as if the run had ended.

@@ -23,6 +23,7 @@ use serde_json::Value;
 use simulator::trace::events::{Invoke, Return};
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
 use squall_scenario::scenario::Scenario;
+use std::hint::cold_path;
 
 /// The configuration of a client.
 #[derive(Clone, Debug)]
@@ -150,6 +151,7 @@ impl Client {
             return;
         }
         if self.own.is_some() {
+            cold_path();
             return self.take_own_reply(answer.reply, ctx);
         }
         // After a retry a refusal proves nothing, since an earlier attempt may still take effect. Nor does it end an
@@ -247,7 +249,7 @@ impl Client {
 
     /// Returns all operations in order. An operation in flight is included with an unknown outcome.
     pub fn history(&self) -> impl Iterator<Item = OperationRecord> + '_ {
-        let current = self.current.iter().map(|current| self.record(current, None));
+        let current = self.current.iter().map(|current| self.record(current.clone(), None));
         self.history.iter().cloned().chain(current)
     }
 
@@ -258,7 +260,7 @@ impl Client {
 
     /// Returns the operation in flight, if any.
     pub fn in_flight(&self) -> Option<OperationRecord> {
-        self.current.as_ref().map(|current| self.record(current, None))
+        self.current.as_ref().map(|current| self.record(current.clone(), None))
     }
 
     /// Returns the operations and pauses of the fault phase.
@@ -417,6 +419,7 @@ impl Client {
         if self.late_requests.is_zero() || ctx.now() >= self.config.faults_end {
             return Duration::ZERO;
         }
+        cold_path();
         // Long enough that the client may give up, and complete a few more operations, before the request arrives.
         let (_, think_max) = self.config.think;
         let longest = Duration(2 * (self.config.timeout.0 + think_max.0));
@@ -466,7 +469,7 @@ impl Client {
         self.history.push(OperationRecord {
             applied,
             end: Some(end),
-            ..self.record(&current, Some((ctx.now(), reply)))
+            ..self.record(current, Some((ctx.now(), reply)))
         });
         self.pause(ctx);
     }
@@ -490,7 +493,7 @@ impl Client {
         }
         self.history.push(OperationRecord {
             end: Some(end),
-            ..self.record(&current, Some((ctx.now(), reply)))
+            ..self.record(current, Some((ctx.now(), reply)))
         });
         self.pause(ctx);
     }
@@ -505,7 +508,7 @@ impl Client {
         });
         self.history.push(OperationRecord {
             end: Some(end),
-            ..self.record(&current, None)
+            ..self.record(current, None)
         });
         // Stepping by the number of clients keeps the IDs of different clients apart.
         self.process += u32::from(self.config.clients);
@@ -529,10 +532,10 @@ impl Client {
     }
 
     /// Makes the record of an operation. The caller fills in `end` and `applied` if it knows them.
-    fn record(&self, current: &InFlight, returned: Option<(Time, Reply)>) -> OperationRecord {
+    fn record(&self, current: InFlight, returned: Option<(Time, Reply)>) -> OperationRecord {
         let InFlight {
             event, operation, call, ..
-        } = current.clone();
+        } = current;
         OperationRecord {
             process: self.process,
             call,

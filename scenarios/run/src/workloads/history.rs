@@ -109,6 +109,7 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
     recorded.retain(|operation| !operation.is_refused());
     sort::by_any_key(&mut recorded, |operation| (operation.call, operation.process));
     let mut history = History::new();
+    history.reserve(recorded.len());
     history.set_clock(Clock::Nanoseconds);
     let mut placed = Vec::with_capacity(recorded.len());
     // If the nodes have reported no log indexes and the clients use an event log, the offsets in its answers still

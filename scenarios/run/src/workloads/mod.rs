@@ -27,6 +27,7 @@ use scripted::Scripted;
 use simulator::process::Polled;
 use simulator::{ClientContext, Duration, NodeId, Process, Time, World};
 use squall_scenario::scenario::ScriptedOrder;
+use std::hint::cold_path;
 use std::ops::{Deref, DerefMut};
 
 /// The world that a system runs in.
@@ -119,6 +120,7 @@ impl<S: System> ActorContext<'_, '_, S> {
     /// support it.
     fn ask_with_delay(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration) -> bool {
         if let Some(own) = &mut self.own {
+            cold_path();
             // The system's client makes its own messages. The request is built only to see whether there is one.
             let is_supported = self.system.request(operation.clone(), attempt).is_some();
             if is_supported {
@@ -170,6 +172,7 @@ impl<S: System> simulator::Client for Actor<S> {
 
     fn on_response(&mut self, from: NodeId, response: ResponseOf<S>, ctx: &mut ClientContext<'_, Self>) {
         if let Some(own) = &mut self.own {
+            cold_path();
             own.client.receive(from, response, ctx);
             return self.act(ctx, ActorKind::take_outcome);
         }
@@ -180,6 +183,7 @@ impl<S: System> simulator::Client for Actor<S> {
     /// Wakes the system's own client if there is one, and then the actor if its own deadline has come.
     fn on_timer(&mut self, ctx: &mut ClientContext<'_, Self>) {
         if let Some(own) = &mut self.own {
+            cold_path();
             own.client.wake(ctx);
             self.act(ctx, ActorKind::take_outcome);
         }
@@ -256,6 +260,7 @@ impl<S: System> Actor<S> {
         let own = self.own.as_mut();
         act(&mut self.kind, &mut ActorContext { system, ctx, own });
         if let Some(own) = &self.own {
+            cold_path();
             ctx.set_timer(own.deadline());
         }
     }

@@ -146,7 +146,10 @@ impl<S: System> Run<'_, S> {
     pub(super) fn check_steadiness(&mut self, step: &Step) -> Checked {
         match self.steady {
             None => Ok(()),
-            Some(_) => self.hold_to_promises(step),
+            Some(_) => {
+                std::hint::cold_path();
+                self.hold_to_promises(step)
+            }
         }
     }
 

@@ -107,7 +107,7 @@ impl Client {
                 // `to_serve` is set once the last operations have begun. A result then shows that the cluster serves
                 // again.
                 self.served_fresh = self.to_serve.is_some();
-                let record = self.record(current, Some((ctx.now(), reply)));
+                let record = self.record(current.clone(), Some((ctx.now(), reply)));
                 self.history.push(OperationRecord {
                     end: Some(end),
                     ..record
