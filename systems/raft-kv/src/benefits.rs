@@ -4,6 +4,7 @@
 
 use raft_core::{Body, Message, Outcome, Output, Progress, Raft, RequestId, Role, Term};
 use squall::situations::Sometimes;
+use std::hint::cold_path;
 
 pub(super) const TRANSFERRED: Sometimes = Sometimes {
     name: "transfer-succeeded",
@@ -156,22 +157,28 @@ impl Benefits {
                 report(sometimes);
             }
         };
-        let ordered = std::mem::take(&mut self.told_to_campaign);
-        report_if(ordered && before == Role::Follower && role != before, CAMPAIGNED);
+        if std::mem::take(&mut self.told_to_campaign) {
+            cold_path();
+            report_if(before == Role::Follower && role != before, CAMPAIGNED);
+        }
         if let Some(leader) = self.told_to_take_over.filter(|leader| term > *leader) {
+            cold_path();
             report_if(role == Role::Leader && term == leader + 1, TRANSFERRED);
             let is_over = term > leader + 1 || matches!(role, Role::Leader | Role::Follower);
             self.told_to_take_over = Some(leader).filter(|_| !is_over);
         }
-        let was_quiet = std::mem::replace(&mut self.was_quiet, raft.is_quiet());
-        report_if(!was_quiet && self.was_quiet && role == Role::Leader, QUIET);
-        report_if(was_quiet && !self.was_quiet, WOKEN);
+        if self.was_quiet != raft.is_quiet() {
+            cold_path();
+            self.was_quiet = raft.is_quiet();
+            report_if(raft.is_quiet() && role == Role::Leader, QUIET);
+            report_if(!raft.is_quiet(), WOKEN);
+        }
         let asked = self.asked.take();
         let reads = outputs.iter().filter_map(|output| match output {
             Output::Answer(answer) if matches!(answer.outcome, Outcome::Readable { .. }) => Some(answer.id),
             _ => None,
         });
-        let as_follower = role != Role::Leader && reads.clone().next().is_some();
+        let as_follower = !self.has_read_as_follower && role != Role::Leader && reads.clone().next().is_some();
         report_if(first(&mut self.has_read_as_follower, as_follower), FOLLOWER_READ);
         let by_lease = asked.is_some()
             && role == Role::Leader
@@ -185,8 +192,11 @@ impl Benefits {
             report_if(first(&mut self.has_filled_window, is_filled), WINDOW_FILLED);
         }
         let start = std::mem::replace(&mut self.start, raft.log().start().index);
-        let installs = || outputs.iter().any(|output| matches!(output, Output::Restore(_)));
-        report_if(self.start > start && !installs(), COMPACTED);
+        if self.start > start {
+            cold_path();
+            let installs = outputs.iter().any(|output| matches!(output, Output::Restore(_)));
+            report_if(!installs, COMPACTED);
+        }
     }
 }
 

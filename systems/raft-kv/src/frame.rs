@@ -6,6 +6,7 @@ use super::sound::sound;
 use raft_core::wire::{Compression, Decoder, Encoder, Limits};
 use raft_core::{Body, Content, Message};
 use simulator::Stream;
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
 /// The approximate size of a frame's header and fixed fields.
@@ -14,6 +15,34 @@ const FIXED_BYTES: u64 = 32;
 const ENTRY_BYTES: u64 = 8;
 /// The maximum number of bits flipped in one frame.
 const FLIPS_MAX: u64 = 32;
+
+/// Shorter bodies, such as heartbeats, hardly ever shrink, and each attempt clears a table of 8 KiB.
+const COMPRESS_FROM: usize = 64;
+/// Why a message can be encoded.
+const FITS: &str = "a message of this service fits into a frame";
+
+/// Both ends of the codec. They are kept from one message to the next only for their buffers.
+struct Connection {
+    compression: Compression,
+    encoder: Encoder,
+    frame: Vec<u8>,
+    decoder: Decoder,
+}
+
+impl Connection {
+    fn new(compression: Compression) -> Self {
+        Self {
+            compression,
+            encoder: Encoder::new(Limits::default()).compress(compression, COMPRESS_FROM),
+            frame: Vec::new(),
+            decoder: Decoder::new(Limits::default()),
+        }
+    }
+}
+
+thread_local! {
+    static CONNECTION: Cell<Option<Box<Connection>>> = const { Cell::new(None) };
+}
 
 /// Estimates the uncompressed size of a message's frame, in bytes.
 pub fn size(message: &Message) -> u64 {
@@ -38,11 +67,23 @@ pub fn round_trip(message: &Message, codec: Codec) -> (Message, usize) {
         Codec::Off | Codec::Plain => Compression::None,
         Codec::Lz4 => Compression::Lz4,
     };
-    let mut decoder = Decoder::new(Limits::default());
-    let frame = encoded(message, compression);
-    decoder.push(&frame);
+    // The connection is taken out, so that a panic leaves no part of a frame for the next run.
+    let kept = CONNECTION.take().filter(|kept| kept.compression == compression);
+    let mut connection = kept.unwrap_or_else(|| Box::new(Connection::new(compression)));
+    let Connection {
+        encoder,
+        frame,
+        decoder,
+        ..
+    } = &mut *connection;
+    frame.clear();
+    sound(encoder.encode(message, frame), FITS);
+    decoder.push(frame);
     let read = decoder.next().expect("the frame is whole");
-    (sound(read, "a frame that nobody damaged is sound"), frame.len())
+    let decoded = sound(read, "a frame that nobody damaged is sound");
+    let bytes = frame.len();
+    CONNECTION.set(Some(connection));
+    (decoded, bytes)
 }
 
 fn encoded(message: &Message, compression: Compression) -> Vec<u8> {
@@ -50,7 +91,7 @@ fn encoded(message: &Message, compression: Compression) -> Vec<u8> {
     let written = Encoder::new(Limits::default())
         .compress(compression, 0)
         .encode(message, &mut frame);
-    sound(written, "a message of this service fits into a frame");
+    sound(written, FITS);
     frame
 }
 

@@ -229,19 +229,25 @@ impl LogFile {
     /// Like [`recover`](Self::recover), with a planted bug in the reader and the writer. Records that are in the
     /// `known` prefix are not read again, and what was read becomes the known prefix.
     pub(super) fn recover_with(image: &DiskImage<'_>, bug: Option<Mutation>, known: &mut Option<Prefix>) -> Recovered {
-        let contents = image.to_vec();
+        let saved = image.save();
+        let prefix = known.take().filter(|prefix| prefix.is_start_of(&saved, bug));
+        let start = prefix.as_ref().map_or(image.start(), Prefix::end);
+        let contents = image.read(start, usize::MAX);
         let bytes = FileBytes {
-            start: image.start(),
+            start,
             bytes: &contents,
         };
-        let (mut reader, mut state, mut rewritten) = Prefix::resume(known.take(), bytes, bug);
+        let (mut reader, mut state, mut rewritten) = match prefix {
+            Some(prefix) => prefix.resume(bytes),
+            None => (Reader::new(bytes, bug), DurableState::default(), Rewritten::Never),
+        };
         let mut follows_on = true;
         loop {
             let position = reader.position;
             let Some(read) = reader.next() else { break };
             if read.header.whole {
                 rewritten = match read.header.offset {
-                    offset if offset == bytes.start => Rewritten::Done,
+                    offset if offset == image.start() => Rewritten::Done,
                     _ => Rewritten::Half,
                 };
                 state = DurableState::default();
@@ -251,7 +257,7 @@ impl LogFile {
                 break;
             }
         }
-        let prefix = Prefix::new(&reader, &state, rewritten, follows_on);
+        *known = Prefix::new(saved, &reader, &state, rewritten, follows_on);
         let position = reader.position;
         let torn = bytes
             .from(position.end)
@@ -261,7 +267,7 @@ impl LogFile {
         let loss = mutate!(bug, MidLogCorruptionTruncates, loss => None);
         let loss = mutate!(bug, DamagedHeadStartsAfresh, loss => loss.filter(|_| !reader.at_start));
         let mut file = Self {
-            start: bytes.start,
+            start: image.start(),
             position,
             // A torn record that lacks only zeros becomes whole if the file grows past it, and must then look old.
             epoch: record::claimed_epochs(bytes, position.end).fold(reader.epoch_max, u32::max) + 1,
@@ -275,7 +281,6 @@ impl LogFile {
             (state.hard_state, state.fence, state.amnesia) = (loss.hard_state, loss.fence, loss.amnesia);
         }
         file.durable = file.position;
-        Prefix::keep(prefix, contents, known);
         Recovered {
             file,
             state,

@@ -3,6 +3,7 @@
 
 use checker::properties::Observation;
 use raft_core::{Body, Message, NodeId, Progress, ProgressState, Raft, RequestStamp, Role, Term};
+use std::hint::cold_path;
 
 /// The members of one leadership.
 #[derive(Clone, Debug, Default)]
@@ -124,6 +125,7 @@ impl Members {
             return;
         }
         if self.term != raft.term() {
+            cold_path();
             *self = Self {
                 term: raft.term(),
                 ..Self::default()
@@ -143,6 +145,7 @@ impl Members {
         for (peer, member) in peers.iter().zip(&mut self.known) {
             let silence = clock - member.sent;
             if silence > interval && !raft.is_quiet() {
+                cold_path();
                 tell(Observation::MemberSilent {
                     member: node_index(peer.id),
                     silence,
@@ -156,6 +159,7 @@ impl Members {
                     .reported
                     .is_some_and(|reported| reported.acquaintance != progress.acquaintance)
             {
+                cold_path();
                 member.heard = clock;
             }
             let unheard = clock - member.heard;
@@ -166,6 +170,7 @@ impl Members {
             let refusal =
                 refusal.filter(|refusal| (refusal.from, refusal.acquaintance) == (peer.id, progress.acquaintance));
             if let Some(Refusal { prev_index, .. }) = refusal {
+                cold_path();
                 tell(Observation::MemberRefused {
                     member: node_index(peer.id),
                     acquaintance: progress.acquaintance,

@@ -61,7 +61,10 @@ pub(super) fn restore_core(
 }
 
 impl KvNode {
-    /// Runs at the start of each event. A sabotaging node harms its process if it leads in term 3 or later.
+    /// Runs at the start of each event, if a bug is planted. A sabotaging node harms its process if it leads in term 3
+    /// or later.
+    #[cold]
+    #[inline(never)]
     pub(super) fn mutant_begin(&mut self, ctx: &mut Ctx<'_>) {
         self.mutant_write_delayed(ctx);
         #[cfg(feature = "bugs")]
@@ -110,7 +113,7 @@ impl KvNode {
     /// ignores the second answer.
     fn mutant_answer_appended(&self, from: ClientId, sequence: u64) -> Option<Reply> {
         let is_it = |pending: &&super::node::Pending| (pending.client, pending.sequence) == (from, sequence);
-        let pending = mutate!(self.mutant.bug, AckOnAppend, None => self.pending.values().rfind(is_it))?;
+        let pending = mutate!(self.mutant.bug, AckOnAppend, None => self.pending.iter().rfind(is_it))?;
         match &pending.operation {
             Operation::Write { .. } | Operation::Append { .. } => Some(Reply::Done),
             Operation::Cas { key, from, .. } => Some(Reply::Swapped {

@@ -14,7 +14,7 @@ use super::sound::sound;
 use super::storage::Storage;
 use super::store::{Command, Store};
 use super::traced;
-use super::tracker::CoreState;
+use super::tracker::{CoreState, is_reported};
 use raft_core::{
     Answer, Content, Input, Members, Message, NodeId, Outcome, Output, Raft, Refusal, RequestId, Role, Snapshot, Time,
 };
@@ -22,7 +22,8 @@ use simulator::trace::events::Apply;
 use simulator::{ClientId, Context, DiskError, DiskImage, LocalTime, Process, SyncToken};
 use squall::operation::{Operation, Reply};
 use squall::situations::ServiceSignal;
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
+use std::hint::cold_path;
 
 /// The token of the work of taking a snapshot. The backlog numbers its work from 1.
 const SNAPSHOT_WORK: u64 = 0;
@@ -35,8 +36,8 @@ pub struct KvNode {
     /// Index of the last entry that is in `store`.
     pub(super) applied: u64,
     pub(super) storage: Storage,
-    /// Requests that wait for the core's answer.
-    pub(super) pending: BTreeMap<u64, Pending>,
+    /// Requests that wait for the core's answer, oldest first.
+    pub(super) pending: VecDeque<Pending>,
     next_request: u64,
     /// The replies to just-applied commands, by log index, kept until the core's answers are processed.
     pub(super) replies: Vec<(u64, Option<Reply>)>,
@@ -59,6 +60,7 @@ pub struct KvNode {
 
 #[derive(Clone, Debug)]
 pub(super) struct Pending {
+    id: RequestId,
     pub(super) client: ClientId,
     pub(super) sequence: u64,
     pub(super) operation: Operation,
@@ -119,7 +121,7 @@ impl Process for KvNode {
                 .with_bug(bug),
             applied,
             storage,
-            pending: BTreeMap::new(),
+            pending: VecDeque::new(),
             next_request,
             replies: Vec::new(),
             outputs: Vec::new(),
@@ -226,7 +228,8 @@ impl KvNode {
         let Request {
             sequence, operation, ..
         } = request;
-        if operation == Operation::Campaign {
+        if matches!(operation, Operation::Campaign) {
+            cold_path();
             ctx.respond(
                 from,
                 Response {
@@ -236,15 +239,13 @@ impl KvNode {
                 },
             );
         } else {
-            self.pending.insert(
-                id.0,
-                Pending {
-                    client: from,
-                    sequence,
-                    operation,
-                    since: ctx.now(),
-                },
-            );
+            self.pending.push_back(Pending {
+                id,
+                client: from,
+                sequence,
+                operation,
+                since: ctx.now(),
+            });
         }
         self.input(input, ctx);
     }
@@ -253,7 +254,7 @@ impl KvNode {
 impl KvNode {
     /// Returns how long the oldest pending request has waited for the core, in nanoseconds; 0 if there is none.
     pub(super) fn longest_wait(&self) -> u64 {
-        let oldest = self.pending.values().next();
+        let oldest = self.pending.front();
         oldest.map_or(0, |oldest| self.observer.latest_clock().saturating_sub(oldest.since.0))
     }
 
@@ -286,10 +287,9 @@ impl KvNode {
     /// Converts a request into an input for the core. Returns `None` if this node does not serve it.
     fn input_of(&self, id: RequestId, request: &Request) -> Option<Input> {
         if let Some(command) = Command::of(request) {
-            return Some(Input::Propose {
-                id,
-                payload: command.encode(),
-            });
+            // Any node but the leader refuses a proposal without reading it, so a long command is not copied for that.
+            let payload = if self.is_primary() { command.encode() } else { [].into() };
+            return Some(Input::Propose { id, payload });
         }
         let ids = |list: &[u16]| list.iter().map(|id| NodeId(u64::from(*id))).collect();
         match &request.operation {
@@ -336,21 +336,19 @@ impl KvNode {
 
     /// Passes one input to the core and executes all resulting outputs.
     fn input(&mut self, input: Input, ctx: &mut Ctx<'_>) {
-        self.mutant_begin(ctx);
+        if self.mutant.bug.is_some() {
+            self.mutant_begin(ctx);
+        }
         self.observer.clock(now(ctx).0);
         self.handle(input, ctx);
         let mut snapshot_due = false;
+        let mut outputs = core::mem::take(&mut self.outputs);
         loop {
-            let mut outputs = core::mem::take(&mut self.outputs);
             match self.driving {
                 Driving::Inline => self.raft.poll_outputs(&mut outputs),
                 Driving::Background => outputs.extend(std::iter::from_fn(|| self.raft.poll_output())),
             }
-            let transition = self.reported.advance(&self.raft);
-            self.observer.handled(&transition, &self.raft, &outputs);
-            self.contract
-                .handled(&self.raft, &outputs, |reached| self.observer.sometimes(reached));
-            traced::handled(&transition, &self.raft, &outputs, ctx);
+            self.report_turn(&outputs, ctx);
             let mut applied = None;
             let is_late = !self.backlog.is_empty() || ctx.work_takes_time();
             for output in outputs.drain(..) {
@@ -358,12 +356,14 @@ impl KvNode {
                     Output::Send(message) => self.send(message, ctx),
                     Output::Persist(persist) => {
                         if persist.snapshot.is_some() || persist.start.is_some() {
+                            cold_path();
                             self.sizes.note_compaction(&self.raft, self.storage.file.position().end);
                         }
                         mutate!(self.mutant.bug, TornTermVote | CompactLosesHardState | LeaderSendsBeforePersist,
                             self.storage.write(persist, ctx) => self.mutant_write(persist, ctx));
                     }
                     output @ (Output::Apply(_) | Output::Answer(_)) if is_late && self.waits(&output) => {
+                        cold_path();
                         mutate!(self.mutant.bug, AppliedBeforeApply,
                             () => applied = Self::mutant_applied(&output).or(applied));
                         self.backlog.push(output);
@@ -377,11 +377,14 @@ impl KvNode {
                     Output::Answer(answer) => self.answer(answer, ctx),
                 }
             }
-            self.outputs = outputs;
-            self.backlog.close(ctx);
+            if is_late {
+                cold_path();
+                self.backlog.close(ctx);
+            }
             if let Some(index) = applied {
                 self.handle(Input::Applied(index), ctx);
             } else if std::mem::take(&mut snapshot_due) {
+                cold_path();
                 let taken = self.take_snapshot();
                 if self.driving == Driving::Background {
                     self.snapshot = Some(taken);
@@ -393,6 +396,7 @@ impl KvNode {
                 break;
             }
         }
+        self.outputs = outputs;
         self.replies.clear();
         // The planted bug delays writes of entries that are in the core's log, so a new file would have them twice.
         let is_rewrite_due = mutate!(self.mutant.bug, LeaderSendsBeforePersist,
@@ -403,6 +407,26 @@ impl KvNode {
         self.observer.acted(&self.raft);
         self.set_timer(ctx);
         Contract::audit(self, ctx);
+    }
+
+    /// Shows what the core has just done to the checkers, the contract and the trace.
+    #[inline(always)]
+    fn report_turn(&mut self, outputs: &[Output], ctx: &mut Ctx<'_>) {
+        // Most turns only send or answer.
+        if self.reported.is_current(&self.raft) && !outputs.iter().any(is_reported) {
+            self.observer.handled_without_change(&self.raft, outputs);
+        } else {
+            self.report_change(outputs, ctx);
+        }
+        self.contract
+            .handled(&self.raft, outputs, |reached| self.observer.sometimes(reached));
+    }
+
+    #[inline(never)]
+    fn report_change(&mut self, outputs: &[Output], ctx: &mut Ctx<'_>) {
+        let transition = self.reported.advance(&self.raft);
+        self.observer.handled(&transition, &self.raft, outputs);
+        traced::handled(&transition, &self.raft, outputs, ctx);
     }
 
     /// Takes a snapshot of the state machine, and returns the input that reports it.
@@ -428,6 +452,7 @@ impl KvNode {
         let message = match self.codec {
             Codec::Off => message,
             codec => {
+                cold_path();
                 let (decoded, bytes) = frame::round_trip(&message, codec);
                 self.contract.encoded(&message, bytes);
                 decoded
@@ -469,6 +494,16 @@ impl KvNode {
         index
     }
 
+    #[inline(always)]
+    fn take_pending(&mut self, id: RequestId) -> Option<Pending> {
+        // Many requests are refused at once, and the others are mostly answered in order.
+        if self.pending.back()?.id == id {
+            return self.pending.pop_back();
+        }
+        let place = self.pending.iter().position(|pending| pending.id == id)?;
+        self.pending.remove(place)
+    }
+
     fn take_reply(&mut self, index: u64) -> Option<Reply> {
         let at = self.replies.iter().rposition(|(applied, _)| *applied == index);
         self.replies.swap_remove(at.expect("applied just before")).1
@@ -477,8 +512,7 @@ impl KvNode {
     #[inline(never)]
     pub(super) fn answer(&mut self, answer: Answer, ctx: &mut Ctx<'_>) {
         let pending = self
-            .pending
-            .remove(&answer.id.0)
+            .take_pending(answer.id)
             .expect("the core answers each request once");
         if let Outcome::Refused(refusal) = &answer.outcome {
             self.observer.refused(&pending.operation, refusal);

@@ -1,6 +1,7 @@
 //! Turns what a node does into observations for the checkers, in the order in which it happened within one event.
 
 mod facts;
+mod marks;
 
 use super::benefits::Benefits;
 use super::heard_from_leader::heard;
@@ -9,6 +10,7 @@ use super::members::{Members, node_index};
 use super::store::{Applied, Command, code};
 use super::tracker::Transition;
 use checker::properties::{EntryMark, Fact, Observation, Role};
+use marks::{RecentMarks, mark};
 use raft_core::{
     Body, Configuration, Content, DurableState, Entry, EntryId, HardState, Message, Output, Persist, Raft, Refusal,
     RequestId, Snapshot, Term,
@@ -16,7 +18,7 @@ use raft_core::{
 use squall::operation::{Operation, Reply};
 use squall::situations::{ServiceSignal, Sometimes};
 use squall::system::Reporter;
-use twox_hash::XxHash3_64;
+use std::hint::cold_path;
 
 /// The observations of one node since they were last taken.
 #[derive(Clone, Debug)]
@@ -35,6 +37,7 @@ pub struct Observer {
     clock: u64,
     members: Members,
     benefits: Benefits,
+    marks: RecentMarks,
     /// The transfer request that the node has not answered yet.
     transfer: Option<RequestId>,
     /// The proposal or change that the core is about to handle.
@@ -114,6 +117,7 @@ impl Observer {
             clock: 0,
             members: Members::default(),
             benefits: Benefits::default(),
+            marks: RecentMarks::default(),
             transfer: None,
             proposal: None,
             promise: None,
@@ -331,29 +335,31 @@ impl Observer {
         }
     }
 
+    /// Observes an input after which the core only sends or answers.
+    #[inline(always)]
+    pub(super) fn handled_without_change(&mut self, raft: &Raft, outputs: &[Output]) {
+        if self.on {
+            self.note_benefits(raft, outputs, raft.role());
+            self.proposal = None;
+            self.transfer_answered(outputs);
+        }
+    }
+
+    #[inline(never)]
+    fn note_benefits(&mut self, raft: &Raft, outputs: &[Output], role_before: raft_core::Role) {
+        self.benefits.handled(raft, outputs, role_before, |sometimes| {
+            cold_path();
+            self.notes.push(Note::Sometimes(sometimes.name));
+        });
+    }
+
     /// Observes one input's effects in the algorithm's order: role and term, log, commit index, lease.
     pub(super) fn handled(&mut self, transition: &Transition, raft: &Raft, outputs: &[Output]) {
         if !self.on {
             return;
         }
-        let Transition { before, after, .. } = transition;
-        let notes = &mut self.notes;
-        let gained = |sometimes: Sometimes| notes.push(Note::Sometimes(sometimes.name));
-        self.benefits.handled(raft, outputs, before.role, gained);
-        // Most turns only send or answer.
-        let orders_transfer = |output: &Output| {
-            matches!(
-                output,
-                Output::Send(Message {
-                    body: Body::TimeoutNow,
-                    ..
-                })
-            )
-        };
-        if !transition.changes_anything(outputs) && !outputs.iter().any(orders_transfer) {
-            self.proposal = None;
-            return self.transfer_answered(outputs);
-        }
+        let Transition { before, after } = transition;
+        self.note_benefits(raft, outputs, before.role);
         let role_changed = transition.changes_role_or_term();
         // A leader that steps down within its term does so last, so the other effects are still a leader's.
         let acted_as_leader = before.role == raft_core::Role::Leader && !transition.changes_term();
@@ -386,11 +392,13 @@ impl Observer {
         }
         // A different configuration may have taken the index of the active one.
         if after.configuration != before.configuration || configuration_replaced {
+            cold_path();
             self.note(Observation::ConfigurationActive {
                 index: after.configuration,
             });
         }
         if role_changed && acted_as_leader {
+            cold_path();
             let lost = self.members.lost(self.clock, raft.config().election_timeout_max);
             let lost = lost.map(|member| Note::Plain(Observation::MemberLost { member }));
             self.notes.extend(lost);
@@ -404,6 +412,7 @@ impl Observer {
 
     fn transfer_answered(&mut self, outputs: &[Output]) {
         let Some(transfer) = self.transfer else { return };
+        cold_path();
         let answers = |output: &Output| matches!(output, Output::Answer(answer) if answer.id == transfer);
         if outputs.iter().any(answers) {
             self.transfer = None;
@@ -459,7 +468,8 @@ impl Observer {
             self.note(Observation::Truncated { from });
         }
         for entry in &persist.entries {
-            self.note(Observation::Appended(mark(entry)));
+            let mark = self.marks.mark(entry);
+            self.note(Observation::Appended(mark));
             self.configuration_in(entry);
         }
     }
@@ -522,19 +532,17 @@ impl Observer {
             (None, Some(from)) => self.note(Observation::DurableTruncated { from }),
             (None, None) => {}
         }
-        persist
-            .entries
-            .iter()
-            .for_each(|entry| self.note(Observation::DurableAppended(mark(entry))));
+        for entry in &persist.entries {
+            let mark = self.marks.mark(entry);
+            self.note(Observation::DurableAppended(mark));
+        }
     }
 
     /// The state machine has applied an entry.
     pub(super) fn applied(&mut self, entry: &Entry, state_hash: u64) {
         if self.on {
-            self.note(Observation::Applied {
-                entry: mark(entry),
-                state_hash,
-            });
+            let entry = self.marks.mark(entry);
+            self.note(Observation::Applied { entry, state_hash });
         }
     }
 
@@ -580,22 +588,6 @@ impl Observer {
     /// A client's read is answered from the state machine.
     pub(super) fn read_served(&mut self, id: RequestId, index: u64) {
         self.note(Observation::ReadServed { read: id.0, index });
-    }
-}
-
-fn mark(entry: &Entry) -> EntryMark {
-    let digest = match &entry.content {
-        Content::Noop => 0,
-        Content::Command(bytes) => XxHash3_64::oneshot(bytes),
-        Content::Configuration(configuration) => {
-            let bytes = postcard::to_allocvec(configuration).expect("a configuration can be encoded");
-            XxHash3_64::oneshot_with_seed(2, &bytes)
-        }
-    };
-    EntryMark {
-        index: entry.index,
-        term: entry.term,
-        digest,
     }
 }
 

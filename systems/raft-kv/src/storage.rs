@@ -149,6 +149,7 @@ impl Storage {
     }
 
     /// Returns whether it is time to consider rewriting the file.
+    #[inline(always)]
     pub fn is_rewrite_due(&self) -> bool {
         let is_in_flight = || self.writes.iter().any(|write| write.whole.is_some());
         let may = self.last_error.is_none() && self.pending_discard.is_none();
@@ -211,6 +212,7 @@ impl Storage {
     }
 
     /// Tracks a write whose record has just been appended to the file.
+    #[inline(always)]
     fn queue(&mut self, write: Write) {
         let position = self.file.position();
         self.records += 1;

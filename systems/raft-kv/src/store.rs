@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use squall::operation::objects::{Call, CallResult, Object};
 use squall::operation::{Key, Operation, Reply, Value};
 use std::borrow::Cow;
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -61,14 +62,7 @@ impl<'a> Command<'a> {
 
     /// Encodes the command for the log.
     pub fn encode(&self) -> Arc<[u8]> {
-        // Most commands are short, and need no buffer on the heap.
-        if let Ok(bytes) = postcard::to_slice(self, &mut [0; 128]) {
-            return Arc::from(&*bytes);
-        }
-        let size = postcard::serialize_with_flavor(self, postcard::ser_flavors::Size::default());
-        let mut bytes = Vec::with_capacity(size.unwrap_or_default());
-        squall::kit::encode_into(self, &mut bytes);
-        bytes.into()
+        encode_shared(self)
     }
 
     /// Decodes a command from a log entry.
@@ -213,7 +207,7 @@ impl Store {
     fn mutant_fresh(&self, update: &Update<'_>, reply: Reply) -> Reply {
         match *update {
             Update::Cas { key, from, .. } => Reply::Swapped {
-                swapped: *self.get(key) == *from,
+                swapped: self.peek(key) == from,
             },
             _ => reply,
         }
@@ -251,14 +245,14 @@ impl Store {
                 Reply::Done
             }
             Update::Cas { key, from, to } => {
-                let swapped = mutate!(self.bug, CasAtPropose, *self.get(key) == *from => true);
+                let swapped = mutate!(self.bug, CasAtPropose, self.peek(key) == from => true);
                 if swapped {
                     self.set(key, to.into());
                 }
                 Reply::Swapped { swapped }
             }
             Update::Append { key, value } => {
-                let appended = [&*self.get(key), value].concat();
+                let appended = [self.peek(key), value].concat();
                 let appended = mutate!(self.bug, NondeterministicApply,
                     appended => format!("{appended}{}", self.mutant_clock / 1_000_000 % 10));
                 self.set(key, appended.into());
@@ -301,15 +295,19 @@ impl Store {
         self.values.get(&key).cloned().unwrap_or_default()
     }
 
+    /// Borrows the value of a key, which is empty if it has none.
+    fn peek(&self, key: Key) -> &str {
+        self.values.get(&key).map_or("", |value| value)
+    }
+
     /// Encodes the whole store, including sessions, for a snapshot.
     pub fn encode(&self) -> Arc<[u8]> {
         mutate!(self.bug, SnapshotWithoutSessions, () => return self.mutant_without_sessions().encode());
-        let mut bytes = Vec::with_capacity(4096);
-        match self.sessions.can_expire() {
-            true => squall::kit::encode_into(&(self, &self.executed), &mut bytes),
-            false => squall::kit::encode_into(self, &mut bytes),
+        if self.sessions.can_expire() {
+            encode_shared(&(self, &self.executed))
+        } else {
+            encode_shared(self)
         }
-        bytes.into()
     }
 
     /// `SnapshotWithoutSessions`: returns a copy of the store without its sessions.
@@ -399,6 +397,18 @@ impl Store {
     pub(super) fn mutant_neglects_hash(&self) -> bool {
         mutate!(self.bug, DedupeAtProposeOnly | SnapshotWithoutSessions, false => true)
     }
+}
+
+/// Encodes a value with one allocation, of its exact size.
+fn encode_shared(value: &impl Serialize) -> Arc<[u8]> {
+    thread_local! {
+        static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+    }
+    BUFFER.with_borrow_mut(|buffer| {
+        buffer.clear();
+        squall::kit::encode_into(value, buffer);
+        Arc::from(&buffer[..])
+    })
 }
 
 fn object_seed(key: Key) -> u64 {

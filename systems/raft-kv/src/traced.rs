@@ -10,6 +10,7 @@ use simulator::trace::events::{
     Append, Commit, Compact, Configured, Install, Lease, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot,
     TracedRole, Truncate, Vote, spans,
 };
+use std::hint::cold_path;
 
 /// Records the state that a core has started with.
 pub(super) fn booted(raft: &Raft, applied: Index, ctx: &mut Ctx<'_>) {
@@ -31,24 +32,18 @@ pub(super) fn booted(raft: &Raft, applied: Index, ctx: &mut Ctx<'_>) {
 }
 
 /// Records the changes of one input, before its `outputs` are executed.
-#[inline]
 pub(super) fn handled(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) {
-    if transition.changes_anything(outputs) {
-        changed(transition, raft, outputs, ctx);
-    }
-}
-
-#[inline(never)]
-fn changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) {
-    let Transition { before, after, .. } = transition;
+    let Transition { before, after } = transition;
     let HardState { term, voted_for } = after.hard_state;
     if transition.changes_role_or_term() {
+        cold_path();
         let role = traced_role(after.role);
         ctx.tell(|| RoleChanged { role, term });
     }
     let is_entered = transition.changes_term();
     // Readers assume that a new term clears the vote.
     if (voted_for != before.hard_state.voted_for || is_entered) && (voted_for.is_some() || !is_entered) {
+        cold_path();
         let candidate = voted_for.map(|candidate| candidate.0);
         ctx.tell(|| Vote { term, candidate });
     }
@@ -68,12 +63,13 @@ fn changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut C
 
 /// Records the changes to the in-memory log. Returns the first entry that was replaced, if any.
 fn log_changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) -> Option<Index> {
-    let Transition { before, after, .. } = transition;
+    let Transition { before, after } = transition;
     let restored = outputs.iter().rev().find_map(|output| match output {
         Output::Restore(snapshot) => Some(snapshot.last),
         _ => None,
     });
     if let Some(EntryId { term, index }) = restored {
+        cold_path();
         let log = raft.log();
         ctx.tell(|| Install {
             index,
@@ -86,6 +82,7 @@ fn log_changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &m
     for output in outputs {
         let Output::Persist(persist) = output else { continue };
         if let Some(from) = persist.truncate.filter(|from| *from <= last) {
+            cold_path();
             let was = std::mem::replace(&mut last, from - 1);
             ctx.tell(|| Truncate { last: from - 1, was });
             replaced = Some(replaced.map_or(from, |earlier: Index| earlier.min(from)));

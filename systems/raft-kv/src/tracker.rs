@@ -1,7 +1,7 @@
 //! Tracks a core's state from input to input. The checkers (`observe`) and the trace (`traced`) both report the same
 //! [`Transition`].
 
-use raft_core::{HardState, Index, Output, Raft, Role};
+use raft_core::{Body, HardState, Index, Output, Raft, Role};
 
 /// The part of a core's state whose changes are reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,7 +24,6 @@ pub(super) struct CoreState {
 pub(super) struct Transition {
     pub before: CoreState,
     pub after: CoreState,
-    differs: bool,
 }
 
 impl CoreState {
@@ -42,29 +41,37 @@ impl CoreState {
         }
     }
 
+    #[inline(always)]
+    pub fn is_current(&self, raft: &Raft) -> bool {
+        *self == Self::of(raft)
+    }
+
     /// Catches up with `raft` and returns the change.
     #[inline(always)]
     pub fn advance(&mut self, raft: &Raft) -> Transition {
         let after = Self::of(raft);
-        let differs = *self != after;
         let before = std::mem::replace(self, after);
-        Transition { before, after, differs }
+        Transition { before, after }
     }
 }
 
 impl Transition {
-    /// Returns whether there is anything to report. Entries may be replaced without a change of the state.
-    #[inline(always)]
-    pub fn changes_anything(&self, outputs: &[Output]) -> bool {
-        let changes_log = |output: &Output| matches!(output, Output::Persist(_) | Output::Restore(_));
-        self.differs || outputs.iter().any(changes_log)
-    }
-
     pub fn changes_term(&self) -> bool {
         self.before.hard_state.term != self.after.hard_state.term
     }
 
     pub fn changes_role_or_term(&self) -> bool {
         self.before.role != self.after.role || self.changes_term()
+    }
+}
+
+/// Returns whether an output must be reported even if the [`CoreState`] is as before. Entries, for example, may be
+/// replaced by as many others.
+#[inline(always)]
+pub(super) fn is_reported(output: &Output) -> bool {
+    match output {
+        Output::Persist(_) | Output::Restore(_) => true,
+        Output::Send(message) => matches!(message.body, Body::TimeoutNow),
+        _ => false,
     }
 }

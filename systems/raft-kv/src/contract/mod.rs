@@ -55,6 +55,7 @@ use squall::situations::Sometimes;
 use squall::system::Broken;
 use std::cell::RefCell;
 use std::fmt;
+use std::hint::cold_path;
 use turn::{Cause, Turn};
 
 /// The situations that only the contract detects.
@@ -167,6 +168,7 @@ impl Contract {
     #[inline(always)]
     pub(super) fn given(&mut self, now: u64, input: &Input, raft: &Raft) {
         if let Some(clauses) = &mut self.clauses {
+            cold_path();
             clauses.given(now, input, raft);
         }
     }
@@ -175,6 +177,7 @@ impl Contract {
     #[inline(always)]
     pub(super) fn handled(&mut self, raft: &Raft, outputs: &[Output], report: impl FnMut(Sometimes)) {
         let Some(clauses) = &mut self.clauses else { return };
+        cold_path();
         let verdict = clauses.check(raft, outputs);
         let reached = clauses.reached.get_mut();
         reached[clauses.reported..].iter().copied().for_each(report);
@@ -185,6 +188,7 @@ impl Contract {
     /// Checks how the state machine dealt with the command at `index`.
     pub(super) fn executed(&mut self, index: Index, command: &Command<'_>, applied: &Applied, store: &Store) {
         let Some(clauses) = &mut self.clauses else { return };
+        cold_path();
         let verdict = clauses
             .sessions
             .check(index, command.operation().0, applied, &clauses.reached);
@@ -198,6 +202,7 @@ impl Contract {
     /// Checks the reply that the driver has made of the core's answer.
     pub(super) fn responded(&mut self, operation: &Operation, outcome: Outcome, reply: &Reply) {
         let Some(clauses) = &mut self.clauses else { return };
+        cold_path();
         let verdict = clauses.duties.responded(operation, outcome, reply);
         self.conclude(verdict);
     }
@@ -215,6 +220,7 @@ impl Contract {
     #[inline(always)]
     pub(super) fn audit(node: &mut KvNode, ctx: &Ctx<'_>) {
         if node.contract.clauses.is_some() {
+            cold_path();
             Self::audit_driver(node, ctx);
         }
     }

@@ -8,12 +8,12 @@ use super::record::FileBytes;
 use super::{Position, Reader, Rewritten};
 use crate::bugs::Mutation;
 use raft_core::DurableState;
+use simulator::disk::SavedImage;
 use std::cell::RefCell;
 
 /// The beginning of a file, and the result of reading it.
 pub(crate) struct Prefix {
-    start: u64,
-    bytes: Vec<u8>,
+    image: SavedImage,
     bug: Option<Mutation>,
     position: Position,
     epoch: u32,
@@ -35,17 +35,17 @@ impl Prefix {
         })
     }
 
-    /// Notes how far `reader` has come, without the bytes. Returns `None` if its state depends on later ones: it has
+    /// Notes how far `reader` has come in `image`. Returns `None` if its state depends on later ones: it has
     /// searched past damage, or met a record that does not follow on.
     pub(super) fn new(
+        image: SavedImage,
         reader: &Reader<'_>,
         state: &DurableState,
         rewritten: Rewritten,
         follows_on: bool,
     ) -> Option<Self> {
         (follows_on && !reader.at_start && reader.holes.is_empty()).then(|| Self {
-            start: reader.bytes.start,
-            bytes: Vec::new(),
+            image,
             bug: reader.bug,
             position: reader.position,
             epoch: reader.epoch,
@@ -54,30 +54,24 @@ impl Prefix {
         })
     }
 
-    /// Completes `prefix` with the file's `contents`, and makes it the `known` one.
-    pub(super) fn keep(prefix: Option<Self>, mut contents: Vec<u8>, known: &mut Option<Self>) {
-        *known = prefix.map(|prefix| {
-            contents.truncate((prefix.position.end - prefix.start) as usize);
-            Self {
-                bytes: contents,
-                ..prefix
-            }
-        });
+    /// Returns whether `image` still begins with this prefix, and would be read in the same way.
+    pub(super) fn is_start_of(&self, image: &SavedImage, bug: Option<Mutation>) -> bool {
+        self.bug == bug && self.image.agrees_up_to(image, self.end())
     }
 
-    /// Returns a reader of `file` and what it has read: the `known` prefix if the file has it, and otherwise nothing.
-    pub(super) fn resume(
-        known: Option<Self>,
-        file: FileBytes<'_>,
-        bug: Option<Mutation>,
-    ) -> (Reader<'_>, DurableState, Rewritten) {
-        let mut reader = Reader::new(file, bug);
-        let holds =
-            |known: &Self| (known.start, known.bug) == (file.start, bug) && file.bytes.starts_with(&known.bytes);
-        let Some(known) = known.filter(holds) else {
-            return (reader, DurableState::default(), Rewritten::Never);
+    /// Returns the offset at which reading goes on.
+    pub(super) fn end(&self) -> u64 {
+        self.position.end
+    }
+
+    /// Returns a reader of the `rest` of the file, and what the prefix holds.
+    pub(super) fn resume(self, rest: FileBytes<'_>) -> (Reader<'_>, DurableState, Rewritten) {
+        let reader = Reader {
+            at_start: false,
+            position: self.position,
+            epoch: self.epoch,
+            ..Reader::new(rest, self.bug)
         };
-        (reader.at_start, reader.position, reader.epoch) = (false, known.position, known.epoch);
-        (reader, known.state, known.rewritten)
+        (reader, self.state, self.rewritten)
     }
 }

@@ -7,7 +7,7 @@
 use super::KvNode;
 use crate::observe::OnDisk;
 use raft_core::{HardState, Index};
-use simulator::StepKind;
+use simulator::{NodeId, StepKind};
 use squall::system::{Broken, Cluster, Moment, Property};
 use std::fmt;
 
@@ -79,6 +79,26 @@ impl Property<KvNode> for LossDetected {
         let Some((id, node)) = moment.node() else {
             return Ok(());
         };
+        let status = node.raft.status();
+        if moment.has_restarted() || status.amnesia || status.fenced {
+            return self.judge_recovery(moment, id, node);
+        }
+        let (_, promised) = &mut self.nodes[id.index()];
+        *promised = Disk {
+            hard_state: node.observer.on_disk.hard_state,
+            last: status.durable_index,
+            fence: None,
+            amnesia: false,
+        };
+        Ok(())
+    }
+}
+
+impl LossDetected {
+    /// Judges a node that has just restarted, or has not made up for a loss yet.
+    #[cold]
+    #[inline(never)]
+    fn judge_recovery(&mut self, moment: &Moment<'_, KvNode>, id: NodeId, node: &KvNode) -> Result<(), Broken> {
         let (status, OnDisk { hard_state, fence }) = (node.raft.status(), node.observer.on_disk);
         let fence = fence.filter(|_| status.fenced || moment.has_restarted());
         let (is_damageable, promised) = &mut self.nodes[id.index()];

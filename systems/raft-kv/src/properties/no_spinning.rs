@@ -15,6 +15,7 @@ pub struct NoSpinning {
 }
 
 impl NoSpinning {
+    #[inline(never)]
     fn fired(&mut self, node: NodeId, nanoseconds: u64) -> Result<(), Broken> {
         let millisecond = nanoseconds / 1_000_000;
         let timers = if millisecond == self.millisecond {
