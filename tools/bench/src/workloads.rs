@@ -27,6 +27,8 @@ pub enum Workload {
     Storm,
     /// The same as `squall run` runs it, with the contract and the online check of the history in every run
     Full,
+    /// The scenario `storm` with 25 nodes
+    Storm25,
     /// The scenario `swarm`
     Swarm,
     /// The generic scenarios on `abd-register`
@@ -69,6 +71,10 @@ impl Workload {
             Self::Full => {
                 let storm = storm();
                 runs((0..2 * scale).map(|seed| run(&storm, seed, RunOptions::default())))
+            }
+            Self::Storm25 => {
+                let large = builtin("storm", &[("cluster.nodes", "25"), ("time.chaos", "30s")]);
+                seeds(&[large], scale)
             }
             Self::Swarm => seeds(&[builtin("swarm", &[])], 4 * scale),
             Self::Register => {
