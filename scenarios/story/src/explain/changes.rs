@@ -16,6 +16,8 @@ use std::collections::BTreeSet;
 const VALUE_MAX: usize = 60;
 /// The most levels at which the states before a crash and after the restart are compared.
 const DEPTH_MAX: usize = 3;
+/// The most items that are named of a collection, and the most parts of an item.
+const NAMED_MAX: usize = 4;
 
 /// One value of a node's state that changed, appeared or went.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -29,6 +31,17 @@ pub struct Change {
     /// The new value, unless the old one was removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<Value>,
+}
+
+/// A kind of changes that are told in one clause, with the path that they share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Group<'a> {
+    /// Parts of one item change, as in `log[4] (view 1 → 2, op 5 → 6)`.
+    PartsOf(&'a str),
+    /// A collection gains items, as in `log[4, 5] added`.
+    AddedTo(&'a str),
+    /// A collection loses items, as in `log[4, 5] removed`.
+    RemovedFrom(&'a str),
 }
 
 impl From<StateChange> for Change {
@@ -66,17 +79,17 @@ impl Change {
         parts.join(".")
     }
 
-    /// Returns what the changes that are told in one clause have in common: the item of which they change parts, or
-    /// the collection to which they add items (with `Some(true)`), or from which they remove them (`Some(false)`).
-    pub(crate) fn name_group(&self) -> (&str, Option<bool>) {
-        let Some(end) = self.path.find(']').map(|bracket| bracket + 1) else {
-            return (&self.path, None);
+    /// Returns what this change has in common with those that are told in the same clause.
+    pub(crate) fn name_group(&self) -> Group<'_> {
+        let (Some(open), Some(close)) = (self.path.find('['), self.path.find(']')) else {
+            return Group::PartsOf(&self.path);
         };
-        match self.path.find('[') {
-            Some(start) if end == self.path.len() && self.before.is_some() != self.after.is_some() => {
-                (&self.path[..start], Some(self.after.is_some()))
-            }
-            _ => (&self.path[..end], None),
+        let collection = &self.path[..open];
+        let item = &self.path[..=close];
+        match (&self.before, &self.after) {
+            (None, Some(_)) if item == self.path => Group::AddedTo(collection),
+            (Some(_), None) if item == self.path => Group::RemovedFrom(collection),
+            _ => Group::PartsOf(item),
         }
     }
 
@@ -97,37 +110,51 @@ impl Change {
     }
 }
 
-/// Describes the changes of one [group](Change::name_group), as in `log[4] (view 1 → 2, op 5 → 6)`.
+/// Describes the changes of one [`Group`] in one clause.
 pub(crate) fn describe_group(changes: &[&Change]) -> String {
-    /// The most items that are named of a collection, and the most parts of an item.
-    const NAMED_MAX: usize = 4;
-    let (owner, is_added) = match changes {
-        [] => return String::new(),
-        [only] => return only.describe(),
-        [first, ..] => first.name_group(),
-    };
-    let rests: Vec<&str> = changes.iter().map(|change| &change.path[owner.len()..]).collect();
-    let Some(is_added) = is_added else {
-        // The changes are to parts of one item.
-        let mut parts = Vec::new();
-        for (change, rest) in changes.iter().zip(rests).take(NAMED_MAX) {
-            // The parts of a tuple, such as `[0]`, have no names, and their values tell them apart.
-            let is_of_tuple = rest.ends_with(']') && rest.len() == "[0]".len();
-            let name = rest.strip_prefix('.').unwrap_or(if is_of_tuple { "" } else { rest });
-            parts.push(change.describe_at(name));
-        }
-        parts.extend((changes.len() > NAMED_MAX).then(|| "…".to_owned()));
-        return format!("{owner} ({})", parts.join(", "));
-    };
-    let mut keys: Vec<&str> = rests.iter().map(|rest| rest.trim_matches(['[', ']'])).collect();
+    match changes {
+        [] => String::new(),
+        [only] => only.describe(),
+        [first, ..] => match first.name_group() {
+            Group::PartsOf(item) => describe_parts(item, changes),
+            Group::AddedTo(collection) => describe_items(collection, "added", changes),
+            Group::RemovedFrom(collection) => describe_items(collection, "removed", changes),
+        },
+    }
+}
+
+fn describe_parts(item: &str, changes: &[&Change]) -> String {
+    let mut parts = Vec::new();
+    for change in changes.iter().take(NAMED_MAX) {
+        let within_item = &change.path[item.len()..];
+        let name = if let Some(field) = within_item.strip_prefix('.') {
+            field
+        } else if within_item.ends_with(']') && within_item.len() == "[0]".len() {
+            // The parts of a tuple have no names, and their values tell them apart.
+            ""
+        } else {
+            within_item
+        };
+        parts.push(change.describe_at(name));
+    }
+    if changes.len() > NAMED_MAX {
+        parts.push("…".to_owned());
+    }
+    format!("{item} ({})", parts.join(", "))
+}
+
+fn describe_items(collection: &str, verb: &str, changes: &[&Change]) -> String {
+    let mut keys: Vec<&str> = changes
+        .iter()
+        .map(|change| change.path[collection.len()..].trim_matches(['[', ']']))
+        .collect();
     // A list loses its items from the end, so their positions come in descending order.
     sort::by_any_key(&mut keys, |key| key.parse::<u64>().ok());
-    let verb = if is_added { "added" } else { "removed" };
     match keys[..] {
         [first, .., last] if keys.len() > NAMED_MAX => {
-            format!("{owner}[{first}, …, {last}] {verb} ({} items)", keys.len())
+            format!("{collection}[{first}, …, {last}] {verb} ({} items)", keys.len())
         }
-        _ => format!("{owner}[{}] {verb}", keys.join(", ")),
+        _ => format!("{collection}[{}] {verb}", keys.join(", ")),
     }
 }
 

@@ -1,7 +1,7 @@
 //! What a system says of its own nodes: its events, the changes of its state and its log records. This module puts
 //! them into a step's sentence, and collects them as data.
 
-use super::changes::{Change, describe_group, read_changes};
+use super::changes::{Change, Group, describe_group, read_changes};
 use super::sentence::LEADS;
 use super::steps::Steps;
 use super::table::IngredientColumn;
@@ -253,7 +253,8 @@ impl Steps<'_> {
     /// Groups the changes that share a clause: those within one item, and those that add to or take from a collection.
     fn group_changes<'c>(&self, changes: &'c [Change]) -> Vec<Vec<&'c Change>> {
         // A clause on several items has only their keys, so an item with a value at fault gets a clause of its own.
-        let stands_alone = |change: &Change| change.name_group().1.is_some() && self.has_value_at_fault(change);
+        let stands_alone =
+            |change: &Change| !matches!(change.name_group(), Group::PartsOf(_)) && self.has_value_at_fault(change);
         let mut groups: Vec<Vec<&Change>> = Vec::new();
         for change in changes {
             let mut open = groups.iter_mut().filter(|group| !stands_alone(group[0]));

@@ -41,8 +41,9 @@ struct Followed {
 }
 
 impl Followed {
-    /// Takes an event of the node, and returns its update.
-    fn take(&mut self, event: &Event) -> Option<StateUpdate> {
+    /// Applies an event of the node to `state`, and returns its update. A crash or a whole new state cannot be given
+    /// as edits, and so sets `is_stale`.
+    fn advance(&mut self, event: &Event) -> Option<StateUpdate> {
         if matches!(&*event.kind, "crash" | "exit") {
             self.is_stale |= self.state.take().is_some();
         }
@@ -58,9 +59,9 @@ impl Followed {
 pub(crate) fn list_remarks(timeline: &Chronicle, rows: &Rows) -> impl Iterator<Item = Option<Remarks>> {
     let mut nodes: BTreeMap<u16, Followed> = BTreeMap::new();
     let mut kept = rows.kept.iter().peekable();
-    timeline.events.iter().enumerate().filter_map(move |(row, event)| {
+    let of_kept_events = timeline.events.iter().enumerate().filter_map(move |(row, event)| {
         let mut node = event.node.map(|node| nodes.entry(node).or_default());
-        let update = node.as_mut().and_then(|node| node.take(event));
+        let update = node.as_mut().and_then(|node| node.advance(event));
         if kept.next_if_eq(&&row).is_none() {
             // The page will miss this update, so the node's next kept event must bring the whole state.
             if let Some(node) = node {
@@ -88,8 +89,9 @@ pub(crate) fn list_remarks(timeline: &Chronicle, rows: &Rows) -> impl Iterator<I
             }
             _ => remarks.edits = update.changes.iter().map(encode_edit).collect(),
         }
-        Some((remarks != Remarks::default()).then_some(remarks))
-    })
+        Some(remarks)
+    });
+    of_kept_events.map(|remarks| (remarks != Remarks::default()).then_some(remarks))
 }
 
 fn encode(value: &Value) -> Value {
