@@ -89,7 +89,10 @@ pub fn why_not<S: System>(
     } else {
         // Only a system that says who leads is known to have elections.
         let mut statuses = survivors.up().filter_map(|(_, process)| system.status(process));
-        let elects = !system.log_properties().is_empty() || statuses.any(|status| status.is_primary.is_some());
+        // Any program may report a log, so its properties alone do not show that it keeps one.
+        let has_entries = survivors.up().any(|(_, process)| system.progress(process).has > 0);
+        let keeps_log = !system.log_properties().is_empty() && (has_entries || !system.is_led(&survivors));
+        let elects = keeps_log || statuses.any(|status| status.is_primary.is_some());
         let in_timeouts = if elects {
             format!(" ({timeouts} election timeouts)")
         } else {
