@@ -149,7 +149,9 @@ fn what_is_said_of_more_storms_is_true() {
 
 /// Quickly reproduced failures of planted bugs, as (scenario, seed, bug).
 #[cfg_attr(not(feature = "bugs"), expect(dead_code, reason = "only planted bugs fail"))]
-const FOUND: [(&str, u64, &str); 6] = [
+const FOUND: [(&str, u64, &str); 8] = [
+    ("calm", 0, "E19"),
+    ("steady-operator", 0, "R2"),
     ("calm", 0, "E12"),
     ("leader-isolation", 1, "L2"),
     ("gusts", 0, "E4"),

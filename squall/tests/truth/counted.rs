@@ -162,13 +162,13 @@ impl Events<'_> {
         Some(first.is_some_and(|first| first.seq == step.seq))
     }
 
-    /// `after 7 similar steps`: so many from the same sender were left out since the last one that is `told`.
+    /// `after 7 similar steps`: so many from this node, or from any client, were left out since the last `told` one.
     fn check_similar(&self, step: &TraceEvent, words: &str, told: &BTreeSet<u64>) -> Option<bool> {
         let found = regex!(r"; after (at least )?([\d,]+) similar steps").captures(words)?;
         let claimed = parse(&found[2]) as usize;
         let alike = self
             .alike_before(step)
-            .filter(|other| text(other, "from") == text(step, "from"));
+            .filter(|other| other.kind == "request" || text(other, "from") == text(step, "from"));
         let count = alike
             .take_while(|other| !told.contains(&other.seq))
             .take(claimed + 1)

@@ -13,7 +13,7 @@ use squall::scenario::Scenario;
 use squall::system::PlantedBug;
 use squall::timeline::state::{self, NodeLife};
 use squall::timeline::{Timeline, faults};
-use squall::verdict::FailureKind;
+use squall::verdict::{Failure, FailureKind};
 use squall::view;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
@@ -80,6 +80,20 @@ pub fn check(report: &mut RunReport, seen: &GroundTruth, scenario: &str, thoroug
     }
     found
 }
+
+/// The properties whose violation `raft-kv` reports only at the end of the run.
+const DEFERRED: [&str; 7] = [
+    "contract",
+    "loss-detected",
+    "acknowledged-durable",
+    "committed-acknowledged",
+    "fit-after-loss",
+    "proposal-outcome",
+    "lease-promise",
+];
+
+/// The property that fails in the first step after a deadline, whichever node or client takes that step.
+const DEADLINE: &str = "steady";
 
 /// The events by which a node reports its log and its role.
 const REPORTS: [&str; 10] = [
@@ -225,7 +239,7 @@ impl Told<'_> {
             .is_some_and(|event| event.kind == "exit")
     }
 
-    /// The failing event is the one at which the run stopped, or the return of the operation that cannot be linearized.
+    /// The failing event is a step of the failing node, or the return of the operation that cannot be linearized.
     fn failure(&mut self) {
         let violated = self.timeline.violated();
         let Some(failure) = &self.report.failure else {
@@ -256,15 +270,16 @@ impl Told<'_> {
         if of_clients || at_rest {
             return;
         }
-        if (last.seq, last.time) != (event, violated.at) {
+        if last.seq != event && !DEFERRED.contains(&&*failure.property) {
             self.say(format!("the run stopped at {} and not at {event}: {failure}", last.seq));
         }
-        let node = last.node.as_ref().map(|(node, _)| *node as u32);
-        if node != failure.node || failure.nodes.first().copied() != node {
-            self.say(format!(
-                "the run stopped at a step of {node:?} and not of {:?}",
-                failure.node
-            ));
+        let step = self.seen.looks.iter().find(|look| look.seq == event);
+        let Some(step) = step.filter(|step| step.time == violated.at) else {
+            return self.say(format!("no step has the event and the time of {failure}"));
+        };
+        let node = step.node.as_ref().map(|(node, _)| *node as u32);
+        if node != failure.node && failure.property != DEADLINE || failure.nodes.first() != failure.node.as_ref() {
+            self.say(format!("the step is of {node:?} and not of {:?}", failure.node));
         }
     }
 
@@ -320,7 +335,8 @@ impl Told<'_> {
             }
             if let Some(node) = failure.node
                 && failure.signature != "committed-durable/copies-lost"
-                && (moment.place != format!("n{node}") || moment.seq != event)
+                && (moment.place != format!("n{node}") && !moment.text.contains(&format!("meanwhile n{node} "))
+                    || moment.seq != event)
             {
                 self.say(format!(
                     "#{} {} is explained, and {failure} failed",
@@ -476,7 +492,12 @@ impl Told<'_> {
             }
         }
         let mermaid = written(Format::Mermaid).expect("it is written");
-        let shows = mermaid.contains(": VIOLATION ");
+        let is_change = self.report.failure.as_ref().is_some_and(Failure::is_conformance);
+        let shows = mermaid.contains(if is_change {
+            ": BEHAVIOUR CHANGED "
+        } else {
+            ": VIOLATION "
+        });
         let of_node = self
             .report
             .failure
