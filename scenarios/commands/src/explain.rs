@@ -207,7 +207,10 @@ struct WhyResult {
 
 impl WhyResult {
     fn text(&self, layout: Layout) -> String {
-        let more = if self.more { "… and what caused that\n" } else { "" };
+        let more = match self.chain.first() {
+            Some(first) if self.more => format!("… `--why {}` goes further back\n", first.seq),
+            _ => String::new(),
+        };
         format!("{more}{}", sentences(&explain::fold_repeats(&self.chain), layout))
     }
 }

@@ -219,7 +219,9 @@ pub(crate) fn is_idle(past: Past<'_>, root: Row) -> bool {
 /// Returns whether a step is ordinary in any protocol: it is part of the start of the cluster, or takes in a punctual
 /// reply without a reaction. It is still told if a later step waited for it.
 fn is_ordinary(past: Past<'_>, root: Row, distance: u32) -> bool {
-    let first = past.event(find_sender(past, root).unwrap_or(root));
+    // The start is a boot, the messages that it sends, and their replies.
+    let sender = find_sender(past, root).unwrap_or(root);
+    let first = past.event(find_sender(past, sender).unwrap_or(sender));
     let is_reply = find_request(past, root).is_some() && !past.scene.steps.is_late(root);
     // Just before a witness, the lack of a reaction may be the fault.
     let is_far = distance > 2 * RARE_DISTANCE;

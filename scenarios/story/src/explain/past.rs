@@ -151,8 +151,14 @@ impl<'s> Past<'s> {
         })
     }
 
+    /// Returns a step, the fate of the messages that it sent, and the fate of the immediate replies.
+    pub(crate) fn round_trips(self, root: Row) -> impl Iterator<Item = Row> {
+        let with_replies = move |arrival| self.outcomes(arrival).chain([arrival]);
+        self.outcomes(root).flat_map(with_replies).chain([root])
+    }
+
     /// Returns the arrivals and losses of the messages that a step sent.
-    pub(crate) fn outcomes(self, root: Row) -> impl Iterator<Item = Row> {
+    fn outcomes(self, root: Row) -> impl Iterator<Item = Row> {
         (root..=self.focus).filter(move |row| {
             let sender = self.scene.timeline.cause(*row).map(|sent| self.scene.steps.root(sent));
             matches!(&*self.event(*row).kind, "deliver" | "drop") && sender == Some(root)

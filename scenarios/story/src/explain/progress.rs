@@ -6,12 +6,6 @@ use super::phrases::{carried, is_message};
 use crate::timeline::Row;
 use std::collections::BTreeSet;
 
-/// Returns a step, the fate of the messages it sent, and the fate of the immediate replies.
-fn round_trips(past: Past<'_>, root: Row) -> impl Iterator<Item = Row> {
-    let with_replies = move |arrival| past.outcomes(arrival).chain([arrival]);
-    past.outcomes(root).flat_map(with_replies).chain([root])
-}
-
 /// Follows the oldest request that a running node has not answered since it arrived.
 pub(crate) fn unanswered(past: Past<'_>, nodes: impl IntoIterator<Item = usize>) -> Option<Evidence> {
     let mut pending = Vec::new();
@@ -33,7 +27,7 @@ pub(crate) fn unanswered(past: Past<'_>, nodes: impl IntoIterator<Item = usize>)
     let (row, node) = pending.into_iter().min()?;
     let (name, seq, age) = (past.name(node), past.event(row).seq, past.age(row));
     let remark = format!("{name} has not answered request #{seq}, which arrived {age} ago");
-    Some(Evidence::new(round_trips(past, row), Some(remark)))
+    Some(Evidence::new(past.round_trips(row), Some(remark)))
 }
 
 /// Reports a leader that has committed none of the entries of its own term.

@@ -32,6 +32,17 @@ impl Steps<'_> {
                 "kept" | "lost" | "torn" => clause.map(|one| self.sum_up_writes(root, &event.kind).unwrap_or(one)),
                 "stand" if self.is_told_as_role(row) => None,
                 "role" if is_election_won(event) => clause.map(|clause| clause + &self.name_voters(row)),
+                // A missed deadline is noticed in the next step, whoever takes it.
+                "violation" if event.node.is_some() && event.node != self.timeline.events[root].node => {
+                    clause.map(|clause| format!("meanwhile {} {clause}", phrases::at(event)))
+                }
+                // The client's next operation has nothing to do with the wrong answer.
+                "invoke"
+                    if self.timeline.events[root].kind == "response"
+                        && self.of_kind(root, "violation").next().is_some() =>
+                {
+                    None
+                }
                 "install" => clause.map(|clause| clause + &self.name_dropped_entries(row)),
                 _ => clause,
             });
@@ -115,7 +126,10 @@ impl Steps<'_> {
         };
         clauses.extend(self.describe_sends(root, detail, story));
         // If the fault is that a node did nothing on its timer, the sentence must say so.
-        if clauses.is_empty() && violation.is_some() && events[root].kind == "timer" && events[root].node.is_some() {
+        let is_blamed = self
+            .of_kind(root, "violation")
+            .any(|row| events[row].node == events[root].node);
+        if clauses.is_empty() && is_blamed && events[root].kind == "timer" && events[root].node.is_some() {
             clauses.push("sends nothing".to_owned());
         }
         clauses.extend(violation);

@@ -12,7 +12,7 @@ use crate::timeline::Row;
 use checker::sort;
 use squall_base::text::{counted, grouped};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The least number of times that a step must happen to count as repeating.
 const TIMES_LEAST: usize = 3;
@@ -20,6 +20,11 @@ const TIMES_LEAST: usize = 3;
 const CHANGES_LEAST: usize = 5;
 /// The most fields that are named as standing still.
 const FIELDS_MAX: usize = 4;
+
+/// The most repetitions of a step whose messages are compared.
+const COMPARED_MAX: usize = 8;
+/// How many of a node's steps are told after its last message.
+const SILENT_STEPS: usize = 2;
 
 /// How much a repeating step falls behind for each other node that is told to do the same.
 const SAME_GAP: u32 = 15;
@@ -59,20 +64,38 @@ pub(crate) fn select(past: Past<'_>, healed: Option<Row>, selection: &mut Select
         let alike = told_alike.entry(summary).or_default();
         selection.add(past, Rank::EVIDENCE.plus(*alike * SAME_GAP), [last]);
         *alike += 1;
+        let latest = steps.iter().rev().take(COMPARED_MAX);
+        let triggers: BTreeSet<String> = latest
+            .map(|root| phrases::trigger(past.scene.timeline, *root, &[]))
+            .collect();
+        let variety = if triggers.len() > 1 {
+            ", with varying messages"
+        } else {
+            ""
+        };
+        let count = grouped(steps.len() as u64);
         selection
             .notes
-            .insert(last, format!("{} such steps {since}", grouped(steps.len() as u64)));
+            .insert(last, format!("{count} such steps {since}{variety}"));
     }
     find_still_fields(past, middle, selection);
     find_silent_nodes(past, middle, selection);
 }
 
 /// Names the running nodes that used to send to their peers, and have not done so since the time `middle`.
+/// Selects the steps in which each fell silent.
 fn find_silent_nodes(past: Past<'_>, middle: u64, selection: &mut Selection) {
     let mut silences = Vec::new();
     for node in past.nodes().filter(|node| past.state(*node).is_up()) {
         let last = past.latest(node, &["send"]).find(|row| !past.is_answer(*row));
         if let Some(last) = last.filter(|row| past.event(*row).t < middle) {
+            // It may wait for a reply to its last message, or hang on one of the next that it got.
+            let rank = Rank::CAUSE.plus(silences.len() as u32);
+            selection.add(past, rank, past.round_trips(past.scene.steps.root(last)));
+            let sent = past.latest(node, &["send"]).next().unwrap_or(last);
+            let later = (sent..=past.focus).filter(|row| past.node_of(*row) == Some(node));
+            let ignored = later.filter(|row| matches!(&*past.event(*row).kind, "deliver" | "request"));
+            selection.add(past, rank, ignored.take(SILENT_STEPS));
             let step = past.event(past.scene.steps.root(last)).seq;
             let timers = past.latest(node, &["timer"]).take_while(|row| *row > last).count();
             let timers = counted(timers as u64, "timer");

@@ -1,6 +1,7 @@
 //! Turns chosen steps into a story, which says each thing once: a step that several nodes take alike is one sentence,
 //! and the repetitions of a step are a count.
 
+use super::causes::is_idle;
 use super::folded::abridge;
 use super::novelty::summarize;
 use super::past::Past;
@@ -49,11 +50,14 @@ impl<'s> Telling<'s> {
         }
         let mut latest = BTreeMap::new();
         let mut repetitions = BTreeMap::new();
-        for &root in selection.ranks.keys() {
+        // Only some of the idle steps are in the selection, so a count of them would be wrong.
+        for &root in selection.ranks.keys().filter(|root| !is_idle(past, **root)) {
             let Some(lane) = past.node_of(root) else {
                 continue;
             };
-            if let Some(before) = latest.insert((lane, past.peer_of(root), summarize(past, root)), root) {
+            // All clients count as one sender.
+            let sender = past.peer_of(root).filter(|_| past.event(root).kind != "request");
+            if let Some(before) = latest.insert((lane, sender, summarize(past, root)), root) {
                 repetitions.insert(root, before);
             }
         }

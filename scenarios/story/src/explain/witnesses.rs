@@ -67,7 +67,10 @@ impl Witnesses {
             for entry in violated.entries.iter().take(FOLLOWED_MAX) {
                 found.add_entry(past, *entry);
             }
-            let place = phrases::at(past.event(past.focus));
+            // The violation stands at the node that is blamed, if there is one. It need not be that of the step.
+            let mut blamed = past.scene.steps.of_kind(past.scene.steps.root(past.focus), "violation");
+            let blamed = blamed.find(|row| past.node_of(*row).is_some());
+            let place = phrases::at(past.event(blamed.unwrap_or(past.focus)));
             found.add(past, past.deciding_step(), &format!("the check fails at {place}"));
         }
         found
@@ -148,6 +151,8 @@ impl Witnesses {
             // Each of these events has two fields between which its entries lie.
             let (low, high, deed) = match &*event.kind {
                 "commit" if committed.is_none() => ("was", "index", "is the first to commit"),
+                // A step that removes an entry and appends another is described by the removal.
+                "append" if deeds.last().is_some_and(|(last, _)| *last > past.scene.steps.root(row)) => continue,
                 "append" if is_named => ("was", "last", "appends"),
                 "truncate" if is_named => ("last", "was", "removes"),
                 _ => continue,

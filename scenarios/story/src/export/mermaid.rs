@@ -97,7 +97,12 @@ impl<'a> Step<'a> {
 /// Returns the closing note that names the violated property, if the run failed at a node.
 fn violation_note(chronicle: &Chronicle) -> Option<String> {
     let judged = &chronicle.events[chronicle.failing()?];
-    let lane = chronicle.lane_of(judged).filter(|lane| *lane < chronicle.nodes())?;
+    // The node that is blamed need not be the one in whose step the check failed.
+    let violation = chronicle.events.iter().rfind(|event| event.kind == "violation")?;
+    let lane = chronicle
+        .lane_of(violation)
+        .or(chronicle.lane_of(judged))
+        .filter(|lane| *lane < chronicle.nodes())?;
     let property = chronicle.violated()?.property;
     // A conformance check holds a node to its exact behaviour, which a correct change may alter too.
     let what = if squall_base::names::is_conformance(&property) {

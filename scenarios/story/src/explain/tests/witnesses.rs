@@ -63,8 +63,12 @@ impl Script {
     }
 
     fn tell(&self, length: usize) -> (Explanation, Reported) {
+        self.tell_of("agree/no", length)
+    }
+
+    fn tell_of(&self, verdict: &str, length: usize) -> (Explanation, Reported) {
         let lines: Vec<String> = self.events.iter().map(Value::to_string).collect();
-        let trace = written(&lines.iter().map(String::as_str).collect::<Vec<_>>(), "agree/no");
+        let trace = written(&lines.iter().map(String::as_str).collect::<Vec<_>>(), verdict);
         explain_within(&Timeline::new(&trace), QUESTION, length).unwrap()
     }
 }
@@ -212,4 +216,34 @@ fn a_short_story_is_not_padded_with_the_start_or_with_plain_acknowledgements() {
         "{text}"
     );
     assert!(story(&script.tell(300).0).contains("receives ack"));
+}
+
+#[test]
+fn a_violation_that_is_noticed_in_the_step_of_another_node_names_its_own() {
+    let mut script = Script::default();
+    script.fail(&Value::Null);
+    script.events[0]["node"] = 0.into();
+    let (told, reported) = script.tell(LINES);
+    assert_eq!(story(&told), "n0 its timer expires: meanwhile n1 violates agree\n");
+    assert_eq!(reported.witnesses[0].about, "the check fails at n1");
+}
+
+#[test]
+fn a_stall_is_told_with_the_steps_in_which_a_node_fell_silent() {
+    let mut script = Script::default();
+    for id in 0..300 {
+        let timer = script.timer(0);
+        let arrival = script.send(timer, "put", &json!({ "id": id }), "deliver");
+        if id < 50 {
+            script.send(arrival, "ack", &json!({}), "deliver");
+        }
+    }
+    let text = story(&script.tell_of("recovers/serve-not-served", LINES).0);
+    for part in [
+        "n1 receives put (id 49) from n0: sends ack",
+        "n1 receives put (id 50) from n0\n",
+        "250 such steps in the run, with varying messages",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
 }
