@@ -231,6 +231,7 @@ fn a_violation_that_is_noticed_in_the_step_of_another_node_names_its_own() {
 #[test]
 fn a_stall_is_told_with_the_steps_in_which_a_node_fell_silent() {
     let mut script = Script::default();
+    script.add(json!({ "node": 1, "kind": "boot" }));
     for id in 0..300 {
         let timer = script.timer(0);
         let arrival = script.send(timer, "put", &json!({ "id": id }), "deliver");
