@@ -1,6 +1,7 @@
 //! The entry points of the core, and the rules for all servers (paper, figure 2). The rules for each kind of message
 //! are in their own modules.
 
+#[cfg(feature = "bugs")]
 use crate::bugs::Memory;
 use crate::bugs::Planted;
 use crate::config::{Config, ConfigError};
@@ -13,7 +14,6 @@ use crate::snapshot::Incoming;
 use crate::types::{DurableState, EntryId, Index, NodeId, RequestId, Term, Time, WriteId};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-#[cfg(feature = "bugs")]
 use core::hint::cold_path;
 
 /// The role of a server (paper, figure 4; pre-candidates are those of the thesis, section 9.6).
