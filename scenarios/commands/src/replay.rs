@@ -169,7 +169,7 @@ fn replay_capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Glo
     let was = comparison.recorded_signature.as_deref().unwrap_or("pass");
     let suite = Suite {
         name: program::named("squall replay"),
-        verdict: format!("{word} {file}  {}: the recorded result is {was}", comparison.outcome),
+        verdict: format!("{word} {file}  {}: the capsule says {was}", comparison.outcome),
         of: "capsule",
         cases: vec![expected::case(
             capsule,

@@ -46,7 +46,7 @@ impl ExpectedOutcome {
                     None => (FailureKind::Inconclusive, "gone", "its run passes now".to_owned()),
                     Some(failure) => (failure.kind, "another", format!("now: {}", failure.message)),
                 };
-                let message = format!("the recorded result is {said}; {now}");
+                let message = format!("the capsule says {said}; {now}");
                 Some((Failure::new(kind, "capsule", place, message), exit::NOT_REPRODUCED))
             }
             Self::Same if comparison.stale => {

@@ -51,7 +51,7 @@ fn a_replay_ends_as_expected_or_says_how_it_did_not() {
     assert_eq!(same.code, Some(0), "{same:?}");
     assert!(
         same.out
-            .contains("REPRODUCED: the recorded result is read-freshness/stale-read; every event is the same")
+            .contains("REPRODUCED: the capsule says read-freshness/stale-read; every event is the same")
     );
     assert_eq!(replay(&files.stale, "same").code, Some(0));
     let not_mended = replay(&files.stale, "pass");
@@ -81,7 +81,7 @@ fn a_replay_ends_as_expected_or_says_how_it_did_not() {
     assert!(
         changed
             .out
-            .contains("ANOTHER FAILURE: the recorded result is linearizable/kv"),
+            .contains("ANOTHER FAILURE: the capsule says linearizable/kv"),
         "{}",
         changed.out
     );
@@ -125,7 +125,7 @@ fn continuous_integration_reads_of_a_replayed_capsule() {
             .as_ref()
             .unwrap()
             .as_str()
-            .starts_with("the recorded result is linearizable/kv; now: ")
+            .starts_with("the capsule says linearizable/kv; now: ")
     );
     let out = case.system_out.as_ref().unwrap().as_str();
     assert!(

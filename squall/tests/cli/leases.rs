@@ -68,7 +68,7 @@ fn every_command_says_that_the_failure_of_a_stored_capsule_is_gone() {
     let gone = format!("its failure ({BROKEN_PROMISE}) is gone");
     assert_says(&squall(&["shrink", capsule, "-o", output]), 4, &gone);
 
-    let stale = format!("The recorded result is {BROKEN_PROMISE}, and this run passes");
+    let stale = format!("The capsule says {BROKEN_PROMISE}, and this run passes");
     assert_says(&squall(&["explain", capsule]), 0, &stale);
     assert_says(&squall(&["view", capsule, "-o", output]), 0, &stale);
     assert_says(&squall(&["diff", capsule, capsule]), 0, &stale);
@@ -103,12 +103,8 @@ fn a_stored_trace_still_tells_its_failure_and_replays_as_another_run() {
 #[test]
 fn a_stored_pass_is_stale_only_if_a_node_voted_early() {
     let passed = &stored("passed.capsule.json.gz");
-    assert_says(
-        &squall(&["replay", passed]),
-        0,
-        "the recorded result is pass; the capsule is stale",
-    );
-    let stale = "The recorded result is pass, and this run passes";
+    assert_says(&squall(&["replay", passed]), 0, "the capsule says pass; stale");
+    let stale = "The capsule says pass, and this run passes";
     assert_says(&squall(&["explain", passed]), 0, stale);
 
     let waited = &stored("waited.capsule.json.gz");

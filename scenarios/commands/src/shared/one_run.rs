@@ -237,7 +237,7 @@ fn headline(comparison: &Comparison) -> String {
     let was = comparison.recorded_signature.as_deref().unwrap_or("pass");
     let events = match comparison.stale {
         false => "every event is the same".to_owned(),
-        true => format!("the capsule is {BAD}stale{BAD:#}: this run's events differ"),
+        true => format!("{BAD}stale{BAD:#}, as this run's events differ"),
     };
-    format!("{style}{word}{style:#}: the recorded result is {was}; {events}\n")
+    format!("{style}{word}{style:#}: the capsule says {was}; {events}\n")
 }

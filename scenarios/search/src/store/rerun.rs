@@ -101,7 +101,7 @@ pub fn warn_if_stale(path: &Path, capsule: &Capsule, footer: &TraceFooter, notic
     };
     notices.warn(&format_args!(
         "{} is stale: this build gives another run than the recorded one, and that is the run you get here. The \
-         recorded result is {says}, and this run {ends}",
+         capsule says {says}, and this run {ends}",
         path.display()
     ));
 }
