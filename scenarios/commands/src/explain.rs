@@ -33,7 +33,7 @@ Examples:
   squall explain small.capsule.json
   squall explain trace.jsonl --lines 300       a longer story
   squall explain trace.jsonl --at 4182         explain a different moment
-  squall explain trace.jsonl --why 4182        the causes of one event, back to the first
+  squall explain trace.jsonl --why 4182        the messages and timers that set off one event
   squall explain trace.jsonl --columns --legend --last 20
   squall explain trace.jsonl --when            when the failure became inevitable";
 
@@ -47,7 +47,8 @@ pub(crate) struct ExplainArgs {
     /// Explain this event instead of the failure
     #[arg(long, value_name = "SEQ")]
     at: Option<u64>,
-    /// Show only the causal chain of this event, back to its root
+    /// Show only the chain of messages and timers that set off this event, 60 steps at a time; --at also tells how the
+    /// nodes got their state
     #[arg(long, value_name = "SEQ", conflicts_with_all = ["at", "columns"])]
     why: Option<u64>,
     /// Find when the failure became inevitable, by forking the run at earlier moments and following random futures

@@ -1,5 +1,6 @@
 //! The artifacts of a sweep: `report.html`, `results.json`, and one directory per signature. Each directory holds the
-//! trace, history and summary of the first run with that failure, and the story and page of the smallest one.
+//! trace, history and summary of the first run with that failure, and the capsule, history, story and page of the
+//! smallest one. The story and page are of the first run until there is a smaller one, and the story says so.
 //!
 //! The story and page need their events in memory, so they show only the last part of a long run. This keeps a sweep's
 //! memory use independent of the length of its runs.
@@ -40,6 +41,22 @@ const SHOWN_MAX: Length = Length {
     events: 50_000,
     bytes: 10 << 20,
 };
+
+/// The file name of the shrunk run's history.
+pub(crate) const SHRUNK_HISTORY: &str = "shrunk-history.jsonl";
+
+/// What a story says of the files beside it. Shrinking renumbers nodes and clients, so the two runs must not be mixed.
+const FILES_OF_ORIGINAL: &str =
+    "this is the original run, as in trace.jsonl.zst and history.jsonl; any capsule.json holds another";
+const FILES_OF_SHRUNK: &str = "this is the shrunk run, as in capsule.json and shrunk-history.jsonl; trace.jsonl.zst, \
+                               history.jsonl and summary.md hold the original";
+
+/// Returns whether a story says that it tells the original run, however its lines are wrapped.
+pub(crate) fn is_of_original(story: &str) -> bool {
+    Vec::from_iter(story.split_whitespace())
+        .join(" ")
+        .contains(FILES_OF_ORIGINAL)
+}
 
 /// Writes `results.json` into a directory. The previous sweep's file stays in place until the new one is complete.
 pub(crate) fn write_json(path: &Path, results: &impl Serialize) -> Result<PathBuf, FileError> {
@@ -137,7 +154,13 @@ pub fn write_failure(
         }
         Some(trace) => {
             if let Some(trace) = attempt(notices, || trace::read_trace(&trace)) {
-                write_story(&written.folder, &TracePart::whole(trace), layout, notices);
+                write_story(
+                    &written.folder,
+                    &TracePart::whole(trace),
+                    Some(FILES_OF_ORIGINAL),
+                    layout,
+                    notices,
+                );
             }
         }
         None => {}
@@ -145,19 +168,33 @@ pub fn write_failure(
     Ok(written)
 }
 
-/// Replaces the story and page of the full run with those of the shrunk capsule. Without one, a long run gets those of
-/// its last part.
+/// Replaces the story and page of the full run with those of the shrunk capsule, and adds its history. Without one, a
+/// long run gets those of its last part.
 pub fn show_smaller(written: &FailureArtifacts, smallest: Option<&Path>, layout: Layout, notices: &dyn Notices) {
-    let smaller = smallest.and_then(|capsule| notices::catch_panic(|| trace_capsule(capsule)).ok());
+    if let Some(capsule) = smallest
+        && let Ok(part) = notices::catch_panic(|| trace_capsule(capsule))
+    {
+        // A signal may end this process at any point, so the history comes before the story that names it.
+        attempt(notices, || write_shrunk_history(capsule));
+        write_story(&written.folder, &part, Some(FILES_OF_SHRUNK), layout, notices);
+        return;
+    }
     let read_long = || {
         let long = written.long.as_ref()?;
         attempt(notices, || {
             TracePart::read_last(TraceReader::open(&long.path)?, long.failed_at)
         })
     };
-    if let Some(part) = smaller.or_else(read_long) {
-        write_story(&written.folder, &part, layout, notices);
+    if let Some(part) = read_long() {
+        write_story(&written.folder, &part, Some(FILES_OF_ORIGINAL), layout, notices);
     }
+}
+
+/// Runs a capsule, and writes its history beside it.
+fn write_shrunk_history(capsule: &Path) -> Result<PathBuf, LoadError> {
+    let report = files::read_capsule(capsule)?.run(RunOptions::default());
+    let draft = Draft::create(&capsule.with_file_name(SHRUNK_HISTORY))?;
+    Ok(history::write_history(draft, &report.history)?)
 }
 
 /// Runs a capsule, and returns as much of its trace as a story can show.
@@ -180,7 +217,7 @@ pub fn explain_capsule(capsule: &Path) -> String {
         // Capsules are committed, and what is made from them is not.
         Draft::create(&stories.join(".gitignore"))?.write(|out| out.write_all(b"*\n"))
     });
-    let story = write_story(&folder, &part, Layout::PLAIN, &warnings).unwrap_or_default();
+    let story = write_story(&folder, &part, None, Layout::PLAIN, &warnings).unwrap_or_default();
     // The file goes on with each node's last events and their legend, which would fill the screen.
     let story = story.split("\nThe last events of each node").next().unwrap_or_default();
     let mut text = format!("\n{story}\n{}", warnings.0.take());
@@ -205,11 +242,17 @@ impl Notices for Warnings {
 }
 
 /// Writes the story and the page of a trace, and returns the story.
-fn write_story(folder: &Path, part: &TracePart, layout: Layout, notices: &dyn Notices) -> Option<String> {
+fn write_story(
+    folder: &Path,
+    part: &TracePart,
+    files: Option<&str>,
+    layout: Layout,
+    notices: &dyn Notices,
+) -> Option<String> {
     let draft = |name: &str| Draft::create(&folder.join(name));
     let mut story = None;
     attempt(notices, || {
-        let text = story.insert(describe_gap(part, layout) + &explanation::plain_text(&part.trace, layout));
+        let text = story.insert(describe_gap(part, layout) + &explanation::plain_text(&part.trace, files, layout));
         draft(STORY)?.write(|out| out.write_all(text.as_bytes()))
     });
     attempt(notices, || {
@@ -258,8 +301,9 @@ fn summary(subject: &Subject, group: &Group, seed: u64, result: &RunResult, trac
 /// Returns the part of the summary that describes the story and the page.
 fn describe_story(trace: &Path) -> String {
     format!(
-        "\nIf there is a `capsule.json`, it is a shrunk run with this failure, and `{STORY}` and `{PAGE}` \
-         describe that run. For this one:\n\n```sh\n{}\n{}\n```\n",
+        "\nIf there is a `capsule.json`, it is a shrunk run with this failure, with its history in \
+         `{SHRUNK_HISTORY}`. Its nodes and clients may have other names. `{STORY}` says which run it and `{PAGE}` \
+         describe. This summary, `history.jsonl` and the trace are of the original run:\n\n```sh\n{}\n{}\n```\n",
         format_command("explain", &trace.display().to_string()),
         format_command("view", &trace.display().to_string())
     )

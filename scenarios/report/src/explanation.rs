@@ -24,21 +24,27 @@ const DESCRIPTION_LEAST: usize = 24;
 /// The label of the line by which a story says that its run was shrunk.
 pub(crate) const SHRUNK: &str = "shrunk";
 
-/// Renders the explanation of a trace as plain text for a file.
-pub fn plain_text(trace: &Trace, layout: Layout) -> String {
+/// Renders the explanation of a trace as plain text for a file. `files` says which of its neighbours are of this run.
+pub fn plain_text(trace: &Trace, files: Option<&str>, layout: Layout) -> String {
     let question = Question { at: None, last: LAST };
     let chronicle = Chronicle::new(trace);
     let (explanation, reported) = chronicle
         .explain_within(question, explain::LINES)
         .expect("no event was asked for");
-    let whole = render_story(&explanation, &reported, &trace.header, layout)
+    let whole = head(&explanation, &trace.header, files, layout)
+        + &body(&explanation, &reported, layout)
         + &render_columns(&explanation.columns, true, layout);
     strip_str(&whole).to_string()
 }
 
 /// Renders an explanation up to the heading of its columns.
 pub fn render_story(explanation: &Explanation, reported: &Reported, header: &TraceHeader, layout: Layout) -> String {
-    let mut text = head(explanation, header, layout);
+    head(explanation, header, None, layout) + &body(explanation, reported, layout)
+}
+
+/// Renders the nodes and the steps.
+fn body(explanation: &Explanation, reported: &Reported, layout: Layout) -> String {
+    let mut text = String::new();
     if let Some(moment) = &explanation.moment {
         let _ = writeln!(
             text,
@@ -63,6 +69,8 @@ pub fn render_story(explanation: &Explanation, reported: &Reported, header: &Tra
             text,
             "  (left out: {steps} that may matter; `explain --lines {lines}` tells more)"
         );
+    } else if reported.story_is_abridged {
+        text += "  (left out: steps that seem minor; raise `explain --lines`, or use `view`)\n";
     }
     text += &sentences(&explanation.story, layout);
     if let Some(hint) = reported.hint {
@@ -80,7 +88,7 @@ pub fn render_story(explanation: &Explanation, reported: &Reported, header: &Tra
 }
 
 /// Renders the heading, which names the run and the violation.
-fn head(explanation: &Explanation, header: &TraceHeader, layout: Layout) -> String {
+fn head(explanation: &Explanation, header: &TraceHeader, files: Option<&str>, layout: Layout) -> String {
     let mut text = String::new();
     let run = format!("{}  {}", explanation.seed, explanation.scenario);
     let cut_short = explanation.cut_short.as_deref().map_or_else(String::new, |cut_short| {
@@ -115,6 +123,9 @@ fn head(explanation: &Explanation, header: &TraceHeader, layout: Layout) -> Stri
     if let Some(shrunk) = describe_shrinking(header) {
         text += &labelled(SHRUNK, &shrunk);
     }
+    if let Some(files) = files {
+        text += &labelled("files", files);
+    }
     if let Some(operations) = &explanation.operations {
         text.push('\n');
         text += &indented(&hanging(operations, layout.width - 2), 2);
@@ -129,7 +140,8 @@ fn describe_shrinking(header: &TraceHeader) -> Option<String> {
     let (before, after) = (capsule.origin.size, capsule.size());
     (after.events < before.events || after.faults < before.faults || after.nodes < before.nodes).then(|| {
         format!(
-            "from {} to {}, so nodes and numbers may differ from the original run's",
+            "from {} to {}, not counting effects such as sends, which are numbered too; nodes and clients may have \
+             other names than in the original run",
             counted(before.events, "event"),
             grouped(after.events)
         )

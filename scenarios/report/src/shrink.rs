@@ -1,5 +1,6 @@
 //! The result of shrinking, by itself or as a part of a sweep's.
 
+use crate::artifacts::SHRUNK_HISTORY;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
@@ -64,8 +65,8 @@ impl ShrinkSummary {
             .map_or_else(String::new, |ms| format!("\n        {}", describe_stall(ms)));
         let counts = |of: fn(&Size) -> u64, noun| format!("{} → {}", grouped(of(before)), counted(of(after), noun));
         // The operations that follow the faults are the same in every run, and are not counted.
-        let closing = if after.operations == 0 && before.operations > 0 {
-            " (plus recovery probes)"
+        let closing = if before.operations > 0 {
+            " (plus any recovery probes)"
         } else {
             ""
         };
@@ -99,6 +100,8 @@ impl ShrinkSummary {
         let after = kept.as_ref().map_or(shrunk.after, Capsule::size);
         if kept.is_none() {
             set_aside(&path, &shrunk.capsule)?;
+            // The history of an earlier capsule must not pass for that of the new one.
+            let _ = atomic_file::remove(&folder.join(SHRUNK_HISTORY));
             Draft::create(&path)?.write_capsule(&shrunk.capsule)?;
         }
         Ok(ShrinkSummary {
@@ -245,6 +248,7 @@ impl<'a> ShrinkResult<'a> {
             table.row(std::iter::once(name.to_owned()).chain(numbers.map(grouped)));
         }
         text += &table.text();
+        text += "not counted: the clients' recovery probes, and effects of events, such as sends\n";
         if let Some(ms) = self.stall_ms {
             let _ = writeln!(text, "{}", describe_stall(ms));
         }

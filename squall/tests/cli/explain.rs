@@ -98,7 +98,7 @@ fn a_story_keeps_to_its_length_and_says_what_it_left_out() {
         "{short:#?} {usual:#?}"
     );
     assert!(
-        short[0].contains("(left out: ") && !long[0].contains("left out"),
+        short[0].contains("steps that may matter") && long[0].contains("(left out: steps that seem minor"),
         "{short:#?} {long:#?}"
     );
     assert_eq!(short.last().unwrap().trim(), long.last().unwrap().trim());

@@ -184,6 +184,7 @@ fn is_whole_at_least(path: &Path, now: &[u8]) -> bool {
         // A sweep's report includes timings, and the shrunk result depends on the time available.
         "report.html" | "view.html" | "campaign.html" => text.trim_end().ends_with("</html>"),
         "explained.txt" => text.ends_with('\n'),
+        "shrunk-history.jsonl" => text.is_empty() || text.ends_with("}\n"),
         "m.md" => text.ends_with("</details>\n\n"),
         // These are append-only, so their last line may be torn.
         "journal.jsonl" | "campaign.jsonl" | "s.md" => true,

@@ -347,6 +347,16 @@ fn a_failure_with_a_long_trace_has_the_story_and_the_page_of_the_smaller_run_or_
     assert!(page.contains("capsule.json"), "the page is of the capsule");
     assert!(read("explained.txt").contains("recovers/elect-no-leader"));
     assert!(read("summary.md").contains("`capsule.json`, it is a shrunk run with this failure"));
+    assert!(read("explained.txt").contains("the shrunk run, as in capsule.json and shrunk-history.jsonl"));
+    let replayed = out.join("replayed.jsonl");
+    squall(&[
+        "replay",
+        failure.to_str().unwrap(),
+        "--history",
+        replayed.to_str().unwrap(),
+    ]);
+    assert_eq!(read("shrunk-history.jsonl"), std::fs::read_to_string(replayed).unwrap());
+    assert_ne!(read("shrunk-history.jsonl"), read("history.jsonl"));
     // The trace itself is complete.
     let trace = failure.join("trace.jsonl.zst");
     let again = squall(&["replay", trace.to_str().unwrap()]);
@@ -356,6 +366,7 @@ fn a_failure_with_a_long_trace_has_the_story_and_the_page_of_the_smaller_run_or_
     let story = read("explained.txt");
     assert!(story.starts_with("This is the last part of a run of "), "{story}");
     assert!(story.contains("recovers/elect-no-leader"), "{story}");
+    assert!(story.contains("this is the original run"), "{story}");
     assert!(read("view.html").contains("the last part, from event"));
     // The nodes are in the state that the whole trace gives them.
     let table = |story: &str| -> Vec<String> {

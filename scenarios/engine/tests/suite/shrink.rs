@@ -61,17 +61,42 @@ fn what_comes_before_a_stall_is_removed_within_a_few_attempts() {
     assert!(after.events * 20 < before.events, "{before:?} {after:?}");
 }
 
-#[test]
-fn a_stall_is_no_longer_than_before_wherever_the_search_ends() {
-    let capsule = stalling("gusts", 9, "E19", &[]);
-    // Little is left to gain in a run that was shrunk already, so any growth shows.
-    for given in [shrunk(&capsule, 1, 3).capsule, capsule] {
-        for attempts in 1..=12 {
-            let result = shrunk(&given, 1, attempts);
-            assert_eq!(result.capsule.signature(), given.signature());
-            assert!(result.after.events <= result.before.events, "after {attempts} attempts");
-        }
+/// The events of the run that the search has reached.
+struct Reached(u64);
+
+impl ShrinkObserver for Reached {
+    fn progress(&mut self, progress: &ShrinkProgress) {
+        self.0 = progress.now.events;
     }
+}
+
+/// Returns the result of so many attempts, and the events of the run at which the search stopped.
+fn stop_after(capsule: &Capsule, attempts: u64) -> (Shrunk, u64) {
+    let options = Options {
+        jobs: 1,
+        time: None,
+        attempts,
+    };
+    let mut reached = Reached(0);
+    let result = shrink(capsule, &options, &AtomicBool::new(false), &mut reached).unwrap();
+    (result, reached.0)
+}
+
+#[test]
+fn a_search_that_stops_at_a_longer_run_returns_the_given_one() {
+    let given = shrunk(&failing("slow-links", 0, "Q1"), 1, 20).capsule;
+    // The last of these attempts trades a client for more events.
+    let (result, reached) = stop_after(&given, 52);
+    assert!(reached > result.before.events, "this test needs a search that grows");
+    assert_eq!(result.after, result.before);
+}
+
+#[test]
+fn the_search_in_a_stall_takes_no_run_that_is_longer_than_the_given_one() {
+    let given = shrunk(&stalling("gusts", 6, "E12", &[]), 1, 7).capsule;
+    // The first attempt removes the faults. That run stalls too and costs less, but has more events.
+    let (result, reached) = stop_after(&given, 1);
+    assert_eq!(reached, result.before.events);
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! A property that watches parts of a node is shown each of their changes and each restart, and nothing else.
 
+use serde_json::Value as Json;
 use squall_engine::prelude::*;
-use squall_engine::run::{RunOptions, run};
+use squall_engine::run::{RunOptions, RunReport, run};
 use squall_engine::scenario;
 use std::cell::RefCell;
 
@@ -60,7 +61,7 @@ impl Property<Counter> for Look {
         SIGHTS.with_borrow_mut(|sights| sights[self.0].extend(sight));
         match moment.step() {
             Some(_) => Ok(()),
-            None => Err(Broken::new("end", "the run is over")),
+            None => Err(Broken::new("end", "the run is over").witness(1, "n0 starts")),
         }
     }
 }
@@ -112,13 +113,54 @@ every = "300ms..500ms"
 for = "20ms"
 "#;
 
-#[test]
-fn it_sees_what_a_property_of_every_event_sees_without_the_repetitions() {
+fn run_counting(options: RunOptions) -> RunReport {
     // Other tests of this program expect raft-kv to be the default system.
     raft_kv::known();
     let known = squall_engine::register(Counting).known;
     let scenario = scenario::parse("counting", SCENARIO, &[], &known).unwrap();
-    let failure = run(&scenario, 0, RunOptions::default()).failure.unwrap();
+    run(&scenario, 0, options)
+}
+
+/// Checks the types and fields of a value against a schema, which must describe every field.
+fn validate(value: &Json, schema: &Json) {
+    match (schema["type"].as_str(), value) {
+        (Some("array"), Json::Array(items)) => {
+            for item in items {
+                validate(item, &schema["items"]);
+            }
+        }
+        (Some("object"), Json::Object(fields)) => {
+            for name in schema["required"].as_array().unwrap() {
+                assert!(fields.contains_key(name.as_str().unwrap()), "{value} lacks {name}");
+            }
+            for (name, field) in fields {
+                validate(field, &schema["properties"][name]);
+            }
+        }
+        (Some("integer"), _) if value.is_u64() => {}
+        (Some("string"), Json::String(_)) => {}
+        _ => panic!("{value} does not match {schema}"),
+    }
+}
+
+#[test]
+fn its_witnesses_are_traced_as_the_schema_describes_them() {
+    let report = run_counting(RunOptions {
+        trace: true,
+        ..RunOptions::default()
+    });
+    let violation = report.trace.iter().find(|event| event.kind == "violation").unwrap();
+    let witnesses = &violation.fields.to_map()["witnesses"];
+    assert_eq!(witnesses[0]["about"], "n0 starts");
+    let schema = simulator::trace::json_schema();
+    let mut kinds = schema["$defs"]["event"]["allOf"].as_array().unwrap().iter();
+    let form = kinds.find(|form| form["if"]["properties"]["kind"]["const"] == "violation");
+    validate(witnesses, &form.unwrap()["then"]["properties"]["witnesses"]);
+}
+
+#[test]
+fn it_sees_what_a_property_of_every_event_sees_without_the_repetitions() {
+    let failure = run_counting(RunOptions::default()).failure.unwrap();
     assert_eq!(failure.signature, "watching/end");
     let [mut always, watching] = SIGHTS.take();
     let events = always.len();

@@ -106,6 +106,9 @@ pub struct SweepResult {
     /// Whether the system brings its own workload. Situations and election timeouts then say little.
     #[serde(skip)]
     pub(super) has_own_workload: bool,
+    /// Whether the system is known to hold elections, so that their timeout is a measure of its recovery.
+    #[serde(skip)]
+    pub(super) has_elections: bool,
     /// Whether the sweep was merged from parts, in which case its total wall time is unknown.
     #[serde(skip)]
     pub(super) is_merged: bool,
@@ -244,6 +247,9 @@ impl SweepResult {
             has_own_workload: subjects
                 .iter()
                 .any(|subject| squall_engine::run::find_own_workload(&subject.scenario).is_some()),
+            has_elections: subjects
+                .iter()
+                .all(|subject| subject.scenario.known.properties.contains(&"election-safety")),
             interrupted_saving: false,
             unfinished: Vec::new(),
             missing: Vec::new(),

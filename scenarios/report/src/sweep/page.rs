@@ -1,6 +1,7 @@
 //! `report.html`: a sweep's report for desktop, mobile and print. It is a single file with no scripts and no network
 //! requests.
 
+use crate::artifacts::{SHRUNK_HISTORY, is_of_original};
 use crate::counts::Counts;
 use crate::explanation::SHRUNK;
 use crate::html::{STYLE, escape, pair_map};
@@ -236,8 +237,9 @@ impl FailureGroup {
             let files = [
                 (failures::PAGE, "view"),
                 ("capsule.json", "the shrunk run"),
-                ("trace.jsonl.zst", "the whole trace"),
-                ("history.jsonl", "what the clients saw"),
+                (SHRUNK_HISTORY, "the shrunk history"),
+                ("trace.jsonl.zst", "the original trace"),
+                ("history.jsonl", "the original history"),
                 ("summary.md", "summary"),
             ];
             let links = files.into_iter().filter(|(name, _)| folder.join(name).is_file());
@@ -249,7 +251,9 @@ impl FailureGroup {
             if let Some(story) = story(&folder.join(failures::STORY)) {
                 // A story of an older release does not say that its run was shrunk.
                 let mut head = story.lines().take_while(|line| !line.starts_with("The nodes"));
-                let (which, note) = match self.shrunk.is_some() || head.any(|line| line.starts_with(SHRUNK)) {
+                let is_shrunk = self.shrunk.is_some() || head.any(|line| line.starts_with(SHRUNK));
+                // A signal may have left no time to tell the shrunk run.
+                let (which, note) = match is_shrunk && !is_of_original(&story) {
                     true => (" in the shrunk run", OTHER_RUN),
                     false => ("", ""),
                 };

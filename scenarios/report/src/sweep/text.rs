@@ -173,7 +173,7 @@ impl SweepResult {
         if let Some(note) = thin::note(&self.thin_coverage).filter(|_| self.failures.is_empty()) {
             text += &layout.label("coverage", &[note]);
         }
-        if let Some(slowest) = self.slowest().filter(|_| !self.has_own_workload) {
+        if let Some(slowest) = self.slowest().filter(|_| self.has_elections && !self.has_own_workload) {
             text += &layout.label("slowest", &[slowest]);
         }
         text.extend(self.figures.iter().map(|figures| figures.text(layout)));

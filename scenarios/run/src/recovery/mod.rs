@@ -87,13 +87,11 @@ pub fn why_not<S: System>(
             Duration(deadline.0)
         )
     } else {
-        // Only a system that says who leads is known to have elections.
-        let mut statuses = survivors.up().filter_map(|(_, process)| system.status(process));
+        // Only a system with a replicated log is known to have elections: a primary may be fixed or appointed.
         // Any program may report a log, so its properties alone do not show that it keeps one.
         let has_entries = survivors.up().any(|(_, process)| system.progress(process).has > 0);
         let keeps_log = !system.log_properties().is_empty() && (has_entries || !system.is_led(&survivors));
-        let elects = keeps_log || statuses.any(|status| status.is_primary.is_some());
-        let in_timeouts = if elects {
+        let in_timeouts = if keeps_log {
             format!(" ({timeouts} election timeouts)")
         } else {
             String::new()

@@ -1,5 +1,6 @@
 //! Keeps a story to its length: it has the steps of the best ranks that fit.
 
+use super::causes::is_idle;
 use super::past::Past;
 use super::selection::{Rank, Selection};
 use super::sentence::Sentence;
@@ -22,6 +23,8 @@ pub(crate) struct Story {
     pub sentences: Vec<Sentence>,
     /// The number of steps that may matter and did not fit.
     pub left_out: usize,
+    /// Whether any step is missing, even one that does not seem to matter.
+    pub is_abridged: bool,
 }
 
 /// Returns the steps whose changes of state get only one line. In a story that is longer than usual, there are none.
@@ -58,8 +61,19 @@ pub(crate) fn fit(past: Past<'_>, selection: &Selection, lines: usize) -> Story 
     Story {
         sentences: telling.tell(&roots),
         left_out: ranked[fitting..].partition_point(|root| ranks[root] < Rank::ROUTINE),
+        is_abridged: past.roots().any(|root| is_missing(past, root, &roots)),
         roots,
     }
+}
+
+/// Returns whether something happened in a step, and a story of the sorted steps `told` does not have it.
+fn is_missing(past: Past<'_>, root: Row, told: &[Row]) -> bool {
+    if is_idle(past, root) || told.binary_search(&root).is_ok() {
+        return false;
+    }
+    // A sync is told in the sentence of its write.
+    let writer = past.scene.steps.find_writer(root);
+    writer.is_none_or(|writer| told.binary_search(&writer).is_err())
 }
 
 fn count_lines(sentence: &Sentence) -> usize {

@@ -276,6 +276,7 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
     let reported = Reported {
         leads: told.leads,
         witnesses,
+        story_is_abridged: story.is_abridged,
         hint: reported::suggest_reports(timeline).filter(|_| !scene.tells.log),
         ..reported::collect(&scene.steps, &explanation)
     };

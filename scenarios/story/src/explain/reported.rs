@@ -34,6 +34,8 @@ pub struct Reported {
     pub leads: Vec<String>,
     /// The steps that show the failure, from which the story is traced back. Like `leads`, they may be missing.
     pub witnesses: Vec<Witness>,
+    /// Whether the story omits any step, even one that does not seem to matter. It is set along with `leads`.
+    pub story_is_abridged: bool,
     /// What the system could report to get a better story.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hint: Option<&'static str>,

@@ -25,6 +25,7 @@ fn what_repeats_without_progress_is_told_once_with_its_count() {
         .map(|(seq, event)| format!(r#"{{"seq":{seq},"t":{seq},{event}}}"#))
         .collect();
     let (told, reported) = tell_within(&lines, "recovers/serve-not-served", LINES);
+    assert!(reported.story_is_abridged);
     let text = story(&told);
     assert!(
         text.contains("decided 4 → 5\nworld all faults end\n") && told.story.len() < 10,
@@ -38,6 +39,17 @@ fn what_repeats_without_progress_is_told_once_with_its_count() {
         reported.leads,
         ["no step of any node has changed decided for 1.2 µs (#5)",]
     );
+}
+
+#[test]
+fn a_story_is_abridged_only_if_it_omits_a_step() {
+    let lines = [
+        r#"{"seq":1,"t":1,"node":1,"kind":"deliver","from":"n0","to":"n1","type":"ping"}"#,
+        r#"{"seq":2,"t":2,"node":0,"kind":"request","from":"c0","to":"n0","type":"read"}"#,
+    ]
+    .map(String::from);
+    assert!(tell_within(&lines, "fresh/no", 1).1.story_is_abridged);
+    assert!(!tell_within(&lines, "fresh/no", LINES).1.story_is_abridged);
 }
 
 #[test]
