@@ -154,7 +154,9 @@ fn reads_empty_unwritten(history: &History) -> bool {
     operations.clone().any(shows_empty) && !operations.any(|operation| is_written(operation.op))
 }
 
-fn fits(history: &History, name: &str) -> bool {
+/// Returns whether the model `name` takes every operation of `history`.
+#[doc(hidden)]
+pub fn fits(history: &History, name: &str) -> bool {
     struct Fits<'h>(&'h History);
     impl Visitor for Fits<'_> {
         type Output = bool;

@@ -8,4 +8,4 @@ mod guess;
 
 pub use checker_core::models::*;
 #[cfg(feature = "by-name")]
-pub use guess::{guess, guess_with_initial, nearest_mismatch};
+pub use guess::{fits, guess, guess_with_initial, nearest_mismatch};

@@ -216,3 +216,140 @@ fn a_queue_may_put_and_get_and_a_transaction_that_aborts_needs_no_results() {
         );
     }
 }
+
+/// Checks a table of one client, whose rows are the words of `rows`. Operations get times, one after the other.
+fn check_rows(test: &str, rows: &str, options: &str) -> Called {
+    let lines = rows
+        .split(' ')
+        .enumerate()
+        .map(|(at, row)| match (at, rows.starts_with("event")) {
+            (0, true) => format!("worker,{row}"),
+            (0, false) => format!("client,call,return,{row}"),
+            (_, true) => format!("1,{row}"),
+            (_, false) => format!("1,{at}0,{at}5,{row}"),
+        });
+    let path = file(test, "history", lines.collect::<Vec<_>>().join("\n"));
+    squall(
+        &["check", &path]
+            .into_iter()
+            .chain(options.split_whitespace())
+            .collect::<Vec<_>>(),
+    )
+}
+
+/// Each table passes with a 1 in place of its `@`, and fails with a 3.
+#[test]
+fn each_operation_may_have_fields_of_its_own() {
+    for (rows, options) in [
+        ("op,delta,value add,1, read,,@", ""),
+        ("op,by,value incr,2,2 incr,-1,1 get,,@", ""),
+        ("op,amount,total add,1,@ read,,1", ""),
+        (
+            "op,item,result,items,found insert,1,true,, contains,2,,,false contains,1,,,true list,,,[@],",
+            "",
+        ),
+        (
+            "op,value,removed,result add,1,, remove,2,false, remove,@,true, read,,,[]",
+            "",
+        ),
+        ("op,msg consume, publish,1 consume,@", ""),
+        (
+            "op,value,inserted putIfAbsent,1,true putIfAbsent,3,false getData,@,",
+            "",
+        ),
+        (
+            "op,value,expect,update,rows put,1,,,1 cas,,1,1,1 cas,,2,3,0 get,@,,,1",
+            "",
+        ),
+        ("op,path,value put,/k/3,7 get,/k/@,", ""),
+        ("op,value,rc set,2,0 set,1,124 get,2,0 get,@,0", ""),
+        ("op,value,result,error add,1,1, add,5,,timeout get,,@,", ""),
+        ("op,key,ok acquire,3,true acquire,@,true", "--model lock"),
+        (
+            "op,value,from,to,ok write,2,,, cas,,2,1,true read,@,,,",
+            "--model register",
+        ),
+        ("op,key,value write,a,[1] read,a,[@]", "--model kv"),
+        (
+            "event,op,delta,result,member call,getAndAdd,1,,a return,,,0,a call,getAndAdd,5,,b return,,,@,b",
+            "",
+        ),
+        (
+            "event,op,value,offset,entries call,append,1,, return,,,0, call,read,,, return,,,,[@]",
+            "",
+        ),
+        ("event,id,op,value call,7,put,1 call,8,get, return,8,,@", ""),
+        (
+            "event,op,arg,reply call,SETNX,1, return,,,1 call,SETNX,3, return,,,0 call,GET,, return,,,@",
+            "",
+        ),
+        (
+            "event,op,prev,next,swapped call,cas,,1, return,,,,true call,cas,@,2, return,,,,true",
+            "",
+        ),
+        (
+            "event,op,key,result call,lock,1, return,,,acquired call,lock,@, return,,,busy",
+            "",
+        ),
+        (
+            "event,op,value,result,error call,add,1,, return,,,, call,has,1,, return,,,,timeout \
+             call,has,@,, return,,,true,",
+            "",
+        ),
+    ] {
+        for (value, code) in [("1", 0), ("3", 100)] {
+            let called = check_rows("check-sources", &rows.replace('@', value), options);
+            assert_eq!(called.code, Some(code), "{rows}: {called:?}");
+        }
+    }
+}
+
+#[test]
+fn a_short_file_does_not_fail_for_want_of_a_name() {
+    for (rows, words) in [
+        (
+            "op,shelf,value put,top,1 put,top,2 get,low, get,low,",
+            "--field key=shelf",
+        ),
+        ("op,qty,value incr,2,2 incr,3,5 get,,5", "--assume qty=amount"),
+    ] {
+        assert_ends(&check_rows("check-short", rows, ""), 3, words);
+    }
+}
+
+#[test]
+fn an_answer_may_be_left_out_where_there_was_nothing_to_find() {
+    let (put, get) = (r#""op":"put","value":1"#, r#""op":"get""#);
+    assert_ends(&check_in_turn("check-omitted", &[get, put], &[]), 0, "found no value");
+    assert_ends(
+        &check_in_turn("check-omitted", &[put, get], &[]),
+        3,
+        "`output` is missing",
+    );
+    let text = r#"{"client":1,"op":"put","value":1,"call":1,"return":4}
+        {"client":2,"op":"get","call":2,"return":3}
+        {"client":2,"op":"get","value":1,"call":5,"return":6}
+        {"client":2,"op":"get","call":7,"return":8}"#;
+    assert_ends(
+        &squall(&["check", &file("check-omitted", "history", text)]),
+        100,
+        "not linearizable",
+    );
+}
+
+#[test]
+fn a_bound_is_measured_in_a_unit_that_the_file_shows() {
+    for (names, start, tick, codes) in [
+        ("start_us,end_us", 0, 1_000u64, [0, 100]),
+        ("start,end", 1_763_456_789_000, 1, [0, 100]),
+        ("call,return", 0, 1_000_000, [0, 100]),
+        ("call,return", 0, 1_000, [3, 3]),
+        ("call,return", 1_500_000_000, 1_000, [3, 3]),
+    ] {
+        let [put, stored, get, got] = [1, 3, 13, 15].map(|time| start + time * tick);
+        let text = format!("client,op,value,{names}\n1,put,1,{put},{stored}\n2,get,,{get},{got}\n");
+        let path = file("check-units", "history", text);
+        let found = ["stale:20ms", "stale:5ms"].map(|level| squall(&["check", &path, "--consistency", level]).code);
+        assert_eq!(found, codes.map(Some), "{names} from {start}");
+    }
+}

@@ -3,15 +3,15 @@
 use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, stem};
 
 use super::sample::{Seen, SeenField};
-use super::{Finder, only};
+use super::{Finder, only, verbs};
 use crate::history::OpInfo;
 use crate::sort;
 
-fn takes_value(info: &OpInfo) -> bool {
+pub(super) fn takes_value(info: &OpInfo) -> bool {
     info.arguments == ["value"] && info.name != "release"
 }
 
-fn is_read(info: &OpInfo) -> bool {
+pub(super) fn is_read(info: &OpInfo) -> bool {
     info.arguments.is_empty() && !info.answers_done
 }
 
@@ -20,18 +20,18 @@ fn is_swap(info: &OpInfo) -> bool {
 }
 
 impl<'s> Finder<'s> {
-    fn count(&self, wanted: fn(&OpInfo) -> bool) -> usize {
+    pub(super) fn count(&self, wanted: fn(&OpInfo) -> bool) -> usize {
         self.functions.iter().flatten().filter(|it| wanted(it.info())).count()
     }
 
-    fn list_data<'f>(&self, field: &'f SeenField, wanted: fn(&OpInfo) -> bool) -> Vec<&'f Seen> {
+    pub(super) fn list_data<'f>(&self, field: &'f SeenField, wanted: fn(&OpInfo) -> bool) -> Vec<&'f Seen> {
         let mut values = self.list_values(field, wanted);
         values.retain(|seen| seen.is_data());
         values
     }
 
     /// Returns the free fields whose names suggest no other meaning.
-    fn list_unnamed(&self) -> Vec<&'s SeenField> {
+    pub(super) fn list_unnamed(&self) -> Vec<&'s SeenField> {
         let mut fields = self.list_free();
         fields.retain(|field| {
             !is_circumstance(&field.name)
@@ -42,7 +42,7 @@ impl<'s> Finder<'s> {
     }
 
     /// Returns whether most of what reads have in `answers` was written in `values`, or by a compare-and-set.
-    fn is_read_back(&self, values: &SeenField, answers: &SeenField) -> bool {
+    pub(super) fn is_read_back(&self, values: &SeenField, answers: &SeenField) -> bool {
         let fields = [Some(values), self.field(Role::To)].into_iter().flatten();
         let written = fields.flat_map(|field| self.list_data(field, |info| !info.arguments.is_empty()));
         let written = sort::distinct(written.map(|seen| seen.number));
@@ -96,7 +96,7 @@ impl<'s> Finder<'s> {
         only(travelling).or_else(|| only(amounts)).or_else(|| only(named))
     }
 
-    fn may_answer(&self, field: &SeenField) -> bool {
+    pub(super) fn may_answer(&self, field: &SeenField) -> bool {
         self.list_data(field, |info| !info.answers_value && !info.answers_done)
             .is_empty()
     }
@@ -119,6 +119,29 @@ impl<'s> Finder<'s> {
                     .iter()
                     .all(|seen| seen.tone == Tone::Number || seen.items.is_some())
         }))
+    }
+
+    /// Returns whether the file has no field for answers because no read had a value to find: each was called before a
+    /// write to its key returned.
+    pub(super) fn has_only_early_reads(&self) -> bool {
+        let [Some(call), Some(end), Some(values), None] =
+            [Role::Call, Role::Return, Role::Value, Role::Output].map(|role| self.field(role))
+        else {
+            return false;
+        };
+        let keys = self.field(Role::Key);
+        let key = |seen: &Seen| Some(keys?.at(seen.record)?.number);
+        let writes = self.list_values(end, |info| !info.arguments.is_empty());
+        let reads = self.list_values(call, is_read);
+        !reads.is_empty()
+            && !self.sample.is_cut
+            && self.reshape.sources.iter().all(|source| source.role == Role::Value)
+            && self.list_values(values, is_read).is_empty()
+            && reads.iter().all(|read| {
+                writes
+                    .iter()
+                    .all(|write| key(write) != key(read) || read.time < write.time)
+            })
     }
 
     /// Finds the two values of a compare-and-set. Where each value is written once, only the expected one was before.
@@ -169,7 +192,7 @@ impl<'s> Finder<'s> {
         let writes = self.list_data(values, |info| takes_value(info) && info.name != "add");
         for read in self.list_data(self.field(Role::Output).unwrap_or(values), is_read) {
             let mut writers = writes.iter().filter(|write| write.number == read.number).peekable();
-            if writers.peek().is_some() {
+            if writers.peek().is_some() && (self.is_request(read.record) || part(read).is_some()) {
                 counts[usize::from(!writers.any(|write| part(write) == part(read)))] += 1;
             }
         }
@@ -181,17 +204,28 @@ impl<'s> Finder<'s> {
         if self.dialect == Dialect::Events && !self.reshape.has_own_events {
             return;
         }
+        let requests = self.list_requests();
+        let is_store = self.count(|info| !matches!(info.name, "read" | "write" | "cas" | "delete")) == 0;
         let key = only(self.list_free().into_iter().filter(|field| {
             // `name` and `id` have no stem.
-            let is_named = matches!(
-                &*stem(&field.name),
-                "" | "path" | "url" | "uri" | "file" | "field" | "doc" | "cell" | "account" | "topic" | "channel"
-            );
+            let is_named = stem(&field.name).is_empty()
+                || field.is_named("path url uri file field doc cell row account topic channel stream log znode");
             if !is_named
-                || field.given().len() < self.sample.records
-                || !field.repeats()
-                || field.given().any(|seen| seen.word.is_empty())
+                || requests
+                    .iter()
+                    .any(|&record| field.at(record).is_none_or(|seen| seen.word.is_empty()))
             {
+                return false;
+            }
+            let [within, across] = self.count_travel(field);
+            // In a store, a path that names no operation names the object, however short the file.
+            let is_path = |seen: &Seen| {
+                seen.word.starts_with('/') && !seen.word.contains('?') && !seen.word.split('/').any(verbs::is_verb)
+            };
+            if is_store && across == 0 && field.given().all(is_path) {
+                return true;
+            }
+            if !field.repeats() {
                 return false;
             }
             // It may be the name of the client or of the operation.
@@ -204,7 +238,6 @@ impl<'s> Finder<'s> {
                         .map(|seen| (other.at(seen.record).map(|own| own.number), seen.number));
                     sort::distinct(pairs).len() == other.count_distinct()
                 });
-            let [within, across] = self.count_travel(field);
             let is_shown =
                 within > 0 || self.field(Role::Client).is_some() && 4 * field.count_distinct() <= self.sample.records;
             field.is_constant()

@@ -5,6 +5,7 @@ use checker_core::internal::formats::{Dialect, Role, Tone, is_outcome, stem};
 use super::reshape::Duration;
 use super::sample::SeenField;
 use super::{Finder, only, verbs};
+use crate::history::TimeUnit;
 use crate::sort;
 
 /// The units of time, in nanoseconds.
@@ -59,6 +60,29 @@ impl<'s> Finder<'s> {
         self.assign(Role::Call, Some(call));
         self.assign(Role::Return, Some(end));
         Some(())
+    }
+
+    /// Returns the unit of the times and its name, if the level needs it and the file shows it.
+    pub(super) fn find_unit(&self) -> Option<(TimeUnit, &'static str)> {
+        let is_open = self.options.needs_durations && self.options.unit.is_none() && self.reshape.duration.is_none();
+        let call = self.field(Role::Call).or(self.field(Role::Time)).filter(|_| is_open)?;
+        let spans = list_spans(call, self.field(Role::Return).unwrap_or(call), &|call, end| [call, end]);
+        let billion = i128::from(SECOND);
+        // A finer clock may pass for a date too, but its first records would then seem to take hours.
+        let since_1970 = call.unit(true).filter(|unit| {
+            spans
+                .iter()
+                .all(|span| (span.end - spans[0].call).abs() / i128::from(SECOND / unit) < 3_600 * billion)
+        });
+        // Our own format has nanoseconds. That is relied on only if most operations would otherwise take seconds.
+        let long = spans.iter().filter(|span| span.end - span.call >= 1_000_000 * billion);
+        let is_ours = call.name == "call" && 2 * long.count() > spans.len();
+        Some(match call.unit(false).or(since_1970).or(is_ours.then_some(1))? {
+            1 => (TimeUnit::Nanoseconds, "nanoseconds"),
+            1_000 => (TimeUnit::Microseconds, "microseconds"),
+            1_000_000 => (TimeUnit::Milliseconds, "milliseconds"),
+            _ => (TimeUnit::Seconds, "seconds"),
+        })
     }
 
     /// Returns the field that has `role`, or else all that are free.
@@ -192,6 +216,16 @@ impl<'s> Finder<'s> {
             Some(sort::distinct(pairs).len()) == fewest
         });
         self.assign(Role::Client, only(clients.into_iter()));
+    }
+
+    /// Returns the ID that pairs the events where `client` does not, as when it goes on without waiting for a response.
+    pub(super) fn find_request_id(&self, client: &SeenField) -> Option<&'s SeenField> {
+        if self.options.needs_sessions || self.pairs_events(client) {
+            return None;
+        }
+        let requests = self.list_requests().len();
+        let is_id = |field: &&SeenField| field.count_distinct() == requests && self.pairs_events(field);
+        only(self.list_free().into_iter().filter(is_id))
     }
 
     /// Returns whether invocations and completions alternate for each value of `field`.

@@ -5,28 +5,34 @@
 //! overlap, and `flows` the arguments and answers by how values travel.
 //!
 //! The result is what `--field` and `--op` would say, so the importer holds the whole file to it, and refuses the file
-//! where nothing is found. `reshape` and `folded` do what those options cannot.
+//! where nothing is found. `sources`, `reshape` and `folded` do what those options cannot.
 
 mod flows;
 mod folded;
 mod frame;
 mod reshape;
 mod sample;
+mod sources;
 mod verbs;
 
 use std::sync::Arc;
 
-use reshape::Reshape;
+use hashbrown::HashMap;
+use reshape::{Reshape, Reshaper};
+use rustc_hash::FxBuildHasher;
 
 use super::ReadOptions;
 use crate::history::{HistoryError, Note, OpInfo};
 use checker_core::internal::formats::{Dialect, Function, Named, Naming, Preview, Role, Tone, is_outcome, stem};
+use flows::is_read;
 use sample::{Sample, Seen, SeenField};
 
 struct Finder<'s> {
     sample: &'s Sample,
     options: ReadOptions,
     dialect: Dialect,
+    /// The field that has the type of an event.
+    types: Option<&'s SeenField>,
     reshape: Reshape,
     /// What each record of the sample does, if that is known.
     functions: Vec<Option<Function>>,
@@ -45,7 +51,7 @@ pub(super) fn find(file: &mut Preview<'_>, options: &ReadOptions) -> Result<Opti
     };
     if !reshape.folded.is_empty() {
         let mut unfolding = options.clone();
-        unfolding.adapter = Some(Arc::new(reshape.clone()));
+        unfolding.adapter = Some(Arc::new(Reshaper::new(reshape.clone())));
         sample = take_sample(file, &unfolding)?;
     }
     reshape.skips_remarks = sample.has_remarks;
@@ -73,6 +79,7 @@ fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<N
         } else {
             Dialect::Operations
         },
+        types,
         reshape,
         functions: Vec::new(),
     };
@@ -91,6 +98,9 @@ fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<N
     finder.find_answers();
     finder.infer_key();
     finder.infer_client();
+    finder.find_sources();
+    finder.reshape.omits_answers = finder.has_only_early_reads();
+    let unit = finder.find_unit();
     // In a map, null is an answer like any other. Knossos's registers have no field for a key, and no deletes.
     let has_deletes = finder.functions.iter().flatten().any(|it| it.info().name == "delete");
     let is_of_map = types.is_some() && (finder.field(Role::Key).is_some() || has_deletes);
@@ -111,6 +121,10 @@ fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<N
             .map(|name| format!("`{name}` changes nothing")),
     );
     parts.extend(reshape.describe());
+    if let Some((unit, name)) = unit {
+        found.unit = Some(unit);
+        parts.push(format!("times are in {name} unless `--unit` is given"));
+    }
     if (reshape.has_own_events || is_of_map) && !found.drops_nil_reads && !found.keeps_nil_reads {
         found.keeps_nil_reads = true;
         parts.push("a read of null found no value".to_owned());
@@ -121,7 +135,7 @@ fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<N
     );
 
     if reshape != Reshape::default() {
-        found.adapter = Some(Arc::new(reshape));
+        found.adapter = Some(Arc::new(Reshaper::new(reshape)));
     }
     (!parts.is_empty()).then(|| Named {
         options: found,
@@ -176,6 +190,18 @@ impl<'s> Finder<'s> {
             .collect()
     }
 
+    /// Returns whether `record` is a whole operation or an invocation.
+    fn is_request(&self, record: usize) -> bool {
+        let kind = self.types.and_then(|field| field.at(record));
+        kind.is_none_or(|seen| verbs::find_type(&seen.word) == Some("invoke"))
+    }
+
+    fn list_requests(&self) -> Vec<usize> {
+        (0..self.sample.records)
+            .filter(|&record| self.is_request(record))
+            .collect()
+    }
+
     /// Finds who did what, and when.
     fn find_frame(&mut self) -> Option<()> {
         let verbs = self.list_free().into_iter().filter(|field| {
@@ -200,7 +226,11 @@ impl<'s> Finder<'s> {
             let best = clients
                 .into_iter()
                 .min_by_key(|(rank, field)| (field.is_constant(), *rank));
-            self.assign(Role::Client, best.map(|(_, field)| field));
+            let best = best.map(|(_, field)| field);
+            self.assign(
+                Role::Client,
+                best.map(|client| self.find_request_id(client).unwrap_or(client)),
+            );
         }
         if self.dialect == Dialect::Events {
             self.assign(Role::Time, self.find_named(Role::Time, &SeenField::is_time));
@@ -248,7 +278,7 @@ impl<'s> Finder<'s> {
             company.push("takes".to_owned());
         }
         self.reshape.fetches_first = company.iter().any(|word| verbs::FETCHING.contains(&&**word));
-        self.reshape.sets_if_absent = company.iter().any(|word| word == "setnx");
+        self.reshape.sets_if_absent = company.iter().any(|word| verbs::IF_ABSENT.contains(&&**word));
         for word in words {
             let is_named = self
                 .options
@@ -271,6 +301,16 @@ impl<'s> Finder<'s> {
         self.functions = vec![None; self.sample.records];
         for seen in field.given() {
             self.functions[seen.record] = self.naming().function(&seen.word).ok();
+        }
+        // A completion need not repeat what its client has invoked.
+        let mut latest = HashMap::with_hasher(FxBuildHasher);
+        for client in self.field(Role::Client).into_iter().flat_map(SeenField::given) {
+            if let Some(call) = latest.insert(client.number, client.record)
+                && field.at(client.record).is_none()
+                && !self.is_request(client.record)
+            {
+                self.functions[client.record] = self.functions[call];
+            }
         }
         Some(())
     }
@@ -322,13 +362,31 @@ impl<'s> Finder<'s> {
                     && field.given().filter(|seen| seen.tone != Tone::Zero).count()
                         <= self.list_values(field, has_ends).len()
             });
+            let field = field.or_else(|| {
+                only(self.list_free().into_iter().filter(|field| {
+                    let is_named = match &*stem(&field.name) {
+                        "update" | "next" => role == Role::To,
+                        // Only an invocation shows that this is no answer.
+                        "prev" | "prevvalue" => {
+                            role == Role::From
+                                && self.types.is_some()
+                                && field.given().any(|seen| self.is_request(seen.record))
+                        }
+                        _ => false,
+                    };
+                    is_named && (1..=self.list_values(field, has_ends).len()).contains(&field.given().len())
+                }))
+            });
             match self.dialect {
                 Dialect::Operations => self.assign(role, field),
                 Dialect::Events => self.reshape.ends[index] = field.map(|field| field.name.clone()),
             }
         }
         let value = self.find_named(Role::Value, &|field| {
+            // What reads are invoked with, such as the `member` of a cluster, is no value.
+            let is_asked = |seen: &&Seen| self.types.is_some() && self.is_request(seen.record) && !seen.word.is_empty();
             !self.list_values(field, |info| !info.arguments.is_empty()).is_empty()
+                && !self.list_data(field, is_read).iter().any(is_asked)
         });
         // The new value of a compare-and-set may share its field with that of a write.
         let new = self.find_named(Role::To, &|field| {
@@ -370,7 +428,6 @@ impl<'s> Finder<'s> {
     }
 
     fn find_answers(&mut self) {
-        let is_read: fn(&OpInfo) -> bool = |info| info.arguments.is_empty() && !info.answers_done;
         // A `result` that says "ok" of reads is a status.
         let output = self.find_named(Role::Output, &|field| {
             !self

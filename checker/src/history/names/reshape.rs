@@ -1,12 +1,17 @@
 //! Gives a driver's record the shape of ours, where other names alone do not.
 
 use std::borrow::Cow;
+use std::sync::Mutex;
 
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
+
+use super::sources::Source;
 use super::verbs;
 use crate::history::edn::Form;
 use crate::history::{HistoryError, OpInfo, TimeUnit};
 use checker_core::internal::formats::{
-    Adapter, Evidence, Function, Moment, Naming, Record, Role, is_zero, parse_flag, parse_text, word,
+    Adapter, Evidence, Function, Moment, Naming, Record, Role, Tone, is_outcome, is_zero, parse_flag, parse_text, word,
 };
 
 /// How the records of a file differ from ours. [`describe`](Self::describe) says what each field means.
@@ -20,6 +25,8 @@ pub(super) struct Reshape {
     pub(super) has_guessed_flags: bool,
     pub(super) expects_value: bool,
     pub(super) omits_from: bool,
+    pub(super) omits_answers: bool,
+    pub(super) sources: Vec<Source>,
     pub(super) joins_ends: bool,
     pub(super) lists_arguments: bool,
     pub(super) swaps_in_value: bool,
@@ -65,10 +72,43 @@ pub(super) fn split_result<'t>(form: &Form<'t>) -> Option<Result<Form<'t>, Form<
 }
 
 fn verb(record: &Record<'_>) -> String {
-    verbs::squeeze(record.given(Role::Op).and_then(word).unwrap_or_default())
+    verbs::strip(record.given(Role::Op).and_then(word).unwrap_or_default())
 }
 
-impl Adapter for Reshape {
+fn event_type(record: &Record<'_>) -> Option<&'static str> {
+    verbs::find_type(word(record.given(Role::Type)?)?)
+}
+
+fn has_error(record: &Record<'_>) -> bool {
+    let mut outcomes = record.fields.others.iter().filter(|other| is_outcome(&other.name));
+    outcomes.any(|other| matches!(Tone::of_value(&other.value).0, Tone::Failure | Tone::Timeout))
+}
+
+fn amount(record: &Record<'_>) -> i64 {
+    match record.given(Role::Value) {
+        Some(Form::Integer(amount)) => *amount,
+        _ => 1,
+    }
+}
+
+/// Applies a [`Reshape`] to the records of a file, in their order.
+#[derive(Debug)]
+pub(super) struct Reshaper {
+    shape: Reshape,
+    /// The name and the amount of each client's operation in flight, which its completion need not repeat.
+    calls: Mutex<HashMap<i64, (String, i64), FxBuildHasher>>,
+}
+
+impl Reshaper {
+    pub(super) fn new(shape: Reshape) -> Self {
+        Reshaper {
+            shape,
+            calls: Mutex::default(),
+        }
+    }
+}
+
+impl Adapter for Reshaper {
     fn unfold<'t>(
         &self,
         record: &mut Record<'t>,
@@ -76,7 +116,7 @@ impl Adapter for Reshape {
         name: &str,
         value: &Form<'t>,
     ) -> Result<bool, HistoryError> {
-        if !self.folded.iter().any(|own| own == name) {
+        if !self.shape.folded.iter().any(|own| own == name) {
             return Ok(false);
         }
         let Some(parts) = super::folded::split(name, value) else {
@@ -90,31 +130,49 @@ impl Adapter for Reshape {
 
     fn apply<'t>(&self, record: &Record<'t>, naming: &Naming<'_>) -> Result<Option<Record<'t>>, HistoryError> {
         let roles = [Role::Client, Role::Key, Role::Value, Role::Output];
-        if self.skips_remarks
+        if self.shape.skips_remarks
             && roles.iter().all(|&role| record.given(role).is_none())
             && super::sample::is_remark(record)
             && !verbs::is_verb(&verb(record))
-            && record
-                .given(Role::Type)
-                .and_then(word)
-                .and_then(verbs::find_type)
-                .is_none()
+            && event_type(record).is_none()
         {
             return Ok(None);
         }
-        self.reshape(record, naming).map(Some)
+        let mut record = record.clone();
+        let Some(client) = event_type(&record)
+            .and(record.given(Role::Client))
+            .map(|it| Tone::of_value(it).1)
+        else {
+            return self.shape.reshape(record, naming, None).map(Some);
+        };
+        let mut calls = self.calls.lock().expect("one thread reads a file");
+        if event_type(&record) == Some("invoke") {
+            record = self.shape.reshape(record, naming, None)?;
+            let name = record
+                .given(Role::Op)
+                .and_then(word)
+                .filter(|name| naming.function(name).is_ok());
+            calls.extend(name.map(|name| (client, (name.to_owned(), amount(&record)))));
+            return Ok(Some(record));
+        }
+        let (name, asked) = calls.remove(&client).unzip();
+        if record.given(Role::Op).is_none() {
+            *record.slot(Role::Op) = name.map(|name| Form::Text(name.into()));
+        }
+        self.shape.reshape(record, naming, asked).map(Some)
     }
 
     fn unit(&self) -> Option<TimeUnit> {
-        self.duration
+        self.shape
+            .duration
             .as_ref()
             .filter(|duration| duration.is_in_seconds)
             .map(|_| TimeUnit::Seconds)
     }
 
     fn annotate(&self, evidence: &mut Evidence) {
-        evidence.has_typed_outcomes &= !self.has_own_events;
-        evidence.has_guessed_flags = self.has_guessed_flags;
+        evidence.has_typed_outcomes &= !self.shape.has_own_events;
+        evidence.has_guessed_flags = self.shape.has_guessed_flags;
     }
 }
 
@@ -132,8 +190,9 @@ impl Reshape {
                 "the `value` of a compare-and-set holds the old and the new one",
             ),
             (self.omits_from, "a `from` that is left out is null"),
+            (self.omits_answers, "reads without an answer found no value"),
             (self.fetches_first, "a fetch-and-add is shown with its new total"),
-            (self.sets_if_absent, "`setnx` expects null"),
+            (self.sets_if_absent, "a write if absent expects null"),
             (self.has_own_events, "events are calls and returns"),
             (self.lists_arguments, "the arguments are a list"),
             (self.swaps_in_value, "a compare-and-set writes its `value`"),
@@ -169,54 +228,142 @@ impl Reshape {
                 .iter()
                 .map(|name| format!("`{name}` succeeds unless its record says otherwise")),
         );
+        for Source { function, role, name } in &self.sources {
+            let what = if *role == Role::Value { "argument" } else { "answer" };
+            parts.push(format!("`{name}` is the {what} of `{}`", function.info().name));
+        }
+        parts.dedup();
         parts
     }
 
-    fn reshape<'t>(&self, record: &Record<'t>, naming: &Naming<'_>) -> Result<Record<'t>, HistoryError> {
-        let mut record = record.clone();
+    /// `asked` is the amount in the invocation that `record` completes.
+    fn reshape<'t>(
+        &self,
+        mut record: Record<'t>,
+        naming: &Naming<'_>,
+        asked: Option<i64>,
+    ) -> Result<Record<'t>, HistoryError> {
         let function = record
             .given(Role::Op)
             .and_then(word)
             .and_then(|name| naming.function(name).ok());
         let info = function.map(Function::info);
         self.add_duration(&mut record)?;
+        self.move_sources(&mut record, naming, function)?;
         if let Some(info) = info {
             self.move_arguments(&mut record, info)?;
         }
         let mut answer = record
             .take_other(self.answer.as_deref())
+            .filter(|answer| *answer != Form::Nil)
             .or_else(|| record.slot(Role::Output).take());
         if let Some(result) = answer.as_ref().filter(|_| self.unwraps_results).and_then(split_result) {
             answer = Some(result.clone().unwrap_or(Form::Nil));
             record.put(naming, "error".into(), result.err().unwrap_or(Form::Nil))?;
         }
+        let has_source = |role| {
+            self.sources
+                .iter()
+                .any(|it| Some(it.function) == function && it.role == role)
+        };
+        let name = info.map_or("", |info| info.name);
+        if name == "add" && asked.is_some() && has_source(Role::Value) {
+            answer = answer.or(record.slot(Role::Value).take());
+        }
         if self.fetches_first
             && verbs::FETCHING.contains(&&*verb(&record))
             && let Some(Form::Integer(total)) = &mut answer
-            && record.field(Role::Type).is_none()
         {
-            *total = total.saturating_add(if let Some(Form::Integer(amount)) = record.given(Role::Value) {
-                *amount
-            } else {
-                1
-            });
+            *total = total.saturating_add(asked.unwrap_or(amount(&record)));
+        }
+        if let Some(said) = &mut answer
+            && asked.is_some()
+            && matches!(name, "cas" | "acquire")
+        {
+            // Any other 0 or 1 may be a token, or the value that was found.
+            let flag = parse_flag(said).filter(|_| self.is_if_absent(&record) || has_source(Role::Output));
+            if let Some(flag) = flag.or((Tone::of_value(said).0 == Tone::Denial).then_some(false)) {
+                *said = Form::Boolean(flag);
+            }
+        }
+        // Where totals have a field of their own, an amount that a completion repeats is none.
+        if name == "add" && (self.answer.is_some() || has_source(Role::Output)) {
+            record
+                .slot(Role::Value)
+                .take_if(|value| Some(&*value) == asked.map(Form::Integer).as_ref());
         }
         let is_read = info.is_none_or(|info| info.arguments.is_empty() && !info.answers_done);
         match record.given(Role::Type).and_then(word).map(verbs::find_type) {
             None if self.answers_in_value && is_read && answer == Some(Form::Nil) => {}
+            None if self.omits_answers && is_read => *record.slot(Role::Output) = Some(Form::Nil),
             None => *record.slot(Role::Output) = answer,
             Some(None) => {}
+            // A question that got an error for its answer shows nothing.
+            Some(Some(kind @ ("ok" | verbs::ERROR)))
+                if name == "contains" && answer.is_none() && (kind != "ok" || has_error(&record)) =>
+            {
+                *record.slot(Role::Type) = Some(Form::Keyword("info"));
+            }
             Some(Some(verbs::ERROR)) => {
                 *record.slot(Role::Type) = Some(Form::Keyword("ok"));
                 record.put(naming, "failed".into(), Form::Boolean(true))?;
             }
             Some(Some(kind)) => {
                 *record.slot(Role::Type) = Some(Form::Keyword(kind));
-                if kind == "ok" && answer.as_ref().is_some_and(|answer| *answer != Form::Nil) {
-                    *record.slot(Role::Value) = answer;
+                if let Some(answer) = answer.filter(|answer| kind == "ok" && *answer != Form::Nil) {
+                    *record.slot(Role::Value) = None;
+                    record.put_whole(naming, "value".into(), answer)?;
                 }
             }
         }
+        self.apply_found(&mut record, is_read);
+        let has_returned = record
+            .given(Role::Return)
+            .zip(record.given(Role::Call))
+            .is_some_and(|(end, call)| !Moment::is_never(end, call));
+        if has_returned
+            && record.given(Role::Ok).is_none()
+            && info.is_some_and(|info| self.unanswered.contains(&info.name))
+        {
+            *record.slot(Role::Ok) = Some(Form::Boolean(true));
+        }
+        Ok(record)
+    }
+
+    fn move_sources(
+        &self,
+        record: &mut Record<'_>,
+        naming: &Naming<'_>,
+        function: Option<Function>,
+    ) -> Result<(), HistoryError> {
+        for source in self.sources.iter().filter(|source| Some(source.function) == function) {
+            let Some(value) = record.take_other(Some(&source.name)) else {
+                continue;
+            };
+            match (source.role, event_type(record)) {
+                (Role::Value, None | Some("invoke")) => {
+                    if let Some(total) = record
+                        .slot(Role::Value)
+                        .take()
+                        .filter(|total| *total != Form::Nil && (!is_zero(total) || self.fetches_first))
+                    {
+                        record.slot(Role::Output).get_or_insert(total);
+                    }
+                    record.put_whole(naming, "value".into(), value)?;
+                }
+                // A completion only repeats the argument.
+                (Role::Value, _) => {}
+                (_, None) => {
+                    record.slot(Role::Output).take_if(|output| *output == Form::Nil);
+                    record.put_whole(naming, "output".into(), value)?;
+                }
+                _ => *record.slot(Role::Output) = Some(value),
+            }
+        }
+        Ok(())
+    }
+
+    fn apply_found(&self, record: &mut Record<'_>, is_read: bool) {
         let found = record
             .fields
             .others
@@ -238,17 +385,10 @@ impl Reshape {
             Some(true) if record.given(role).is_some() => drop(record.take_other(self.found.as_deref())),
             _ => {}
         }
-        let has_returned = record
-            .given(Role::Return)
-            .zip(record.given(Role::Call))
-            .is_some_and(|(end, call)| !Moment::is_never(end, call));
-        if has_returned
-            && record.given(Role::Ok).is_none()
-            && info.is_some_and(|info| self.unanswered.contains(&info.name))
-        {
-            *record.slot(Role::Ok) = Some(Form::Boolean(true));
-        }
-        Ok(record)
+    }
+
+    fn is_if_absent(&self, record: &Record<'_>) -> bool {
+        self.sets_if_absent && verbs::IF_ABSENT.contains(&&*verb(record))
     }
 
     fn add_duration(&self, record: &mut Record<'_>) -> Result<(), HistoryError> {
@@ -322,13 +462,18 @@ impl Reshape {
         } else if self.omits_from {
             record.slot(Role::From).get_or_insert(Form::Nil);
         }
-        if self.sets_if_absent && verb(record) == "setnx" && record.field(Role::Type).is_none() {
+        if self.is_if_absent(record) && record.field(Role::Type).is_none() {
             *record.slot(Role::From) = Some(Form::Nil);
             *record.slot(Role::To) = record.slot(Role::Value).take();
         } else if self.swaps_in_value && record.field(Role::To).is_none() {
             *record.slot(Role::To) = record.slot(Role::Value).take();
         }
-        if let Some(from) = record.take_other(self.ends[0].as_deref()) {
+        // An event may leave out that it expects no value.
+        let may_omit = event_type(record).is_some() && (self.ends[0].is_some() || self.is_if_absent(record));
+        if let Some(from) = record
+            .take_other(self.ends[0].as_deref())
+            .or(may_omit.then_some(Form::Nil))
+        {
             let to = record
                 .take_other(self.ends[1].as_deref())
                 .or_else(|| record.field(Role::Value).cloned());

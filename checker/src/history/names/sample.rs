@@ -13,6 +13,8 @@ const FIELDS_MAX: usize = 64;
 #[derive(Default)]
 pub(super) struct Sample {
     pub(super) records: usize,
+    /// Whether the file may have more.
+    pub(super) is_cut: bool,
     /// Whether any record was left out as [a remark](is_remark).
     pub(super) has_remarks: bool,
     pub(super) fields: Vec<SeenField>,
@@ -171,6 +173,7 @@ impl Sample {
         if self.records < RECORDS_MAX && record.place.byte < BYTES_MAX {
             ControlFlow::Continue(())
         } else {
+            self.is_cut = true;
             ControlFlow::Break(())
         }
     }
@@ -186,6 +189,12 @@ impl Seen {
 impl SeenField {
     pub(super) fn given(&self) -> std::slice::Iter<'_, Seen> {
         self.values.iter()
+    }
+
+    /// Returns whether the [`stem`] of its name is one of the words in `stems`.
+    pub(super) fn is_named(&self, stems: &str) -> bool {
+        let own = stem(&self.name);
+        stems.split(' ').any(|stem| stem == own)
     }
 
     pub(super) fn at(&self, record: usize) -> Option<&Seen> {

@@ -10,6 +10,9 @@ pub(super) const IDLE: [&str; 7] = ["ping", "noop", "sleep", "connect", "reconne
 /// The additions that answer with the total before them.
 pub(super) const FETCHING: [&str; 3] = ["fetchadd", "getandincrement", "getandadd"];
 
+/// The compare-and-sets that expect no value.
+pub(super) const IF_ABSENT: [&str; 3] = ["setnx", "putifabsent", "setifabsent"];
+
 /// Returns `word` in lower case, with only its letters.
 pub(super) fn squeeze(word: &str) -> String {
     word.chars()
@@ -20,9 +23,9 @@ pub(super) fn squeeze(word: &str) -> String {
 
 /// Returns the verb of the operation `name`, without the nouns around it: `get` for `KV.GetObject`.
 pub(super) fn strip(name: &str) -> String {
-    const NOUNS: [&str; 19] = [
+    const NOUNS: [&str; 20] = [
         "kv", "db", "op", "map", "cache", "key", "value", "item", "object", "row", "doc", "message", "job", "register",
-        "counter", "queue", "lock", "async", "nowait",
+        "counter", "queue", "lock", "async", "nowait", "data",
     ];
     let words = separate_words(name.rsplit(['.', '/', ':']).next().unwrap_or(name));
     let verb: String = words.split(' ').filter(|word| !NOUNS.contains(word)).collect();
@@ -66,7 +69,8 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         "load" | "select" | "rd" | "hget" | "smembers" | "members" | "readall" | "balances" => "read",
         "store" | "update" | "upsert" | "save" | "wr" | "hset" => "write",
         "hdel" | "unset" | "rm" => "delete",
-        "compareandset" | "compareandswap" | "compareexchange" | "cmpxchg" | "setnx" => "cas",
+        "compareandset" | "compareandswap" | "compareexchange" | "cmpxchg" => "cas",
+        word if IF_ABSENT.contains(&word) => "cas",
         "incrementandget" | "addandget" | "incrby" | "bump" => "increment",
         word if FETCHING.contains(&word) => "increment",
         "decrementandget" | "decrby" | "sub" | "subtract" => "decrement",

@@ -174,8 +174,18 @@ pub(super) fn list_missing(survey: &Survey<'_>) -> Vec<Reading> {
         .ids()
         .filter(|&id| !ids.is_empty() && survey.ending(id) == Ending::Nothing)
         .count();
-    if survey.count(&ids, Ending::Nothing) == nulls && ids.iter().any(|&id| survey.is_early(id)) {
-        ids.clear();
+    if !ids.is_empty() && survey.count(&ids, Ending::Nothing) == nulls {
+        let writes: Vec<_> = history
+            .ids()
+            .filter(|&id| survey.ending(id) == Ending::Effect)
+            .collect();
+        let late = survey.list_misses(&writes);
+        if ids
+            .iter()
+            .any(|&id| survey.is_early(id) || nulls > 1 && !writes.is_empty() && late.binary_search(&id).is_err())
+        {
+            ids.clear();
+        }
     }
     if let Some(&first) = ids.first() {
         let reading = Reading::new("omitted", "unknown", move |history| history.set_outputs(&ids, None));

@@ -5,7 +5,7 @@
 //! had an effect. Anything less plain is left to `marks`.
 
 use super::edits::Edits;
-use super::field::Field;
+use super::field::{EXIT_CODES, Field};
 use super::marks::{Suspects, add_stated};
 use super::meanings::fail;
 use super::survey::{Ending, Survey, TEXT};
@@ -16,10 +16,10 @@ use checker_core::internal::formats::{Tone, identify};
 pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
     let evidence = &history.import().evidence;
-    let columns = evidence
-        .columns
-        .iter()
-        .filter(|column| column.is_named_as_outcome && !column.is_circumstance);
+    let columns = evidence.columns.iter().filter(|column| {
+        column.is_named_as_outcome && !column.is_circumstance
+            || column.is_named(&EXIT_CODES) && column.cells.iter().any(|cell| cell.number == 124)
+    });
     let is_adverse = columns
         .clone()
         .flat_map(|column| &column.cells)
@@ -52,6 +52,7 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
         // What every write has may be a setting, as `"timeout": 1` is.
         let effects = survey.count(&ids, Ending::Effect);
         let is_setting = field.counts.len() == 1
+            && survey.shapes.answers("add") | survey.shapes.answers("append") == 0
             && effects == history.ids().filter(|&id| survey.ending(id) == Ending::Effect).count();
         if !may_be_miss && !is_setting && !is_contradicted {
             names.push(format!("`{}`", field.column.name));

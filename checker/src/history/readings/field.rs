@@ -18,6 +18,9 @@ impl FieldValue {
     };
 }
 
+/// The names for the exit code of a command.
+pub(super) const EXIT_CODES: [&str; 4] = ["rc", "exit", "exitcode", "returncode"];
+
 /// The most values of a field that are told apart when they are counted.
 const COUNTED_MAX: usize = 1 << 16;
 
@@ -43,10 +46,13 @@ impl<'s> Field<'s> {
                 .iter()
                 .any(|cell| matches!(cell.number, 200 | 201 | 204 | 404 | 503 | 504))
             && !column.is_circumstance;
+        let is_exit_code = column.is_named(&EXIT_CODES);
         let mut values = vec![FieldValue::ABSENT; history.len()];
         let mut is_of_request = true;
         for cell in cells {
             let tone = Tone::of_status(cell.number).filter(|_| is_status && cell.tone != Tone::Terms);
+            // The command `timeout` ends with 124.
+            let tone = tone.or((is_exit_code && cell.number == 124).then_some(Tone::Timeout));
             let value = FieldValue {
                 tone: tone.unwrap_or(cell.tone),
                 number: cell.number,

@@ -235,6 +235,7 @@ fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
             let field = Field::new(survey, column);
             readings.extend(parts::find(&field));
             readings.extend(terms::list(&field));
+            readings.extend(numbering::find_amounts(&field));
             readings.extend(promises::list(&field));
             readings.extend(marks::list(&field));
         }

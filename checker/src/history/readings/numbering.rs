@@ -2,6 +2,7 @@
 //! gaps. A file need not, unless the user has said so.
 
 use super::edits::Edits;
+use super::field::Field;
 use super::survey::{INTEGER, Map, Survey};
 use super::{Outcome, Reading};
 use crate::history::{Atom, Op, Operation, Output, OwnedValue};
@@ -156,6 +157,35 @@ pub(super) fn list_totals(survey: &Survey<'_>) -> Vec<Reading> {
         readings.push(reading.at(history, first));
     }
     readings
+}
+
+/// A number that all additions have, and nothing else has, may be their amount.
+pub(super) fn find_amounts(field: &Field<'_>) -> Option<Reading> {
+    let history = field.history;
+    let additions = history
+        .ids()
+        .filter(|&id| matches!(history.operation(id).op, Op::Add { .. }));
+    let is_open = field.survey.has_failed() && field.survey.shapes.is_counter() && !field.column.is_circumstance;
+    if !is_open || !field.is_numeric || !field.is_of_request || !additions.eq(field.bearers.iter().copied()) {
+        return None;
+    }
+    let amounts: Vec<_> = field.bearers.iter().map(|&id| (id, field.value(id).number)).collect();
+    Some(field.read_as(
+        "amount",
+        "is the amount of an addition",
+        amounts.first()?.0,
+        move |history| {
+            for &(id, number) in &amounts {
+                history.edit(id, |it| {
+                    let value = Atom::Integer(if amount(it) < 0 && number > 0 { -number } else { number });
+                    it.op = Op::Add {
+                        key: it.op.key(),
+                        value,
+                    };
+                });
+            }
+        },
+    ))
 }
 
 /// Fencing tokens need only rise. Offsets may start anywhere, and may have gaps.

@@ -94,10 +94,16 @@ fn may_split(field: &Field<'_>) -> bool {
     let counted: usize = field.counts.values().sum();
     let recurs = 4 * field.counts.len() <= 3 * counted;
     let is_name = |value: &FieldValue| value.tone != Tone::Measure && value.tone < Tone::Success;
+    // In a short file without keys, the reads may all be of one object by chance, and the writes of another.
+    let may_be_chance = history.len() <= 2 * SHORT
+        && history.keys() == [Atom::Null]
+        && field.survey.has_failed()
+        && field.counts.keys().all(|value| value.tone == Tone::Word);
     (is_everywhere || is_on_several_kinds)
         && recurs
         && field.counts.keys().all(is_name)
         && !(is_everywhere
+            && !may_be_chance
             && field.counts.keys().all(|value| value.tone != Tone::Label)
             && field.follows_answer().is_some_and(|recurring| recurring > 0))
         && (field.counts.len() == 2 || !field.is_derived_number())

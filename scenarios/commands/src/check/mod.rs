@@ -49,9 +49,17 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
         let question = question::settle(&args, &mut subject, &should_stop)?;
         let history = &*subject.history;
         let answer = match &args.verify {
-            Some(path) => question.verify(history, &read_witness(path, history)?)?,
-            None => question.decide(history, source.history.bytes() + subject.bytes())?,
+            Some(path) => question.verify(history, &read_witness(path, history)?),
+            None => question.decide(history, source.history.bytes() + subject.bytes()),
         };
+        if answer.is_err() && question::needs_relative(&args, &source.history) {
+            let text = format!("`--model {}`, since only its near relative fits", args.model);
+            source.notes.push(Note::new("not used", text).guessed());
+            args.model = args::AUTO.to_owned();
+            context.model = None;
+            continue;
+        }
+        let answer = answer?;
         let conclusion = answer.conclude(history);
         let weighed = if args.verify.is_some() || matches!(conclusion, Conclusion::Unknown(_)) {
             Weighed::Stands(0)

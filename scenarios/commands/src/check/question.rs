@@ -107,6 +107,20 @@ pub(super) fn prepare(args: &CheckArgs, source: &mut Source, is_verbose: bool) {
     }
 }
 
+/// Returns whether the model that the user has named cannot take `history`, but its near relative can, which promises
+/// the same: a lock without tokens, a register with compare-and-set, or a map of other values than strings.
+pub(super) fn needs_relative(args: &CheckArgs, history: &History) -> bool {
+    let relative = match &*args.model {
+        "lock" => "mutex",
+        "register" | "kv" => "cas-register",
+        _ => return false,
+    };
+
+    let adapted = history.with_deletes_as_writes();
+    let history = adapted.as_ref().unwrap_or(history);
+    !models::fits(history, &args.model) && models::fits(history, relative)
+}
+
 fn note_names(source: &mut Source, is_verbose: bool) {
     let import = source.history.import();
     if !import.client_names.is_empty() {

@@ -1,0 +1,166 @@
+//! Finds the arguments and answers that have another field for each operation, as in `add delta` and `read total`.
+//!
+//! This runs last, and only for an operation to which the fields of the whole file give none.
+
+use checker_core::internal::formats::{Dialect, Function, Role, Tone, is_outcome};
+
+use super::flows::{is_read, takes_value};
+use super::sample::{Seen, SeenField};
+use super::{Finder, only};
+
+/// The field that has a role in the records of one operation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Source {
+    pub(super) function: Function,
+    pub(super) role: Role,
+    pub(super) name: String,
+}
+
+fn is_integer(seen: &Seen) -> bool {
+    matches!(seen.tone, Tone::Zero | Tone::Number)
+}
+
+impl<'s> Finder<'s> {
+    pub(super) fn find_sources(&mut self) {
+        let mut functions = Vec::new();
+        for &function in self.functions.iter().flatten() {
+            if matches!(function, Function::Row(_) | Function::Step(_)) && !functions.contains(&function) {
+                functions.push(function);
+            }
+        }
+        for role in [Role::Value, Role::Output] {
+            for &function in &functions {
+                let field = if role == Role::Value {
+                    self.find_argument(function)
+                } else {
+                    self.find_answer(function)
+                };
+                if let Some(name) = field.map(|field| field.name.clone()) {
+                    self.reshape
+                        .unanswered
+                        .retain(|own| role == Role::Value || *own != function.info().name);
+                    self.reshape.sources.push(Source { function, role, name });
+                }
+            }
+        }
+    }
+
+    fn list_own<'f>(&self, field: &'f SeenField, function: Function) -> Vec<&'f Seen> {
+        field
+            .given()
+            .filter(|seen| self.functions[seen.record] == Some(function))
+            .collect()
+    }
+
+    fn find_argument(&self, function: Function) -> Option<&'s SeenField> {
+        let (own, others): (Vec<_>, Vec<_>) = self
+            .list_requests()
+            .into_iter()
+            .partition(|&record| self.functions[record] == Some(function));
+        let mut fields = self.list_unnamed();
+        // What every operation has is rather its key or its number.
+        fields.retain(|field| {
+            takes_value(function.info())
+                && own.iter().all(|&record| field.at(record).is_some())
+                && (field.is_named("delta")
+                    || others
+                        .iter()
+                        .any(|&record| field.at(record).is_none_or(|seen| !seen.is_data())))
+        });
+        let values = self
+            .field(Role::Value)
+            .map_or(Vec::new(), |field| self.list_own(field, function));
+        // Beside an amount, a `value` is the total. An `n` that is always the same may count rows.
+        let amount = only(fields.iter().copied().filter(|field| {
+            function.info().name == "add"
+                && (field.is_named("delta amount by step increment")
+                    || field.is_named("n") && field.given().any(|seen| seen.number > 1))
+                && self.list_data(field, is_read).is_empty()
+                && field.given().chain(values.iter().copied()).all(is_integer)
+                && (values.is_empty()
+                    || self.field(Role::Value).is_some_and(|values| {
+                        self.list_values(values, is_read).into_iter().any(is_integer)
+                            && own
+                                .iter()
+                                .any(|&at| values.at(at).map(|it| it.number) != field.at(at).map(|it| it.number))
+                    }))
+        }));
+        if amount.is_some() || !values.is_empty() || matches!(function, Function::Step(_)) {
+            return amount;
+        }
+        only(fields.into_iter().filter(|field| {
+            Role::Value.rank_name(&field.name).is_some()
+                || field.is_named("data body requestbody content job msg message record entry")
+                || self
+                    .field(Role::Value)
+                    .is_some_and(|answers| self.is_read_back(field, answers))
+        }))
+    }
+
+    fn find_answer(&self, function: Function) -> Option<&'s SeenField> {
+        let info = function.info();
+        let is_answered = self.sample.fields.iter().any(|field| {
+            let own = self.list_own(field, function);
+            match self.naming().role(&field.name) {
+                Some(Role::Ok) => info.answers_done && info.name != "add" && !own.is_empty(),
+                Some(Role::Value) => info.arguments.is_empty() && !own.is_empty(),
+                role => {
+                    (role == Some(Role::Output) || self.reshape.answer.as_ref() == Some(&field.name)) && !own.is_empty()
+                }
+            }
+        });
+        only(self.list_free().into_iter().filter(|field| {
+            let own = self.list_own(field, function);
+            let is_asked = self.dialect == Dialect::Events && own.iter().any(|seen| self.is_request(seen.record));
+            !is_answered && !own.is_empty() && !is_asked && self.is_answer(field, &own, function)
+        }))
+    }
+
+    /// Returns whether `own`, the values of `field` in the records of `function`, are what that operation answers.
+    fn is_answer(&self, field: &SeenField, own: &[&Seen], function: Function) -> bool {
+        let are_integers = own.iter().all(|seen| is_integer(seen));
+        let is_total = are_integers && field.is_named("total newvalue count balance");
+        let has_lists = self
+            .sample
+            .fields
+            .iter()
+            .any(|field| self.list_values(field, is_read).iter().any(|seen| seen.items.is_some()));
+        match function.info().name {
+            "cas" if field.is_named("rows rowcount rowsaffected affectedrows") => own.iter().all(|seen| seen.is_flag),
+            "remove" => field.is_named("removed") && own.iter().all(|seen| seen.is_flag) && !field.is_constant(),
+            // A flag that reads and writes have too says whether there was an error.
+            "cas" | "contains" | "acquire" => {
+                (Role::Ok.rank_name(&field.name).is_some()
+                    || field.is_named("inserted stored")
+                    || function.info().name == "contains" && field.is_named("found exists present"))
+                    && own.iter().all(|seen| matches!(seen.tone, Tone::True | Tone::False))
+                    && self.list_values(field, |info| !info.answers_done).is_empty()
+            }
+            "add" => {
+                is_total
+                    && !has_lists
+                    && !field.is_named("count")
+                    && self.count(|info| matches!(info.name, "contains" | "remove")) == 0
+            }
+            "append" => {
+                has_lists && are_integers && field.is_named("offset") && own.iter().any(|seen| seen.number == 0)
+            }
+            "read" if self.count(|info| matches!(info.name, "add" | "append")) > 0 => {
+                is_total && !has_lists
+                    || own.iter().all(|seen| seen.items.is_some())
+                        && self.list_values(field, takes_value).is_empty()
+                        && !is_outcome(&field.name)
+            }
+            _ => {
+                is_read(function.info())
+                    && self.sample.fields.iter().any(|values| {
+                        self.reshape
+                            .sources
+                            .iter()
+                            .any(|source| source.role == Role::Value && source.name == values.name)
+                            && (values.name == field.name || self.may_answer(field) && self.is_read_back(values, field))
+                    })
+            }
+        }
+    }
+}
