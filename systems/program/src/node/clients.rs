@@ -34,6 +34,7 @@ impl Node {
     }
 
     pub(super) fn note_request(&self, client: ClientId, request: &Line, ctx: &Ctx<'_>) {
+        self.config.shared().ledger.extend_silence(ctx.id(), ctx.now());
         if self
             .config
             .settings()
@@ -72,6 +73,7 @@ impl Node {
     fn note_reply(&self, client: ClientId, reply: &Line, ctx: &Ctx<'_>) {
         let Some(settings) = self.config.settings() else { return };
         let ledger = &mut self.config.shared().ledger;
+        ledger.end_silence(ctx.id());
         // In Maelstrom such a reply spoils only its own operation, so it is no failure yet.
         let objection = schema::find_objection(settings.service, reply.kind, reply.body_text());
         if let Some(objection) = &objection {

@@ -11,6 +11,9 @@ use std::collections::BTreeMap;
 /// The number of a client, and the `msg_id` of its request.
 pub(crate) type RequestId = (u32, u64);
 
+/// A node that answers nothing for so many timeouts is taken to be silent, and not just slow.
+const SILENT_TIMEOUTS: u64 = 10;
+
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {
     /// How long a client waits.
@@ -25,6 +28,8 @@ pub(crate) struct Ledger {
     last_error: Option<String>,
     first_exception: Option<String>,
     has_remarked: bool,
+    /// For each node, when the first and the last request since its last reply arrived.
+    silences: BTreeMap<NodeId, (LocalTime, LocalTime)>,
 }
 
 #[derive(Debug)]
@@ -52,6 +57,14 @@ impl Ledger {
         }
     }
 
+    pub(crate) fn extend_silence(&mut self, node: NodeId, now: LocalTime) {
+        self.silences.entry(node).or_insert((now, now)).1 = now;
+    }
+
+    pub(crate) fn end_silence(&mut self, node: NodeId) {
+        self.silences.remove(&node);
+    }
+
     pub(crate) fn note_request(&mut self, id: RequestId, node: NodeId, arrived: LocalTime) {
         self.requests.insert(
             id,
@@ -74,6 +87,7 @@ impl Ledger {
 
     /// Forgets the requests that a node had not answered when it went down.
     pub(crate) fn note_boot(&mut self, node: NodeId) {
+        self.end_silence(node);
         self.requests
             .retain(|_, request| request.node != node || request.answer.is_some());
     }
@@ -110,6 +124,12 @@ impl Ledger {
         }
         let remarks = self.first_exception.take().unwrap_or_default() + &self.last_error.take().unwrap_or_default();
         if is_unserved && remarks.is_empty() {
+            for (node, (first, last)) in &self.silences {
+                let silence = last.0.saturating_sub(first.0);
+                if silence / SILENT_TIMEOUTS >= self.timeout.0 {
+                    return format!("{node} has answered no request for {}.\n", span(silence.into()));
+                }
+            }
             let timeout = span(self.timeout.0.into());
             return format!(
                 "A client gives each request up after {timeout}. If yours take longer, raise `workload.timeout`.\n"

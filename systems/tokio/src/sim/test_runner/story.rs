@@ -46,7 +46,7 @@ fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
     };
     // Explain the failure itself, without a list of each node's last events.
     let question = Question { at: None, last: 0 };
-    let (mut explanation, _) = Chronicle::new(&trace).explain_within(question, LINES)?;
+    let (mut explanation, reported) = Chronicle::new(&trace).explain_within(question, LINES)?;
     for sentence in &mut explanation.story {
         sentence.place = rename(plan, &sentence.place);
         sentence.text = rename(plan, &sentence.text);
@@ -55,6 +55,8 @@ fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
     if explanation.story_left_out > 0 {
         let steps = counted(explanation.story_left_out as u64, "more step");
         story += &format!("  (left out: {steps} that may matter; the page has them all)\n");
+    } else if reported.story_is_abridged {
+        story += "  (left out: steps that seem minor; the page has them all)\n";
     }
     let legend: Vec<String> = plan.names.iter().map(|(name, id)| format!("{id} is {name}")).collect();
     let page = match write_page(path, &trace) {
