@@ -29,8 +29,8 @@ use crate::network::Network;
 use crate::process::Payload;
 use crate::queue::Queue;
 use crate::random::Stream;
-use crate::step::Departure;
 use crate::step::Halt;
+use crate::step::{Departure, Traffic};
 use crate::time::{Duration, LocalTime, Time};
 use crate::timer::{Fired, Timer};
 use crate::trace::Recorder;
@@ -175,9 +175,9 @@ pub(crate) struct Kernel<M, Q, R> {
     pub holds: Holds<M, Q, R>,
     /// The messages between nodes that set out since the harness last asked, if it watches them.
     pub departures: Option<Vec<Departure>>,
-    /// The nodes to which others have sent since the harness last asked, if it watches that. Unlike `departures`, this
+    /// The traffic between nodes since the harness last asked, if it watches that. Unlike `departures`, this
     /// includes messages that were dropped at once.
-    pub recipients: Option<Vec<NodeId>>,
+    pub traffic: Option<Traffic>,
     /// The node that faults take for the primary while none says that it is.
     pub presumed_primary: Option<NodeId>,
     /// Messages delayed by impaired links.
@@ -270,7 +270,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             ),
             holds: Holds::default(),
             departures: None,
-            recipients: None,
+            traffic: None,
             presumed_primary: None,
             late: LateMessages::default(),
             memory: Memory::new(stream(StreamName::Replay)),

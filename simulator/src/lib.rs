@@ -82,7 +82,7 @@ pub use latency::Latency;
 pub use network::{CutId, DropReason, Impairment, LinkConfig, NetworkConfig, Shape};
 pub use process::{Context, Never, Payload, Process};
 pub use random::{Ratio, Stream};
-pub use step::{Departure, Halt, SkipReason, Step, StepKind};
+pub use step::{Departure, Halt, SkipReason, Step, StepKind, Traffic};
 pub use time::{Duration, LocalTime, Time};
 pub use trace::{EventLine, Fields, TraceEvent, TraceSink};
 pub use world::World;

@@ -43,6 +43,13 @@ pub trait Payload: Clone + Serialize {
         let _ = stream;
         None
     }
+
+    /// Returns whether a simulated transport has sent this on its own, as TCP sends a segment again. Such a message
+    /// says nothing about who leads. This is no stable interface.
+    #[doc(hidden)]
+    fn is_from_transport(&self) -> bool {
+        false
+    }
 }
 
 /// An uninhabited payload, for protocols without requests or responses.

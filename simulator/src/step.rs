@@ -217,3 +217,14 @@ impl Halt {
         Duration(self.at().0)
     }
 }
+
+/// What passes between nodes in one step, for guessing who leads. This is no stable interface.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Traffic {
+    /// The receiver of each message that the node itself has sent, whatever became of it.
+    pub recipients: Vec<NodeId>,
+    /// Whether the step delivered a message that the sender's transport had sent on its own.
+    pub is_arrival_from_transport: bool,
+}

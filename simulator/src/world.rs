@@ -21,7 +21,7 @@ use crate::fault::PlannedFault;
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::kernel::Kernel;
 use crate::network::{DropReason, MessageTag};
-use crate::process::{Context, KernelOf, Process};
+use crate::process::{Context, KernelOf, Payload, Process};
 use crate::pulse::Pulse;
 use crate::queue::Due;
 use crate::step::{Halt, SkipReason, Step, StepKind};
@@ -411,6 +411,11 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     fn hand_over(&mut self, message: Message<P::Message, P::Request, P::Response>, seq: u64) -> Step {
         match message {
             Message::Peer { from, to, message } => {
+                if message.is_from_transport()
+                    && let Some(traffic) = &mut self.kernel.traffic
+                {
+                    traffic.is_arrival_from_transport = true;
+                }
                 self.with_process(to, |process, ctx| process.on_message(from, message, ctx));
                 self.step_at(seq, Some(to), StepKind::Delivered { from })
             }

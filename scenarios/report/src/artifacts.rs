@@ -47,7 +47,7 @@ pub(crate) const SHRUNK_HISTORY: &str = "shrunk-history.jsonl";
 
 /// What a story says of the files beside it. Shrinking renumbers nodes and clients, so the two runs must not be mixed.
 const FILES_OF_ORIGINAL: &str =
-    "this is the original run, as in trace.jsonl.zst and history.jsonl; any capsule.json holds another";
+    "this is the original run, as in trace.jsonl.zst and history.jsonl; capsule.json, if present, is a shrunk one";
 const FILES_OF_SHRUNK: &str = "this is the shrunk run, as in capsule.json and shrunk-history.jsonl; trace.jsonl.zst, \
                                history.jsonl and summary.md hold the original";
 

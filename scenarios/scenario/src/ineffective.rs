@@ -185,6 +185,16 @@ fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fa
     if is_off {
         return None;
     }
+    const COUNTED_LATER: &str = "outcome-unknown";
+    let starts_then = matches!(fault.when, When::Reached(trigger) if trigger.situation == COUNTED_LATER);
+    if starts_then || fault.until == Some(COUNTED_LATER) {
+        let why = format!("`{COUNTED_LATER}` is counted only when the run is over");
+        return idle(
+            if starts_then { ".when" } else { ".until" },
+            &why,
+            "wait for another situation",
+        );
+    }
     if let When::Reached(trigger) = fault.when
         && let Some(why) = unreachable_because(trigger.situation, prerequisites)
     {

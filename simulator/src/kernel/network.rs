@@ -20,9 +20,9 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             to.index() < self.nodes.len(),
             "process: {from} sends to {to}, which does not exist"
         );
-        if let Some(recipients) = &mut self.recipients {
+        if let Some(traffic) = &mut self.traffic {
             cold_path();
-            recipients.push(to);
+            traffic.recipients.extend((!message.is_from_transport()).then_some(to));
         }
         self.transmit(Message::Peer { from, to, message }, Duration::ZERO);
     }

@@ -6,7 +6,7 @@ use crate::client::ClientOf;
 use crate::disk::Disk;
 use crate::id::NodeId;
 use crate::process::Process;
-use crate::step::Departure;
+use crate::step::{Departure, Traffic};
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// Starts or stops collecting messages for [`take_departures`](Self::take_departures).
@@ -19,16 +19,16 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.departures.iter_mut().flat_map(|all| all.drain(..))
     }
 
-    /// Starts or stops collecting nodes for [`take_recipients`](Self::take_recipients).
+    /// Starts or stops collecting for [`take_traffic`](Self::take_traffic).
     #[doc(hidden)]
-    pub fn watch_recipients(&mut self, is_on: bool) {
-        self.kernel.recipients = is_on.then(Vec::new);
+    pub fn watch_traffic(&mut self, is_on: bool) {
+        self.kernel.traffic = is_on.then(Traffic::default);
     }
 
-    /// Returns the receiver of each message that a node has sent since the last call, whatever became of it.
+    /// Returns the traffic between nodes since the last call.
     #[doc(hidden)]
-    pub fn take_recipients(&mut self) -> Vec<NodeId> {
-        self.kernel.recipients.as_mut().map(std::mem::take).unwrap_or_default()
+    pub fn take_traffic(&mut self) -> Traffic {
+        self.kernel.traffic.as_mut().map(std::mem::take).unwrap_or_default()
     }
 
     /// Makes faults that aim at the primary hit `node`, and those that aim at a backup spare it.

@@ -1,10 +1,14 @@
 //! Guesses the leader of a system that reports no roles, from who sends to whom.
 //!
-//! A follower answers one node at a time. A candidate addresses all, and so does a leader, but only a leader goes on
-//! doing so after a majority has answered. The guess only aims faults: no verdict depends on it, and a wrong one merely
-//! gives another legal run.
+//! A follower answers one node at a time. A candidate addresses all, and so does a leader, but only a leader does so
+//! again soon after a majority has answered. The guess only aims faults: no verdict depends on it, and a wrong one
+//! merely gives another legal run.
 
-use simulator::{NodeId, Step, StepKind};
+use simulator::{NodeId, Step, StepKind, Time, Traffic};
+
+/// After so many answered broadcasts, a node leads however slowly they have come. A candidate is seldom
+/// refused that often.
+const ROUNDS_OF_A_LEADER: u32 = 4;
 
 /// The guess so far in one run.
 #[derive(Clone, Debug)]
@@ -12,10 +16,34 @@ pub(crate) struct LeaderGuess {
     leader: Option<NodeId>,
     /// The number of peers that make a majority together with a node.
     quorum: usize,
-    /// For each node that has addressed its peers, those from which it has heard since.
-    answered: Vec<Option<Vec<NodeId>>>,
+    nodes: Vec<Talk>,
     /// Whether a node has ever reported that it leads. The reports are then better than any guess.
     has_reports: bool,
+}
+
+/// What one node has lately sent and heard.
+#[derive(Clone, Debug, Default)]
+struct Talk {
+    /// The peers that it has sent to since it last heard from any. With a task for each peer, one broadcast can take
+    /// several steps.
+    addressed: Vec<NodeId>,
+    /// When it last broadcast or heard from the leader.
+    quiet_since: Time,
+    campaign: Option<Campaign>,
+}
+
+/// The broadcasts of a node since it last heard from the leader.
+#[derive(Clone, Debug, Default)]
+struct Campaign {
+    /// Its longest wait before one of them, in nanoseconds. That is about its election timeout.
+    patience: u64,
+    /// The peers that it has heard from since the last one.
+    answered: Vec<NodeId>,
+    /// When those became a majority.
+    majority_at: Option<Time>,
+    /// How many a majority has answered since it was last taken for the leader.
+    rounds: u32,
+    has_won: bool,
 }
 
 impl LeaderGuess {
@@ -23,7 +51,7 @@ impl LeaderGuess {
         Self {
             leader: None,
             quorum: usize::from(voters / 2),
-            answered: vec![None; nodes.into()],
+            nodes: vec![Talk::default(); nodes.into()],
             has_reports: false,
         }
     }
@@ -32,8 +60,8 @@ impl LeaderGuess {
         self.leader
     }
 
-    /// Takes in a step, whether its node reports that it leads, and the nodes to which it has sent in that step.
-    pub(crate) fn observe(&mut self, step: &Step, reports_leading: bool, recipients: Vec<NodeId>) {
+    /// Takes in a step, whether its node reports that it leads, and the traffic of that step.
+    pub(crate) fn observe(&mut self, step: &Step, reports_leading: bool, traffic: &Traffic) {
         let Some(node) = step.node else { return };
         self.has_reports |= reports_leading;
         if reports_leading {
@@ -41,44 +69,73 @@ impl LeaderGuess {
         } else if self.has_reports || step.kind == StepKind::Crashed {
             // This node is known not to lead: it would have reported so, or it is down.
             self.leader.take_if(|leader| *leader == node);
-            self.answered[node.index()] = None;
+            self.nodes[node.index()].campaign = None;
         } else {
-            if let StepKind::Delivered { from } = step.kind {
-                self.note_arrival(from, node);
+            if let StepKind::Delivered { from } = step.kind
+                && !traffic.is_arrival_from_transport
+            {
+                self.note_arrival(step.time, from, node);
             }
-            self.note_sending(node, recipients);
+            self.note_sending(step.time, node, &traffic.recipients);
         }
     }
 
     /// Counts a message as an answer to the last broadcast of `to`.
-    fn note_arrival(&mut self, from: NodeId, to: NodeId) {
+    fn note_arrival(&mut self, now: Time, from: NodeId, to: NodeId) {
         if from == to {
             return;
         }
-        let answered = &mut self.answered[to.index()];
+        let talk = &mut self.nodes[to.index()];
+        talk.addressed.clear();
         if self.leader == Some(from) {
             // A candidate that has lost goes on hearing from the winner. That is no answer, and must not make it look
             // like the leader the next time that it campaigns.
-            *answered = None;
-        } else if let Some(peers) = answered
-            && !peers.contains(&from)
+            talk.campaign = None;
+            talk.quiet_since = now;
+        } else if let Some(campaign) = &mut talk.campaign
+            && !campaign.answered.contains(&from)
         {
-            peers.push(from);
+            campaign.answered.push(from);
+            if campaign.answered.len() == self.quorum {
+                campaign.majority_at = Some(now);
+            }
         }
     }
 
-    /// Takes `node` for the leader if it broadcasts, and a majority has answered its previous broadcast.
-    fn note_sending(&mut self, node: NodeId, mut recipients: Vec<NodeId>) {
-        recipients.retain(|peer| *peer != node);
-        // Several messages to one peer are no broadcast.
-        let is_broadcast = recipients.iter().any(|peer| *peer != recipients[0]) && recipients.len() > self.quorum;
-        if !is_broadcast {
-            return;
+    fn note_sending(&mut self, now: Time, node: NodeId, recipients: &[NodeId]) {
+        let addressed = &mut self.nodes[node.index()].addressed;
+        for peer in recipients {
+            if *peer != node && !addressed.contains(peer) {
+                addressed.push(*peer);
+            }
         }
-        let answered = self.answered[node.index()].replace(Vec::new());
-        if answered.is_some_and(|peers| peers.len() >= self.quorum) {
-            self.leader = Some(node);
+        if addressed.len() > self.quorum {
+            addressed.clear();
+            self.note_broadcast(now, node);
         }
+    }
+
+    /// Takes `node` for the leader if a majority has just answered its previous broadcast.
+    fn note_broadcast(&mut self, now: Time, node: NodeId) {
+        let talk = &mut self.nodes[node.index()];
+        let campaign = talk.campaign.get_or_insert_default();
+        if let Some(majority_at) = campaign.majority_at.take() {
+            campaign.rounds += 1;
+            // Refusals are answers too. But a refused candidate waits for another timeout before it tries again.
+            let is_prompt = now.0 - majority_at.0 <= campaign.patience / 6;
+            // A former leader that returns is refused too, and may send a little more before it steps down.
+            if is_prompt && !campaign.has_won || campaign.rounds >= ROUNDS_OF_A_LEADER {
+                campaign.has_won = true;
+                campaign.rounds = 0;
+                self.leader = Some(node);
+            }
+        }
+        let silence = now.0 - talk.quiet_since.0;
+        // No leader is silent for so long, so this is a new election.
+        campaign.has_won &= silence < campaign.patience / 2;
+        campaign.answered.clear();
+        campaign.patience = campaign.patience.max(silence);
+        talk.quiet_since = now;
     }
 }
 
@@ -86,36 +143,66 @@ impl LeaderGuess {
 mod tests {
     use super::*;
 
-    fn broadcast(guess: &mut LeaderGuess, from: u16) {
-        guess.note_sending(NodeId(from), (0..5).map(NodeId).collect());
+    fn broadcast(guess: &mut LeaderGuess, now: u64, from: u16) {
+        guess.note_sending(Time(now), NodeId(from), &[0, 1, 2, 3, 4].map(NodeId));
     }
 
-    fn answer(guess: &mut LeaderGuess, peers: &[u16], to: u16) {
+    fn answer(guess: &mut LeaderGuess, now: u64, peers: &[u16], to: u16) {
         for peer in peers {
-            guess.note_sending(NodeId(*peer), vec![NodeId(to)]);
-            guess.note_arrival(NodeId(*peer), NodeId(to));
+            guess.note_arrival(Time(now), NodeId(to), NodeId(*peer));
+            guess.note_sending(Time(now), NodeId(*peer), &[NodeId(to)]);
+            guess.note_arrival(Time(now), NodeId(*peer), NodeId(to));
         }
     }
 
     #[test]
     fn the_leader_is_the_node_that_addresses_all_again_after_a_majority_has_answered() {
         let mut guess = LeaderGuess::new(5, 5);
-        broadcast(&mut guess, 0);
-        answer(&mut guess, &[1, 1], 0);
-        broadcast(&mut guess, 0);
+        broadcast(&mut guess, 300, 0);
+        answer(&mut guess, 305, &[1, 1], 0);
+        broadcast(&mut guess, 305, 0);
         assert_eq!(
             guess.leader(),
             None,
             "one peer is no majority, however often it answers"
         );
-        answer(&mut guess, &[1, 2], 0);
-        broadcast(&mut guess, 0);
+        answer(&mut guess, 310, &[1, 2], 0);
+        broadcast(&mut guess, 310, 0);
         assert_eq!(guess.leader(), Some(NodeId(0)));
 
-        broadcast(&mut guess, 3);
-        answer(&mut guess, &[2, 4], 3);
-        broadcast(&mut guess, 3);
-        broadcast(&mut guess, 0);
+        for heartbeat in [400, 500, 600] {
+            broadcast(&mut guess, heartbeat, 0);
+        }
+        broadcast(&mut guess, 700, 3);
+        answer(&mut guess, 705, &[2, 4], 3);
+        broadcast(&mut guess, 705, 3);
+        broadcast(&mut guess, 710, 0);
         assert_eq!(guess.leader(), Some(NodeId(3)), "nobody answers the old leader");
+        answer(&mut guess, 715, &[1, 2], 0);
+        broadcast(&mut guess, 715, 0);
+        assert_eq!(guess.leader(), Some(NodeId(3)), "those answers may be refusals");
+    }
+
+    #[test]
+    fn a_node_that_waits_after_each_answer_leads_only_if_it_keeps_being_answered() {
+        let mut guess = LeaderGuess::new(5, 5);
+        for now in [300, 600, 900, 1_200] {
+            broadcast(&mut guess, now, 0);
+            assert_eq!(guess.leader(), None, "it may be a candidate that is refused");
+            answer(&mut guess, now + 5, &[1, 2], 0);
+        }
+        broadcast(&mut guess, 1_500, 0);
+        assert_eq!(guess.leader(), Some(NodeId(0)));
+    }
+
+    #[test]
+    fn a_broadcast_may_take_a_step_for_each_peer() {
+        let mut guess = LeaderGuess::new(3, 3);
+        for now in [300, 310] {
+            guess.note_sending(Time(now), NodeId(0), &[NodeId(1)]);
+            guess.note_sending(Time(now + 1), NodeId(0), &[NodeId(2)]);
+            answer(&mut guess, now + 5, &[1], 0);
+        }
+        assert_eq!(guess.leader(), Some(NodeId(0)));
     }
 }

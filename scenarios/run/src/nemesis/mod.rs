@@ -60,6 +60,8 @@ struct Planner<'a> {
     plan: Vec<(PlannedFault, Option<FaultOrigin>)>,
     /// The index of the `[[fault]]` being planned.
     origin: Option<usize>,
+    /// The node on which the situation was observed, while the fault that it has triggered is planned.
+    observed: Option<u32>,
     /// The keys of the scenario's faults that `Fault` does not hold.
     extras: Vec<FaultExtras>,
     next_cut: u32,
@@ -77,6 +79,7 @@ impl<'a> Planner<'a> {
             stream: Stream::new(seed, "drift", 0),
             plan: Vec::new(),
             origin: None,
+            observed: None,
             extras: (0..scenario.faults.len()).map(|index| scenario.extras(index)).collect(),
             next_cut: 0,
             rates: Vec::new(),

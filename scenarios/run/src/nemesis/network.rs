@@ -74,6 +74,13 @@ impl Planner<'_> {
         }
         let mut order: Vec<u16> = (0..nodes).collect();
         self.stream.shuffle(&mut order);
+        let extras = self.origin.and_then(|fault| self.extras.get(fault));
+        if extras.is_some_and(|extras| extras.is_around_observed)
+            && let Some(place) = order.iter().position(|node| Some(u32::from(*node)) == self.observed)
+        {
+            // In the splits that allow this key, the first group is never the larger one.
+            order.swap(0, place);
+        }
         let first_group_size = match split {
             Split::Random => self.stream.range(1, u64::from(nodes) - 1),
             Split::Minority => self.stream.range(1, (u64::from(nodes - 1) / 2).max(1)),

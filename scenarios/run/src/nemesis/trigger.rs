@@ -244,7 +244,9 @@ impl<'a> Triggers<'a> {
             // The planner borrows this trigger's stream, so that its draws shift no other fault.
             std::mem::swap(&mut self.planner.stream, &mut armed.stream);
             self.planner.origin = Some(armed.fault);
+            self.planner.observed = node;
             self.planner.plan_injection(at, &kind, self.end);
+            self.planner.observed = None;
             std::mem::swap(&mut self.planner.stream, &mut armed.stream);
             let fault = armed.fault;
             self.take_planned(fault, awaited.situation());

@@ -122,7 +122,7 @@ fn find_waiting_client<S: System>(world: &WorldOf<S>, faults_end: Time) -> Optio
     let sentence = match actor.client()?.recorded().last() {
         // Only a client that sends each request once records a refusal during recovery.
         Some(last) if last.is_refused() && last.call >= faults_end => {
-            format!("{client} has still had no result: its last request to {operation} was refused")
+            format!("{client} has still had no result for its request to {operation}; its last answer was a refusal")
         }
         _ => format!("{client} still waits for an answer to its request to {operation}"),
     };

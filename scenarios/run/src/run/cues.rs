@@ -26,7 +26,7 @@ impl<S: System> Run<'_, S> {
         let mut leads = step.node.is_some_and(|node| self.leads(node));
         // For a system that reports no roles, faults that target the leader hit the guessed one.
         if let Some(guess) = &mut self.leader {
-            guess.observe(step, leads, self.world.take_recipients());
+            guess.observe(step, leads, &self.world.take_traffic());
             self.world.presume_primary(guess.leader());
             leads |= guess.leader() == step.node;
         }

@@ -146,7 +146,7 @@ impl<S: System> Run<'_, S> {
         let down_before_healing: Vec<NodeId> = self.world.nodes().filter(|node| !self.world.is_up(*node)).collect();
         // Only triggered faults need to see who sends to whom.
         self.world.watch_departures(false);
-        self.world.watch_recipients(false);
+        self.world.watch_traffic(false);
         self.world.heal();
         // A retired node has lost its disk and never restarts.
         let retired = self.world.nodes().filter(|node| self.world.is_retired(*node));

@@ -74,7 +74,7 @@ pub(super) fn prepare<'a, S: System>(
         wanted.push(Cue::NewLeader);
     }
     let cues = CueWatcher::new(wanted, draw.all_nodes());
-    world.watch_recipients(infers_leader);
+    world.watch_traffic(infers_leader);
     world.watch_departures(cues.is_some());
     let never = scenario.expect.never.iter();
     let never = never.filter_map(|name| Situation::from_name(name));

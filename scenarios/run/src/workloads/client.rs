@@ -59,6 +59,8 @@ pub struct Client {
     is_refusal_final: bool,
     /// The probability that an attempt in the fault phase is held up on its way.
     late_requests: Ratio,
+    /// Takes the place of the usual longest pause before a retry, if it is longer.
+    retry_pause: Duration,
     edge_values: EdgeValues,
     /// The node to send requests to.
     node: NodeId,
@@ -216,6 +218,7 @@ impl Client {
             config,
             is_refusal_final: false,
             late_requests: Ratio::ZERO,
+            retry_pause: Duration::ZERO,
             edge_values: EdgeValues::default(),
             node: NodeId(0),
             round_robin: 0,
@@ -238,6 +241,8 @@ impl Client {
     pub(crate) fn configure(&mut self, scenario: &Scenario) {
         self.is_refusal_final = scenario.strictness().is_refusal_final;
         self.late_requests = Ratio::from_ppm(scenario.strictness().late_requests_ppm);
+        // The deadlines of recovery allow a quarter of the timeout for each attempt.
+        self.retry_pause = Duration(scenario.strictness().retry_pause_ns.min(self.config.timeout.0 / 4));
         self.edge_values = EdgeValues::new(scenario);
     }
 
@@ -573,7 +578,12 @@ impl Client {
                 }
             }
         }
-        let soon = ctx.now() + Duration(ctx.range_about(Topic::RetryPolicy, RETRY_DELAY_MIN.0, RETRY_DELAY_MAX.0));
+        let longest = if leader == Some(self.node.0) {
+            RETRY_DELAY_MAX
+        } else {
+            RETRY_DELAY_MAX.max(self.retry_pause)
+        };
+        let soon = ctx.now() + Duration(ctx.range_about(Topic::RetryPolicy, RETRY_DELAY_MIN.0, longest.0));
         self.wake(soon, ctx);
     }
 

@@ -154,5 +154,11 @@ pub(super) fn declare_unusual_requests(keys: &mut Keys<'_>, scenario: &mut Scena
         "the share of written values that are zero, empty or repeated, where the model allows that",
     )
     .added_later()
-    .ratio(&mut strictness.edge_values_ppm, 0, 0..=WHOLE)
+    .ratio(&mut strictness.edge_values_ppm, 0, 0..=WHOLE)?;
+    keys.key(
+        "retry_pause",
+        "the longest pause before a client retries without a redirect, from 20ms to a quarter of `timeout`",
+    )
+    .added_later()
+    .duration(&mut strictness.retry_pause_ns, 0, 0..=MINUTE)
 }

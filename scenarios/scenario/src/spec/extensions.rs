@@ -44,6 +44,8 @@ pub struct FaultExtras {
     pub file: Option<FileId>,
     /// `region` of `disk-lie` and `disk-rot`.
     pub region: Option<FileRegion>,
+    /// `around_observed` of a `partition`: the node on which its `when` was observed is in the smaller group.
+    pub is_around_observed: bool,
 }
 
 /// What a scenario asks beyond the default.
@@ -62,6 +64,8 @@ pub struct Strictness {
     pub late_requests_ppm: u32,
     /// `workload.edge_values`: the share of values that are zero, empty or repeated, in parts per million.
     pub edge_values_ppm: u32,
+    /// `workload.retry_pause`: how long a client may wait before it tries again, if longer than usual.
+    pub retry_pause_ns: u64,
     /// `network.infer_leader`: while no node has reported that it leads, faults find the leader by its messages.
     pub infers_leader: bool,
 }

@@ -111,3 +111,9 @@ fn what_is_idle_is_shown_in_its_place() {
         "{shown}"
     );
 }
+
+#[test]
+fn a_fault_that_waits_for_what_is_only_counted_afterwards_is_named() {
+    let pause = "[[fault]]\nkind = \"pause\"\nfor = \"1s\"\nwhen = \"outcome-unknown\"";
+    assert_eq!(paths(pause), ["fault.0.when"]);
+}

@@ -1,11 +1,11 @@
 //! A pass is earned, and a failure is the system's fault: sweeps of small systems that are not like Raft.
 
 mod systems;
+mod turnover;
 
 use squall::check::Check;
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, find_warnings, parse};
-use squall::simulator::{FaultAction, NodeId, Target};
 use squall::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport};
 use squall::system::Info;
 use squall::tally::Tally;
@@ -259,29 +259,4 @@ fn the_swarm_has_late_requests_and_empty_values_and_their_capsules_replay() {
             None
         );
     }
-}
-
-#[test]
-fn faults_find_a_leader_that_reports_no_role() {
-    let fault = "[[fault]]\nkind = \"isolate\"\ntarget = \"leader\"\nevery = \"4s\"\nfor = \"3500ms\"";
-    let text = format!("{HEAD}[cluster]\nnodes = 5\n[network]\ninfer_leader = true\n{fault}");
-    let scenario = parse("mine", &text, &[], &register(Kind::Elects).known).unwrap();
-    let options = RunOptions {
-        run_plan: true,
-        ..RunOptions::default()
-    };
-    let mut faults = guarded(&scenario, 0, options).run_plan.unwrap().faults;
-    faults.retain(|fault| matches!(fault.action, FaultAction::Isolate { .. }));
-    let hit: Vec<_> = faults.iter().filter_map(|fault| fault.action.target()).collect();
-    // Of the nodes that are not cut off, the lowest has the shortest timeout.
-    assert_eq!(hit, [0, 1, 0, 1].map(|node| Target::Node(NodeId(node))));
-}
-
-#[test]
-fn the_swarm_follows_the_timeouts_that_a_system_really_has() {
-    let [slow, without_leader] = [Kind::Elects, Kind::Cache].map(|kind| {
-        let swarm = load(kind, "swarm", &[("swarm.turnover", "100%")]);
-        squall::swarm::resolve(&swarm, 0).unwrap().time.chaos_ns
-    });
-    assert!(slow >= 10 * without_leader, "{slow} and {without_leader}");
 }

@@ -18,6 +18,8 @@ pub(super) enum Kind {
     Gossip,
     /// The same, every half a minute.
     SlowGossip,
+    /// `Gossip` with a bug: a peer that was silent for four seconds is ignored for good.
+    GivesUp,
     /// The nodes choose a leader after two seconds of silence, and report no roles.
     Elects,
     // The rest are `Cache` with a bug.
@@ -51,6 +53,7 @@ impl Payload for Response {}
 pub(super) struct Node {
     kind: Kind,
     peers: BTreeSet<NodeId>,
+    heard_at: BTreeMap<NodeId, LocalTime>,
     values: BTreeMap<Key, Value>,
     answers: BTreeMap<ClientId, Response>,
     term: u64,
@@ -88,7 +91,7 @@ impl Node {
 
     fn wait(&self, ctx: &mut Context<'_, Self>) {
         let pause = match self.kind {
-            Kind::Quorum | Kind::Undeclared | Kind::Gossip => Duration::from_millis(300),
+            Kind::Quorum | Kind::Undeclared | Kind::Gossip | Kind::GivesUp => Duration::from_millis(300),
             Kind::SlowGossip => SLOW,
             Kind::Elects if self.leads => Duration::from_millis(200),
             Kind::Elects => Duration::from_millis(2_000 + 300 * u64::from(ctx.id().0)),
@@ -108,6 +111,7 @@ impl Process for Node {
         let node = Self {
             kind: *kind,
             peers: BTreeSet::new(),
+            heard_at: BTreeMap::new(),
             values: BTreeMap::new(),
             answers: BTreeMap::new(),
             term: 0,
@@ -138,6 +142,12 @@ impl Process for Node {
     }
 
     fn on_message(&mut self, from: NodeId, message: Message, ctx: &mut Context<'_, Self>) {
+        let heard_at = self.heard_at.entry(from).or_insert(ctx.now());
+        if self.kind == Kind::GivesUp && *heard_at + Duration::from_millis(4_000) < ctx.now() {
+            self.peers.remove(&from);
+            return;
+        }
+        *heard_at = ctx.now();
         self.peers.insert(from);
         if let Message::Heartbeat(term) = message
             && term >= self.term
@@ -182,6 +192,7 @@ impl System for Kind {
             Self::Single => any.volatile().nodes([1]),
             Self::Quorum => any.volatile().nodes([3, 5]),
             Self::Gossip | Self::SlowGossip | Self::Elects => any.without_clients(),
+            Self::GivesUp => any.without_clients().volatile(),
             _ => any.volatile(),
         }
     }
@@ -205,7 +216,7 @@ impl System for Kind {
 
     fn obstacle(&self, all: &Survivors<'_, Node>) -> Option<Obstacle> {
         let is_lonely = all.up().any(|(_, node)| node.peers.len() + 1 < all.count());
-        (matches!(self, Self::Gossip | Self::SlowGossip) && is_lonely).then(|| Obstacle {
+        (matches!(self, Self::Gossip | Self::SlowGossip | Self::GivesUp) && is_lonely).then(|| Obstacle {
             place: "lonely",
             sentence: "a node does not know all its peers".to_owned(),
             is_late: false,

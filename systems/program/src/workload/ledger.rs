@@ -123,13 +123,18 @@ impl Ledger {
             return String::new();
         }
         let remarks = self.first_exception.take().unwrap_or_default() + &self.last_error.take().unwrap_or_default();
-        if is_unserved && remarks.is_empty() {
+        if is_unserved {
             for (node, (first, last)) in &self.silences {
                 let silence = last.0.saturating_sub(first.0);
                 if silence / SILENT_TIMEOUTS >= self.timeout.0 {
-                    return format!("{node} has answered no request for {}.\n", span(silence.into()));
+                    return format!(
+                        "{node} has answered no request for {}.\n{remarks}",
+                        span(silence.into())
+                    );
                 }
             }
+        }
+        if is_unserved && remarks.is_empty() {
             let timeout = span(self.timeout.0.into());
             return format!(
                 "A client gives each request up after {timeout}. If yours take longer, raise `workload.timeout`.\n"

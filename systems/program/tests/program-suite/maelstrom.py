@@ -17,6 +17,8 @@ for line in sys.stdin:
     src, body = message["src"], message["body"]
     kind, reply = body["type"], {}
     count += 1
+    if "hangs" in flaws and me == "n1" and count > 5:
+        continue
     if kind == "init":
         me = body["node_id"]
     elif kind == "topology":

@@ -99,6 +99,13 @@ fn total_availability_is_lost_in_a_partition_only_by_a_node_that_needs_another()
 }
 
 #[test]
+fn a_node_that_has_hung_is_called_silent_and_not_slow() {
+    run("hangs", "calm -w unique-ids")
+        .exits(exit::LIVENESS)
+        .says("n1 has answered no request for");
+}
+
+#[test]
 fn a_share_of_requests_may_fail() {
     run("busy", &format!("{IDS} --availability 0.89")).passes();
     let ran = run("busy", &format!("{IDS} --availability 0.92"));

@@ -14,6 +14,7 @@ mod failures;
 mod files;
 mod http;
 mod lab;
+mod leader;
 mod linux_files;
 mod linux_sockets;
 mod races;

@@ -148,6 +148,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("workload.value_bytes", 20, Rarely(&Amount(1, 1_024, "B"), &Amount(1, 64, "KiB"))),
     ("workload.sticky", 40, OfSchema),
     ("workload.refusals", 40, OfSchema),
+    ("workload.retry_pause", 10, Amount(10, 500, "ms")),
     ("workload.late_requests", 20, Amount(1, 20, "%")),
     ("workload.edge_values", 20, Amount(1, 30, "%")),
 
@@ -205,6 +206,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("fault.*.fires", 15, Word(&["off", "1/50", "2%"])),
     ("fault.*.for", 95, LASTS),
     ("fault.*.until", 15, Value::Situation),
+    ("fault.*.around_observed", 0, OfSchema),
     ("fault.*.linger", 0, Span(0, 500 * MS)),
     ("fault.*.target", 60, Value::Target),
     ("fault.*.clients", 40, OfSchema),

@@ -126,7 +126,7 @@ impl Client {
         // pause too.
         let begin = self.config.faults_end + own.script.wait();
         if now < begin || std::mem::take(&mut own.must_pause) {
-            return ctx.set_timer(Some(begin.max(now + PAUSE)));
+            return ctx.set_timer(Some(begin.max(now + PAUSE.max(self.retry_pause))));
         }
         // A list in `to_serve` marks that the last operations have begun. It stays empty, since the script holds them.
         let is_first = self.to_serve.replace(Vec::new()).is_none();

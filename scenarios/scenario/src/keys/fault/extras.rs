@@ -6,7 +6,7 @@ use crate::keys::key::Key;
 use crate::keys::pass::{Keys, Pass};
 use crate::spec::disk_fault::DiskKind;
 use crate::spec::extensions::FaultExtras;
-use crate::spec::fault::FaultKind;
+use crate::spec::fault::{FaultKind, Split};
 use crate::spec::sections::Cluster;
 use crate::spec::target::Target;
 use crate::syntax::error::{Problem, ReadError, Result, SourceMark, shown};
@@ -36,6 +36,9 @@ pub(super) fn declare_extras(
             _ => HALF_OF_THE_NODES,
         };
         declare_max_down(keys, &mut extras.max_down, default)?;
+    }
+    if let FaultKind::Partition { split, .. } = kind {
+        declare_around_observed(keys, &mut extras.is_around_observed, split)?;
     }
     if kind.may_end_early() {
         keys.key(
@@ -171,4 +174,30 @@ fn parse_region(text: &str, path: &str, mark: SourceMark) -> Result<FileRegion> 
         },
         false => FileRegion::Bytes { start, end },
     })
+}
+
+fn declare_around_observed(keys: &mut Keys<'_>, is_around_observed: &mut bool, split: &Split) -> Result<()> {
+    const KEY: &str = "around_observed";
+    keys.key(
+        KEY,
+        "with `when` and an even or minority `split`, whether the observed node is in the smaller group",
+    )
+    .added_later()
+    .flag(is_around_observed, false)?;
+    let fits = keys.is_given("when") && matches!(split, Split::Even | Split::Minority);
+    if keys.is_given(KEY) && *is_around_observed && !fits {
+        return Err(ReadError::unfit(
+            keys.section.mark_of(&[KEY]),
+            format!(
+                "`{}` needs an observed node and a smaller group",
+                keys.section.path(KEY)
+            ),
+            if keys.is_given("when") {
+                "write split = \"even\" or \"minority\""
+            } else {
+                "write `when` with a situation in place of `at` or `every`"
+            },
+        ));
+    }
+    Ok(())
 }

@@ -154,6 +154,19 @@ impl Payload for Packet {
         self.find_description().map_or(KINDS[self.classify()], |it| it.kind)
     }
 
+    fn is_from_transport(&self) -> bool {
+        match &self.body {
+            Body::Tcp { signal, .. } => match signal {
+                // This is all that a program can send to a peer that it has lost its connection to.
+                Signal::Connect => false,
+                Signal::Data(segment) => segment.is_repeated || segment.bytes.is_empty(),
+                Signal::Accept | Signal::Refuse | Signal::Window | Signal::Reset => true,
+            },
+            Body::Udp { .. } => false,
+            Body::Unreachable { .. } => true,
+        }
+    }
+
     /// Adds the packet to the hash by which runs are compared: its kind, its connection or ports, and its bytes.
     fn stamp(&self, stamp: &mut Stamp<'_>) {
         let place = match &self.body {
