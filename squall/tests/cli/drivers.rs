@@ -342,7 +342,7 @@ fn a_bound_is_measured_in_a_unit_that_the_file_shows() {
     for (names, start, tick, codes) in [
         ("start_us,end_us", 0, 1_000u64, [0, 100]),
         ("start,end", 1_763_456_789_000, 1, [0, 100]),
-        ("call,return", 0, 1_000_000, [0, 100]),
+        ("call,return", 0, 1_000_000, [3, 3]),
         ("call,return", 0, 1_000, [3, 3]),
         ("call,return", 1_500_000_000, 1_000, [3, 3]),
     ] {

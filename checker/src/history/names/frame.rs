@@ -74,10 +74,7 @@ impl<'s> Finder<'s> {
                 .iter()
                 .all(|span| (span.end - spans[0].call).abs() / i128::from(SECOND / unit) < 3_600 * billion)
         });
-        // Our own format has nanoseconds. That is relied on only if most operations would otherwise take seconds.
-        let long = spans.iter().filter(|span| span.end - span.call >= 1_000_000 * billion);
-        let is_ours = call.name == "call" && 2 * long.count() > spans.len();
-        Some(match call.unit(false).or(since_1970).or(is_ours.then_some(1))? {
+        Some(match call.unit(false).or(since_1970)? {
             1 => (TimeUnit::Nanoseconds, "nanoseconds"),
             1_000 => (TimeUnit::Microseconds, "microseconds"),
             1_000_000 => (TimeUnit::Milliseconds, "milliseconds"),
