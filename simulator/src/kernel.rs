@@ -175,7 +175,7 @@ pub(crate) struct Kernel<M, Q, R> {
     pub holds: Holds<M, Q, R>,
     /// The messages between nodes that set out since the harness last asked, if it watches them.
     pub departures: Option<Vec<Departure>>,
-    /// The traffic between nodes since the harness last asked, if it watches that. Unlike `departures`, this
+    /// The nodes' traffic since the harness last asked, if it watches that. Unlike `departures`, this
     /// includes messages that were dropped at once.
     pub traffic: Option<Traffic>,
     /// The node that faults take for the primary while none says that it is.

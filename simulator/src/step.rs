@@ -218,7 +218,7 @@ impl Halt {
     }
 }
 
-/// What passes between nodes in one step, for guessing who leads. This is no stable interface.
+/// What a node sends and receives in one step, for aiming faults at the leader. This is no stable interface.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -227,4 +227,6 @@ pub struct Traffic {
     pub recipients: Vec<NodeId>,
     /// Whether the step delivered a message that the sender's transport had sent on its own.
     pub is_arrival_from_transport: bool,
+    /// Whether the node itself has sent a response to a client.
+    pub has_responded: bool,
 }

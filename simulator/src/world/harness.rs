@@ -25,7 +25,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.traffic = is_on.then(Traffic::default);
     }
 
-    /// Returns the traffic between nodes since the last call.
+    /// Returns the nodes' traffic since the last call.
     #[doc(hidden)]
     pub fn take_traffic(&mut self) -> Traffic {
         self.kernel.traffic.as_mut().map(std::mem::take).unwrap_or_default()

@@ -141,3 +141,16 @@ fn a_misspelt_cue_and_a_stray_linger_are_refused() {
         assert!(error.contains(remedy), "{error}");
     }
 }
+
+#[test]
+fn only_the_answers_of_a_leader_are_a_cue() {
+    let led = trace("primary-backup", &[&mark("leader:answered")]);
+    let mut responses = list(&led, "send");
+    responses.retain(|event| read_text(event, "to").starts_with('c'));
+    let cues = list_times(&led, "leader:answered");
+    assert!(cues.len() > 10, "{cues:?}");
+    assert!(cues.iter().all(|cue| responses.iter().any(|sent| sent.t == *cue)));
+
+    let leaderless = trace("abd-register", &[&mark("leader:answered")]);
+    assert!(list_times(&leaderless, "leader:answered").is_empty());
+}

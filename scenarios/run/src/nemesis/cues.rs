@@ -96,6 +96,11 @@ impl CueWatcher {
         }
     }
 
+    /// Notes that a leader has responded to a client.
+    pub(crate) fn note_answer(&mut self, node: NodeId) {
+        self.signal(Cue::Answered, node, None);
+    }
+
     /// Notes the restart of a node whose disk has lost durable data `losses` times in all.
     pub(crate) fn note_restart(&mut self, node: NodeId, losses: u64) {
         self.signal(Cue::Restarted, node, None);

@@ -24,9 +24,10 @@ impl<S: System> Run<'_, S> {
     #[inline(never)]
     fn pass_on_cues(&mut self, step: &Step) {
         let mut leads = step.node.is_some_and(|node| self.leads(node));
+        let traffic = self.world.take_traffic();
         // For a system that reports no roles, faults that target the leader hit the guessed one.
         if let Some(guess) = &mut self.leader {
-            guess.observe(step, leads, &self.world.take_traffic());
+            guess.observe(step, leads, &traffic);
             self.world.presume_primary(guess.leader());
             leads |= guess.leader() == step.node;
         }
@@ -44,6 +45,9 @@ impl<S: System> Run<'_, S> {
             // it does not use gives 0, so the larger of the two is the term.
             let epoch = self.statuses[node.index()].map_or(0, |status| status.epoch);
             cues.note_standing(node, leads, epoch.max(self.watcher.term_of(node.index())));
+            if leads && traffic.has_responded {
+                cues.note_answer(node);
+            }
         }
         for departure in self.world.take_departures() {
             cues.note_departure(departure);

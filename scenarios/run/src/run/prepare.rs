@@ -73,8 +73,8 @@ pub(super) fn prepare<'a, S: System>(
     if infers_leader {
         wanted.push(Cue::NewLeader);
     }
+    world.watch_traffic(infers_leader || wanted.contains(&Cue::Answered));
     let cues = CueWatcher::new(wanted, draw.all_nodes());
-    world.watch_traffic(infers_leader);
     world.watch_departures(cues.is_some());
     let never = scenario.expect.never.iter();
     let never = never.filter_map(|name| Situation::from_name(name));

@@ -24,6 +24,8 @@ pub enum Cue {
     NewLeader,
     /// `epoch:new`: a node enters a higher term, ballot or view than any node has had.
     NewEpoch,
+    /// `leader:answered`: a primary sends a response to a client.
+    Answered,
 }
 
 /// The messages that a cue is about.
@@ -42,12 +44,13 @@ const SENT: &str = "sent:";
 const INCOMING: &str = "incoming:";
 
 /// The cues that are not about kinds of messages.
-const PLAIN: [(&str, Cue); 5] = [
+const PLAIN: [(&str, Cue); 6] = [
     ("message:held", Cue::Held),
     ("node:restarted", Cue::Restarted),
     ("node:damaged", Cue::Damaged),
     ("leader:new", Cue::NewLeader),
     ("epoch:new", Cue::NewEpoch),
+    ("leader:answered", Cue::Answered),
 ];
 
 impl Cue {

@@ -1,6 +1,6 @@
 //! The faults of a seed with a high turnover of leaders. Each is drawn only if the swarm may draw its class.
 
-use super::themes::{Deposition, Links, Pattern};
+use super::themes::{Deposition, Links, Pattern, Size};
 use super::{PERCENT, Turnover};
 use crate::spec::cue::{Cue, Kinds};
 use crate::spec::extensions::FaultExtras;
@@ -30,6 +30,7 @@ impl Turnover<'_> {
         if self.scenario.cluster.nodes.smallest() > 1 {
             match self.theme.pattern {
                 Pattern::Chase(deposition, reign) if self.allows("isolate") => self.chase(deposition, self.time(reign)),
+                Pattern::LastWords if self.allows("isolate") => self.cut_at_answers(),
                 Pattern::Laggards if self.allows("isolate") => self.leave_followers_behind(),
                 Pattern::Deafness if self.allows("clog") => self.deafen(),
                 Pattern::Outage if self.allows("partition") => self.cut_for_long(),
@@ -70,6 +71,14 @@ impl Turnover<'_> {
         end_last(self.scenario, Cue::NewLeader.name(), returns_after);
         // A leader that has outlasted its fault would otherwise stay for the rest of the run.
         self.depose_now_and_then(returns_after);
+    }
+
+    fn cut_at_answers(&mut self) {
+        let cut = isolate(Target::Observed, around(self.time(250)), 0);
+        add(self.scenario, When::Reached(at_cue(Cue::Answered, 30, LIMIT)), cut);
+        // It stays away while its successor gets the first requests.
+        let returns_after = around(self.time(20));
+        end_last(self.scenario, Cue::NewLeader.name(), returns_after);
     }
 
     fn depose_now_and_then(&mut self, returns_after: DurationRange) {
@@ -143,8 +152,10 @@ impl Turnover<'_> {
     /// Splits the nodes anew about as soon as a majority can have elected a leader, which brings former leaders back.
     fn churn(&mut self) {
         let period = around(self.draw_time(&[100, 150, 200]));
-        // Across a bridge, two candidates ask the same voter.
-        let split = if self.has("partial-partition", 50) {
+        let split = if matches!(self.theme.size, Size::Even) {
+            Split::Even
+        } else if self.has("partial-partition", 50) {
+            // Across a bridge, two candidates ask the same voter.
             Split::Bridge
         } else {
             self.draws.of(&[Split::Random, Split::Even])

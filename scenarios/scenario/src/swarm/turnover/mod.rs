@@ -19,7 +19,7 @@ use crate::swarm::masks::{self, draw_own_settings};
 use crate::swarm::probe::SystemPace;
 use crate::swarm::scales::{Scales, within};
 use crate::syntax::units::SECOND;
-use themes::{Links, Pattern, Size, Theme};
+use themes::{Links, Pattern, Theme};
 
 const PERCENT: u32 = 10_000;
 
@@ -60,10 +60,7 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
 
     // The settings of the cluster are drawn as for any seed. Its size and its clients are not.
     let mask = masks::apply(scenario, &classes, &mut draws, &mut Draws::new(seed, "swarm-masks", 1));
-    scenario.cluster.nodes = Choice::one(match theme.size {
-        Size::Any => draws.of(given.cluster.nodes.options()),
-        Size::Largest => given.cluster.nodes.largest(),
-    });
+    scenario.cluster.nodes = Choice::one(theme.size.draw(&given.cluster.nodes, &mut draws));
     scenario.workload = given.workload.clone();
     // A follower that never catches up does visible harm only once another is gone for good. A file that lists its
     // classes has not asked for that.

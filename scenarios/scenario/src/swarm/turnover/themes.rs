@@ -6,6 +6,7 @@
 //!
 //! All times are percentages of the failover.
 
+use crate::spec::range::Choice;
 use crate::swarm::draws::Draws;
 
 #[derive(Clone, Copy, Debug)]
@@ -22,12 +23,32 @@ pub(super) enum Size {
     Any,
     /// Only in a larger cluster can a leader have a follower and still lack a majority.
     Largest,
+    /// Half of these nodes are no majority. If the scenario has no such size, any will do.
+    Even,
+}
+
+impl Size {
+    pub(super) fn draw(self, sizes: &Choice<u32>, draws: &mut Draws) -> u32 {
+        let any = draws.of(sizes.options());
+        match self {
+            Self::Any => any,
+            Self::Largest => sizes.largest(),
+            Self::Even => sizes
+                .options()
+                .iter()
+                .copied()
+                .find(|size| size % 2 == 0)
+                .unwrap_or(any),
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Pattern {
     /// Each new leader is deposed after a reign of at most this length.
     Chase(Deposition, u64),
+    /// Leaders are cut off at the moment at which they answer a client.
+    LastWords,
     /// The nodes split anew all the time.
     Churn,
     /// One node after another hears nothing for a while, and then all that it has missed.
@@ -94,16 +115,18 @@ const CONTENDED: Load = Load {
     failovers: 12,
 };
 
-const THEMES: [Theme; 11] = {
+const THEMES: [Theme; 13] = {
     use Deposition::{Clogged, Minority, Muted};
     use Links::{Clean, Lossy, Reordering};
-    use Pattern::{Chase, Deafness, Laggards, Outage};
-    use Size::{Any, Largest};
+    use Pattern::{Chase, Churn, Deafness, Laggards, LastWords, Outage};
+    use Size::{Any, Even, Largest};
     [
         // The old leader still answers reads while the new one writes.
         Theme::new(Largest, Chase(Minority, 100), Clean, CONTENDED),
         // Each leader commits a little, and leaves a tail that conflicts with the next one's.
         Theme::new(Any, Chase(Minority, 40), Clean, SPARSE),
+        // A client knows that its write is committed, and the next leader does not.
+        Theme::new(Any, LastWords, Reordering, CONTENDED),
         // Requests are repeated and answers are late, mostly under one leader.
         Theme::new(Any, Chase(Clogged, 400), Lossy, CONTENDED),
         // Leaders copy the entries of former ones, and fall before they commit their own.
@@ -118,6 +141,8 @@ const THEMES: [Theme; 11] = {
         Theme::new(Any, Chase(Minority, 1), Clean, SPARSE),
         // A leader learns of its successor while it has a tail that nobody has seen.
         Theme::new(Any, Chase(Muted, 40), Clean, SPARSE),
+        // Two halves may each take themselves for a majority.
+        Theme::new(Even, Churn, Clean, CONTENDED),
         // Votes arrive several elections late.
         Theme::new(Largest, Deafness, Clean, SPARSE),
         // Retries run out, peers are given up for dead, and what they have missed is discarded.
