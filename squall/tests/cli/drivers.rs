@@ -318,6 +318,61 @@ fn a_short_file_does_not_fail_for_want_of_a_name() {
 }
 
 #[test]
+fn a_field_may_say_which_record_of_a_log_is_read() {
+    for rows in [
+        "op,zq,value append,0,a append,1,b append,2,c read,1,b read,3, read,2,@",
+        "op,zq,value append,10,a append,25,b append,40,c read,25,b read,40,@",
+        "op,zq,value append,,a append,,b append,,c read,1,b read,2,@",
+    ] {
+        let (good, bad) = (rows.replace('@', "c"), rows.replace('@', "b"));
+        let option = "--assume zq=position";
+        assert_ends(&check_rows("check-position", &good, ""), 3, option);
+        assert_ends(&check_rows("check-position", &good, option), 0, "not their order");
+        assert_ends(&check_rows("check-position", &bad, option), 100, "not linearizable");
+    }
+}
+
+#[test]
+fn the_answer_of_a_write_with_a_condition_is_weighed() {
+    for (name, answer, yes, no) in [
+        ("nx", "ok", "true", "false"),
+        ("zq", "ok", "true", "false"),
+        ("if_absent", "applied", "true", "false"),
+        ("nx", "status", "200", "412"),
+    ] {
+        let rounds = ["u", "v", "w"].map(|value| format!("put,{value},true,{yes} get,{value},, delete,,,"));
+        let start = format!("op,value,{name},{answer} {} put,b,, get,b,,", rounds.join(" "));
+        let bad = format!("{start} delete,,, put,c,true,{no} get,,,");
+        let option = format!("--assume {name}=if-absent");
+        assert_ends(&check_rows("check-if-absent", &bad, ""), 3, &option);
+        assert_ends(&check_rows("check-if-absent", &bad, &option), 100, "not linearizable");
+        // The other spellings leave a second doubt open, whether the writes failed.
+        if (name, answer) == ("nx", "ok") {
+            let good = format!("{start} put,c,true,{no} delete,,, get,,,");
+            assert_ends(&check_rows("check-if-absent", &good, ""), 0, "linearizable");
+        }
+    }
+}
+
+#[test]
+fn an_event_may_end_in_an_error_without_an_answer() {
+    for rows in [
+        "event,op,value call,put,5 return,put,5 call,put,6 return,put,6 call,put,2 rejected,put,2 \
+         call,get, return,get,@",
+        "event,op,value,outcome,member call,put,6,,n1 return,put,6,ok,n1 call,get,,,n2 return,get,,timeout,n2 \
+         call,get,,,n1 return,get,@,ok,n1",
+    ] {
+        for (value, code) in [("6", 0), ("3", 100)] {
+            assert_ends(
+                &check_rows("check-event-errors", &rows.replace('@', value), ""),
+                code,
+                "linearizable",
+            );
+        }
+    }
+}
+
+#[test]
 fn an_answer_may_be_left_out_where_there_was_nothing_to_find() {
     let (put, get) = (r#""op":"put","value":1"#, r#""op":"get""#);
     assert_ends(&check_in_turn("check-omitted", &[get, put], &[]), 0, "found no value");

@@ -84,6 +84,12 @@ fn has_error(record: &Record<'_>) -> bool {
     outcomes.any(|other| matches!(Tone::of_value(&other.value).0, Tone::Failure | Tone::Timeout))
 }
 
+/// Returns whether `record` has no value, and does not say "not found" either.
+fn shows_nothing(record: &Record<'_>) -> bool {
+    let mut tones = record.fields.others.iter().map(|other| Tone::of_value(&other.value));
+    record.given(Role::Value).is_none() && !tones.any(|it| matches!(it, (Tone::Denial, _) | (Tone::Number, 404)))
+}
+
 fn amount(record: &Record<'_>) -> i64 {
     match record.given(Role::Value) {
         Some(Form::Integer(amount)) => *amount,
@@ -293,6 +299,7 @@ impl Reshape {
                 .take_if(|value| Some(&*value) == asked.map(Form::Integer).as_ref());
         }
         let is_read = info.is_none_or(|info| info.arguments.is_empty() && !info.answers_done);
+        let is_question = name == "contains" || name == "read" && self.has_own_events && shows_nothing(&record);
         match record.given(Role::Type).and_then(word).map(verbs::find_type) {
             None if self.answers_in_value && is_read && answer == Some(Form::Nil) => {}
             None if self.omits_answers && is_read => *record.slot(Role::Output) = Some(Form::Nil),
@@ -300,7 +307,7 @@ impl Reshape {
             Some(None) => {}
             // A question that got an error for its answer shows nothing.
             Some(Some(kind @ ("ok" | verbs::ERROR)))
-                if name == "contains" && answer.is_none() && (kind != "ok" || has_error(&record)) =>
+                if answer.is_none() && (name == "contains" && kind != "ok" || is_question && has_error(&record)) =>
             {
                 *record.slot(Role::Type) = Some(Form::Keyword("info"));
             }

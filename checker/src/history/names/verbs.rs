@@ -98,7 +98,7 @@ pub(super) fn find_type(word: &str) -> Option<&'static str> {
         | "success" | "recv" | "exit" | "completed" | "finished" | "returned" => "ok",
         "fail" => "fail",
         "info" | "timeout" | "unknown" => "info",
-        "error" | "err" | "exception" | "failed" | "failure" => ERROR,
+        "error" | "err" | "exception" | "failed" | "failure" | "refused" | "rejected" | "aborted" => ERROR,
         _ => return None,
     })
 }

@@ -13,6 +13,13 @@ use super::{Outcome, Reading, Sign};
 use crate::history::{Atom, Op, Output};
 use checker_core::internal::formats::{Tone, identify};
 
+/// Returns whether an outcome may say that a condition did not hold. An `output` of false is kept as "refused".
+pub(super) fn is_no(tone: Tone, number: i64) -> bool {
+    matches!((tone, number), (Tone::NoSuccess | Tone::Denial, _) | (Tone::Void, 0))
+        || Tone::of_status(number) == Some(Tone::Denial)
+        || number == identify("refused")
+}
+
 pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
     let evidence = &history.import().evidence;
@@ -74,6 +81,16 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
     {
         if tones[id.index()] < Tone::Denial && fields.iter().any(|field| field.value(id).tone == Tone::Denial) {
             tones[id.index()] = Tone::Absent;
+        }
+    }
+    // The no of a write with a condition shows something, so that write stays for `promises`.
+    for column in evidence.columns.iter().filter(|column| !column.is_named_as_lifetime()) {
+        for cell in column.cells.iter().filter(|cell| cell.tone == Tone::Terms) {
+            let mut values = fields.iter().map(|field| field.value(cell.id));
+            let is_void = matches!(tones[cell.id.index()], Tone::Void | Tone::Denial);
+            if is_void && history.operation(cell.id).op.name() == "write" && values.any(|v| is_no(v.tone, v.number)) {
+                tones[cell.id.index()] = Tone::NoSuccess;
+            }
         }
     }
     if names.is_empty() {

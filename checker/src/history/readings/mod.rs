@@ -25,7 +25,6 @@
 mod answers;
 mod edits;
 mod errors;
-
 mod field;
 mod marks;
 mod meanings;
@@ -233,6 +232,7 @@ fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
         // A field that only ever says "ok" is common, and not worth a closer look.
         if column.cells.iter().any(|cell| cell.tone != Tone::Success) {
             let field = Field::new(survey, column);
+            readings.extend(parts::find_positions(&field));
             readings.extend(parts::find(&field));
             readings.extend(terms::list(&field));
             readings.extend(numbering::find_amounts(&field));

@@ -8,7 +8,7 @@ use super::{Outcome, Reading};
 use crate::history::{Atom, Op, Operation, Output, OwnedValue};
 use crate::sort;
 
-fn integer_answer(operation: &Operation) -> Option<i64> {
+pub(super) fn integer_answer(operation: &Operation) -> Option<i64> {
     match operation.output {
         Some(Output::Value(Atom::Integer(number))) => Some(number),
         _ => None,

@@ -3,9 +3,10 @@
 use checker_core::internal::formats::Tone;
 
 use super::edits::Edits;
+use super::errors::is_no;
 use super::field::Field;
 use super::survey::{Ending, Map, NULL};
-use super::{Outcome, Reading};
+use super::{Outcome, Reading, Sign};
 use crate::history::{Atom, Clock, Op, Output};
 use crate::sort;
 
@@ -17,6 +18,7 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     if !field.column.is_circumstance {
         readings.extend(read_as_token(field));
         readings.extend(read_as_guarded(field));
+        readings.extend(read_as_if_absent(field));
         readings.extend(read_as_priority(field, "least-first", 1));
         readings.extend(read_as_priority(field, "greatest-first", -1));
     }
@@ -43,6 +45,49 @@ fn read_as_guarded(field: &Field<'_>) -> Option<Reading> {
         },
     );
     Some(reading.against(Outcome::Passes))
+}
+
+/// The answer of a write with a condition says whether the key had a value, so a no is more than an error.
+fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
+    let history = field.history;
+    let is_write = |id| matches!(history.operation(id).op, Op::Write { .. });
+    let is_marked = |id| matches!(field.value(id).tone, Tone::Terms | Tone::True | Tone::Word);
+    let ids: Vec<_> = history.ids().filter(|&id| is_marked(id)).collect();
+    let &first = ids.first().filter(|_| !field.column.is_named_as_lifetime())?;
+    if !ids
+        .iter()
+        .all(|&id| is_write(id) && field.value(id) == field.value(first))
+    {
+        return None;
+    }
+    let has_plain_writes = history.ids().any(|id| is_write(id) && !is_marked(id));
+    let mut is_shown = field.value(first).tone == Tone::Terms;
+    let mut refused = Map::default();
+    for column in &history.import().evidence.columns {
+        let is_own = column.cells.iter().all(|cell| is_marked(cell.id));
+        for cell in column.cells.iter().filter(|_| is_own || column.is_named_as_outcome) {
+            if is_no(cell.tone, cell.number) || is_own && matches!(cell.tone, Tone::False | Tone::Zero) {
+                // Under any other name, it is a condition if only the writes that have it get an answer.
+                is_shown |= is_own && has_plain_writes && column.cells.iter().any(|cell| cell.number == 1);
+                refused.insert(cell.id, history.returned(cell.id));
+            }
+        }
+    }
+    for &(id, sign) in &history.import().evidence.signs {
+        if let (Sign::Error(returned), Some(end)) = (sign, refused.get_mut(&id)) {
+            *end = returned;
+        }
+    }
+    let says = "makes this write, and any like it, succeed exactly if the key has no value";
+    let reading = field.read_as("if-absent", says, first, move |history| {
+        for &id in &ids {
+            let returned = refused.get(&id).copied().unwrap_or(history.returned(id));
+            let output = Some(Output::Done(!refused.contains_key(&id)));
+            history.write_if_absent(&[id]);
+            history.edit(id, |it| (it.returned, it.output) = (returned, output));
+        }
+    });
+    is_shown.then(|| reading.against(Outcome::Passes))
 }
 
 /// A value must not be read after its lifetime.
