@@ -144,7 +144,7 @@ fn a_misspelt_cue_and_a_stray_linger_are_refused() {
 
 #[test]
 fn only_the_answers_of_a_leader_are_a_cue() {
-    let led = trace("primary-backup", &[&mark("leader:answered")]);
+    let led = trace("paxos", &[&mark("leader:answered")]);
     let mut responses = list(&led, "send");
     responses.retain(|event| read_text(event, "to").starts_with('c'));
     let cues = list_times(&led, "leader:answered");
