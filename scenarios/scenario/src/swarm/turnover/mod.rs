@@ -139,7 +139,7 @@ impl Turnover<'_> {
         });
         // Many of them wait at any time, and each leader should still get requests.
         let mut clients = self.draws.of(if self.is_mixture { &[6, 12, 12] } else { &[24] });
-        // Only histories of strings stay quick to check with so many open operations on a key.
+        // So many open operations on a key are known to be quick to check only for this model.
         if self.scenario.workload.model != Model::Kv {
             clients = clients.min(12);
             load.keys = load.keys.clamp(4, 12);
