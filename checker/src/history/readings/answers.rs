@@ -257,6 +257,8 @@ pub(super) fn list_flags(survey: &Survey<'_>) -> Vec<Reading> {
                 && !matches!(it.op, Op::Remove { .. } | Op::Delete { .. })
             {
                 *done = !*done;
+                // The flag may also mark what was only tried, which shows nothing about the state.
+                it.output.take_if(|output| *output == Output::Done(false));
             }
         });
     });

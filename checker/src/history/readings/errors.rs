@@ -74,6 +74,18 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
             }
         }
     }
+    // Another field may say that the error was a timeout, unless operations without an error have that word too.
+    for column in &evidence.columns {
+        let timeouts = column
+            .cells
+            .iter()
+            .filter(|cell| cell.tone == Tone::Timeout && history.returned(cell.id).is_some());
+        if timeouts.clone().all(|cell| tones[cell.id.index()].is_adverse()) {
+            for cell in timeouts {
+                tones[cell.id.index()] = Tone::Timeout;
+            }
+        }
+    }
     // "Not found" beside a bare flag of failure is an answer.
     for id in history
         .ids()

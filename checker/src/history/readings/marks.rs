@@ -11,7 +11,7 @@ use super::meanings::{may_be_lifetime, read_as_altered, read_as_failed, read_as_
 use super::survey::Ending;
 use super::{Outcome, Reading};
 use crate::history::{OPERATIONS, Op, OperationId};
-use checker_core::internal::formats::Tone;
+use checker_core::internal::formats::{Tone, identify};
 
 /// A field with more different words than this holds names, not codes.
 pub(super) const CODES_MAX: usize = 8;
@@ -122,6 +122,8 @@ pub(super) fn add_stated(field: &Field<'_>, suspects: &mut Suspects) {
                     suspects.unknown.extend((!is_lifetime).then_some(id));
                     suspects.altered.push(id);
                 }
+                // What was never tried, or was undone, was not refused for the state that it found.
+                (Tone::Void, Ending::Refused) if !may_be_no(field, id) => suspects.unknown.push(id),
                 // The value agrees with the answer.
                 (Tone::Terms, _)
                 | (Tone::Denial, Ending::Nothing)
@@ -137,6 +139,16 @@ pub(super) fn add_stated(field: &Field<'_>, suspects: &mut Suspects) {
             }
         }
     }
+}
+
+/// Returns whether a value that denies the effect of `id` may be its answer, as `"swapped": false` and "rejected" may.
+fn may_be_no(field: &Field<'_>, id: OperationId) -> bool {
+    const WORDS: [&str; 6] = ["rejected", "Rejected", "REJECTED", "aborted", "Aborted", "ABORTED"];
+    let number = field.value(id).number;
+    number == 0
+        || WORDS.map(identify).contains(&number)
+        || field.column.is_named(&WORDS)
+        || matches!(field.history.operation(id).op, Op::Txn { .. })
 }
 
 /// Returns whether a flag that is false on `ids` says "found", as the `ok` of Go's `value, ok` does.

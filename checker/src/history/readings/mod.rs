@@ -13,6 +13,7 @@
 //! | `marks`, `meanings` | whether an unknown field says that some operations failed, or did something else |
 //! | `terms`, `switches` | whether it has one exact meaning, such as a peek, a sign or a total |
 //! | `promises` | whether it promises more than the model checks: an expiry, a priority or a fencing token |
+//! | `options` | whether it changes some operations in a way that none of those knows |
 //! | `parts` | whether it is a part of the key |
 //! | `values` | whether two spellings are one value, and which of them means absence |
 //! | `answers` | what `ok` and the value of a completion say |
@@ -30,6 +31,7 @@ mod marks;
 mod meanings;
 mod numbering;
 mod objects;
+mod options;
 mod order;
 mod parts;
 mod promises;
@@ -123,6 +125,10 @@ struct Reading {
     is_certain: bool,
     /// Whether `edit` gives operations other IDs or times, so that no other edit can follow it.
     is_last: bool,
+    /// Whether `edit` leaves out what cannot be checked, so that what remains can confirm a failure but no pass.
+    is_partial: bool,
+    /// Whether the data fit this meaning of a field so well that no unknown one need be feared.
+    explains_field: bool,
 }
 
 impl Reading {
@@ -138,6 +144,8 @@ impl Reading {
             against: None,
             is_certain: false,
             is_last: false,
+            is_partial: false,
+            explains_field: false,
         }
     }
 
@@ -158,6 +166,11 @@ impl Reading {
 
     fn against(mut self, outcome: Outcome) -> Self {
         self.against = Some(outcome);
+        self
+    }
+
+    fn explaining_field(mut self) -> Self {
+        self.explains_field = true;
         self
     }
 
@@ -185,8 +198,9 @@ impl Reading {
 type Source = fn(&Survey<'_>) -> Vec<Reading>;
 
 /// The sources whose readings may be certain. Each relies on what those before it have settled.
-const SETTLING: [Source; 15] = [
+const SETTLING: [Source; 16] = [
     errors::list_stated,
+    promises::list_named_conditions,
     list_named_parts,
     answers::list_misses,
     answers::list_echoes,
@@ -231,14 +245,25 @@ fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
         }
         // A field that only ever says "ok" is common, and not worth a closer look.
         if column.cells.iter().any(|cell| cell.tone != Tone::Success) {
-            let field = Field::new(survey, column);
-            readings.extend(parts::find_positions(&field));
-            readings.extend(parts::find(&field));
-            readings.extend(terms::list(&field));
-            readings.extend(numbering::find_amounts(&field));
-            readings.extend(promises::list(&field));
-            readings.extend(marks::list(&field));
+            readings.extend(list_meanings(&Field::new(survey, column)));
         }
+    }
+    readings
+}
+
+fn list_meanings(field: &Field<'_>) -> Vec<Reading> {
+    let mut readings = Vec::from_iter(parts::find_positions(field));
+    readings.extend(parts::find(field));
+    // A table's name marks no operation as failed.
+    if field.column.is_named_as_key && field.bearers.len() == field.history.len() && !readings.is_empty() {
+        return readings;
+    }
+    readings.extend(terms::list(field));
+    readings.extend(numbering::find_amounts(field));
+    readings.extend(promises::list(field));
+    readings.extend(marks::list(field));
+    if !readings.iter().any(|reading| reading.explains_field) {
+        readings.extend(options::find(field));
     }
     readings
 }
@@ -310,8 +335,10 @@ pub fn weigh(
     let survey = Survey::new(history, context, Shapes::of(history), Some(outcome));
     let mut open = list_open(&survey, &[&OTHERS[..], &SETTLING].concat());
     drop(survey);
-    // What the file means comes before what it may mean.
-    crate::sort::by_key(&mut open, |reading| u64::from(!reading.is_certain));
+    // What the file means comes before what it may mean, and an exact meaning before an unknown one.
+    crate::sort::by_key(&mut open, |reading| {
+        u64::from(!reading.is_certain) + u64::from(reading.is_partial)
+    });
     let mut trials: Vec<Vec<&Reading>> = open.iter().map(|reading| vec![reading]).collect();
     // Each of several doubts may explain a part of a failure.
     if outcome == Outcome::Fails {
@@ -325,6 +352,9 @@ pub fn weigh(
             return Weighed::Depends(format!(
                 "the file has more than {READINGS_MAX} readings; rule some out, as with `{option}` if {clause}"
             ));
+        }
+        if outcome == Outcome::Passes && trial[0].is_partial {
+            return Weighed::Depends(describe(trial, [outcome, Outcome::Undecided]));
         }
         let mut other = history.clone();
         let mut variation = Variation::default();
@@ -350,6 +380,7 @@ fn describe(readings: &[&Reading], outcomes: [Outcome; 2]) -> String {
     let [literal, other] = [0, 1].map(|side| {
         let clauses: Vec<&str> = readings.iter().map(|reading| &*reading.clauses[side]).collect();
         let verb = match outcomes[side] {
+            _ if side == 1 && readings[0].is_partial => "cannot be judged",
             Outcome::Passes => "passes",
             Outcome::Fails => "fails",
             Outcome::Undecided => "cannot be decided within the limits",

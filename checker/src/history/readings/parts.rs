@@ -5,6 +5,7 @@
 
 use super::edits::Edits;
 use super::field::{Field, FieldValue};
+use super::marks::CODES_MAX;
 use super::numbering::integer_answer;
 use super::survey::{EMPTY, Ending, Map};
 use super::{Outcome, Reading};
@@ -13,6 +14,22 @@ use checker_core::internal::formats::Tone;
 
 /// A history of at most so many operations is too short to show what chance would do.
 const SHORT: usize = 8;
+
+/// Words that may name a part of the key, or something else.
+const PARTS: [&str; 12] = [
+    "field",
+    "row",
+    "column",
+    "pk",
+    "sk",
+    "partition",
+    "topic",
+    "channel",
+    "room",
+    "schema",
+    "family",
+    "document",
+];
 
 /// The reads of values that some operation wrote.
 #[derive(Default)]
@@ -68,7 +85,14 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     });
     reading.against = (!may_hide).then_some(Outcome::Fails);
     let is_evident = column.is_named_as_key && 4 * travel.across < travel.expected.max(1) && travel.within > 0;
-    reading = reading.certain_if(is_evident);
+    // A name that only suggests a part is enough if no value leaves its part, and the parts then pass.
+    let is_suggested = column.is_named_as_key || column.is_named(&PARTS) && is_interleaved(field) && !is_of_client;
+    let may_be_confirmed = is_suggested
+        && field.survey.is_checked()
+        && field.survey.has_failed()
+        && travel.across == 0
+        && history.len() > 2 * SHORT;
+    reading = reading.certain_if(is_evident || may_be_confirmed);
     if lacks_keys && !column.name.contains('.') {
         reading.options[1] = format!("--field key={}", column.name);
     }
@@ -237,7 +261,15 @@ fn may_hide_violation(field: &Field<'_>, travel: &Travel) -> bool {
             && travel.contested >= 3 * travel.across.max(1)
             && travel.expected > travel.across
             && field.follows_client().is_none();
-    is_rare && is_interleaved(field)
+    // A system that ignores the part altogether lets values cross as freely as noise does. So names that nothing
+    // explains stay in doubt.
+    let has_names = field.column.is_named(&PARTS)
+        || field
+            .counts
+            .keys()
+            .all(|value| matches!(value.tone, Tone::Word | Tone::Label));
+    let is_unexplained = has_names && field.counts.len() <= CODES_MAX && field.follows_client().is_none();
+    (is_rare || is_unexplained) && is_interleaved(field)
 }
 
 /// Values also stay within the phases of a test, but those follow one another.

@@ -1,12 +1,12 @@
 //! Reads an unknown field as a promise that the model does not check, so that a pass may be too kind.
 
-use checker_core::internal::formats::Tone;
+use checker_core::internal::formats::{Tone, identify};
 
 use super::edits::Edits;
 use super::errors::is_no;
 use super::field::Field;
-use super::survey::{Ending, Map, NULL};
-use super::{Outcome, Reading, Sign};
+use super::survey::{Ending, Map, NULL, Survey};
+use super::{Column, Outcome, Reading, Sign};
 use crate::history::{Atom, Clock, Op, Output};
 use crate::sort;
 
@@ -23,6 +23,28 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
         readings.extend(read_as_priority(field, "greatest-first", -1));
     }
     readings
+}
+
+/// Lists the conditions that leave no doubt.
+pub(super) fn list_named_conditions(survey: &Survey<'_>) -> Vec<Reading> {
+    let columns = survey
+        .history
+        .import()
+        .evidence
+        .columns
+        .iter()
+        .filter(|column| says_if_absent(column));
+    let readings = columns.filter_map(|column| read_as_if_absent(&Field::new(survey, column)));
+    readings.filter(|reading| reading.is_certain).collect()
+}
+
+/// Returns whether the name or the value of a field says that a write applies only to a key without a value.
+fn says_if_absent(column: &Column) -> bool {
+    let words = ["nx", "NX", "if_absent", "if_not_exists"].map(identify);
+    column.is_named(&["nx"])
+        || column.is_named(&["if"])
+            && (column.is_named(&["absent"]) || column.is_named(&["not"]) && column.is_named(&["exists"]))
+        || column.cells.iter().any(|cell| words.contains(&cell.number))
 }
 
 /// A write that says `nx` or `append` leaves its bare value only where there was none.
@@ -78,6 +100,16 @@ fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
             *end = returned;
         }
     }
+    // Without a no, the file may not record answers. Beside an error, a no need not be the condition's.
+    let mut cells = history
+        .import()
+        .evidence
+        .columns
+        .iter()
+        .flat_map(|column| &column.cells);
+    let is_certain = says_if_absent(field.column)
+        && refused.values().any(Option::is_some)
+        && !cells.any(|cell| cell.tone == Tone::Failure && is_marked(cell.id));
     let says = "makes this write, and any like it, succeed exactly if the key has no value";
     let reading = field.read_as("if-absent", says, first, move |history| {
         for &id in &ids {
@@ -87,7 +119,7 @@ fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
             history.edit(id, |it| (it.returned, it.output) = (returned, output));
         }
     });
-    is_shown.then(|| reading.against(Outcome::Passes))
+    is_shown.then(|| reading.against(Outcome::Passes).certain_if(is_certain))
 }
 
 /// A value must not be read after its lifetime.

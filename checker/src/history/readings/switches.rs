@@ -122,7 +122,9 @@ impl Switch<'_> {
         // A few peeks may all have removed their element by mistake.
         let is_rare =
             (1..=FEW).contains(&peeks.len()) && self.tone != Tone::False && self.is_option() && !survey.has_failed();
-        (is_shown || is_rare).then(|| self.read_as("says that the element stays where it is", History::leave_out))
+        let mut reading = self.read_as("says that the element stays where it is", History::leave_out);
+        reading.explains_field = is_shown;
+        (is_shown || is_rare).then_some(reading)
     }
 
     /// A read may be allowed to be stale, or may delete what it finds.

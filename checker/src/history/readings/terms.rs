@@ -48,11 +48,13 @@ fn read_as_request(field: &Field<'_>) -> Option<Reading> {
             ids.extend([other, id]);
         }
     }
+    // Retries are the exception. A failure that they would explain counts as evidence for more of them.
+    let has_failed = field.survey.has_failed();
+    let attempts_max = if has_failed && !field.is_numeric { 4 } else { 2 };
     let &id = ids
         .get(1)
-        .filter(|_| 2 * first.len() > field.bearers.len() && !field.is_derived_number())?;
+        .filter(|_| attempts_max * first.len() > field.bearers.len() && !field.is_derived_number())?;
     // Any of the attempts may have had the effect, which excuses a failure. A pass must not need more than one.
-    let has_failed = field.survey.has_failed();
     if !has_failed && (field.is_numeric || matches!(history.operation(id).op, Op::Cas { .. } | Op::Release { .. })) {
         return None;
     }
@@ -194,7 +196,7 @@ fn read_as_total(field: &Field<'_>) -> Option<Reading> {
             }
         },
     );
-    Some(reading.against(Outcome::Passes))
+    Some(reading.against(Outcome::Passes).explaining_field())
 }
 
 /// A field of writes that holds the values of other writes may be what they expected, or what they replaced.
@@ -247,7 +249,7 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
                 history.edit(id, |write| (write.op, write.output) = (op, output));
             }
         });
-        reading.against(outcome)
+        reading.against(outcome).explaining_field()
     });
     readings.into()
 }
@@ -291,7 +293,7 @@ fn read_as_answer(field: &Field<'_>) -> Option<Reading> {
             }
         },
     );
-    Some(reading.against(Outcome::Passes))
+    Some(reading.against(Outcome::Passes).explaining_field())
 }
 
 /// A value that only reads after the last write have may mark them as final.

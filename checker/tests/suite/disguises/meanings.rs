@@ -215,3 +215,78 @@ fn a_pass_does_not_rest_on_a_guarded_write_that_replaced_a_value() {
     assert_offers("set,a,,replace set,b,,append get,,b,", "extra=guarded", Outcome::Fails);
     assert_stands("set,a,,if_absent get,,a, set,b,,always get,,b,", Outcome::Passes);
 }
+
+/// Eight writes that are each read at once, with a `@` for the extra field of every other write.
+fn list_rounds() -> String {
+    let rounds = (0..8).map(|n| format!("set,v{n},,{} get,,v{n},", if n % 2 == 1 { "@" } else { "" }));
+    rounds.collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn an_option_of_unknown_meaning_leaves_only_an_earlier_failure() {
+    let rows = list_rounds().replace('@', "greatest");
+    assert!(judge(&table(&rows), None).unwrap_err().contains("cannot be judged"));
+    assert_stands(&format!("set,a,, set,b,, get,,a, {rows}"), Outcome::Fails);
+    assert_offers(
+        &format!("{rows} set,a,, set,b,, get,,a,"),
+        "extra=option",
+        Outcome::Passes,
+    );
+    // What every write has is no option.
+    assert_stands(&rows.replace(",, ", ",,greatest "), Outcome::Passes);
+}
+
+#[test]
+fn a_system_may_ignore_a_part_of_the_key_altogether() {
+    let names = ["red", "red", "red", "blue", "blue", "red", "blue"];
+    let rounds = (0..12).map(|n| format!("set,v{n},,{} get,,v{n},{}", names[2 * n % 7], names[(2 * n + 1) % 7]));
+    let rows = rounds.collect::<Vec<_>>().join(" ");
+    assert_offers(&rows, "extra=key", Outcome::Fails);
+    assert_eq!(
+        judge(&table(&rows).replace("extra", "server"), None),
+        Ok(Outcome::Passes)
+    );
+}
+
+#[test]
+fn an_error_is_read_from_all_of_its_fields() {
+    let text = |error: &str| {
+        format!(
+            r#"{{"client":0,"op":"write","value":1,"call":1,"return":2}}
+               {{"client":0,"op":"write","value":2,"call":3,"return":4,{error}}}
+               {{"client":1,"op":"read","output":2,"call":5,"return":6}}"#
+        )
+    };
+    for (error, outcome) in [
+        (r#""status":"rejected""#, Outcome::Fails),
+        (r#""status":"rejected","why":"ETIMEDOUT""#, Outcome::Passes),
+        (r#""error":{"code":"ETIMEDOUT"}"#, Outcome::Passes),
+        (r#""error":{"code":"ECONNREFUSED"}"#, Outcome::Fails),
+        (r#""dry_run":true"#, Outcome::Fails),
+    ] {
+        assert_eq!(judge(&text(error), None), Ok(outcome), "{error}");
+    }
+}
+
+#[test]
+fn a_request_that_never_arrived_was_not_answered_no() {
+    let text = "client,op,value,from,to,ok,error,call,return\n0,write,1,,,,,1,2\n0,cas,,1,2,false,@,3,4\n";
+    assert_eq!(
+        judge(&text.replace('@', "connection refused"), None),
+        Ok(Outcome::Passes)
+    );
+    assert_eq!(judge(&text.replace('@', "rejected"), None), Ok(Outcome::Fails));
+}
+
+#[test]
+fn a_write_that_is_named_as_conditional_needs_no_option() {
+    for (rows, outcome) in [
+        ("set,a,true,true set,b,false,true get,,a,", Outcome::Passes),
+        (
+            "set,a,true,true set,b,false,true set,c,true,true get,,c,",
+            Outcome::Fails,
+        ),
+    ] {
+        assert_eq!(judge(&table(rows).replace("extra", "nx"), None), Ok(outcome));
+    }
+}

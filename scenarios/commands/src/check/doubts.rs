@@ -1,6 +1,6 @@
 //! Decides the other readings of a file, each as if it were the file: with its own model and initial value.
 
-use crate::check::args::{CheckArgs, Consistency};
+use crate::check::args::{AUTO, CheckArgs, Consistency};
 use crate::check::question::{self, Subject};
 use crate::check::reading::Source;
 use checker::history::readings::{Outcome, Variation};
@@ -20,6 +20,10 @@ pub(super) fn decide(
     }
     if variation.lacks_real_time && args.consistency != Consistency::Eventual && !checker::kafka::is_kafka(reading) {
         args.consistency = Consistency::Sequential;
+    }
+    // A reading may need an operation that the named model lacks, as a conditional write does.
+    if question::needs_relative(&args, reading) {
+        AUTO.clone_into(&mut args.model);
     }
     let mut subject = Subject::new(reading, source.format);
     let mut question = question::settle(&args, &mut subject, should_stop).ok()?;

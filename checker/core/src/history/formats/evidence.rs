@@ -1,6 +1,6 @@
 //! What an importer keeps of a file beside its operations, without judging it.
 
-use crate::history::formats::records::{LIFETIMES, Role, Tone, separate_words};
+use crate::history::formats::records::{LIFETIMES, Role, Tone, is_circumstance, separate_words};
 use crate::history::{Atom, OperationId, Output};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -83,6 +83,11 @@ impl Column {
     /// A known field is a column only where its operation has no use for it, so the user cannot have it ignored.
     pub fn is_of_known_field(&self) -> bool {
         matches!(self.name.split('.').next(), Some("ok" | "output" | "value"))
+    }
+
+    /// Unlike `is_circumstance`, this does not go by values that look like the names of machines.
+    pub fn is_named_as_circumstance(&self) -> bool {
+        is_circumstance(&self.name)
     }
 
     pub fn is_named_as_lifetime(&self) -> bool {

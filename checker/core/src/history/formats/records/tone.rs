@@ -65,6 +65,8 @@ impl Tone {
             (_, Tone::False | Tone::Zero) if name > Tone::Success => Tone::Success,
             _ if is_set && name >= Tone::Success => name,
             (Tone::Failure | Tone::Terms, Tone::Number | Tone::Measure | Tone::Label | Tone::Word) => name,
+            // As in `"dryRun": "All"`.
+            (Tone::Void, Tone::Word) => Tone::Failure,
             _ => tone,
         };
         (tone, number)
@@ -87,6 +89,14 @@ impl Tone {
             Form::Sequence(items) | Form::Set(items) => {
                 let (tone, number) = Tone::of_value(&items[0]);
                 return (if tone.is_adverse() { tone } else { Tone::Measure }, number);
+            }
+            // An error may be an object, with its kind in a code or a message.
+            Form::Map(entries) => {
+                let tones = entries.iter().map(|(_, inner)| Tone::of_value(inner));
+                return tones
+                    .filter(|(tone, _)| tone.is_adverse())
+                    .max()
+                    .unwrap_or((Tone::Measure, 0));
             }
             _ => return (Tone::Measure, 0),
         };
@@ -119,8 +129,15 @@ impl Tone {
                 ("no", "error" | "err") | ("err", "none") => return Tone::Success,
                 ("not" | "no", "found" | "exist" | "key" | "such" | "rows") | ("key", "error") => Tone::Denial,
                 ("connection" | "conn", "aborted" | "reset" | "lost" | "closed")
+                | ("lost", "connection")
+                | ("hang", "up")
                 | ("broken", "pipe")
                 | ("abort", "error") => Tone::Timeout,
+                ("connection" | "conn", "refused")
+                | ("permission", "denied")
+                | ("dry", "run")
+                | ("validate", "only")
+                | ("not", "stored" | "sent" | "applied") => Tone::Void,
                 ("not", _) => Tone::Failure,
                 _ => Tone::of_word(word),
             });
@@ -137,13 +154,15 @@ impl Tone {
             "committed" | "applied" | "swapped" | "granted" | "acquired" | "released" => Tone::Effect,
             _ if LIFETIMES.contains(&word) => Tone::Terms,
             "nx" | "xx" | "if" | "expected" | "expect" | "append" | "incr" | "merge" => Tone::Terms,
-            "error" | "errors" | "err" | "errno" | "exception" | "fail" | "failed" | "failure" | "refused"
-            | "reset" | "denied" | "unavailable" => Tone::Failure,
-            "abort" | "aborted" | "rollback" | "rolled" | "rejected" => Tone::Void,
+            "error" | "errors" | "err" | "errno" | "exception" | "fail" | "failed" | "failure" | "refused" | "exc"
+            | "denied" | "unavailable" => Tone::Failure,
+            "abort" | "aborted" | "rollback" | "rolled" | "rejected" | "reverted" | "econnrefused" | "dryrun" => {
+                Tone::Void
+            }
             "notfound" | "enoent" | "nil" | "missing" | "empty" | "mismatch" | "conflict" | "precondition"
             | "insufficient" | "busy" => Tone::Denial,
             "timeout" | "timed" | "timedout" | "etimedout" | "deadline" | "unknown" | "indeterminate" | "cancelled"
-            | "canceled" | "econnreset" | "eof" => Tone::Timeout,
+            | "canceled" | "econnreset" | "epipe" | "eof" | "doubt" | "ambiguous" => Tone::Timeout,
             _ => Tone::Absent,
         }
     }
@@ -155,6 +174,8 @@ impl Tone {
             304 | 404 | 409 | 412 | 423 => Some(Tone::Denial),
             // 202 only promises to do the work, and clients write 0 or -1 where no status came.
             -1 | 0 | 202 | 408 | 499 | 504 => Some(Tone::Timeout),
+            // These turn a request away before it is looked at.
+            401 | 403 | 429 => Some(Tone::Void),
             301..=308 | 400..=431 | 500..=511 => Some(Tone::Failure),
             _ => None,
         }
@@ -173,14 +194,16 @@ pub fn is_circumstance(name: &str) -> bool {
     const NOUNS: &str = "node host hostname server replica leader coordinator machine endpoint addr address port \
                          peer pod broker gateway backend via thread tid goroutine worker client process pid session \
                          conn connection cpu core term phase stage attempt attempts try tries retry retries hops \
-                         inflight latency duration elapsed took rtt ms us bytes size trace span dial reused";
+                         inflight latency duration elapsed took rtt ms us bytes size trace span dial reused \
+                         member served instance upstream proxy zone az rack dc datacenter colo role fault \
+                         nemesis agent sdk";
     // The last noun says what a field is: `conn_id` is a connection, and `conn_lost` is not.
     let words = separate_words(name);
     let mut words = words.split_whitespace().rev();
     let noun = words.find(|word| {
         !matches!(
             *word,
-            "id" | "name" | "no" | "num" | "count" | "s" | "ns" | "in" | "out"
+            "id" | "name" | "no" | "num" | "count" | "s" | "ns" | "in" | "out" | "by"
         )
     });
     NOUNS.split(' ').any(|known| Some(known) == noun)
@@ -205,6 +228,10 @@ pub(super) fn is_address(text: &str) -> bool {
 /// Returns whether every word of `name` is about how an operation ended.
 pub fn is_outcome(name: &str) -> bool {
     let words = separate_words(name);
+    // Neither word of these says so alone.
+    if matches!(&*words, "dry run" | "validate only" | "in doubt") {
+        return true;
+    }
     let mut words = words
         .split_whitespace()
         .filter(|word| {
