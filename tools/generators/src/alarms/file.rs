@@ -165,7 +165,8 @@ impl Writer<'_> {
         let kind = self.pick(&kinds);
         let mut with = vec![self.pick(&["at", "at", "every", "every", "every", "when"])];
         if with == ["when"] {
-            with.extend(["after", "probability", "limit"].into_iter().filter(|_| self.is(50)));
+            let optional = ["after", "probability", "limit", "around_observed"];
+            with.extend(optional.into_iter().filter(|_| self.is(50)));
         }
         self.write_section("[[fault]]", &format!("fault.{kind}."), &with)
     }
