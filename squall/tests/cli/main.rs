@@ -28,6 +28,7 @@ mod kept;
 mod kubernetes;
 mod leases;
 mod list;
+mod names;
 mod new_system;
 #[cfg(unix)]
 mod new_tokio;

@@ -232,12 +232,7 @@ impl<'s> Finder<'s> {
             let follows = [Role::Client, Role::Op]
                 .into_iter()
                 .filter_map(|role| self.field(role))
-                .any(|other| {
-                    let pairs = field
-                        .given()
-                        .map(|seen| (other.at(seen.record).map(|own| own.number), seen.number));
-                    sort::distinct(pairs).len() == other.count_distinct()
-                });
+                .any(|other| field.count_pairs(other) == other.count_distinct());
             let is_shown =
                 within > 0 || self.field(Role::Client).is_some() && 4 * field.count_distinct() <= self.sample.records;
             field.is_constant()

@@ -5,6 +5,18 @@ use checker_core::internal::formats::{Role, parse_text, word};
 use super::verbs;
 use crate::history::edn::Form;
 
+/// Returns the parts of an object that have a usual name for `role`.
+pub(super) fn list_parts<'f, 't>(value: &'f Form<'t>, role: Role) -> impl Iterator<Item = &'f Form<'t>> {
+    let entries = if let Form::Map(entries) = value {
+        &entries[..]
+    } else {
+        &[]
+    };
+    entries
+        .iter()
+        .filter_map(move |(name, part)| role.rank_name(word(name)?).map(|_| part))
+}
+
 pub(super) fn has_parts(name: &str, value: &Form<'_>) -> bool {
     let Form::Map(entries) = value else {
         return split_command(name, value).is_some();
@@ -63,14 +75,10 @@ fn split_command<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'
 /// Splits the two values of a compare-and-set, written as `1->2`, `1:2` or `{"old": 1, "new": 2}`.
 pub(super) fn split_ends<'t>(value: &Form<'t>) -> Option<[Form<'t>; 2]> {
     match value {
-        Form::Map(entries) if entries.len() == 2 => {
-            let find = |role: Role| {
-                entries
-                    .iter()
-                    .find(|(name, _)| word(name).and_then(|name| role.rank_name(name)).is_some())
-            };
-            Some([find(Role::From)?.1.clone(), find(Role::To)?.1.clone()])
-        }
+        Form::Map(entries) if entries.len() == 2 => Some([
+            list_parts(value, Role::From).next()?.clone(),
+            list_parts(value, Role::To).next()?.clone(),
+        ]),
         Form::Text(std::borrow::Cow::Borrowed(text)) => {
             let (from, to) = ["->", "=>", ",", ":", " "]
                 .iter()

@@ -32,6 +32,18 @@ fn list_spans(first: &SeenField, second: &SeenField, ends: &dyn Fn(i128, i128) -
     spans.collect()
 }
 
+fn list_lasting(duration: &Duration, time: &SeenField, length: &SeenField) -> Vec<Span> {
+    list_spans(time, length, &|time, length| {
+        let time = time / i128::from(SECOND / duration.time_unit);
+        let length = length / i128::from(SECOND / duration.unit);
+        if duration.is_before {
+            [time - length, time]
+        } else {
+            [time, time + length]
+        }
+    })
+}
+
 /// Returns whether some value of `client` has several operations, and none has two at once.
 fn is_serial(spans: &[Span], client: &SeenField) -> bool {
     let owned = spans
@@ -40,6 +52,20 @@ fn is_serial(spans: &[Span], client: &SeenField) -> bool {
     let owned = sort::distinct(owned);
     let mut pairs = owned.windows(2).filter(|pair| pair[0].0 == pair[1].0).peekable();
     pairs.peek().is_some() && pairs.all(|pair| pair[0].2 <= pair[1].1)
+}
+
+/// Returns whether many records have both times of the one before, as the statements of a transaction may.
+fn are_in_batches(spans: &[Span]) -> bool {
+    let repeats = spans
+        .windows(2)
+        .filter(|pair| pair[0].call == pair[1].call && pair[0].end == pair[1].end);
+    5 * repeats.count() > spans.len()
+}
+
+/// Fields that sort the records alike, as a client and its machine may, are no rivals.
+fn sorts_alike(one: &SeenField, other: &SeenField) -> bool {
+    let pairs = one.count_pairs(other);
+    pairs == one.count_distinct() && pairs == other.count_distinct()
 }
 
 impl<'s> Finder<'s> {
@@ -54,7 +80,7 @@ impl<'s> Finder<'s> {
                 return Some(());
             }
         }
-        let Some([call, end]) = self.infer_interval() else {
+        let Some([call, end]) = self.infer_interval().or_else(|| self.find_qualified_times()) else {
             return self.find_duration();
         };
         self.assign(Role::Call, Some(call));
@@ -114,6 +140,24 @@ impl<'s> Finder<'s> {
         only(found.into_iter())
     }
 
+    /// Returns the only two times that are named as the ends of one thing, as `txn_start` and `txn_end` are.
+    fn find_qualified_times(&self) -> Option<[&'s SeenField; 2]> {
+        only(
+            ["txn", "tx", "xact", "transaction", "query", "op"]
+                .into_iter()
+                .filter_map(|thing| {
+                    let [call, end] = [Role::Call, Role::Return].map(|role| {
+                        only(self.list_candidates(role).into_iter().filter(|field| {
+                            stem(&field.name)
+                                .strip_prefix(thing)
+                                .is_some_and(|rest| role.rank_name(rest).is_some())
+                        }))
+                    });
+                    Some([call?, end?]).filter(|[call, end]| call.is_time() && end.follows(call))
+                }),
+        )
+    }
+
     /// Finds one time and a duration. Where names leave the unit open, or whether the time is the call or the return,
     /// the one choice is taken under which no client overlaps itself.
     fn find_duration(&mut self) -> Option<()> {
@@ -152,44 +196,107 @@ impl<'s> Finder<'s> {
     }
 
     fn fits(&self, duration: &Duration, time: &SeenField, length: &SeenField) -> bool {
-        let spans = list_spans(time, length, &|time, length| {
-            let time = time / i128::from(SECOND / duration.time_unit);
-            let length = length / i128::from(SECOND / duration.unit);
-            if duration.is_before {
-                [time - length, time]
-            } else {
-                [time, time + length]
-            }
-        });
+        let spans = list_lasting(duration, time, length);
         // Too small a unit has no overlaps either, but leaves the clients idle nearly all the time.
         let busy: i128 = spans.iter().map(|span| span.end - span.call).sum();
         let first = spans.iter().map(|span| span.call).min().unwrap_or(0);
         spans.iter().all(|span| span.end - first < 20 * busy) && !self.list_serial_clients(&spans).is_empty()
     }
 
-    /// Finds the client among the fields that are left. A level that rests on sessions gets no such guess.
+    /// Returns when each operation was in flight, unless the file has events.
+    fn list_flights(&self) -> Option<Vec<Span>> {
+        let call = self.field(Role::Call)?;
+        if let Some(duration) = &self.reshape.duration {
+            let length = self.sample.fields.iter().find(|field| field.name == duration.name)?;
+            return Some(list_lasting(duration, call, length));
+        }
+        let end = self.field(Role::Return)?;
+        let mut spans = list_spans(call, end, &|call, end| [call, end]);
+        // Not even an operation that never returns is called while another is in flight.
+        let calls = list_spans(call, call, &|call, _| [call, call]);
+        spans.extend(calls.into_iter().filter(|span| end.at(span.record).is_none()));
+        Some(spans)
+    }
+
+    /// Finds the client among the fields that are left, or does without one.
     pub(super) fn infer_client(&mut self) {
-        if self.field(Role::Client).is_some() || self.options.needs_sessions {
+        let spans = self.list_flights();
+        if let Some(named) = self.field(Role::Client) {
+            if let Some(spans) = spans.filter(|spans| named.is_constant() && !is_serial(spans, named)) {
+                self.replace_client(named, &spans);
+            }
             return;
         }
-        let mut clients = match (self.dialect, self.field(Role::Call), self.field(Role::Return)) {
-            (Dialect::Events, ..) => self
+        let serial = match &spans {
+            Some(spans) => self.list_serial_clients(spans),
+            None if self.dialect == Dialect::Events => self
                 .list_free()
                 .into_iter()
                 .filter(|field| self.pairs_events(field))
                 .collect(),
-            (_, Some(call), Some(end)) => {
-                let mut spans = list_spans(call, end, &|call, end| [call, end]);
-                // Not even an operation that never returns is called while another is in flight.
-                spans.extend(
-                    list_spans(call, call, &|call, _| [call, call])
-                        .into_iter()
-                        .filter(|span| end.at(span.record).is_none()),
-                );
-                self.list_serial_clients(&spans)
-            }
-            _ => return,
+            None => return,
         };
+        if self.options.needs_sessions {
+            self.assign(Role::Client, self.choose_session(serial));
+        } else if spans.as_deref().is_some_and(are_in_batches) {
+            // The ID of a transaction would pass for its client. Rows that nothing joins are not independent either.
+            self.reshape.has_no_clients = self.find_transaction_id().is_some() && !self.options.needs_real_time;
+        } else if let Some(client) = self.choose_client(serial) {
+            self.assign(Role::Client, Some(client));
+        } else {
+            self.reshape.has_no_clients = spans.is_some_and(|spans| !self.needs_clients(&spans));
+        }
+    }
+
+    /// Looks for a better client than `named`, such as the `pid` that a logger adds to every record.
+    fn replace_client(&mut self, named: &SeenField, spans: &[Span]) {
+        let mut serial = self.list_free();
+        serial.retain(|field| field.given().len() == self.sample.records && is_serial(spans, field));
+        let client = self
+            .choose_client(serial)
+            .filter(|_| !self.options.needs_sessions && !are_in_batches(spans));
+        let mut guesses = self.options.fields.iter_mut().skip(self.given_fields);
+        if let Some((client, (_, theirs))) = client.zip(guesses.find(|(_, theirs)| *theirs == named.name)) {
+            theirs.clone_from(&client.name);
+        }
+    }
+
+    /// Returns whether it may change the verdict who did what, at a level without sessions.
+    fn needs_clients(&self, spans: &[Span]) -> bool {
+        let calls = sort::distinct(spans.iter().map(|span| span.call));
+        // Only a client orders a return and a call in the same tick. Beyond the sample there may be such a tick.
+        let may_touch = self.sample.is_cut
+            || calls.len() < spans.len()
+            || spans
+                .iter()
+                .any(|span| span.call < span.end && calls.binary_search(&span.end).is_ok());
+        may_touch && !self.list_serial_clients(spans).is_empty()
+ || self.options.needs_durations
+ // A lock may let its holder in again.
+ || self.count(|info| info.name == "acquire") > 0
+ // The user has named a field that the file lacks.
+ || self.options.fields.iter().any(|(ours, _)| ours == "client" || ours == "process")
+    }
+
+    /// The verdict rests on the sessions, so a field must be named as one, and all such fields must agree.
+    fn choose_session(&self, mut serial: Vec<&'s SeenField>) -> Option<&'s SeenField> {
+        serial.retain(|field| Role::Client.rank_name(&field.name).is_some() || field.is_named("sid"));
+        serial.dedup_by(|one, other| sorts_alike(one, other));
+        let session = only(serial.into_iter())?;
+        // A process may have several sessions, but a thread that borrows connections leaves open which is meant.
+        let mut named = self
+            .list_free()
+            .into_iter()
+            .filter(|field| Role::Client.rank_name(&field.name).is_some());
+        named
+            .all(|other| session.count_pairs(other) == session.count_distinct())
+            .then_some(session)
+    }
+
+    fn choose_client(&self, mut clients: Vec<&'s SeenField>) -> Option<&'s SeenField> {
+        // Transactions and transfers have their keys inside.
+        let has_keys =
+            self.field(Role::Key).is_some() || self.count(|info| matches!(info.name, "txn" | "transfer")) > 0;
         // Values never cross a part of the key, which must stay for the readings.
         clients.retain(|field| {
             let is_name = field
@@ -200,19 +307,13 @@ impl<'s> Finder<'s> {
             is_name
                 && !field.is_constant()
                 && Role::Key.rank_name(&field.name).is_none()
-                && (across > 0 || within < 2 && self.field(Role::Key).is_some())
+                && (across > 0 || within < 2 && (has_keys || field.is_named("sid backend")))
         });
         // A field with more values is serial by accident, as a number of the request is.
         let fewest = clients.iter().map(|field| field.count_distinct()).min();
         clients.retain(|field| Some(field.count_distinct()) == fewest);
-        // Fields that sort the records alike, as a client and its machine may, are no rivals.
-        clients.dedup_by(|one, other| {
-            let pairs = one
-                .given()
-                .map(|seen| (other.at(seen.record).map(|own| own.number), seen.number));
-            Some(sort::distinct(pairs).len()) == fewest
-        });
-        self.assign(Role::Client, only(clients.into_iter()));
+        clients.dedup_by(|one, other| sorts_alike(one, other));
+        only(clients.into_iter())
     }
 
     /// Returns the ID that pairs the events where `client` does not, as when it goes on without waiting for a response.

@@ -5,21 +5,25 @@
 //! overlap, and `flows` the arguments and answers by how values travel.
 //!
 //! The result is what `--field` and `--op` would say, so the importer holds the whole file to it, and refuses the file
-//! where nothing is found. `sources`, `reshape` and `folded` do what those options cannot.
+//! where nothing is found. `sources`, `reshape`, `folded`, `transactions` and `statements` do what those options
+//! cannot.
 
 mod flows;
 mod folded;
 mod frame;
+mod note;
+mod operations;
+mod previous;
 mod reshape;
 mod sample;
 mod sources;
+mod statements;
+mod transactions;
 mod verbs;
 
 use std::sync::Arc;
 
-use hashbrown::HashMap;
 use reshape::{Reshape, Reshaper};
-use rustc_hash::FxBuildHasher;
 
 use super::ReadOptions;
 use crate::history::{HistoryError, Note, OpInfo};
@@ -36,6 +40,8 @@ struct Finder<'s> {
     reshape: Reshape,
     /// What each record of the sample does, if that is known.
     functions: Vec<Option<Function>>,
+    /// How many of the fields in `options` the user has named.
+    given_fields: usize,
 }
 
 /// Returns the names and shapes that the start of `file` shows, unless they are all ours.
@@ -82,6 +88,7 @@ fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<N
         types,
         reshape,
         functions: Vec::new(),
+        given_fields: options.fields.len(),
     };
     finder.assign(Role::Type, types);
     finder.find_frame()?;
@@ -99,6 +106,7 @@ fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<N
     finder.infer_key();
     finder.infer_client();
     finder.find_sources();
+    finder.reshape.transaction_id = finder.find_transaction_id();
     finder.reshape.omits_answers = finder.has_only_early_reads();
     let unit = finder.find_unit();
     // In a map, null is an answer like any other. Knossos's registers have no field for a key, and no deletes.
@@ -204,17 +212,11 @@ impl<'s> Finder<'s> {
 
     /// Finds who did what, and when.
     fn find_frame(&mut self) -> Option<()> {
-        let verbs = self.list_free().into_iter().filter(|field| {
-            let is_verb = |seen: &&Seen| self.naming().function(&seen.word).is_ok() || verbs::is_verb(&seen.word);
-            2 * field.given().filter(is_verb).count() > field.given().count()
-        });
-        let verbs: Vec<_> = verbs.collect();
-        let best = verbs
-            .iter()
-            .filter_map(|field| Some((Role::Op.rank_name(&field.name)?, *field)))
-            .min_by_key(|(rank, _)| *rank);
-        self.assign(Role::Op, best.map(|(_, field)| field).or(only(verbs.iter().copied())));
-        self.assign(Role::Op, self.find_named(Role::Op, &|_| true));
+        self.find_verbs();
+        // Beside a list of accesses, a `kind` or a `type` may be a label or the outcome, which the readings judge.
+        if !self.find_transactions() {
+            self.assign(Role::Op, self.find_named(Role::Op, &|_| true));
+        }
 
         // A client that is too coarse has overlapping operations, which the importer refuses.
         let clients = self
@@ -237,98 +239,6 @@ impl<'s> Finder<'s> {
             return Some(());
         }
         self.find_times()
-    }
-
-    fn find_operations(&mut self) -> Option<()> {
-        let field = self.field(Role::Op)?;
-        let words = crate::sort::distinct(field.given().map(|seen| &*seen.word));
-        let mut company: Vec<String> = words.iter().map(|word| verbs::strip(word)).collect();
-        company.extend(
-            self.sample
-                .fields
-                .iter()
-                .map(|field| format!("field {}", stem(&field.name))),
-        );
-        let has_lists = self
-            .field(Role::Value)
-            .is_some_and(|field| field.given().any(|seen| seen.items.is_some()));
-        company.extend(has_lists.then(|| "lists".to_owned()));
-        let named = |role: Role| {
-            self.sample
-                .fields
-                .iter()
-                .find(|field| role.rank_name(&field.name).is_some())
-        };
-        // Items that are put and got, with neither a key nor a value beside them, are those of a queue.
-        let values = self
-            .sample
-            .fields
-            .iter()
-            .filter(|field| Role::Value.rank_name(&field.name).is_some());
-        if named(Role::Key).is_none()
-            && only(values).is_some_and(|field| stem(&field.name) == "item")
-            && words.iter().all(|word| matches!(&*verbs::strip(word), "put" | "get"))
-            && self.is_each_got_once(field)
-        {
-            company.push("field queue".to_owned());
-        }
-        // A `remove` that is told no element takes one.
-        let mut removes = field.given().filter(|seen| verbs::strip(&seen.word) == "remove");
-        if named(Role::Value).is_some_and(|value| removes.all(|seen| value.at(seen.record).is_none())) {
-            company.push("takes".to_owned());
-        }
-        self.reshape.fetches_first = company.iter().any(|word| verbs::FETCHING.contains(&&**word));
-        self.reshape.sets_if_absent = company.iter().any(|word| verbs::IF_ABSENT.contains(&&**word));
-        for word in words {
-            let is_named = self
-                .options
-                .operations
-                .iter()
-                .any(|(_, theirs)| theirs.eq_ignore_ascii_case(word));
-            let known = self.naming().function(word).ok();
-            let verb = verbs::strip(word);
-            if known.is_none() && verbs::IDLE.contains(&&*verb) {
-                self.options.ignored_operations.push(word.to_owned());
-            }
-            if let Some(ours) = verbs::find(word, &company)
-                .or(known.is_none().then_some(&*verb))
-                .filter(|_| !is_named)
-                && known != self.naming().function(ours).ok()
-            {
-                self.options.operations.push((ours.to_owned(), word.to_owned()));
-            }
-        }
-        self.functions = vec![None; self.sample.records];
-        for seen in field.given() {
-            self.functions[seen.record] = self.naming().function(&seen.word).ok();
-        }
-        // A completion need not repeat what its client has invoked.
-        let mut latest = HashMap::with_hasher(FxBuildHasher);
-        for client in self.field(Role::Client).into_iter().flat_map(SeenField::given) {
-            if let Some(call) = latest.insert(client.number, client.record)
-                && field.at(client.record).is_none()
-                && !self.is_request(client.record)
-            {
-                self.functions[client.record] = self.functions[call];
-            }
-        }
-        Some(())
-    }
-
-    /// Returns whether several items are got, and none twice. Reads of a register or of a map soon repeat.
-    fn is_each_got_once(&self, operations: &SeenField) -> bool {
-        let Some(items) = self.find_named(Role::Value, &|_| true) else {
-            return false;
-        };
-        let mut got = Vec::new();
-        let mut has_emptied = false;
-        for get in operations.given().filter(|seen| verbs::strip(&seen.word) == "get") {
-            match items.at(get.record) {
-                Some(item) => got.push(item.number),
-                None => has_emptied |= !got.is_empty(),
-            }
-        }
-        got.len() + usize::from(has_emptied) > 2 && crate::sort::distinct(got.iter().copied()).len() == got.len()
     }
 
     fn find_arguments(&mut self) {
@@ -395,6 +305,13 @@ impl<'s> Finder<'s> {
         self.assign(Role::Value, value.or(new));
         self.assign(Role::Value, self.infer_value());
         self.infer_ends();
+        // A read is invoked with no value, so what it has there is the driver's word for none.
+        self.reshape.has_null_dashes = self.types.is_some()
+            && self.field(Role::Value).is_some_and(|field| {
+                field.dashes.iter().any(|&record| {
+                    self.is_request(record) && self.functions[record].is_some_and(|it| is_read(it.info()))
+                })
+            });
         if let Some(field) = self
             .field(Role::Value)
             .filter(|field| matches!(&*stem(&field.name), "args" | "arguments" | "params"))
@@ -430,6 +347,13 @@ impl<'s> Finder<'s> {
     fn find_answers(&mut self) {
         // A `result` that says "ok" of reads is a status.
         let output = self.find_named(Role::Output, &|field| {
+            if self.count(|info| info.name == "txn") == self.sample.records {
+                // So is one that has words for transactions, whose results are lists.
+                return field
+                    .given()
+                    .any(|seen| seen.word.is_empty() || seen.word.starts_with(['[', '{']) || seen.is_result);
+            }
+
             !self
                 .list_values(field, is_read)
                 .iter()
@@ -465,6 +389,7 @@ impl<'s> Finder<'s> {
                 .or(self.field(Role::Output))
                 .is_some_and(|field| !has_answers(field));
         self.assign(Role::Output, output);
+        self.reshape.answer_previous = self.list_answering_previous();
         let must_answer: fn(&OpInfo) -> bool = |info| info.answers_done && !info.answers_ok && info.name != "txn";
         let has_flags = self.field(Role::Output).is_some_and(|field| {
             self.list_values(field, must_answer)
@@ -477,7 +402,10 @@ impl<'s> Finder<'s> {
         self.assign(Role::Ok, ok.filter(|_| !has_flags));
 
         // A lock that blocks has no answer. Other operations may have theirs in a status, which the readings judge.
-        let has_status = self.list_free().iter().any(|field| is_outcome(&field.name));
+        let has_status = self
+            .list_free()
+            .iter()
+            .any(|field| is_outcome(&field.name) && !self.has_states(field));
         if !has_status
             && self.field(Role::Ok).is_none()
             && self
@@ -496,9 +424,10 @@ impl<'s> Finder<'s> {
             .filter(|seen| !seen.tone.is_adverse())
             .map(|seen| self.functions[seen.record])
             .collect();
-        for name in ["acquire", "release", "cas", "transfer"] {
+        for name in ["acquire", "release", "cas", "transfer", "transition"] {
+            let may_block = !matches!(name, "cas" | "transition");
             let function = self.naming().function(name).ok();
-            if self.functions.contains(&function) && !answered.contains(&function) && (has_status || name != "cas") {
+            if self.functions.contains(&function) && !answered.contains(&function) && (has_status || may_block) {
                 self.reshape.unanswered.push(name);
             }
         }

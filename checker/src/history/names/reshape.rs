@@ -2,11 +2,14 @@
 
 use std::borrow::Cow;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::sources::Source;
+use super::statements::Statements;
+use super::transactions::Accesses;
 use super::verbs;
 use crate::history::edn::Form;
 use crate::history::{HistoryError, OpInfo, TimeUnit};
@@ -20,6 +23,11 @@ pub(super) struct Reshape {
     /// The fields whose parts count as the record's own, under names such as `request.key`.
     pub(super) folded: Vec<String>,
     pub(super) has_own_events: bool,
+    pub(super) accesses: Option<Accesses>,
+    pub(super) transaction_id: Option<String>,
+    pub(super) has_no_clients: bool,
+    pub(super) has_null_dashes: bool,
+    pub(super) answer_previous: Vec<String>,
     pub(super) duration: Option<Duration>,
     pub(super) skips_remarks: bool,
     pub(super) has_guessed_flags: bool,
@@ -103,6 +111,9 @@ pub(super) struct Reshaper {
     shape: Reshape,
     /// The name and the amount of each client's operation in flight, which its completion need not repeat.
     calls: Mutex<HashMap<i64, (String, i64), FxBuildHasher>>,
+    statements: Mutex<Statements>,
+    /// The client of the next operation, in a file that names none.
+    next_client: AtomicI64,
 }
 
 impl Reshaper {
@@ -110,7 +121,18 @@ impl Reshaper {
         Reshaper {
             shape,
             calls: Mutex::default(),
+            statements: Mutex::default(),
+            next_client: AtomicI64::new(0),
         }
+    }
+
+    fn add_client<'t>(&self, mut record: Record<'t>) -> Record<'t> {
+        if self.shape.has_no_clients {
+            record
+                .slot(Role::Client)
+                .get_or_insert(Form::Integer(self.next_client.fetch_add(1, Ordering::Relaxed)));
+        }
+        record
     }
 }
 
@@ -149,7 +171,16 @@ impl Adapter for Reshaper {
             .and(record.given(Role::Client))
             .map(|it| Tone::of_value(it).1)
         else {
-            return self.shape.reshape(record, naming, None).map(Some);
+            let record = self.shape.reshape(record, naming, None)?;
+            let whole = match &self.shape.transaction_id {
+                Some(id) => self
+                    .statements
+                    .lock()
+                    .expect("one thread reads a file")
+                    .add(record, id, naming)?,
+                None => Some(record),
+            };
+            return Ok(whole.map(|record| self.add_client(record)));
         };
         let mut calls = self.calls.lock().expect("one thread reads a file");
         if event_type(&record) == Some("invoke") {
@@ -168,6 +199,11 @@ impl Adapter for Reshaper {
         self.shape.reshape(record, naming, asked).map(Some)
     }
 
+    fn finish(&self) -> Option<Record<'static>> {
+        let last = self.statements.lock().expect("one thread reads a file").finish()?;
+        Some(self.add_client(last))
+    }
+
     fn unit(&self) -> Option<TimeUnit> {
         self.shape
             .duration
@@ -183,65 +219,6 @@ impl Adapter for Reshaper {
 }
 
 impl Reshape {
-    pub(super) fn describe(&self) -> Vec<String> {
-        let is_before = self.duration.as_ref().is_some_and(|duration| duration.is_before);
-        let flags = [
-            (
-                self.skips_remarks,
-                "records without a client and an operation are skipped",
-            ),
-            (self.expects_value, "a compare-and-set expects its `value`"),
-            (
-                self.joins_ends,
-                "the `value` of a compare-and-set holds the old and the new one",
-            ),
-            (self.omits_from, "a `from` that is left out is null"),
-            (self.omits_answers, "reads without an answer found no value"),
-            (self.fetches_first, "a fetch-and-add is shown with its new total"),
-            (self.sets_if_absent, "a write if absent expects null"),
-            (self.has_own_events, "events are calls and returns"),
-            (self.lists_arguments, "the arguments are a list"),
-            (self.swaps_in_value, "a compare-and-set writes its `value`"),
-            (self.answers_in_value, "reads answer in `value`"),
-            (self.unwraps_results, "answers are `Ok` or `Err`"),
-        ];
-        let fields = [
-            (
-                self.duration.as_ref().map(|duration| &duration.name),
-                if is_before {
-                    "is taken off that time, which is the return"
-                } else {
-                    "is the time until the return"
-                },
-            ),
-            (self.found.as_ref(), "says whether a read found a value"),
-            (self.ends[0].as_ref(), "is `from`"),
-            (self.ends[1].as_ref(), "is `to`"),
-            (self.answer.as_ref(), "is the answer"),
-        ];
-        let mut parts: Vec<String> = flags
-            .iter()
-            .filter(|(is_set, _)| *is_set)
-            .map(|(_, says)| (*says).to_owned())
-            .collect();
-        parts.extend(
-            fields
-                .iter()
-                .filter_map(|(name, says)| Some(format!("`{}` {says}", (*name)?))),
-        );
-        parts.extend(
-            self.unanswered
-                .iter()
-                .map(|name| format!("`{name}` succeeds unless its record says otherwise")),
-        );
-        for Source { function, role, name } in &self.sources {
-            let what = if *role == Role::Value { "argument" } else { "answer" };
-            parts.push(format!("`{name}` is the {what} of `{}`", function.info().name));
-        }
-        parts.dedup();
-        parts
-    }
-
     /// `asked` is the amount in the invocation that `record` completes.
     fn reshape<'t>(
         &self,
@@ -249,6 +226,15 @@ impl Reshape {
         naming: &Naming<'_>,
         asked: Option<i64>,
     ) -> Result<Record<'t>, HistoryError> {
+        if let Some(accesses) = &self.accesses {
+            if let Some(answer) = record.take_other(self.answer.as_deref()) {
+                *record.slot(Role::Output) = Some(answer);
+            }
+            accesses.apply(&mut record)?;
+        }
+        if self.has_null_dashes && record.given(Role::Value).and_then(word) == Some("-") {
+            *record.slot(Role::Value) = Some(Form::Nil);
+        }
         let function = record
             .given(Role::Op)
             .and_then(word)
@@ -311,6 +297,15 @@ impl Reshape {
             {
                 *record.slot(Role::Type) = Some(Form::Keyword("info"));
             }
+            // A transaction that was rolled back had no effect.
+            Some(Some(verbs::ERROR))
+                if name == "txn"
+                    && record
+                        .given(Role::Type)
+                        .is_some_and(|kind| Tone::of_value(kind).0 == Tone::Void) =>
+            {
+                *record.slot(Role::Type) = Some(Form::Keyword("fail"));
+            }
             Some(Some(verbs::ERROR)) => {
                 *record.slot(Role::Type) = Some(Form::Keyword("ok"));
                 record.put(naming, "failed".into(), Form::Boolean(true))?;
@@ -328,10 +323,10 @@ impl Reshape {
             .given(Role::Return)
             .zip(record.given(Role::Call))
             .is_some_and(|(end, call)| !Moment::is_never(end, call));
-        if has_returned
-            && record.given(Role::Ok).is_none()
-            && info.is_some_and(|info| self.unanswered.contains(&info.name))
-        {
+        if has_returned {
+            super::previous::apply(&mut record, &self.answer_previous, naming);
+        }
+        if has_returned && record.given(Role::Ok).is_none() && self.unanswered.contains(&name) {
             *record.slot(Role::Ok) = Some(Form::Boolean(true));
         }
         Ok(record)
@@ -344,9 +339,11 @@ impl Reshape {
         function: Option<Function>,
     ) -> Result<(), HistoryError> {
         for source in self.sources.iter().filter(|source| Some(source.function) == function) {
-            let Some(value) = record.take_other(Some(&source.name)) else {
-                continue;
+            let value = match naming.role(&source.name) {
+                Some(role) => record.slot(role).take(),
+                None => record.take_other(Some(&source.name)),
             };
+            let Some(value) = value else { continue };
             match (source.role, event_type(record)) {
                 (Role::Value, None | Some("invoke")) => {
                     if let Some(total) = record
@@ -360,6 +357,7 @@ impl Reshape {
                 }
                 // A completion only repeats the argument.
                 (Role::Value, _) => {}
+                (Role::From, _) => *record.slot(Role::From) = Some(value),
                 (_, None) => {
                     record.slot(Role::Output).take_if(|output| *output == Form::Nil);
                     record.put_whole(naming, "output".into(), value)?;

@@ -2,6 +2,7 @@
 
 use std::ops::ControlFlow;
 
+use super::transactions;
 use crate::history::edn::Form;
 use crate::history::{Place, SHOWN_CHARS_MAX};
 use checker_core::internal::formats::{Moment, Record, Role, Tone, parse_flag, separate_words, shorten, stem, word};
@@ -26,6 +27,8 @@ pub(super) struct SeenField {
     pub(super) name: String,
     /// The number of records that have it, even as null.
     pub(super) mentions: usize,
+    /// The records that have `-` in it.
+    pub(super) dashes: Vec<usize>,
     /// The values that are not null.
     values: Vec<Seen>,
 }
@@ -44,6 +47,13 @@ pub(super) struct Seen {
     /// Whether it has several of our fields in it.
     is_folded: bool,
     pub(super) has_ends: bool,
+    /// Whether it is an object that names an operation, and whether it is one with a key whose value is null.
+    has_verb: bool,
+    has_bare_key: bool,
+    pub(super) has_accesses: bool,
+    pub(super) is_our_transaction: bool,
+    /// The numbers of its keys and values, if it can be a read set or a write set.
+    pub(super) entries: Vec<[i64; 2]>,
     pub(super) time: Option<Moment>,
 }
 
@@ -64,9 +74,21 @@ pub(super) fn is_remark(record: &Record<'_>) -> bool {
             });
             !is_ours
                 && !is_verb
+                && !has_accesses(&other.value)
+                && !matches!(
+                    (&*stem(&other.name), &other.value),
+                    (
+                        "reads" | "writes" | "readset" | "writeset",
+                        Form::Map(_) | Form::Sequence(_)
+                    )
+                )
                 && !matches!(&*other.name, "op" | "f")
                 && !super::folded::has_parts(&other.name, &other.value)
         })
+}
+
+fn has_accesses(value: &Form<'_>) -> bool {
+    transactions::read_list(value, true).is_some_and(|accesses| !accesses.is_empty())
 }
 
 fn find_array(record: &Record<'_>) -> Option<Place> {
@@ -97,12 +119,15 @@ impl Sample {
 
     /// Returns the fields that are objects of a request or a response. Where objects are written, they are data.
     pub(super) fn list_folded(&self) -> Vec<String> {
+        let envelope = self.find_envelope().map(|field| &*field.name);
         let objects = self
             .fields
             .iter()
-            .filter(|field| field.given().any(|seen| seen.is_folded));
+            .filter(|field| field.given().any(|seen| seen.is_folded) || envelope == Some(&field.name));
         let is_request = |name: &str| {
-            matches!(&*stem(name), "request" | "req" | "input" | "args") || Role::Op.rank_name(name).is_some()
+            matches!(&*stem(name), "request" | "req" | "input" | "args")
+                || Role::Op.rank_name(name).is_some()
+                || envelope == Some(name)
         };
         let names: Vec<&str> = objects.map(|field| &*field.name).collect();
         if names
@@ -122,6 +147,25 @@ impl Sample {
             .collect()
     }
 
+    /// Returns the object, under any name, in which a logging library has put the driver's fields.
+    fn find_envelope(&self) -> Option<&SeenField> {
+        let has_verbs = self.fields.iter().any(|field| {
+            !field.is_constant() && field.given().any(|seen| super::verbs::is_verb(&seen.word))
+                || field.is_named("op f")
+        });
+        let has_keys = self
+            .fields
+            .iter()
+            .any(|field| Role::Key.rank_name(&field.name).is_some());
+        // Data would be missing from some record, and would not have what the record itself lacks.
+        super::only(self.fields.iter().filter(|field| {
+            field.given().len() == self.records
+                && field
+                    .given()
+                    .any(|seen| seen.has_verb && !has_verbs || seen.has_bare_key && !has_keys)
+        }))
+    }
+
     /// Adds a record none of whose fields has a role, and says whether that is enough.
     pub(super) fn add(&mut self, record: &Record<'_>) -> ControlFlow<()> {
         if self.records == 0 {
@@ -139,6 +183,7 @@ impl Sample {
                 self.fields.push(SeenField {
                     name: other.name.to_string(),
                     mentions: 0,
+                    dashes: Vec::new(),
                     values: Vec::new(),
                 });
             }
@@ -147,6 +192,7 @@ impl Sample {
                 continue;
             };
             field.mentions += 1;
+            field.dashes.extend((word(value) == Some("-")).then_some(self.records));
             if *value != Form::Nil && !matches!(word(value), Some("" | "-")) {
                 let (tone, number) = Tone::of_value(value);
                 let text = word(value).unwrap_or_default();
@@ -162,6 +208,18 @@ impl Sample {
                         None
                     },
                     is_flag: parse_flag(value).is_some(),
+                    has_verb: super::folded::list_parts(value, Role::Op)
+                        .filter_map(word)
+                        .any(super::verbs::is_verb),
+                    has_bare_key: super::folded::list_parts(value, Role::Key).count() > 0
+                        && super::folded::list_parts(value, Role::Value).any(|part| *part == Form::Nil),
+                    has_accesses: has_accesses(value),
+                    is_our_transaction: transactions::is_ours(value),
+                    entries: transactions::read_set(value)
+                        .iter()
+                        .flatten()
+                        .map(transactions::number_entry)
+                        .collect(),
                     is_result: super::reshape::split_result(value).is_some(),
                     has_ends: super::folded::split_ends(value).is_some(),
                     is_folded: super::folded::has_parts(&other.name, value),
@@ -204,6 +262,21 @@ impl SeenField {
 
     pub(super) fn count_distinct(&self) -> usize {
         crate::sort::distinct(self.given().map(|seen| seen.number)).len()
+    }
+
+    /// Counts the different pairs of its value and that of `other`.
+    pub(super) fn count_pairs(&self, other: &SeenField) -> usize {
+        let pairs = self
+            .given()
+            .map(|seen| (other.at(seen.record).map(|own| own.number), seen.number));
+        crate::sort::distinct(pairs).len()
+    }
+
+    /// Returns whether `record` has a value, and the record before it has the same.
+    pub(super) fn is_as_before(&self, record: usize) -> bool {
+        self.at(record)
+            .zip(self.at(record - 1))
+            .is_some_and(|(own, before)| own.number == before.number)
     }
 
     pub(super) fn is_constant(&self) -> bool {

@@ -2,7 +2,7 @@
 //!
 //! This runs last, and only for an operation to which the fields of the whole file give none.
 
-use checker_core::internal::formats::{Dialect, Function, Role, Tone, is_outcome};
+use checker_core::internal::formats::{Dialect, Function, Role, Tone, is_outcome, stem};
 
 use super::flows::{is_read, takes_value};
 use super::sample::{Seen, SeenField};
@@ -28,12 +28,12 @@ impl<'s> Finder<'s> {
                 functions.push(function);
             }
         }
-        for role in [Role::Value, Role::Output] {
+        for role in [Role::Value, Role::From, Role::Output] {
             for &function in &functions {
-                let field = if role == Role::Value {
-                    self.find_argument(function)
-                } else {
-                    self.find_answer(function)
+                let field = match role {
+                    Role::Value => self.find_argument(function),
+                    Role::From => self.find_offset(function),
+                    _ => self.find_answer(function),
                 };
                 if let Some(name) = field.map(|field| field.name.clone()) {
                     self.reshape
@@ -52,7 +52,73 @@ impl<'s> Finder<'s> {
             .collect()
     }
 
+    /// Returns where a fetch begins. Ours reads to the end of the log, so it must have no limit.
+    fn find_offset(&self, function: Function) -> Option<&'s SeenField> {
+        if function.info().name != "fetch" || self.dialect == Dialect::Events || self.field(Role::From).is_some() {
+            return None;
+        }
+        let mut fields = self.list_free();
+        fields.retain(|field| !self.list_own(field, function).is_empty());
+        if fields
+            .iter()
+            .any(|field| field.is_named("limit count batch batchsize") || stem(&field.name).starts_with("max"))
+        {
+            return None;
+        }
+        fields.retain(|field| field.is_named("offset fromoffset startoffset position fromposition"));
+        fields.extend(self.field(Role::Value));
+        only(fields.into_iter().filter(|field| {
+            let own = self.list_own(field, function);
+            !own.is_empty() && own.into_iter().all(is_integer)
+        }))
+    }
+
+    /// Returns the tokens of a lock that cannot do without them. Those of any other are left to the readings.
+    fn find_token(&self, function: Function, role: Role) -> Option<&'s SeenField> {
+        let is_fenced = self.options.model.as_deref() == Some("lock") || self.count(|info| info.name == "guard") > 0;
+        let is_given = self
+            .field(role)
+            .is_some_and(|field| !self.list_own(field, function).is_empty());
+        only(self.list_free().into_iter().filter(|field| {
+            is_fenced
+                && !is_given
+                && field.is_named("token fence fencingtoken fencetoken")
+                && field.given().all(is_integer)
+                && !self.list_own(field, function).is_empty()
+        }))
+    }
+
+    /// Returns the identifiers that were generated. No other field may look like them, since `id` may be the request's.
+    fn find_identifier(&self) -> Option<&'s SeenField> {
+        let mut fields = self.list_unnamed();
+        fields.retain(|field| 2 * field.count_distinct() > self.sample.records);
+        let field = only(fields.into_iter())?;
+        let is_row_number = field
+            .given()
+            .all(|seen| (0..=self.sample.records as i64).contains(&seen.number))
+            && !field.repeats();
+        let is_named = stem(&field.name).is_empty() || field.is_named("uid uuid ulid generated issued new ticket val");
+        (is_named && !is_row_number).then_some(field)
+    }
+
+    /// Returns whether reads have in `field` the states between which transitions go.
+    pub(super) fn has_states(&self, field: &SeenField) -> bool {
+        let ends = [Role::From, Role::To].into_iter().filter_map(|role| self.field(role));
+        let states: Vec<_> = ends
+            .flat_map(|end| self.list_values(end, |info| info.name == "transition"))
+            .collect();
+        let read = self.list_values(field, is_read);
+        2 * read
+            .iter()
+            .filter(|seen| states.iter().any(|state| state.number == seen.number))
+            .count()
+            > read.len()
+    }
+
     fn find_argument(&self, function: Function) -> Option<&'s SeenField> {
+        if matches!(function.info().name, "release" | "guard") {
+            return self.find_token(function, Role::Value);
+        }
         let (own, others): (Vec<_>, Vec<_>) = self
             .list_requests()
             .into_iter()
@@ -99,6 +165,11 @@ impl<'s> Finder<'s> {
 
     fn find_answer(&self, function: Function) -> Option<&'s SeenField> {
         let info = function.info();
+        if info.name == "acquire"
+            && let Some(token) = self.find_token(function, Role::Output)
+        {
+            return Some(token);
+        }
         let is_answered = self.sample.fields.iter().any(|field| {
             let own = self.list_own(field, function);
             match self.naming().role(&field.name) {
@@ -120,16 +191,24 @@ impl<'s> Finder<'s> {
     fn is_answer(&self, field: &SeenField, own: &[&Seen], function: Function) -> bool {
         let are_integers = own.iter().all(|seen| is_integer(seen));
         let is_total = are_integers && field.is_named("total newvalue count balance");
-        let has_lists = self
-            .sample
-            .fields
-            .iter()
-            .any(|field| self.list_values(field, is_read).iter().any(|seen| seen.items.is_some()));
+        let has_lists = self.sample.fields.iter().any(|field| {
+            self.list_values(field, |info| is_read(info) || info.name == "fetch")
+                .iter()
+                .any(|seen| seen.items.is_some())
+        });
         match function.info().name {
-            "cas" if field.is_named("rows rowcount rowsaffected affectedrows") => own.iter().all(|seen| seen.is_flag),
+            "generate" => self.find_identifier().is_some_and(|found| found.name == field.name),
+            "fetch" => own.iter().all(|seen| seen.items.is_some()) && !is_outcome(&field.name),
+            "read" if self.has_states(field) => true,
+            "read" if self.count(|info| info.name == "transfer") > 0 => {
+                own.len() == field.given().len() && own.iter().all(|seen| !seen.entries.is_empty())
+            }
+            "cas" | "transition" | "transfer" if field.is_named("rows rowcount rowsaffected affectedrows") => {
+                own.iter().all(|seen| seen.is_flag)
+            }
             "remove" => field.is_named("removed") && own.iter().all(|seen| seen.is_flag) && !field.is_constant(),
             // A flag that reads and writes have too says whether there was an error.
-            "cas" | "contains" | "acquire" => {
+            "cas" | "contains" | "acquire" | "transition" | "transfer" | "guard" => {
                 (Role::Ok.rank_name(&field.name).is_some()
                     || field.is_named("inserted stored")
                     || function.info().name == "contains" && field.is_named("found exists present"))

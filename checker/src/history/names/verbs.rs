@@ -13,6 +13,93 @@ pub(super) const FETCHING: [&str; 3] = ["fetchadd", "getandincrement", "getandad
 /// The compare-and-sets that expect no value.
 pub(super) const IF_ABSENT: [&str; 3] = ["setnx", "putifabsent", "setifabsent"];
 
+/// The nouns that say what kind of thing an operation is about, so that two of them may be two objects.
+const SUBJECTS: &str = "state status balance account order user profile config secret file blob document record entry \
+                        event msg element task lease permit";
+
+const POP_MIN: &str = "popmin,extractmin,deletemin,delmin,removemin,pollmin,takemin,dequeuemin,heappop";
+
+/// For a model and one of its operations, the verbs that can mean nothing else there.
+const IN_MODEL: [(&str, &str, &str); 18] = [
+    ("queue", "enqueue", "push,put,add,insert,append,submit"),
+    ("queue", "dequeue", "pop,get,pull"),
+    ("stack", "push", "put,add,offer,insert,append"),
+    ("stack", "pop", "take,poll,get"),
+    ("priority-queue", "insert", "push,put,add,offer,enqueue,enq,heappush"),
+    ("priority-queue", "pop-min", "pop,poll,take,get,dequeue,deq,extract"),
+    ("event-log", "append", "produce,publish,send,emit,add,xadd"),
+    ("append-list", "append", "push,rpush,pushback,add,publish"),
+    ("set", "add", "insert"),
+    ("set", "remove", "delete,del,erase"),
+    ("unique-ids", "generate", "next,allocate,alloc,issue,mint,gen,getid"),
+    ("semaphore", "acquire", "wait,down,take,checkout,borrow"),
+    ("semaphore", "release", "post,signal,up,give,checkin,return"),
+    ("lock", "guard", "validate,fence,fencedwrite"),
+    ("orders", "transition", "advance,move,change"),
+    ("bank", "read", "audit,snapshot,balance"),
+    ("bank", "transfer", "pay,move,xfer"),
+    ("counter", "read", "sum"),
+];
+
+/// The verbs that put at and take from one end of a list: the front, then the back.
+const PUTS: [&str; 2] = [
+    "lpush,pushfront,addfirst,offerfirst,appendleft,unshift",
+    "rpush,pushback,addlast,offerlast",
+];
+const TAKES: [&str; 2] = [
+    "lpop,blpop,popfront,popleft,pollfirst,removefirst,takefirst,shift",
+    "rpop,brpop,popback,polllast,removelast,takelast",
+];
+
+fn is_among(verb: &str, words: &str) -> bool {
+    words.split(',').any(|word| word == verb)
+}
+
+fn has_any(company: &[String], words: &str) -> bool {
+    company.iter().any(|own| is_among(own, words))
+}
+
+/// Returns the one of [`SUBJECTS`] that the operation `name` is about.
+pub(super) fn find_subject(name: &str) -> Option<&'static str> {
+    separate_words(name).split(' ').find_map(|word| {
+        SUBJECTS
+            .split(' ')
+            .find(|&noun| word == noun || word.strip_suffix('s') == Some(noun))
+    })
+}
+
+/// Returns the model that the user has chosen, or the only one that has some operation of the file.
+fn find_model(company: &[String]) -> Option<&str> {
+    let has = |words| has_any(company, words);
+    // Our priority queue orders the values themselves.
+    if has("field priority,field prio,field score") {
+        return None;
+    }
+    match company.iter().find_map(|own| own.strip_prefix("model ")) {
+        Some("bank-overdraft") => Some("bank"),
+        Some(model) => Some(model),
+        // Beside `pop_min`, a plain `pop` takes something else.
+        None if has(POP_MIN) && !has("pop,poll,take,get,dequeue,deq,extract") => Some("priority-queue"),
+        None if has("field offset") && has("fetch,read,readall") && has("any lists") && !has("add,poll,consume") => {
+            Some("event-log")
+        }
+        None if has("transfer") && !has("pay,move") => Some("bank"),
+        None => None,
+    }
+}
+
+/// Returns what puts and takes are called, if each keeps to one end of a list: a stack's if that is the same end.
+fn find_ends(company: &[String]) -> Option<[&'static str; 2]> {
+    match [PUTS, TAKES].map(|ends| ends.map(|words| has_any(company, words))) {
+        [[true, true], _] | [_, [true, true]] => None,
+        [puts, takes] if puts == takes => Some(["push", "pop"]),
+        [[false, true], [false, false]] if has_any(company, "lrange,read,readall") => Some(["append", "dequeue"]),
+        // A plain `push` or `add` is at the back in some libraries only.
+        [[false, false], [false, true]] if !has_any(company, "rpop,brpop") => None,
+        _ => Some(["enqueue", "dequeue"]),
+    }
+}
+
 /// Returns `word` in lower case, with only its letters.
 pub(super) fn squeeze(word: &str) -> String {
     word.chars()
@@ -23,13 +110,22 @@ pub(super) fn squeeze(word: &str) -> String {
 
 /// Returns the verb of the operation `name`, without the nouns around it: `get` for `KV.GetObject`.
 pub(super) fn strip(name: &str) -> String {
-    const NOUNS: [&str; 20] = [
+    const NOUNS: [&str; 22] = [
         "kv", "db", "op", "map", "cache", "key", "value", "item", "object", "row", "doc", "message", "job", "register",
-        "counter", "queue", "lock", "async", "nowait", "data",
+        "counter", "queue", "lock", "async", "nowait", "data", "one", "try",
     ];
     let words = separate_words(name.rsplit(['.', '/', ':']).next().unwrap_or(name));
-    let verb: String = words.split(' ').filter(|word| !NOUNS.contains(word)).collect();
-    if matches!(&*verb, "" | "try" | "un" | "get" | "read" | "write") && words.contains("lock") || verb.is_empty() {
+    // To add one is no plain `add`, and `get_lease` is no read.
+    if words == "add one"
+        || words.starts_with("get ") && matches!(find_subject(name), Some("lease" | "permit" | "task" | "msg"))
+    {
+        return squeeze(&words);
+    }
+    let verb: String = words
+        .split(' ')
+        .filter(|word| !NOUNS.contains(word) && find_subject(word).is_none())
+        .collect();
+    if matches!(&*verb, "" | "un" | "get" | "read" | "write") && words.contains("lock") || verb.is_empty() {
         squeeze(&words)
     } else {
         verb
@@ -46,10 +142,36 @@ pub(super) fn is_verb(word: &str) -> bool {
 /// Returns our name for the operation `word`. `company` has the file's other operations and fields, on which the
 /// meaning of some words depends.
 pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
-    let has = |words: &str| words.split(',').any(|word| company.iter().any(|own| own == word));
+    let has = |words| has_any(company, words);
+    let verb = strip(word);
+    let model = find_model(company);
+    if let Some((_, ours, _)) = IN_MODEL
+        .iter()
+        .find(|(own, _, words)| Some(*own) == model && is_among(&verb, words))
+    {
+        // Beside our own word, another one does something else: a `get` beside a `dequeue` may only look.
+        if !has_any(company, &squeeze(ours)) {
+            return Some(ours);
+        }
+    }
+    if let Some(index) = [PUTS, TAKES]
+        .iter()
+        .position(|ends| ends.iter().any(|words| is_among(&verb, words)))
+    {
+        return Some(find_ends(company)?[index]);
+    }
+    // Where the elements are never listed, what is inserted and got is the value of a key.
+    let inserts_values = has("insert") && has("get,select") && !has("any lists,contains") && !has(POP_MIN);
     let is_queue = has("field queue,take,poll,dequeue,enqueue,offer,shift");
-    let is_store = has("put,set,write,store,save,update,upsert");
-    Some(match &*strip(word) {
+    let has_writes = has("put,set,write,store,save,update,upsert");
+    let is_store = has_writes || inserts_values;
+    Some(match &*verb {
+        verb if is_among(verb, POP_MIN) => "pop-min",
+        // Beside a plain write, an insert needs the key to be absent.
+        "insert" if inserts_values && !has_writes => "write",
+        "nextid" | "nextval" | "nextticket" | "issueid" | "newuuid" | "generateuuid" | "newid" | "genid"
+        | "generateid" | "allocid" | "allocateid" | "getnextid" => "generate",
+        "lrange" if !has("field stop,field limit,field count,field range") => "read",
         "add" if has("remove") && has("takes") => "enqueue",
         "remove" if has("add,offer") && has("takes") => "dequeue",
         "value" | "count" | "total" if has("add,inc,incr,increment,bump") => "read",
@@ -63,9 +185,6 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         "insert" if has("remove,read,members") && !has("get,popmin,update") && !is_store => "add",
         "delete" | "erase" | "del" if has("add,insert") && !is_store && !has("get,select") => "remove",
         "send" | "poll" if has("lists") => return None,
-        // A list of Redis is a queue only if its two ends are used for one thing each.
-        "rpush" if !has("lpush,rpop,brpop") => "enqueue",
-        "lpush" if !has("rpush,lpop,blpop") => "enqueue",
         "load" | "select" | "rd" | "hget" | "smembers" | "members" | "readall" | "balances" => "read",
         "store" | "update" | "upsert" | "save" | "wr" | "hset" => "write",
         "hdel" | "unset" | "rm" => "delete",
@@ -77,11 +196,10 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         "sadd" => "add",
         "srem" | "discard" => "remove",
         "sismember" | "ismember" | "includes" | "has" | "member" => "contains",
-        "enq" | "pushback" | "offer" | "send" | "produce" | "publish" => "enqueue",
-        "deq" | "shift" | "popfront" | "popleft" | "poll" | "take" | "recv" | "receive" | "consume" | "lpop"
-        | "rpop" | "blpop" | "brpop" => "dequeue",
+        "enq" | "offer" | "send" | "produce" | "publish" => "enqueue",
+        "deq" | "poll" | "take" | "recv" | "receive" | "consume" => "dequeue",
         "transaction" | "tx" => "txn",
-        "trylock" | "tryacquire" => "acquire",
+        "trylock" => "acquire",
         _ => return None,
     })
 }
@@ -95,10 +213,11 @@ pub(super) fn find_type(word: &str) -> Option<&'static str> {
         "invoke" | "inv" | "invocation" | "call" | "start" | "begin" | "request" | "req" | "send" | "sent"
         | "enter" | "started" | "invoked" => "invoke",
         "ok" | "return" | "ret" | "end" | "finish" | "complete" | "done" | "response" | "resp" | "res" | "reply"
-        | "success" | "recv" | "exit" | "completed" | "finished" | "returned" => "ok",
+        | "success" | "recv" | "exit" | "completed" | "finished" | "returned" | "stop" | "commit" | "committed" => "ok",
         "fail" => "fail",
         "info" | "timeout" | "unknown" => "info",
-        "error" | "err" | "exception" | "failed" | "failure" | "refused" | "rejected" | "aborted" => ERROR,
+        "error" | "err" | "exception" | "failed" | "failure" | "refused" | "rejected" | "aborted" | "abort"
+        | "rollback" | "rolledback" => ERROR,
         _ => return None,
     })
 }

@@ -164,6 +164,8 @@ impl CheckArgs {
         options.bytes_max = self.memory / 2;
         readings::enable(&mut options);
         options.drops_nil_reads = self.drop_nil_reads;
+        options.model = (self.model != AUTO).then(|| self.model.clone());
+        options.has_initial_state = self.initial.is_some();
         match self.consistency {
             Consistency::Linearizable => {}
             Consistency::Sequential => (options.needs_real_time, options.needs_sessions) = (false, true),

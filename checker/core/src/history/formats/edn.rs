@@ -38,6 +38,29 @@ pub enum Form<'t> {
     Other(Cow<'t, str>),
 }
 
+impl Form<'_> {
+    /// Returns a form that outlives its text. A keyword becomes a string.
+    #[doc(hidden)]
+    pub fn into_owned(self) -> Form<'static> {
+        match self {
+            Form::Nil => Form::Nil,
+            Form::Boolean(flag) => Form::Boolean(flag),
+            Form::Integer(number) => Form::Integer(number),
+            Form::Text(text) => Form::Text(text.into_owned().into()),
+            Form::Keyword(name) => Form::Text(name.to_owned().into()),
+            Form::Sequence(items) => Form::Sequence(items.into_iter().map(Form::into_owned).collect()),
+            Form::Set(items) => Form::Set(items.into_iter().map(Form::into_owned).collect()),
+            Form::Map(entries) => Form::Map(
+                entries
+                    .into_iter()
+                    .map(|(name, value)| (name.into_owned(), value.into_owned()))
+                    .collect(),
+            ),
+            Form::Other(text) => Form::Other(text.into_owned().into()),
+        }
+    }
+}
+
 /// Reads forms from a text, one after another.
 #[derive(Clone, Debug)]
 pub struct Reader<'t> {

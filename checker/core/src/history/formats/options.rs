@@ -108,6 +108,12 @@ pub struct ReadOptions {
     /// Whether a read of nil matches any value, whoever wrote the events (`--drop-nil-reads`).
     #[doc(hidden)]
     pub drops_nil_reads: bool,
+    /// The model that the user has chosen (`--model`), which says what a verb such as `push` means.
+    #[doc(hidden)]
+    pub model: Option<String>,
+    /// Whether the user has said how the objects start (`--initial`).
+    #[doc(hidden)]
+    pub has_initial_state: bool,
     #[doc(hidden)]
     pub adapter: Option<Arc<dyn Adapter>>,
 }
@@ -153,6 +159,8 @@ impl Default for ReadOptions {
             needs_durations: false,
             find_names: None,
             drops_nil_reads: false,
+            model: None,
+            has_initial_state: false,
             adapter: None,
         }
     }

@@ -5,7 +5,7 @@ use std::io::{self, BufRead, Read};
 use std::ops::ControlFlow;
 use std::panic::RefUnwindSafe;
 
-use super::detect::{self, HEAD_BYTES, Kind};
+use super::detect::{self, FirstRecord, HEAD_BYTES, Kind};
 use super::edn::Form;
 use super::events::{self, LayoutDetector};
 use super::evidence::Evidence;
@@ -52,20 +52,20 @@ fn read_any(source: &mut dyn BufRead, options: &ReadOptions) -> Result<(History,
         Kind::Plume => return Ok((plume::read(file.rewind_for_good(), options)?, Format::JepsenText)),
         Kind::Records(syntax) => syntax,
     };
-    let mut format = find_format(&mut file, syntax, options)?;
+    let first = find_first(&mut file, syntax, options)?;
+    let mut format = detect::format(syntax, first);
+    // EDN without any of Jepsen's fields is a driver's own.
+    let is_own_edn = syntax == Syntax::Edn && first.is_some_and(|first| first.dialect.is_none());
     let mut named = None;
     // Other tools write their own formats.
     if let Some(find_names) = options.find_names
-        && matches!(format, Format::JsonLines | Format::JsonArray | Format::JsonEvents)
+        && (is_own_edn || matches!(format, Format::JsonLines | Format::JsonArray | Format::JsonEvents))
     {
         let mut preview = Preview { file, syntax };
         named = find_names(&mut preview, options)?;
         Preview { file, syntax } = preview;
-        format = find_format(
-            &mut file,
-            syntax,
-            named.as_ref().map_or(options, |named| &named.options),
-        )?;
+        let options = named.as_ref().map_or(options, |named| &named.options);
+        format = detect::format(syntax, find_first(&mut file, syntax, options)?);
     }
     let options = named.as_ref().map_or(options, |named| &named.options);
     let history = match format {
@@ -110,6 +110,9 @@ pub trait Adapter: Debug + Send + Sync + RefUnwindSafe {
     /// Returns `record` in our shape, or `None` if it is no part of the history.
     fn apply<'t>(&self, record: &Record<'t>, naming: &Naming<'_>) -> Result<Option<Record<'t>>, HistoryError>;
 
+    /// Returns the record that it still holds at the end of the file, if it joins several into one.
+    fn finish(&self) -> Option<Record<'static>>;
+
     /// Returns the unit of the times, if it converts them.
     fn unit(&self) -> Option<TimeUnit>;
 
@@ -139,7 +142,11 @@ impl Preview<'_> {
     }
 }
 
-fn find_format(file: &mut Rewindable<'_>, syntax: Syntax, options: &ReadOptions) -> Result<Format, HistoryError> {
+fn find_first(
+    file: &mut Rewindable<'_>,
+    syntax: Syntax,
+    options: &ReadOptions,
+) -> Result<Option<FirstRecord>, HistoryError> {
     let mut first = None;
     look(file, syntax, &Naming::new(None, options), &mut |record| {
         let found = detect::first_record(record, options);
@@ -152,7 +159,7 @@ fn find_format(file: &mut Rewindable<'_>, syntax: Syntax, options: &ReadOptions)
             ControlFlow::Break(())
         }
     })?;
-    Ok(detect::format(syntax, first))
+    Ok(first)
 }
 
 /// Reads a file that is known to hold events in `syntax`.

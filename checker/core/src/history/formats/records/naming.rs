@@ -45,7 +45,7 @@ impl Role {
         match self {
             Role::Client => {
                 "client thread tid goroutine worker task process proc session conn connection actor caller pid cid \
-                 vu owner holder"
+                 vu fiber coroutine greenlet isolate spid backendpid sess owner holder"
             }
             Role::Op => "op operation f optype function fn cmd command action method verb kind type",
             Role::Key => {
@@ -54,14 +54,21 @@ impl Role {
             }
             Role::Value => {
                 "value val v arg args argument arguments params input payload element elem member item amount delta \
-                 written writevalue ops mops"
+                 amt written writevalue writtenvalue ops mops"
             }
-            Role::From => "from old oldvalue oldval expected expectedvalue expect compare src source fromaccount",
-            Role::To => "to new newvalue newval desired dst dest destination toaccount",
+            Role::From => {
+                "from old oldvalue oldval expected expectedvalue expect compare src source fromaccount \
+                 fromacct fromstate fromstatus oldstate oldstatus fromvalue payer"
+            }
+            Role::To => {
+                "to new newvalue newval desired dst dest destination toaccount toacct tostate tostatus newstate \
+                 newstatus tovalue payee"
+            }
             Role::Output => {
-                "output result res response resp reply out ret retval returned returnvalue readvalue observed got"
+                "output result res response resp reply out ret retval returned returnvalue readvalue observed got \
+                 results"
             }
-            Role::Ok => "ok success succeeded swapped applied acquired granted",
+            Role::Ok => "ok success succeeded swapped applied acquired granted accepted",
             Role::Call => {
                 "call called start started begin began invoke invoked invocation inv sent send issued request req \
                  before t0"
@@ -331,6 +338,12 @@ impl<'o> Naming<'o> {
             let near = near.map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
             format!("no operation is called `{name}`; there are {}{near}", names.join(", "))
         };
+        // Without these, the statements between them would be judged one by one.
+        if matches!(&*plain_name(&name), "begin" | "commit" | "rollback") {
+            return format!(
+                r#"{what}. Write one record for each transaction, with accesses as [["r","x",1],["w","x",2]]"#
+            );
+        }
         let end = if near.is_some() { "" } else { "." };
         format!(
             "{what}{end} Give `--op {ours}={name}` if it is one of them, or `--ignore-op {name}` if it changes nothing"

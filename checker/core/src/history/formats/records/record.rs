@@ -71,6 +71,19 @@ impl<'t> Record<'t> {
         }
     }
 
+    /// Returns the fields and the place, without the text that they were read from.
+    pub fn into_owned(self) -> Record<'static> {
+        let mut record = Record::new("", self.place, self.spelling);
+        record.fields.by_role = self.fields.by_role.map(|form| form.map(Form::into_owned));
+        for OtherField { name, value } in self.fields.others {
+            record.fields.others.push(OtherField {
+                name: name.into_owned().into(),
+                value: value.into_owned(),
+            });
+        }
+        record
+    }
+
     /// Returns the field that has `role`, which may be null.
     #[inline]
     pub fn field(&self, role: Role) -> Option<&Form<'t>> {

@@ -346,6 +346,10 @@ impl Unknown {
     }
 }
 
+fn has_accesses(value: &Form<'_>) -> bool {
+    matches!(value, Form::Sequence(items) if items.iter().all(|item| matches!(item, Form::Sequence(_))))
+}
+
 /// Returns whether `value` could be the `role` that `record` lacks.
 fn fits(role: Role, value: &Form<'_>, record: &Record<'_>) -> bool {
     let is_flag = matches!(value, Form::Boolean(_));
@@ -353,6 +357,11 @@ fn fits(role: Role, value: &Form<'_>, record: &Record<'_>) -> bool {
         Role::Return => Moment::parse(value) >= record.given(Role::Call).and_then(Moment::parse),
         Role::Time => !is_flag,
         Role::Output if is_flag => false,
+        // Only a collection can hold the results of a transaction.
+        Role::Output if record.given(Role::Value).is_some_and(has_accesses) => {
+            matches!(value, Form::Sequence(_) | Form::Map(_))
+                || word(value).is_some_and(|text| text.contains(['[', '{']))
+        }
         // Beside a null that is written out, a flag rather says why it is null.
         _ => {
             !is_flag && !matches!(value, Form::Integer(404))

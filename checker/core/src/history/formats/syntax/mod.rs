@@ -1,5 +1,6 @@
 //! Cuts a file into records with named fields, one record in memory at a time. Nothing here knows what a field means.
 
+mod expanded;
 mod forms;
 pub(super) mod json;
 pub(super) mod lines;
@@ -44,12 +45,19 @@ impl Syntax {
         naming: &Naming<'_>,
         visit: &mut Visit<'_>,
     ) -> Result<Vec<Note>, HistoryError> {
-        match naming.adapter() {
-            Some(adapter) => self.cut(source, naming, &mut |record| match adapter.apply(record, naming)? {
-                Some(record) => visit(&record),
-                None => Ok(ControlFlow::Continue(())),
-            }),
-            None => self.cut(source, naming, visit),
+        let Some(adapter) = naming.adapter() else {
+            return self.cut(source, naming, visit);
+        };
+        let mut flow = ControlFlow::Continue(());
+        let notes = self.cut(source, naming, &mut |record| {
+            if let Some(record) = adapter.apply(record, naming)? {
+                flow = visit(&record)?;
+            }
+            Ok(flow)
+        })?;
+        match adapter.finish() {
+            Some(last) if flow.is_continue() => visit(&last).map(|_| notes),
+            _ => Ok(notes),
         }
     }
 

@@ -8,7 +8,7 @@ use std::io::BufRead;
 use csv_core::{ReadRecordResult, ReaderBuilder};
 
 use super::lines::Lines;
-use super::{Filler, MARK, Visit, skip_filler};
+use super::{Filler, MARK, Visit, expanded, skip_filler};
 use crate::history::formats::ReadOptions;
 use crate::history::formats::edn::Form;
 use crate::history::formats::grammar::parse_text;
@@ -32,6 +32,8 @@ const LINES_BEFORE_MAX: usize = 50;
 pub(in crate::history) struct Header {
     line: u64,
     delimiter: u8,
+    /// Whether each cell has a line of its own, with its name.
+    is_expanded: bool,
 }
 
 /// Finds the first line of `head` that names three fields of a history.
@@ -45,6 +47,13 @@ pub(in crate::history) fn find_header(head: &str, options: &ReadOptions) -> Opti
                 .any(|role| role.rank_name(name).is_some() && !name.contains([':', '{']))
     };
     (1..).zip(head.lines().take(LINES_BEFORE_MAX)).find_map(|(line, text)| {
+        if let Some(delimiter) = expanded::find_separator(text) {
+            return Some(Header {
+                line,
+                delimiter,
+                is_expanded: true,
+            });
+        }
         let text = &*text.replace(BAR, "|");
         let names_fields = |delimiter: &u8| text.split(char::from(*delimiter)).filter(is_field).count() >= 3;
         // A line of prose has such words too, but not in columns.
@@ -53,7 +62,11 @@ pub(in crate::history) fn find_header(head: &str, options: &ReadOptions) -> Opti
             .into_iter()
             .find(names_fields)
             .or(is_in_columns.then_some(COLUMNS))?;
-        (!skip_filler(text).is_empty()).then_some(Header { line, delimiter })
+        (!skip_filler(text).is_empty()).then_some(Header {
+            line,
+            delimiter,
+            is_expanded: false,
+        })
     })
 }
 
@@ -67,6 +80,7 @@ pub(in crate::history) fn first_line_as_header(line: &str, place: Place) -> Opti
     Some(Header {
         line: place.line,
         delimiter,
+        is_expanded: false,
     })
 }
 
@@ -153,6 +167,9 @@ pub(super) fn read(
     naming: &Naming<'_>,
     visit: &mut Visit<'_>,
 ) -> Result<Vec<Note>, HistoryError> {
+    if header.is_expanded {
+        return expanded::read(source, header.delimiter, naming, visit).map(|()| Vec::new());
+    }
     let (mut lines, mut filler, mut row) = (Lines::new(source), Filler::new(), Row::new(header.delimiter));
     let (mut names, mut notes) = (Vec::<String>::new(), Vec::new());
     let mut starts = Vec::new();
@@ -229,7 +246,7 @@ fn delimit(line: &str, starts: &mut Vec<usize>, place: Place) -> Result<String, 
 }
 
 /// Returns whether `line` is what an SQL shell prints around rows: a rule, their number, or the time that they took.
-fn is_decoration(line: &str, delimiter: u8) -> bool {
+pub(super) fn is_decoration(line: &str, delimiter: u8) -> bool {
     let line = line.trim();
     if line
         .chars()

@@ -1,0 +1,153 @@
+//! Finds the field that names the operations, and what each of its words means in this file.
+
+use checker_core::internal::formats::{Function, Role, Tone, is_outcome, stem};
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
+
+use super::sample::{Seen, SeenField};
+use super::{Finder, only, verbs};
+
+impl Finder<'_> {
+    pub(super) fn find_verbs(&mut self) {
+        let verbs = self.list_free().into_iter().filter(|field| {
+            let is_verb = |seen: &&Seen| self.naming().function(&seen.word).is_ok() || verbs::is_verb(&seen.word);
+            2 * field.given().filter(is_verb).count() > field.given().count()
+        });
+        let verbs: Vec<_> = verbs.collect();
+        let best = verbs
+            .iter()
+            .filter_map(|field| Some((Role::Op.rank_name(&field.name)?, *field)))
+            .min_by_key(|(rank, _)| *rank);
+        self.assign(Role::Op, best.map(|(_, field)| field).or(only(verbs.iter().copied())));
+    }
+
+    pub(super) fn find_operations(&mut self) -> Option<()> {
+        let Some(field) = self.field(Role::Op) else {
+            self.functions = vec![Some(Function::txn()); self.sample.records];
+            return self.reshape.accesses.is_some().then_some(());
+        };
+        let words = crate::sort::distinct(field.given().map(|seen| &*seen.word));
+        let mut company: Vec<String> = words.iter().map(|word| verbs::strip(word)).collect();
+        company.extend(
+            self.sample
+                .fields
+                .iter()
+                .map(|field| format!("field {}", stem(&field.name))),
+        );
+        let has_lists = self
+            .field(Role::Value)
+            .is_some_and(|field| field.given().any(|seen| seen.items.is_some()));
+        company.extend(has_lists.then(|| "lists".to_owned()));
+        if !self.has_modifier(field) {
+            company.extend(self.options.model.iter().map(|model| format!("model {model}")));
+        }
+        if self
+            .sample
+            .fields
+            .iter()
+            .flat_map(SeenField::given)
+            .any(|seen| seen.items.is_some())
+        {
+            company.push("any lists".to_owned());
+        }
+        // `get_user` and `get_order` read different things, even under one key.
+        let has_two_subjects =
+            crate::sort::distinct(words.iter().filter_map(|word| verbs::find_subject(word))).len() > 1;
+        let named = |role: Role| {
+            self.sample
+                .fields
+                .iter()
+                .find(|field| role.rank_name(&field.name).is_some())
+        };
+        // Items that are put and got, with neither a key nor a value beside them, are those of a queue.
+        let values = self
+            .sample
+            .fields
+            .iter()
+            .filter(|field| Role::Value.rank_name(&field.name).is_some());
+        if named(Role::Key).is_none()
+            && only(values).is_some_and(|field| stem(&field.name) == "item")
+            && words.iter().all(|word| matches!(&*verbs::strip(word), "put" | "get"))
+            && self.is_each_got_once(field)
+        {
+            company.push("field queue".to_owned());
+        }
+        // A `remove` that is told no element takes one.
+        let mut removes = field.given().filter(|seen| verbs::strip(&seen.word) == "remove");
+        if named(Role::Value).is_some_and(|value| removes.all(|seen| value.at(seen.record).is_none())) {
+            company.push("takes".to_owned());
+        }
+        self.reshape.fetches_first = company.iter().any(|word| verbs::FETCHING.contains(&&**word));
+        self.reshape.sets_if_absent = company.iter().any(|word| verbs::IF_ABSENT.contains(&&**word));
+        for word in words {
+            if has_two_subjects && verbs::find_subject(word).is_some() {
+                continue;
+            }
+            let is_named = self
+                .options
+                .operations
+                .iter()
+                .any(|(_, theirs)| theirs.eq_ignore_ascii_case(word));
+            let known = self.naming().function(word).ok();
+            let verb = verbs::strip(word);
+            if known.is_none() && verbs::IDLE.contains(&&*verb) {
+                self.options.ignored_operations.push(word.to_owned());
+            }
+            if let Some(ours) = verbs::find(word, &company)
+                .or(known.is_none().then_some(&*verb))
+                .filter(|_| !is_named)
+                && known != self.naming().function(ours).ok()
+            {
+                self.options.operations.push((ours.to_owned(), word.to_owned()));
+            }
+        }
+        self.functions = vec![None; self.sample.records];
+        for seen in field.given() {
+            self.functions[seen.record] = self.naming().function(&seen.word).ok();
+        }
+        // A completion need not repeat what its client has invoked.
+        let mut latest = HashMap::with_hasher(FxBuildHasher);
+        for client in self.field(Role::Client).into_iter().flat_map(SeenField::given) {
+            if let Some(call) = latest.insert(client.number, client.record)
+                && field.at(client.record).is_none()
+                && !self.is_request(client.record)
+            {
+                self.functions[client.record] = self.functions[call];
+            }
+        }
+        Some(())
+    }
+
+    /// Returns whether one operation has a field of words to itself, as a `pop` may have `end: max`. Then the model
+    /// alone does not say what the verb means.
+    fn has_modifier(&self, operations: &SeenField) -> bool {
+        self.list_unnamed().into_iter().any(|field| {
+            let bearers = field
+                .given()
+                .filter_map(|seen| Some(operations.at(seen.record)?.number));
+            [Role::Value, Role::Output, Role::From, Role::To]
+                .iter()
+                .all(|role| role.rank_name(&field.name).is_none())
+                && !is_outcome(&field.name)
+                && field.repeats()
+                && field.given().all(|seen| seen.tone == Tone::Word)
+                && crate::sort::distinct(bearers).len() == 1
+        })
+    }
+
+    /// Returns whether several items are got, and none twice. Reads of a register or of a map soon repeat.
+    fn is_each_got_once(&self, operations: &SeenField) -> bool {
+        let Some(items) = self.find_named(Role::Value, &|_| true) else {
+            return false;
+        };
+        let mut got = Vec::new();
+        let mut has_emptied = false;
+        for get in operations.given().filter(|seen| verbs::strip(&seen.word) == "get") {
+            match items.at(get.record) {
+                Some(item) => got.push(item.number),
+                None => has_emptied |= !got.is_empty(),
+            }
+        }
+        got.len() + usize::from(has_emptied) > 2 && crate::sort::distinct(got.iter().copied()).len() == got.len()
+    }
+}

@@ -1,0 +1,75 @@
+//! Reads the answers of a map like Java's, whose changes return the value that was there before, or null.
+
+use checker_core::internal::formats::{Naming, Record, Role, Tone, word};
+
+use super::{Finder, verbs};
+use crate::history::edn::Form;
+
+impl Finder<'_> {
+    /// Returns the file's words for the operations that answer so. Only a write if absent shows that the map is of this
+    /// kind; without one, the readings judge what writes answer.
+    pub(super) fn list_answering_previous(&self) -> Vec<String> {
+        let [Some(operations), Some(values), Some(outputs), None] =
+            [Role::Op, Role::Value, Role::Output, Role::Ok].map(|role| self.field(role))
+        else {
+            return Vec::new();
+        };
+        let changes = self.list_values(operations, |info| matches!(info.name, "write" | "delete" | "cas"));
+        let mut words = crate::sort::distinct(changes.iter().map(|seen| &*seen.word));
+        words.retain(|word| {
+            let own = changes.iter().filter(|seen| seen.word == *word);
+            let answers: Vec<_> = own.filter_map(|seen| outputs.at(seen.record)).collect();
+            // Words for yes and no were never written, and some libraries answer with the new value.
+            answers
+                .iter()
+                .any(|seen| !seen.is_flag && values.given().any(|value| value.number == seen.number))
+                && answers
+                    .iter()
+                    .all(|seen| seen.is_data() && values.at(seen.record).is_none_or(|new| new.number != seen.number))
+        });
+        if !words.iter().any(|word| is_if_absent(word)) {
+            return Vec::new();
+        }
+        words.into_iter().map(str::to_owned).collect()
+    }
+}
+
+fn is_if_absent(word: &str) -> bool {
+    verbs::IF_ABSENT.contains(&&*verbs::strip(word))
+}
+
+/// If the operation of `record`, which has returned, is one of `words`, makes it one that must find what it answered.
+pub(super) fn apply(record: &mut Record<'_>, words: &[String], naming: &Naming<'_>) {
+    let Some(name) = words
+        .iter()
+        .find(|own| record.given(Role::Op).and_then(word) == Some(own))
+    else {
+        return;
+    };
+    let previous = record.given(Role::Output).cloned();
+    if is_if_absent(name) {
+        if previous.is_some() {
+            // It has changed nothing, and shown the value.
+            *record.slot(Role::Op) = Some(Form::Keyword("read"));
+            *record.slot(Role::From) = None;
+            *record.slot(Role::To) = None;
+        } else {
+            *record.slot(Role::Ok) = Some(Form::Boolean(true));
+        }
+        return;
+    }
+    // Beside an error, null is no answer.
+    let has_error = record
+        .fields
+        .others
+        .iter()
+        .any(|other| Tone::of_field(Tone::of_text(&other.name), &other.value).0.is_adverse());
+    if previous.is_none() && has_error || naming.function(name) == naming.function("cas") {
+        return;
+    }
+    *record.slot(Role::Op) = Some(Form::Keyword("cas"));
+    *record.slot(Role::From) = previous.or(Some(Form::Nil));
+    *record.slot(Role::To) = record.slot(Role::Value).take().or(Some(Form::Nil));
+    *record.slot(Role::Output) = None;
+    *record.slot(Role::Ok) = Some(Form::Boolean(true));
+}
