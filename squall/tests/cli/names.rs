@@ -122,6 +122,16 @@ fn rows_with_one_id_and_the_same_times_are_a_transaction() {
         "",
         "are apart",
     );
+    assert_refused(
+        "unit,op,key,value,start,end\n7,put,x,1,1,4\n7,put,x,2,1,4\n8,get,x,1,2,5",
+        "",
+        "`client` is missing",
+    );
+    assert_refused(
+        "@,op,key,value\n@,BEGIN,,\n@,put,x,1\n@,COMMIT,,",
+        "",
+        "one record for each transaction",
+    );
 }
 
 #[test]
@@ -170,6 +180,8 @@ fn the_other_operations_or_the_model_say_what_a_verb_means() {
         "`set_user`",
     );
     assert_refused("@,op,value\n@,SET,1\n@,GETDEL,1", "", "`GETDEL`");
+    assert_refused("@,op,value\n@,write,1\n@,get_status,7\n@,read,1", "", "`get_status`");
+    assert_refused("@,op,value\n@,addFirst,1\n@,addFirst,2\n@,poll,2", "", "`addFirst`");
     assert_refused(
         "@,op,value,side\n@,insert,1,\n@,pop,1,max\n@,pop,,max",
         "--model priority-queue",
@@ -195,6 +207,10 @@ fn rarer_operations_have_their_own_arguments_and_answers() {
     assert_judged("@,op,token,ok\n@,lock,11,true\n@,guard,?,true\n@,unlock,11,true", "");
     assert_judged(
         "@,op,arg,result\n@,putIfAbsent,11,\n@,putIfAbsent,12,11\n@,putIfAbsent,13,?",
+        "",
+    );
+    assert_judged(
+        "@,op,arg,result\n@,put,12,\n@,putIfAbsent,13,12\n@,put,11,12\n@,remove,,?",
         "",
     );
 }

@@ -79,8 +79,18 @@ impl Finder<'_> {
         }
         self.reshape.fetches_first = company.iter().any(|word| verbs::FETCHING.contains(&&**word));
         self.reshape.sets_if_absent = company.iter().any(|word| verbs::IF_ABSENT.contains(&&**word));
-        for word in words {
-            if has_two_subjects && verbs::find_subject(word).is_some() {
+        let meanings: Vec<_> = words
+            .iter()
+            .map(|word| {
+                self.naming()
+                    .function(verbs::find(word, &company).unwrap_or(&verbs::strip(word)))
+                    .ok()
+            })
+            .collect();
+        for (word, meaning) in words.into_iter().zip(&meanings) {
+            // Beside a plain `read`, `get_status` reads something else.
+            let has_twin = meanings.iter().filter(|other| *other == meaning).count() > 1;
+            if (has_two_subjects || has_twin) && verbs::find_subject(word).is_some() {
                 continue;
             }
             let is_named = self

@@ -22,7 +22,7 @@ const POP_MIN: &str = "popmin,extractmin,deletemin,delmin,removemin,pollmin,take
 /// For a model and one of its operations, the verbs that can mean nothing else there.
 const IN_MODEL: [(&str, &str, &str); 18] = [
     ("queue", "enqueue", "push,put,add,insert,append,submit"),
-    ("queue", "dequeue", "pop,get,pull"),
+    ("queue", "dequeue", "pop,get,pull,poll,take,recv,receive,consume"),
     ("stack", "push", "put,add,offer,insert,append"),
     ("stack", "pop", "take,poll,get"),
     ("priority-queue", "insert", "push,put,add,offer,enqueue,enq,heappush"),
@@ -92,10 +92,14 @@ fn find_model(company: &[String]) -> Option<&str> {
 fn find_ends(company: &[String]) -> Option<[&'static str; 2]> {
     match [PUTS, TAKES].map(|ends| ends.map(|words| has_any(company, words))) {
         [[true, true], _] | [_, [true, true]] => None,
+        // A plain verb beside these may use the other end.
+        [[true, _], _] | [_, [_, true]]
+            if has_any(company, "push,add,offer,put,append,enqueue,pop,poll,take,dequeue") =>
+        {
+            None
+        }
         [puts, takes] if puts == takes => Some(["push", "pop"]),
         [[false, true], [false, false]] if has_any(company, "lrange,read,readall") => Some(["append", "dequeue"]),
-        // A plain `push` or `add` is at the back in some libraries only.
-        [[false, false], [false, true]] if !has_any(company, "rpop,brpop") => None,
         _ => Some(["enqueue", "dequeue"]),
     }
 }
@@ -115,8 +119,8 @@ pub(super) fn strip(name: &str) -> String {
         "counter", "queue", "lock", "async", "nowait", "data", "one", "try",
     ];
     let words = separate_words(name.rsplit(['.', '/', ':']).next().unwrap_or(name));
-    // To add one is no plain `add`, and `get_lease` is no read.
-    if words == "add one"
+    // To add one is no plain `add`, to update a balance may be to add to it, and `get_lease` is no read.
+    if matches!(&*words, "add one" | "update balance")
         || words.starts_with("get ") && matches!(find_subject(name), Some("lease" | "permit" | "task" | "msg"))
     {
         return squeeze(&words);
@@ -145,12 +149,15 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
     let has = |words| has_any(company, words);
     let verb = strip(word);
     let model = find_model(company);
-    if let Some((_, ours, _)) = IN_MODEL
+    if let Some((_, ours, words)) = IN_MODEL
         .iter()
         .find(|(own, _, words)| Some(*own) == model && is_among(&verb, words))
     {
-        // Beside our own word, another one does something else: a `get` beside a `dequeue` may only look.
-        if !has_any(company, &squeeze(ours)) {
+        // Of two such verbs one does something else, as a `get` beside a `pop` may only look.
+        let has_rival = company
+            .iter()
+            .any(|own| *own != verb && (is_among(own, words) || *own == squeeze(ours)));
+        if !has_rival {
             return Some(ours);
         }
     }
