@@ -60,14 +60,22 @@ pub(super) fn list_oks(survey: &Survey<'_>) -> Vec<Reading> {
     let mut ids = evidence.list_signed(Sign::AnswerInOk);
     ids.retain(|&id| history.returned(id).is_some());
     let is_counter = survey.shapes.is_counter();
-    let Some(&first) = ids.first().filter(|_| evidence.has_needless_ok || is_counter) else {
+    let is_everywhere = evidence.has_needless_ok || evidence.has_ok_on_reads;
+    let Some(&first) = ids.first().filter(|_| is_everywhere || is_counter) else {
         return Vec::new();
     };
     let (done, refused): (Vec<_>, Vec<_>) = ids
         .iter()
         .partition(|&&id| history.operation(id).output == Some(Output::Done(true)));
-    let is_certain = is_counter
-        || evidence.has_ok_without_value && (refused.is_empty() || survey.context.assumes("errors", super::LITERAL));
+    let has_errors = survey.context.assumes("errors", super::LITERAL);
+    // Once the errors are taken out, no update is left whose answer was no.
+    let follows_errors = has_errors
+        && evidence.has_ok_on_reads
+        && survey
+            .find(&|it| it.op.info().answers_ok && it.output == Some(Output::Done(false)))
+            .is_none();
+    let is_certain =
+        is_counter || follows_errors || evidence.has_ok_without_value && (refused.is_empty() || has_errors);
     let reading = Reading::new("acknowledgements", "plain", move |history| {
         history.set_outputs(&done, Some(Output::Ok));
         for &id in &refused {

@@ -119,7 +119,9 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
             let info = operation.op.info();
             let output = match (tone, operation.op) {
                 (Tone::Denial, _) if info.arguments.is_empty() && !info.answers_done => Some(Output::Value(Atom::Null)),
-                (Tone::Denial, Op::Cas { .. } | Op::Transfer { .. } | Op::Acquire { .. }) => Some(Output::Done(false)),
+                (Tone::Denial, Op::Cas { .. } | Op::Transfer { .. } | Op::Acquire { .. } | Op::Release { .. }) => {
+                    Some(Output::Done(false))
+                }
                 // It may have found nothing, or have been refused, which `marks` weighs.
                 (Tone::Denial, Op::Delete { .. } | Op::Remove { .. }) => operation.output,
                 _ => None,

@@ -2,7 +2,7 @@
 
 use super::survey::{Map, Survey};
 use super::{Column, Reading};
-use crate::history::{History, OperationId, Value};
+use crate::history::{History, Op, OperationId, Value};
 use checker_core::internal::formats::Tone;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -38,6 +38,18 @@ pub(super) struct Field<'s> {
     pub(super) is_numeric: bool,
 }
 
+/// Returns the values with which `column` refuses an operation that needs no earlier value, in order.
+fn list_refusals_of_writes(history: &History, column: &Column) -> Vec<i64> {
+    let refusals = column.cells.iter().filter(|cell| {
+        cell.tone == Tone::Denial
+            && matches!(
+                history.operation(cell.id).op,
+                Op::Write { .. } | Op::Enqueue { .. } | Op::Push { .. }
+            )
+    });
+    crate::sort::distinct(refusals.map(|cell| cell.number))
+}
+
 impl<'s> Field<'s> {
     pub(super) fn new(survey: &'s Survey<'s>, column: &'s Column) -> Self {
         let (history, cells) = (survey.history, &column.cells);
@@ -49,12 +61,29 @@ impl<'s> Field<'s> {
         let is_exit_code = column.is_named(&EXIT_CODES);
         let mut values = vec![FieldValue::ABSENT; history.len()];
         let mut is_of_request = true;
+        let has_amounts = cells.iter().any(|cell| cell.tone == Tone::Number);
+        let of_writes = list_refusals_of_writes(history, column);
         for cell in cells {
             let tone = Tone::of_status(cell.number).filter(|_| is_status && cell.tone != Tone::Terms);
             // The command `timeout` ends with 124.
             let tone = tone.or((is_exit_code && cell.number == 124).then_some(Tone::Timeout));
+            let tone = match tone.unwrap_or(cell.tone) {
+                // Beside `"timeout": 5`, a 1 is no flag.
+                Tone::Timeout if cell.number == 1 && has_amounts => Tone::Number,
+                // What writes are told too does not say that a read found nothing.
+                Tone::Denial
+                    if of_writes.binary_search(&cell.number).is_ok()
+                        && matches!(
+                            history.operation(cell.id).op,
+                            Op::Read { .. } | Op::Dequeue { .. } | Op::Pop { .. }
+                        ) =>
+                {
+                    Tone::Failure
+                }
+                tone => tone,
+            };
             let value = FieldValue {
-                tone: tone.unwrap_or(cell.tone),
+                tone,
                 number: cell.number,
             };
             is_of_request &= !cell.is_late || values[cell.id.index()] == value;

@@ -285,6 +285,10 @@ fn add_unusual(field: &Field<'_>, suspects: &mut Suspects) -> Option<Vec<Reading
         }
         let seen: Vec<bool> = ids.iter().filter_map(|id| survey.flows().is_seen[id.index()]).collect();
         let seen_count = seen.iter().filter(|is_seen| **is_seen).count();
+        // A scale may begin at 0, as positions do.
+        if is_graded && value.tone == Tone::Zero && seen_count == ids.len() {
+            continue;
+        }
         // Where two values are sound, the field varies for reasons of its own.
         if sound.contains(value) && found == 0 || sound.len() > 1 && seen_count > 0 {
             continue;

@@ -339,14 +339,7 @@ pub fn weigh(
     crate::sort::by_key(&mut open, |reading| {
         u64::from(!reading.is_certain) + u64::from(reading.is_partial)
     });
-    let mut trials: Vec<Vec<&Reading>> = open.iter().map(|reading| vec![reading]).collect();
-    // Each of several doubts may explain a part of a failure.
-    if outcome == Outcome::Fails {
-        let mut together: Vec<&Reading> = open.iter().filter(|reading| !reading.is_last).collect();
-        together.dedup_by_key(|reading| &reading.subject);
-        trials.extend((together.len() > 1).then_some(together));
-    }
-    for (count, trial) in trials.iter().enumerate() {
+    for (count, trial) in list_trials(&open, outcome).iter().enumerate() {
         if count == READINGS_MAX {
             let [clause, option] = [&trial[0].clauses[0], &trial[0].options[0]];
             return Weighed::Depends(format!(
@@ -376,11 +369,31 @@ pub fn weigh(
     Weighed::Stands(open.len())
 }
 
+/// Lists the readings to check, alone and then in combinations, each in the order of its edits.
+fn list_trials(open: &[Reading], outcome: Outcome) -> Vec<Vec<&Reading>> {
+    let mut trials: Vec<Vec<&Reading>> = open.iter().map(|reading| vec![reading]).collect();
+    if outcome != Outcome::Fails {
+        return trials;
+    }
+    // Each of several doubts may explain a part of a failure.
+    let (last, mut together): (Vec<&Reading>, Vec<&Reading>) = open.iter().partition(|reading| reading.is_last);
+    together.dedup_by_key(|reading| &reading.subject);
+    // With the wrong keys, no other reading can explain anything.
+    if let Some(key) = together.iter().copied().find(|reading| reading.meaning == "key") {
+        let others = last.into_iter().filter(|reading| reading.subject != key.subject);
+        trials.extend(others.map(|reading| vec![key, reading]));
+    }
+    if together.len() > 1 {
+        trials.push(together);
+    }
+    trials
+}
+
 fn describe(readings: &[&Reading], outcomes: [Outcome; 2]) -> String {
     let [literal, other] = [0, 1].map(|side| {
         let clauses: Vec<&str> = readings.iter().map(|reading| &*reading.clauses[side]).collect();
         let verb = match outcomes[side] {
-            _ if side == 1 && readings[0].is_partial => "cannot be judged",
+            _ if side == 1 && readings.iter().any(|reading| reading.is_partial) => "cannot be judged",
             Outcome::Passes => "passes",
             Outcome::Fails => "fails",
             Outcome::Undecided => "cannot be decided within the limits",

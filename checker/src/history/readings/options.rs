@@ -16,26 +16,49 @@ use crate::history::{History, Op, OperationId};
 /// So many operations without an option show that their kinds do not take it.
 const WITNESSES_MIN: usize = 3;
 
+/// The words in the names of options that say how fresh a read must be.
+const FRESHNESS: [&str; 17] = [
+    "consistency",
+    "consistent",
+    "level",
+    "cl",
+    "stale",
+    "cache",
+    "cached",
+    "hit",
+    "serializable",
+    "linearizable",
+    "quorum",
+    "follower",
+    "local",
+    "lease",
+    "concern",
+    "preference",
+    "source",
+];
+
 pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     let history = field.history;
-    let marked = list_marked(field);
-    let &first = marked.first()?;
-    // An option of reads usually allows more answers, as a weaker level does, so a pass without it is good enough.
+    let mut marked = list_takers(field);
+    let first = marked.iter().copied().find(|&id| !is_unset(field.value(id)))?;
+    let tone = field.value(first).tone;
     let is_of_reads = marked.iter().all(|&id| {
         matches!(
             history.operation(id).op,
             Op::Read { .. } | Op::Contains { .. } | Op::Fetch { .. }
         )
     });
-    // What a flag can make of a register's read, `switches` has tried.
-    if is_of_reads && field.value(first).tone == Tone::True && field.survey.shapes.arguments("write") != 0 {
-        return None;
+    let is_freshness = is_of_reads && field.column.is_named(&FRESHNESS);
+    // Beside "strong", the weak level may be the one that is unset, or is called "none".
+    if !(is_freshness && tone == Tone::Word) {
+        marked.retain(|&id| !is_unset(field.value(id)));
     }
     let says = "changes what this operation does, so that its key is checked only up to here";
-    let mut reading = field.read_as("option", says, first, move |history| cut_at(history, &marked));
+    let mut reading = field.read_as("option", says, marked[0], move |history| cut_at(history, &marked));
     reading.is_last = true;
     reading.is_partial = true;
-    if is_of_reads {
+    // A weaker level only allows more answers, and a number or an ID on a read mostly describes its answer.
+    if is_freshness || is_of_reads && !matches!(tone, Tone::True | Tone::Word) {
         reading = reading.against(Outcome::Fails);
     }
     Some(reading)
@@ -45,51 +68,45 @@ fn is_unset(value: FieldValue) -> bool {
     matches!(value.tone, Tone::Absent | Tone::False | Tone::Zero | Tone::Success)
 }
 
-/// Returns the operations that have the option, or none if the field is no option.
-fn list_marked(field: &Field<'_>) -> Vec<OperationId> {
+/// Returns the operations of the kinds that take the option, or none if the field is no option.
+fn list_takers(field: &Field<'_>) -> Vec<OperationId> {
     let (survey, history, column) = (field.survey, field.history, field.column);
     let is_known = column.is_named_as_circumstance() || column.is_named_as_outcome || column.is_named_as_lifetime();
     // What Jepsen's clients add to a completion is for people to read.
     if is_known || !field.is_of_request && history.import().evidence.is_of_jepsen() {
         return Vec::new();
     }
-    // What differs only between an answer and none, or between yes and no, repeats the answer.
-    let mut plain: Vec<OperationId> = history.ids().collect();
-    plain.retain(|&id| matches!(survey.ending(id), Ending::Effect | Ending::Found));
-    let mut kinds: Map<usize, Vec<FieldValue>> = Map::default();
-    for &id in &plain {
-        kinds.entry(history.row(id)).or_default().push(field.value(id));
+    // What differs only between an answer and none, or between yes and no, repeats the answer. So only operations that
+    // ended alike are compared.
+    let mut groups: Map<(usize, Ending), Vec<FieldValue>> = Map::default();
+    for id in history.ids().filter(|&id| survey.ending(id) != Ending::Unknown) {
+        groups
+            .entry((history.row(id), survey.ending(id)))
+            .or_default()
+            .push(field.value(id));
     }
-    let mut taking = Vec::new();
-    let mut witnesses = 0;
-    for (&row, values) in &kinds {
-        let distinct = crate::sort::distinct(values.iter().copied());
-        let is_optional = distinct.contains(&FieldValue::ABSENT);
-        // Identifiers, versions and measurements have many values, and every operation of the kind has one.
-        let has_codes = distinct.len() <= CODES_MAX.min(values.len() / 3).max(2) && distinct.len() < values.len();
-        if distinct.len() > 1 && (is_optional || has_codes) {
-            taking.push(row);
-        } else if distinct.len() == 1 && is_unset(distinct[0]) {
-            witnesses += values.len();
-        }
-    }
-    let mut marked = field.bearers.clone();
-    marked.retain(|&id| taking.contains(&history.row(id)) && !is_unset(field.value(id)));
-    // Rare noise, such as a remark, also misses a kind by chance, unless several would be expected there.
-    let takers: usize = taking.iter().map(|row| kinds[row].len()).sum();
-    let is_confined = field.bearers.len() * witnesses >= WITNESSES_MIN * takers && witnesses >= WITNESSES_MIN;
-    let has_strays = field
-        .bearers
-        .iter()
-        .any(|&id| !taking.contains(&history.row(id)) && !is_unset(field.value(id)));
     let recurring = field.follows_key().max(field.follows_client()).unwrap_or(0);
+    let is_explained = recurring > 1 || field.is_derived_number();
+    groups.retain(|_, values| is_choice(values, is_explained));
+    let (takers, mut others): (Vec<_>, Vec<_>) = history
+        .ids()
+        .partition(|&id| groups.keys().any(|&(row, _)| row == history.row(id)));
+    others.retain(|&id| survey.ending(id) != Ending::Unknown);
+    // Rare noise, such as a remark, also misses a kind by chance, unless it would be expected there several times.
+    let is_confined = others.len() >= WITNESSES_MIN
+        && field.bearers.len() * others.len() >= WITNESSES_MIN * takers.len()
+        && others.iter().all(|&id| is_unset(field.value(id)));
+    if is_confined { takers } else { Vec::new() }
+}
+
+/// Returns whether `values`, those of like operations, may be a caller's choices.
+fn is_choice(values: &[FieldValue], is_explained: bool) -> bool {
+    let distinct = crate::sort::distinct(values.iter().copied());
     // The known fields may explain the values, but not why some operations have none.
-    let is_optional = taking.iter().any(|row| kinds[row].contains(&FieldValue::ABSENT));
-    let is_explained = !is_optional && (recurring > 1 || field.is_derived_number());
-    if !is_confined || has_strays || is_explained {
-        marked.clear();
-    }
-    marked
+    let is_optional = distinct.contains(&FieldValue::ABSENT);
+    // Identifiers, versions and measurements have many values.
+    let has_codes = distinct.len() <= CODES_MAX.min(values.len() / 3).max(2) && distinct.len() < values.len();
+    distinct.len() > 1 && (is_optional || has_codes && !is_explained)
 }
 
 /// Keeps of each key what is known before the first of `marked` is called on it.

@@ -152,6 +152,7 @@ pub(super) fn find_positions(field: &Field<'_>) -> Option<Reading> {
 fn may_split(field: &Field<'_>) -> bool {
     let (history, column) = (field.history, field.column);
     if !field.is_of_request
+        || column.is_named_as_outcome
         || column.is_circumstance && (!field.survey.has_failed() || history.import().evidence.is_of_jepsen())
     {
         return false;

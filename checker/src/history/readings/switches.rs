@@ -134,7 +134,7 @@ impl Switch<'_> {
             return None;
         }
         let may_delete = survey.shapes.arguments("write") != 0 && survey.context.model.as_deref() != Some("register");
-        Some(self.read_as(
+        let mut reading = self.read_as(
             "says that this is no plain read, but for example a stale one",
             move |history, ids| {
                 let mut deletes = Vec::new();
@@ -153,7 +153,10 @@ impl Switch<'_> {
                 history.set_outputs(ids, None);
                 history.add_pending(&deletes);
             },
-        ))
+        );
+        // These are all that a flag can make of a register's read.
+        reading.explains_field = self.tone == Tone::True && survey.shapes.arguments("write") != 0;
+        Some(reading)
     }
 
     fn read_as_inverse(&self) -> Option<Reading> {

@@ -6,7 +6,7 @@ use checker_core::internal::formats::{Tone, identify};
 use super::edits::Edits;
 use super::field::{Field, FieldValue};
 use super::marks::CODES_MAX;
-use super::survey::Map;
+use super::survey::{Ending, Map};
 use super::values::spell_numbers;
 use super::{Outcome, Reading};
 use crate::history::{Atom, Op, OperationId, Output};
@@ -19,6 +19,7 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
         return readings;
     }
     readings.extend(read_as_previous(field));
+    readings.extend(read_as_found(field));
     readings.extend(read_as_answer(field));
     readings.extend(read_as_total(field));
 
@@ -146,7 +147,10 @@ fn read_as_skew(field: &Field<'_>) -> Option<Reading> {
     {
         return None;
     }
-    field.follows_client().filter(|&recurring| recurring > 0)?;
+    // Where no client has two operations, an `offset` is rather that of a log.
+    field
+        .follows_client()
+        .filter(|&recurring| recurring > 0 || !field.column.is_named(&["offset"]))?;
     let mut reading = field.read_as("skew", "says that the clients' clocks differ", field.bearers[0], |_| {});
     reading.variation.lacks_real_time = true;
     "--consistency sequential".clone_into(&mut reading.options[1]);
@@ -199,6 +203,74 @@ fn read_as_total(field: &Field<'_>) -> Option<Reading> {
     Some(reading.against(Outcome::Passes).explaining_field())
 }
 
+/// Returns each value that was written, by its key and the number that it would have in a field.
+fn index_written(field: &Field<'_>) -> Map<(Atom, i64), Atom> {
+    let history = field.history;
+    let mut written = Map::default();
+    for &(key, value) in field.survey.flows().numbers.keys() {
+        match value {
+            Atom::Integer(number) => drop(written.insert((key, number), value)),
+            Atom::Text(text) => drop(written.insert((key, identify(history.text(text))), value)),
+            _ => {}
+        }
+    }
+    written
+}
+
+/// A field that holds written values may be what a compare-and-set found when it was refused, or what a delete removed.
+fn read_as_found(field: &Field<'_>) -> Option<Reading> {
+    let (survey, history) = (field.survey, field.history);
+    let mut ids = field.bearers.clone();
+    // A 0 or a 1 is rather a flag or a count.
+    ids.retain(|&id| {
+        field.value(id).number > 1 || field.value(id).tone == Tone::Number && survey.ending(id) == Ending::Refused
+    });
+    ids.retain(|&id| {
+        matches!(
+            (history.operation(id).op, survey.ending(id)),
+            (Op::Cas { .. }, Ending::Refused) | (Op::Delete { .. }, Ending::Effect)
+        )
+    });
+    let &first = ids.first()?;
+    if field
+        .bearers
+        .iter()
+        .any(|&id| matches!(history.operation(id).op, Op::Read { .. }))
+    {
+        return None;
+    }
+    let written = index_written(field);
+    let mut changes = Vec::new();
+    for id in ids {
+        let op = history.operation(id).op;
+        let key = op.key();
+        let &found = written.get(&(key, field.value(id).number))?;
+        changes.push(match op {
+            Op::Delete { .. } => (
+                id,
+                Op::Cas {
+                    key,
+                    from: found,
+                    to: Atom::Null,
+                },
+                Output::Done(true),
+            ),
+            _ => (id, Op::Read { key }, Output::Value(found)),
+        });
+    }
+    let reading = field.read_as(
+        "found",
+        "is the value that this operation found",
+        first,
+        move |history| {
+            for &(id, op, output) in &changes {
+                history.edit(id, |it| (it.op, it.output) = (op, Some(output)));
+            }
+        },
+    );
+    Some(reading.against(Outcome::Passes).explaining_field())
+}
+
 /// A field of writes that holds the values of other writes may be what they expected, or what they replaced.
 fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
     let history = field.history;
@@ -209,14 +281,7 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
     {
         return Vec::new();
     }
-    let mut written = Map::default();
-    for &(key, value) in field.survey.flows().numbers.keys() {
-        match value {
-            Atom::Integer(number) => drop(written.insert((key, number), value)),
-            Atom::Text(text) => drop(written.insert((key, identify(history.text(text))), value)),
-            _ => {}
-        }
-    }
+    let written = index_written(field);
     let mut swaps = Vec::new();
     for &id in field.bearers.iter().filter(|&&id| field.value(id).number != 0) {
         let Op::Write { key, value: to } = history.operation(id).op else {

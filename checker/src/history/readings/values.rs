@@ -69,12 +69,7 @@ pub(super) fn list_sentinels(survey: &Survey<'_>) -> Vec<Reading> {
     let (history, shapes) = (survey.history, survey.shapes);
     let has_nulls = shapes.all_answers() & NULL != 0 || history.import().nil_reads > 0;
     let has_own_values = shapes.arguments("add") | shapes.arguments("append") != 0 || shapes.all_arguments() == 0;
-    if !survey.has_failed()
-        || has_nulls
-        || has_own_values
-        || survey.context.initial.is_some()
-        || history.import().evidence.is_of_jepsen()
-    {
+    if !survey.has_failed() || has_nulls || has_own_values || survey.context.initial.is_some() {
         return Vec::new();
     }
     let written = crate::sort::distinct(survey.flows().numbers.keys().map(|(_, value)| *value));
@@ -94,8 +89,14 @@ pub(super) fn list_sentinels(survey: &Survey<'_>) -> Vec<Reading> {
     let [value] = crate::sort::distinct(found.iter().copied())[..] else {
         return Vec::new();
     };
+    let is_early = survey.find_reader(value).is_some_and(|id| survey.is_early(id));
+    // Jepsen has nil for this, so only a read before any write raises a doubt.
+    let is_of_jepsen = history.import().evidence.is_of_jepsen();
+    if is_of_jepsen && !is_early {
+        return Vec::new();
+    }
     // A value that is read once may as well be garbage.
-    let is_certain = found.len() > 1 && survey.find_reader(value).is_some_and(|id| survey.is_early(id));
+    let is_certain = found.len() > 1 && is_early && !is_of_jepsen;
     Vec::from_iter(
         read_as_absent(survey, value)
             .filter(|_| !survey.is_written(value))

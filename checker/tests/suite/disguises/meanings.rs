@@ -290,3 +290,38 @@ fn a_write_that_is_named_as_conditional_needs_no_option() {
         assert_eq!(judge(&table(rows).replace("extra", "nx"), None), Ok(outcome));
     }
 }
+
+#[test]
+fn the_value_that_a_delete_or_a_refused_swap_found_is_checked() {
+    assert_offers("set,a,, set,b,, delete,,,a get,,,", "extra=found", Outcome::Fails);
+    assert_stands("set,a,, set,b,, delete,,,b get,,,", Outcome::Passes);
+    let text =
+        "client,op,value,from,to,ok,extra,call,return\n0,write,5,,,,,1,2\n0,write,6,,,,,3,4\n0,cas,,7,8,false,@,5,6\n";
+    assert!(
+        judge(&text.replace('@', "5"), None)
+            .unwrap_err()
+            .contains("extra=found")
+    );
+    assert_eq!(judge(&text.replace('@', "6"), None), Ok(Outcome::Passes));
+}
+
+#[test]
+fn an_error_of_a_read_is_no_miss_unless_it_is_about_the_key() {
+    for (rows, outcome) in [
+        ("set,a,, get,,a, get,,,key_is_missing_here", Outcome::Fails),
+        ("set,a,, get,,a, get,,,Empty_reply_from_server", Outcome::Passes),
+        ("set,a,, set,b,,KEY_BUSY get,,a, get,,,KEY_BUSY", Outcome::Passes),
+    ] {
+        assert_eq!(
+            judge(&table(rows).replace("extra", "error"), None),
+            Ok(outcome),
+            "{rows}"
+        );
+    }
+}
+
+#[test]
+fn ok_on_the_reads_of_a_set_may_only_say_that_there_was_no_error() {
+    let text = table("add,1,,true add,1,,true read,,[1],true").replace("extra", "ok");
+    assert!(judge(&text, None).unwrap_err().contains("acknowledgements=plain"));
+}

@@ -124,10 +124,17 @@ impl Tone {
         let has_digits = text.bytes().any(|byte| byte.is_ascii_digit());
         let mut tone = if has_digits { Tone::Label } else { Tone::Word };
         let mut previous = "";
-        for word in separate_words(text).split_whitespace() {
+        let words = separate_words(text);
+        let is_sentence = words.split_whitespace().nth(3).is_some();
+        for word in words.split_whitespace() {
             tone = tone.max(match (previous, word) {
                 ("no", "error" | "err") | ("err", "none") => return Tone::Success,
-                ("not" | "no", "found" | "exist" | "key" | "such" | "rows") | ("key", "error") => Tone::Denial,
+                ("such", "host") => return Tone::Void,
+                // In "Empty reply from server" or "the node is busy", these are not about the key.
+                (_, "nil" | "missing" | "empty" | "busy") if is_sentence && !names_object(&words) => Tone::Failure,
+                ("conditional", "check")
+                | ("not" | "no", "found" | "exist" | "key" | "such" | "rows")
+                | ("key", "error") => Tone::Denial,
                 ("connection" | "conn", "aborted" | "reset" | "lost" | "closed")
                 | ("lost", "connection")
                 | ("hang", "up")
@@ -135,6 +142,8 @@ impl Tone {
                 | ("abort", "error") => Tone::Timeout,
                 ("connection" | "conn", "refused")
                 | ("permission", "denied")
+                | ("deadlock", "found" | "detected")
+                | ("serialization", "failure")
                 | ("dry", "run")
                 | ("validate", "only")
                 | ("not", "stored" | "sent" | "applied") => Tone::Void,
@@ -187,6 +196,12 @@ impl Tone {
     }
 }
 
+fn names_object(words: &str) -> bool {
+    words
+        .split(' ')
+        .any(|word| matches!(word, "key" | "value" | "queue" | "stack" | "list" | "deque" | "lock"))
+}
+
 /// Returns whether `name` says where an operation was served, how often it was tried or how long it took.
 ///
 /// No data can say that: replicas that lose each other's writes look exactly like separate tables that work.
@@ -196,7 +211,7 @@ pub fn is_circumstance(name: &str) -> bool {
                          conn connection cpu core term phase stage attempt attempts try tries retry retries hops \
                          inflight latency duration elapsed took rtt ms us bytes size trace span dial reused \
                          member served instance upstream proxy zone az rack dc datacenter colo role fault \
-                         nemesis agent sdk";
+                         nemesis agent sdk retried restarts length";
     // The last noun says what a field is: `conn_id` is a connection, and `conn_lost` is not.
     let words = separate_words(name);
     let mut words = words.split_whitespace().rev();
