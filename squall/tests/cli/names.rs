@@ -243,3 +243,106 @@ fn records_are_found_as_loggers_and_shells_print_them() {
         "",
     );
 }
+
+#[test]
+fn the_details_of_an_error_are_no_answer() {
+    assert_judged(
+        r#"{@,"op":"get","status":404}
+        {@,"op":"put","value":11}
+        {@,"op":"get","error":"no leader","code":"E17"}
+        {@,"op":"get","output":?}"#,
+        "",
+    );
+}
+
+#[test]
+fn a_field_is_no_answer_that_the_model_cannot_use() {
+    assert_judged(
+        "@,op,value,offset,result\n@,append,9,0,\n@,append,10,1,\n@,append,11,2,\n@,read,,,[9 10 ?]",
+        "--model append-list",
+    );
+}
+
+#[test]
+fn the_arguments_show_what_a_verb_means() {
+    assert_ends(
+        &check("@,op,value\n@,insert,1\n@,insert,2\n@,read,2", ""),
+        2,
+        "no model fits",
+    );
+    for verb in ["replace", "update_if", "checkAndPut"] {
+        assert_judged(
+            &format!("@,op,expected,value,result\n@,put,,12,\n@,{verb},12,11,true\n@,get,,,?"),
+            "",
+        );
+    }
+    assert_refused(
+        "@,op,expected,value,result\n@,put,,1,\n@,replace,1,2,true\n@,replace,,3,true",
+        "",
+        "`replace`",
+    );
+    assert_judged(
+        "@,op,key,value,result\n@,insert,x,12,\n@,insert,x,11,\n@,lookup,x,,?",
+        "",
+    );
+}
+
+#[test]
+fn a_write_may_have_an_option() {
+    assert_judged("@,cmd,reply\n@,SET x 11 NX,OK\n@,SET x 12 NX,\n@,GET x,?", "");
+    assert_judged("@,cmd,reply\n@,SET x 12 EX 900,OK\n@,SET x 11,OK\n@,GET x,?", "");
+    assert_refused("@,cmd,reply\n@,SET x 1 GET,\n@,GET x,1", "", "more arguments");
+}
+
+#[test]
+fn a_compare_and_set_may_answer_with_a_word_or_with_what_it_found() {
+    let start = "@,op,value,from,to,result\n@,put,12,,,\n";
+    assert_judged(
+        &format!("{start}@,cas,,12,11,STORED\n@,cas,,12,13,EXISTS\n@,get,,,,?"),
+        "",
+    );
+    assert_judged(&format!("{start}@,cas,,12,11,12\n@,cas,,7,13,?"), "");
+    let bits = "@,op,value,from,to,result\n@,put,0,,,\n@,cas,,0,1,0\n@,get,,,,1";
+    assert_refused(bits, "", "the value that it found");
+    assert_ends(&check(bits, "--field ok=result"), 100, "operations");
+}
+
+#[test]
+fn a_lock_may_answer_one_or_zero() {
+    for (second, code) in [(0, 0), (1, 100)] {
+        let text = format!("@,op,result\n@,GET_LOCK,1\n@,GET_LOCK,{second}\n@,RELEASE_LOCK,1");
+        assert_ends(&check(&text, ""), code, "model mutex");
+    }
+    assert_refused(
+        "@,op,result\n@,lock,0\n@,lock,1\n@,unlock,0",
+        "--model mutex",
+        "does not fit",
+    );
+}
+
+#[test]
+fn the_key_may_be_named_after_its_object() {
+    for name in ["pk", "order_id", "cacheKey"] {
+        assert_judged(
+            &format!("@,op,{name},value\n@,put,1,12\n@,put,1,11\n@,put,2,13\n@,get,1,?\n@,get,2,13"),
+            "",
+        );
+    }
+}
+
+#[test]
+fn a_user_may_be_the_session() {
+    assert_judged(
+        "user,op,key,value,start,end\nann,put,x,12,1,2\nbo,get,x,12,3,4\nann,put,x,11,5,6\nann,get,x,?,7,8",
+        "--consistency sequential",
+    );
+}
+
+#[test]
+fn collections_have_their_own_words() {
+    assert_judged("@,op,task_id\n@,enqueue,11\n@,enqueue,12\n@,dequeue,?", "");
+    assert_judged(
+        "@,op,value,result\n@,add,11,added\n@,add,?,exists\n@,contains,7,absent",
+        "",
+    );
+}

@@ -1,6 +1,6 @@
 //! Finds arguments and answers whose names say nothing: by which operations have them, and by what is read back.
 
-use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, stem};
+use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, separate_words, stem};
 
 use super::sample::{Seen, SeenField};
 use super::{Finder, only, verbs};
@@ -15,7 +15,11 @@ pub(super) fn is_read(info: &OpInfo) -> bool {
     info.arguments.is_empty() && !info.answers_done
 }
 
-fn is_swap(info: &OpInfo) -> bool {
+fn has_elements(info: &OpInfo) -> bool {
+    ["enqueue", "push", "insert", "contains", "remove", "txn", "transfer"].contains(&info.name)
+}
+
+pub(super) fn is_swap(info: &OpInfo) -> bool {
     info.name == "cas"
 }
 
@@ -93,7 +97,14 @@ impl<'s> Finder<'s> {
             matches!(&*stem(&field.name), "data" | "body" | "content" | "job")
                 && self.list_data(field, is_read).is_empty()
         });
-        only(travelling).or_else(|| only(amounts)).or_else(|| only(named))
+        // What goes through a queue is often put and taken in one field.
+        let queued = fields.iter().copied().filter(|field| {
+            field.is_named("data body job task msg message")
+                && self.count(|info| info.name == "enqueue") > 0
+                && copies * field.count_distinct() >= writes.max(2 * copies)
+                && self.is_read_back(field, field)
+        });
+        only(travelling).or(only(amounts)).or(only(named)).or(only(queued))
     }
 
     pub(super) fn may_answer(&self, field: &SeenField) -> bool {
@@ -199,6 +210,25 @@ impl<'s> Finder<'s> {
         counts
     }
 
+    /// Returns whether `field` is named as the identifier of what the operations work on, as `pk` and `order_id` are.
+    fn names_object(&self, field: &SeenField) -> bool {
+        let words = separate_words(&field.name);
+        let Some((noun, "id" | "name" | "key" | "path")) = words.rsplit_once(' ') else {
+            return matches!(&*words, "pk" | "sku") && self.count(has_elements) == 0;
+        };
+        match noun {
+            "stack" | "list" | "semaphore" | "topic" => true,
+            // As an ID, this numbers the requests.
+            "sequence" | "seq" => words.ends_with("name"),
+            // In a collection these are the elements, and under a lock they are what its holder works on.
+            "order" | "account" | "doc" | "document" | "row" | "record" | "product" | "cart" | "file" | "metric" => {
+                self.count(has_elements) == 0 && self.count(|info| matches!(info.name, "acquire" | "generate")) == 0
+            }
+            "cache" | "primary" | "redis" | "map" => words.ends_with("key"),
+            _ => Role::Key.rank_name(noun).is_some(),
+        }
+    }
+
     /// Finds the key under a name that may also mean something else. Values must stay within it.
     pub(super) fn infer_key(&mut self) {
         if self.dialect == Dialect::Events && !self.reshape.has_own_events {
@@ -210,10 +240,13 @@ impl<'s> Finder<'s> {
             // `name` and `id` have no stem.
             let is_named = stem(&field.name).is_empty()
                 || field.is_named("path url uri file field doc cell row account topic channel stream log znode");
-            if !is_named
-                || requests
-                    .iter()
-                    .any(|&record| field.at(record).is_none_or(|seen| seen.word.is_empty()))
+            let names_object = self.names_object(field);
+            if !is_named && !names_object
+                || requests.iter().any(|&record| {
+                    field
+                        .at(record)
+                        .is_none_or(|seen| seen.word.is_empty() && !names_object)
+                })
             {
                 return false;
             }
@@ -233,8 +266,9 @@ impl<'s> Finder<'s> {
                 .into_iter()
                 .filter_map(|role| self.field(role))
                 .any(|other| field.count_pairs(other) == other.count_distinct());
-            let is_shown =
-                within > 0 || self.field(Role::Client).is_some() && 4 * field.count_distinct() <= self.sample.records;
+            let is_shown = within > 0
+                || names_object && 2 * field.count_distinct() <= requests.len()
+                || self.field(Role::Client).is_some() && 4 * field.count_distinct() <= self.sample.records;
             field.is_constant()
                 || !follows && is_shown && 4 * across <= within && (within > 1 || self.field(Role::Client).is_some())
         }));

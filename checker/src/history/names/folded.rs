@@ -1,8 +1,9 @@
 //! Fields that hold several of ours: an object, a variant of a Rust enum, or a command such as `SET x 1`.
 
-use checker_core::internal::formats::{Role, parse_text, word};
+use checker_core::internal::formats::{Naming, Record, Role, parse_text, word};
 
 use super::verbs;
+use crate::history::HistoryError;
 use crate::history::edn::Form;
 
 /// Returns the parts of an object that have a usual name for `role`.
@@ -70,6 +71,28 @@ fn split_command<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'
         (name.to_owned(), Form::Keyword(verb)),
         (format!("{name}.args"), Form::Sequence(arguments.collect())),
     ])
+}
+
+/// Takes Redis's `NX`, or a lifetime such as `EX 10`, off the `arguments` of a write, which begin with its value.
+pub(super) fn take_option<'t>(
+    record: &mut Record<'t>,
+    naming: &Naming<'_>,
+    arguments: &mut Vec<Form<'t>>,
+) -> Result<(), HistoryError> {
+    let option = arguments.get(1).and_then(word).unwrap_or_default().to_ascii_lowercase();
+    match (&*option, &arguments[..]) {
+        // The readings judge whether the value has expired.
+        ("ex" | "px", [_, _, lifetime]) => record.put_whole(naming, option.into(), lifetime.clone())?,
+        // Only the reply says whether it was set: an `ok`, as a field or as an event, may mean "no error".
+        ("nx", [value, _]) if record.field(Role::Ok).is_none() && record.field(Role::Type).is_none() => {
+            *record.slot(Role::Op) = Some(Form::Keyword("cas"));
+            *record.slot(Role::From) = Some(Form::Nil);
+            *record.slot(Role::To) = Some(value.clone());
+        }
+        _ => return Ok(()),
+    }
+    arguments.truncate(1);
+    Ok(())
 }
 
 /// Splits the two values of a compare-and-set, written as `1->2`, `1:2` or `{"old": 1, "new": 2}`.

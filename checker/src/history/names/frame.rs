@@ -280,7 +280,13 @@ impl<'s> Finder<'s> {
 
     /// The verdict rests on the sessions, so a field must be named as one, and all such fields must agree.
     fn choose_session(&self, mut serial: Vec<&'s SeenField>) -> Option<&'s SeenField> {
-        serial.retain(|field| Role::Client.rank_name(&field.name).is_some() || field.is_named("sid"));
+        // A user who reads what another wrote is no part of the key.
+        let is_user = |field: &SeenField| {
+            self.field(Role::Key).is_some() && field.is_named("user") && self.count_travel(field)[1] > 0
+        };
+        let is_named = |field: &SeenField| Role::Client.rank_name(&field.name).is_some() || field.is_named("sid");
+        let has_named = serial.iter().any(|field| is_named(field));
+        serial.retain(|field| is_named(field) || !has_named && is_user(field));
         serial.dedup_by(|one, other| sorts_alike(one, other));
         let session = only(serial.into_iter())?;
         // A process may have several sessions, but a thread that borrows connections leaves open which is meant.

@@ -14,6 +14,7 @@ mod frame;
 mod note;
 mod operations;
 mod previous;
+mod replies;
 mod reshape;
 mod sample;
 mod sources;
@@ -106,6 +107,7 @@ fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<N
     finder.infer_key();
     finder.infer_client();
     finder.find_sources();
+    finder.reshape.reply = finder.find_reply();
     finder.reshape.transaction_id = finder.find_transaction_id();
     finder.reshape.omits_answers = finder.has_only_early_reads();
     let unit = finder.find_unit();
@@ -413,7 +415,8 @@ impl<'s> Finder<'s> {
                 .is_none_or(|field| self.list_values(field, must_answer).is_empty())
         {
             let flag = self.infer_flag();
-            self.reshape.has_guessed_flags = flag.is_some();
+            // These names say which value is yes.
+            self.reshape.has_guessed_flags = flag.is_some_and(|flag| !flag.is_named("inserted stored"));
             self.assign(Role::Ok, flag);
         }
         let answers = [Role::Ok, Role::Output]

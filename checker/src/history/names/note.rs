@@ -2,6 +2,7 @@
 
 use checker_core::internal::formats::Role;
 
+use super::replies::Reply;
 use super::reshape::Reshape;
 use super::sources::Source;
 use super::transactions::Accesses;
@@ -26,6 +27,11 @@ impl Reshape {
             (
                 !self.answer_previous.is_empty(),
                 "changes answer with the value before them",
+            ),
+            (self.reply == Some(Reply::Granted), "a lock answers 1 for yes"),
+            (
+                matches!(self.reply, Some(Reply::Found | Reply::FoundOrFlag)),
+                "a compare-and-set answers with the value that it found",
             ),
             (self.has_no_clients, "each operation has a client of its own"),
             (self.has_null_dashes, "`-` is null"),

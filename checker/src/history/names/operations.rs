@@ -72,10 +72,20 @@ impl Finder<'_> {
         {
             company.push("field queue".to_owned());
         }
-        // A `remove` that is told no element takes one.
-        let mut removes = field.given().filter(|seen| verbs::strip(&seen.word) == "remove");
-        if named(Role::Value).is_some_and(|value| removes.all(|seen| value.at(seen.record).is_none())) {
-            company.push("takes".to_owned());
+        let answers = named(Role::Output).or(named(Role::Value));
+        for word in &words {
+            let verb = verbs::strip(word);
+            let own = || field.given().filter(|seen| seen.word == *word);
+            let count_with = |role| named(role).map(|other| own().filter_map(|seen| other.at(seen.record)).count());
+            let requests = own().filter(|seen| self.is_request(seen.record)).count();
+            // The other verbs may expect null, but a `replace` without an expected value takes any.
+            let is_expecting = count_with(Role::From) >= Some(if verb == "replace" { requests } else { 1 });
+            company.extend(is_expecting.then(|| format!("expecting {verb}")));
+            let says = |tone| own().any(|seen| answers.and_then(|it| Some(it.at(seen.record)?.tone)) == Some(tone));
+            // A `remove` that is told no element takes one, and such a `lookup` reads, unless they answer yes or no.
+            let is_bare = count_with(Role::Value) == Some(0) && !says(Tone::True) && !says(Tone::False);
+            company.extend(is_bare.then(|| format!("bare {verb}")));
+            company.extend(says(Tone::Number).then(|| format!("numeric {verb}")));
         }
         self.reshape.fetches_first = company.iter().any(|word| verbs::FETCHING.contains(&&**word));
         self.reshape.sets_if_absent = company.iter().any(|word| verbs::IF_ABSENT.contains(&&**word));

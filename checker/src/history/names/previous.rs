@@ -49,22 +49,14 @@ pub(super) fn apply(record: &mut Record<'_>, words: &[String], naming: &Naming<'
     let previous = record.given(Role::Output).cloned();
     if is_if_absent(name) {
         if previous.is_some() {
-            // It has changed nothing, and shown the value.
-            *record.slot(Role::Op) = Some(Form::Keyword("read"));
-            *record.slot(Role::From) = None;
-            *record.slot(Role::To) = None;
+            make_read(record);
         } else {
             *record.slot(Role::Ok) = Some(Form::Boolean(true));
         }
         return;
     }
     // Beside an error, null is no answer.
-    let has_error = record
-        .fields
-        .others
-        .iter()
-        .any(|other| Tone::of_field(Tone::of_text(&other.name), &other.value).0.is_adverse());
-    if previous.is_none() && has_error || naming.function(name) == naming.function("cas") {
+    if previous.is_none() && has_error(record) || naming.function(name) == naming.function("cas") {
         return;
     }
     *record.slot(Role::Op) = Some(Form::Keyword("cas"));
@@ -72,4 +64,17 @@ pub(super) fn apply(record: &mut Record<'_>, words: &[String], naming: &Naming<'
     *record.slot(Role::To) = record.slot(Role::Value).take().or(Some(Form::Nil));
     *record.slot(Role::Output) = None;
     *record.slot(Role::Ok) = Some(Form::Boolean(true));
+}
+
+/// Turns a compare-and-set that has changed nothing, and shown the value, into a read.
+pub(super) fn make_read(record: &mut Record<'_>) {
+    *record.slot(Role::Op) = Some(Form::Keyword("read"));
+    for role in [Role::Value, Role::From, Role::To] {
+        *record.slot(role) = None;
+    }
+}
+
+pub(super) fn has_error(record: &Record<'_>) -> bool {
+    let mut others = record.fields.others.iter();
+    others.any(|other| Tone::of_field(Tone::of_text(&other.name), &other.value).0.is_adverse())
 }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
+use super::replies::Reply;
 use super::sources::Source;
 use super::statements::Statements;
 use super::transactions::Accesses;
@@ -28,6 +29,7 @@ pub(super) struct Reshape {
     pub(super) has_no_clients: bool,
     pub(super) has_null_dashes: bool,
     pub(super) answer_previous: Vec<String>,
+    pub(super) reply: Option<Reply>,
     pub(super) duration: Option<Duration>,
     pub(super) skips_remarks: bool,
     pub(super) has_guessed_flags: bool,
@@ -243,7 +245,7 @@ impl Reshape {
         self.add_duration(&mut record)?;
         self.move_sources(&mut record, naming, function)?;
         if let Some(info) = info {
-            self.move_arguments(&mut record, info)?;
+            self.move_arguments(&mut record, naming, info)?;
         }
         let mut answer = record
             .take_other(self.answer.as_deref())
@@ -325,6 +327,9 @@ impl Reshape {
             .is_some_and(|(end, call)| !Moment::is_never(end, call));
         if has_returned {
             super::previous::apply(&mut record, &self.answer_previous, naming);
+            if let Some(reply) = self.reply {
+                reply.apply(&mut record, name)?;
+            }
         }
         if has_returned && record.given(Role::Ok).is_none() && self.unanswered.contains(&name) {
             *record.slot(Role::Ok) = Some(Form::Boolean(true));
@@ -427,7 +432,7 @@ impl Reshape {
         Ok(())
     }
 
-    fn move_arguments(&self, record: &mut Record<'_>, info: &OpInfo) -> Result<(), HistoryError> {
+    fn move_arguments(&self, record: &mut Record<'_>, naming: &Naming<'_>, info: &OpInfo) -> Result<(), HistoryError> {
         if self.lists_arguments
             && !matches!(info.name, "txn" | "transfer")
             && let Some(Form::Sequence(mut items)) = record.field(Role::Value).cloned()
@@ -441,6 +446,9 @@ impl Reshape {
             }
             if items.len() > info.arguments.len() && items.first() == record.field(Role::Key) {
                 items.remove(0);
+            }
+            if info.name == "write" {
+                super::folded::take_option(record, naming, &mut items)?;
             }
             if items.len() > info.arguments.len() {
                 return Err(record.place.refuse(format!(

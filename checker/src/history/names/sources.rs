@@ -203,7 +203,9 @@ impl<'s> Finder<'s> {
             "read" if self.count(|info| info.name == "transfer") > 0 => {
                 own.len() == field.given().len() && own.iter().all(|seen| !seen.entries.is_empty())
             }
-            "cas" | "transition" | "transfer" if field.is_named("rows rowcount rowsaffected affectedrows") => {
+            "cas" | "transition" | "transfer"
+                if field.is_named("rows rowcount rowsaffected affectedrows matchedcount") =>
+            {
                 own.iter().all(|seen| seen.is_flag)
             }
             "remove" => field.is_named("removed") && own.iter().all(|seen| seen.is_flag) && !field.is_constant(),
@@ -215,6 +217,8 @@ impl<'s> Finder<'s> {
                     && own.iter().all(|seen| matches!(seen.tone, Tone::True | Tone::False))
                     && self.list_values(field, |info| !info.answers_done).is_empty()
             }
+            // These models have no use for a total or an offset.
+            "add" | "append" if matches!(self.options.model.as_deref(), Some("set" | "append-list" | "kv")) => false,
             "add" => {
                 is_total
                     && !has_lists

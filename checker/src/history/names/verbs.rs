@@ -11,11 +11,15 @@ pub(super) const IDLE: [&str; 7] = ["ping", "noop", "sleep", "connect", "reconne
 pub(super) const FETCHING: [&str; 3] = ["fetchadd", "getandincrement", "getandadd"];
 
 /// The compare-and-sets that expect no value.
-pub(super) const IF_ABSENT: [&str; 3] = ["setnx", "putifabsent", "setifabsent"];
+pub(super) const IF_ABSENT: [&str; 4] = ["setnx", "putifabsent", "setifabsent", "insertifabsent"];
 
 /// The nouns that say what kind of thing an operation is about, so that two of them may be two objects.
 const SUBJECTS: &str = "state status balance account order user profile config secret file blob document record entry \
                         event msg element task lease permit";
+
+/// Compare-and-sets, if they have an expected value. Without one they ask that the key exists, or compare a version.
+const CONDITIONAL: &str = "replace,updateif,putif,setif,writeif,conditionalput,conditionalwrite,conditionalupdate,\
+                           condput,cput,checkandset,checkandput,testandset,compareandput";
 
 const POP_MIN: &str = "popmin,extractmin,deletemin,delmin,removemin,pollmin,takemin,dequeuemin,heappop";
 
@@ -114,10 +118,8 @@ pub(super) fn squeeze(word: &str) -> String {
 
 /// Returns the verb of the operation `name`, without the nouns around it: `get` for `KV.GetObject`.
 pub(super) fn strip(name: &str) -> String {
-    const NOUNS: [&str; 22] = [
-        "kv", "db", "op", "map", "cache", "key", "value", "item", "object", "row", "doc", "message", "job", "register",
-        "counter", "queue", "lock", "async", "nowait", "data", "one", "try",
-    ];
+    const NOUNS: &str = "kv,db,op,map,cache,key,value,item,object,row,doc,message,job,register,counter,queue,lock,\
+                         async,nowait,data,one,try,string,basic,pg,advisory";
     let words = separate_words(name.rsplit(['.', '/', ':']).next().unwrap_or(name));
     // To add one is no plain `add`, to update a balance may be to add to it, and `get_lease` is no read.
     if matches!(&*words, "add one" | "update balance")
@@ -127,7 +129,7 @@ pub(super) fn strip(name: &str) -> String {
     }
     let verb: String = words
         .split(' ')
-        .filter(|word| !NOUNS.contains(word) && find_subject(word).is_none())
+        .filter(|word| !is_among(word, NOUNS) && find_subject(word).is_none())
         .collect();
     if matches!(&*verb, "" | "un" | "get" | "read" | "write") && words.contains("lock") || verb.is_empty() {
         squeeze(&words)
@@ -168,9 +170,12 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         return Some(find_ends(company)?[index]);
     }
     // Where the elements are never listed, what is inserted and got is the value of a key.
-    let inserts_values = has("insert") && has("get,select") && !has("any lists,contains") && !has(POP_MIN);
+    let inserts_values = has("insert")
+        && has("get,select,bare lookup,bare find,bare fetch")
+        && !has("any lists,contains")
+        && !has(POP_MIN);
     let is_queue = has("field queue,take,poll,dequeue,enqueue,offer,shift");
-    let has_writes = has("put,set,write,store,save,update,upsert");
+    let has_writes = has("put,set,write,store,save,update,upsert,upload");
     let is_store = has_writes || inserts_values;
     Some(match &*verb {
         verb if is_among(verb, POP_MIN) => "pop-min",
@@ -179,34 +184,37 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         "nextid" | "nextval" | "nextticket" | "issueid" | "newuuid" | "generateuuid" | "newid" | "genid"
         | "generateid" | "allocid" | "allocateid" | "getnextid" => "generate",
         "lrange" if !has("field stop,field limit,field count,field range") => "read",
-        "add" if has("remove") && has("takes") => "enqueue",
-        "remove" if has("add,offer") && has("takes") => "dequeue",
-        "value" | "count" | "total" if has("add,inc,incr,increment,bump") => "read",
+        "add" if has("bare remove") => "enqueue",
+        "remove" if has("add,offer") && has("bare remove") => "dequeue",
+        "value" | "count" | "total" | "getcount" | "gettotal" if has("add,inc,incr,increment,bump") => "read",
         "list" | "scan" | "snapshot" | "elements" if has("add,insert,append") && !is_store => "read",
         "exists" | "lookup" | "find" if has("add,insert") && !is_store && !has("get") => "contains",
         "put" | "push" | "add" if is_queue && !has("pop,get") || has("field queue") => "enqueue",
         "get" | "pop" if has("field queue") => "dequeue",
-        "fetch" | "lookup" | "find" | "query" if is_store => "read",
+        "fetch" | "lookup" | "find" | "query" | "retrieve" | "download" | "getifpresent" if is_store => "read",
         "remove" | "erase" if is_store => "delete",
         "insert" | "put" if has("contains,has,member,exists,includes") && !has("get") => "add",
-        "insert" if has("remove,read,members") && !has("get,popmin,update") && !is_store => "add",
+        // What is read as a number is no set, and `add` would make a counter of it.
+        "insert" if has("remove,read,members") && !has("get,popmin,update,numeric read") && !is_store => "add",
         "delete" | "erase" | "del" if has("add,insert") && !is_store && !has("get,select") => "remove",
         "send" | "poll" if has("lists") => return None,
-        "load" | "select" | "rd" | "hget" | "smembers" | "members" | "readall" | "balances" => "read",
-        "store" | "update" | "upsert" | "save" | "wr" | "hset" => "write",
+        "load" | "select" | "rd" | "hget" | "smembers" | "members" | "listmembers" | "readall" | "balances" => "read",
+        "store" | "update" | "upsert" | "upload" | "save" | "wr" | "hset" => "write",
         "hdel" | "unset" | "rm" => "delete",
         "compareandset" | "compareandswap" | "compareexchange" | "cmpxchg" => "cas",
+        verb if is_among(verb, CONDITIONAL) && company.contains(&format!("expecting {verb}")) => "cas",
         word if IF_ABSENT.contains(&word) => "cas",
-        "incrementandget" | "addandget" | "incrby" | "bump" => "increment",
+        "incrementandget" | "addandget" | "incrby" | "hincrby" | "incrementby" | "bump" => "increment",
         word if FETCHING.contains(&word) => "increment",
-        "decrementandget" | "decrby" | "sub" | "subtract" => "decrement",
-        "sadd" => "add",
-        "srem" | "discard" => "remove",
+        "decrementandget" | "decrby" | "decrementby" | "sub" | "subtract" => "decrement",
+        "sadd" | "addmember" => "add",
+        "srem" | "discard" | "removemember" => "remove",
         "sismember" | "ismember" | "includes" | "has" | "member" => "contains",
         "enq" | "offer" | "send" | "produce" | "publish" => "enqueue",
         "deq" | "poll" | "take" | "recv" | "receive" | "consume" => "dequeue",
         "transaction" | "tx" => "txn",
-        "trylock" => "acquire",
+        "trylock" | "pgadvisorylock" | "pgtryadvisorylock" => "acquire",
+        "getlock" | "obtain" if has("release,unlock") && !has("acquire,lock,trylock") => "acquire",
         _ => return None,
     })
 }

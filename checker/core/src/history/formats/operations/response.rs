@@ -71,6 +71,8 @@ impl Importer<'_> {
             return value.map(Output::Value).map_err(|problem| problem.at(role));
         }
         if let Some(output) = given {
+            let said = parse_reply(info, output).filter(|_| done.is_none()).map(Form::Boolean);
+            let output = said.as_ref().unwrap_or(output);
             let is_word = matches!(output, Form::Boolean(_))
                 || word(output).is_some()
                     && !matches!(
@@ -136,6 +138,17 @@ impl Importer<'_> {
                 Output::Done(false)
             }
         })
+    }
+}
+
+/// Reads a word that is yes or no only for some operations: `EXISTS` denies a compare-and-set and affirms a lookup.
+fn parse_reply(info: &OpInfo, output: &Form<'_>) -> Option<bool> {
+    match (info.name, &*word(output)?.to_ascii_lowercase()) {
+        ("cas", "stored" | "updated" | "update 1")
+        | ("add", "added")
+        | ("contains", "exists" | "present" | "found") => Some(true),
+        ("cas", "exists" | "update 0") | ("add", "exists") | ("contains", "absent") => Some(false),
+        _ => None,
     }
 }
 

@@ -58,7 +58,7 @@ impl Role {
             }
             Role::From => {
                 "from old oldvalue oldval expected expectedvalue expect compare src source fromaccount \
-                 fromacct fromstate fromstatus oldstate oldstatus fromvalue payer"
+                 fromacct fromstate fromstatus oldstate oldstatus fromvalue payer ifvalue expectedval"
             }
             Role::To => {
                 "to new newvalue newval desired dst dest destination toaccount toacct tostate tostatus newstate \

@@ -93,6 +93,16 @@ struct Watched {
     as_time: TimeSigns,
 }
 
+/// Returns whether `value` is a status or a detail of an error, and so only says why `record` has no answer.
+fn explains_no_answer(column: &Column, value: &Form<'_>, record: &Record<'_>) -> bool {
+    let is_status = matches!(value, Form::Integer(code @ 200..) if Tone::of_status(*code).is_some());
+    let has_error = record.fields.others.iter().any(|other| {
+        is_outcome(&other.name) && Tone::of_field(Tone::of_text(&other.name), &other.value).0.is_adverse()
+    });
+    (has_error || is_status && column.is_named_as_outcome || matches!(record.flag(Role::Ok), Ok(Some(false))))
+        && Role::Output.rank_name(&column.name).is_none()
+}
+
 /// Whether a field behaves as a time, and would then change the order.
 #[derive(Default)]
 struct TimeSigns {
@@ -165,6 +175,8 @@ impl Unknown {
                     && fits(role, value, record)
                     && !(usage.is_step && role == Role::Value && Tone::of_value(value).0 != Tone::Number)
                     && Tone::of_field(field.tone, value).0 < Tone::Success
+                    && !((role == Role::Output || role == Role::Value && usage.step == Step::Completion)
+                        && explains_no_answer(&field.column, value, record))
                 {
                     *first = Some(record.place);
                 }
