@@ -16,6 +16,11 @@ pub const PORT: u16 = 7000;
 pub static MESSAGES: AtomicU64 = AtomicU64::new(0);
 
 /// Runs node `id`. As leader, it keeps `outstanding` proposals of 64 bytes under way, each in messages of its own.
+#[allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "madsim's `Instant` is that of `std`, on a simulated clock"
+)]
 pub async fn serve(id: usize, addresses: Vec<SocketAddr>, outstanding: usize) -> io::Result<()> {
     let (arrivals, mut inbox) = mpsc::unbounded_channel();
     let port = TcpListener::bind(SocketAddr::from(([0, 0, 0, 0], PORT))).await?;
