@@ -344,7 +344,13 @@ fn the_answer_of_a_write_with_a_condition_is_weighed() {
         let start = format!("op,value,{name},{answer} {} put,b,, get,b,,", rounds.join(" "));
         let bad = format!("{start} delete,,, put,c,true,{no} get,,,");
         let option = format!("--assume {name}=if-absent");
-        assert_ends(&check_rows("check-if-absent", &bad, ""), 3, &option);
+        // A name that says so leaves no doubt.
+        let (code, words) = if name == "zq" {
+            (3, &*option)
+        } else {
+            (100, "succeed exactly if")
+        };
+        assert_ends(&check_rows("check-if-absent", &bad, ""), code, words);
         assert_ends(&check_rows("check-if-absent", &bad, &option), 100, "not linearizable");
         // The other spellings leave a second doubt open, whether the writes failed.
         if (name, answer) == ("nx", "ok") {

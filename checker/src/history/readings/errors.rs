@@ -59,6 +59,10 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
         // What every write has may be a setting, as `"timeout": 1` is.
         let effects = survey.count(&ids, Ending::Effect);
         let is_setting = field.counts.len() == 1
+            && field
+                .counts
+                .keys()
+                .all(|value| matches!(value.tone, Tone::Timeout | Tone::Denial))
             && survey.shapes.answers("add") | survey.shapes.answers("append") == 0
             && effects == history.ids().filter(|&id| survey.ending(id) == Ending::Effect).count();
         if !may_be_miss && !is_setting && !is_contradicted {

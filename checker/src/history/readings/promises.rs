@@ -109,7 +109,7 @@ fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
         .flat_map(|column| &column.cells);
     let is_certain = says_if_absent(field.column)
         && refused.values().any(Option::is_some)
-        && !cells.any(|cell| cell.tone == Tone::Failure && is_marked(cell.id));
+        && !cells.any(|cell| cell.tone == Tone::Failure && !is_no(cell.tone, cell.number) && is_marked(cell.id));
     let says = "makes this write, and any like it, succeed exactly if the key has no value";
     let reading = field.read_as("if-absent", says, first, move |history| {
         for &id in &ids {
