@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 const MANIFEST: &str = include_str!("../../template/manifest.toml");
 
 /// The profiles, which count only at the root of a workspace.
-pub(super) const PROFILE: &str = include_str!("../../template/profile.toml");
+const PROFILE: &str = include_str!("../../template/profile.toml");
 
 /// The other files, by their paths in the new crate.
 const FILES: [(&str, &str); 7] = [
@@ -97,6 +97,7 @@ pub(super) fn write_crate(args: &SystemArgs, global: &Global) -> Done {
             .replace("my-store", name),
     };
     let dependency = origin.to_toml();
+    let profile = make_profile(matches!(origin, Origin::Registry(_)));
     let (manifest, sources) = match args.library {
         true => (LIBRARY_MANIFEST, &LIBRARY_FILES[..]),
         false => (MANIFEST, &FILES[..]),
@@ -104,7 +105,7 @@ pub(super) fn write_crate(args: &SystemArgs, global: &Global) -> Done {
     let mut manifest = rename(manifest).replace("ORIGIN", &dependency);
     if workspace.is_none() {
         manifest += "\n# The crate stands alone, even in a folder of another workspace.\n[workspace]\n\n";
-        manifest += PROFILE;
+        manifest += &profile;
     }
     let mut files = vec![("Cargo.toml", manifest)];
     files.extend(sources.iter().map(|(path, text)| (*path, rename(text))));
@@ -116,17 +117,27 @@ pub(super) fn write_crate(args: &SystemArgs, global: &Global) -> Done {
         dependency: format!("squall = {{ {dependency} }}"),
         workspace: workspace.map(|manifest| manifest.display().to_string()),
     };
-    output::result(global, &written, || describe(&written, args.library))?;
+    output::result(global, &written, || describe(&written, &profile, args.library))?;
     Ok(exit::PASSED)
 }
 
-fn describe(written: &Written, is_library: bool) -> String {
+/// Returns the profiles. In a registry, the names of all our packages begin with `squall-`.
+pub(super) fn make_profile(is_from_registry: bool) -> String {
+    if !is_from_registry {
+        return PROFILE.to_owned();
+    }
+    PROFILE
+        .replace("\nchecker", "\nsquall-checker")
+        .replace("\nsimulator", "\nsquall-simulator")
+}
+
+fn describe(written: &Written, profile: &str, is_library: bool) -> String {
     let Written { folder, dependency, .. } = written;
     let mut text = format!("wrote {folder}, which depends on {dependency}\n");
     if let Some(root) = &written.workspace {
         text += &format!(
             "It is a member of the workspace of {root}, and only that file's profiles count. Add these there:\n\n\
-             {PROFILE}\n"
+             {profile}\n"
         );
     }
     text += match is_library {

@@ -4,7 +4,7 @@ use super::cargo;
 use super::document::{self, entries, items, text};
 use super::lock::Lock;
 use super::project::{Project, relative_path};
-use crate::new::system::PROFILE;
+use crate::new::system::make_profile;
 use serde_json::{Value, json};
 use squall_base::file_error::FileError;
 
@@ -98,7 +98,8 @@ fn derive_patches(project: &Project, resolved: Option<&Resolved>) -> Result<Valu
 
 /// Returns the settings of single packages. It names only those in `lock`, since Cargo warns of any other.
 fn derive_profile(project: &Project, lock: &Lock) -> Value {
-    let template: Value = toml::from_str(PROFILE).expect("the template is TOML");
+    let profile = make_profile(lock.has("squall-simulator"));
+    let template: Value = toml::from_str(&profile).expect("the template is TOML");
     let mut packages = Value::Null;
     for (name, settings) in entries(&template["profile"]["dev"]["package"]) {
         if name == "*" || (lock.has(name) && !KEPT_OPTIMISED.contains(&name.as_str())) {
