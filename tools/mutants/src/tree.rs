@@ -228,7 +228,9 @@ impl Tree {
                 (span.is_primary || part == Refused::Probes).then_some((key, part))
             });
             let place = blamed.min_by_key(|(_, part)| *part);
-            match place.or_else(|| message.spans.iter().find_map(|span| self.next_assignment(span))) {
+            let place = place.or_else(|| message.spans.iter().find_map(|span| self.next_assignment(span)));
+            // An error of borrowing may point to the site only in a remark.
+            match place.or_else(|| message.spans.iter().find_map(|span| self.innermost(span))) {
                 Some(place) => drop(refused.insert(place)),
                 None => others += &message.rendered.unwrap_or_default(),
             }
