@@ -226,9 +226,10 @@ pub(super) const ERROR: &str = "an error";
 pub(super) fn find_type(word: &str) -> Option<&'static str> {
     Some(match &*squeeze(word) {
         "invoke" | "inv" | "invocation" | "call" | "start" | "begin" | "request" | "req" | "send" | "sent"
-        | "enter" | "started" | "invoked" => "invoke",
+        | "enter" | "started" | "invoked" | "before" | "submit" | "issue" => "invoke",
         "ok" | "return" | "ret" | "end" | "finish" | "complete" | "done" | "response" | "resp" | "res" | "reply"
-        | "success" | "recv" | "exit" | "completed" | "finished" | "returned" | "stop" | "commit" | "committed" => "ok",
+        | "success" | "recv" | "exit" | "completed" | "finished" | "returned" | "stop" | "after" | "ack" | "result"
+        | "received" | "commit" | "committed" => "ok",
         "fail" => "fail",
         "info" | "timeout" | "unknown" => "info",
         "error" | "err" | "exception" | "failed" | "failure" | "refused" | "rejected" | "aborted" | "abort"

@@ -62,7 +62,7 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
             && field
                 .counts
                 .keys()
-                .all(|value| matches!(value.tone, Tone::Timeout | Tone::Denial))
+                .all(|value| value.number == 1 && value.tone == Tone::Timeout)
             && survey.shapes.answers("add") | survey.shapes.answers("append") == 0
             && effects == history.ids().filter(|&id| survey.ending(id) == Ending::Effect).count();
         if !may_be_miss && !is_setting && !is_contradicted {
@@ -173,6 +173,17 @@ pub(super) fn list_effects(survey: &Survey<'_>) -> Vec<Reading> {
             .iter()
             .filter(|cell| cell.tone == Tone::Void && cell.number != 0 && history.returned(cell.id).is_none());
         errors.extend(void.map(|cell| (cell.id, None)));
+    }
+    // Whatever one field says, another may say that no answer came.
+    if !errors.is_empty() {
+        let cells = history
+            .import()
+            .evidence
+            .columns
+            .iter()
+            .flat_map(|column| &column.cells);
+        let timeouts = crate::sort::distinct(cells.filter(|cell| cell.tone == Tone::Timeout).map(|cell| cell.id));
+        errors.retain(|(id, returned)| returned.is_some() || timeouts.binary_search(id).is_err());
     }
     let Some(&(first, _)) = errors.first() else {
         return Vec::new();

@@ -3,7 +3,7 @@
 use super::survey::{Map, Survey};
 use super::{Column, Reading};
 use crate::history::{History, Op, OperationId, Value};
-use checker_core::internal::formats::Tone;
+use checker_core::internal::formats::{Tone, identify};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct FieldValue {
@@ -68,6 +68,8 @@ impl<'s> Field<'s> {
             // The command `timeout` ends with 124.
             let tone = tone.or((is_exit_code && cell.number == 124).then_some(Tone::Timeout));
             let tone = match tone.unwrap_or(cell.tone) {
+                // In SQL, this is a transaction that was rolled back for a conflict.
+                Tone::Number | Tone::Failure if cell.number == 40001 && column.is_named_as_outcome => Tone::Void,
                 // Beside `"timeout": 5`, a 1 is no flag.
                 Tone::Timeout if cell.number == 1 && has_amounts => Tone::Number,
                 // What writes are told too does not say that a read found nothing.
@@ -115,6 +117,19 @@ impl<'s> Field<'s> {
 
     pub(super) fn value(&self, id: OperationId) -> FieldValue {
         self.values[id.index()]
+    }
+
+    /// Returns whether `value` is one of `words`, or is a flag that is set under such a name.
+    pub(super) fn says(&self, value: FieldValue, words: &[&str]) -> bool {
+        if value.tone == Tone::True {
+            return self.column.is_named(words) && !self.column.is_named(&["no", "not"]);
+        }
+        words.iter().any(|word| {
+            let capitalised = word[..1].to_uppercase() + &word[1..];
+            [*word, &word.to_uppercase(), &capitalised]
+                .map(identify)
+                .contains(&value.number)
+        })
     }
 
     /// Returns whether the field is a function of `known`, and if so, how many of its values show that by recurring.

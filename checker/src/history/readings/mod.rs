@@ -129,6 +129,8 @@ struct Reading {
     is_partial: bool,
     /// Whether the data fit this meaning of a field so well that no unknown one need be feared.
     explains_field: bool,
+    /// Whether a field states this meaning in words, which rules out its others.
+    is_named: bool,
 }
 
 impl Reading {
@@ -146,6 +148,7 @@ impl Reading {
             is_last: false,
             is_partial: false,
             explains_field: false,
+            is_named: false,
         }
     }
 
@@ -259,6 +262,10 @@ fn list_meanings(field: &Field<'_>) -> Vec<Reading> {
         return readings;
     }
     readings.extend(terms::list(field));
+    if readings.iter().any(|reading| reading.is_named) {
+        readings.retain(|reading| reading.is_named);
+        return readings;
+    }
     readings.extend(numbering::find_amounts(field));
     readings.extend(promises::list(field));
     readings.extend(marks::list(field));
@@ -356,7 +363,12 @@ pub fn weigh(
             variation.starts_at_zero |= reading.variation.starts_at_zero;
             variation.lacks_real_time |= reading.variation.lacks_real_time;
         }
-        match (check(&other, variation).filter(|found| *found != outcome), &trial[..]) {
+        // A failure is best shown in the history that the file states, even if the literal one fails too.
+        let is_stated = matches!(trial[..], [reading] if reading.is_named && reading.is_certain);
+        match (
+            check(&other, variation).filter(|found| *found != outcome || is_stated),
+            &trial[..],
+        ) {
             (None, _) => {}
             (Some(_), [reading]) if reading.is_certain => {
                 other.clone_from(history);

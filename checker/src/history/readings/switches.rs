@@ -4,7 +4,7 @@ use checker_core::internal::formats::Tone;
 
 use super::Reading;
 use super::edits::Edits;
-use super::field::Field;
+use super::field::{Field, FieldValue};
 use super::marks::FEW;
 use super::survey::{Ending, Map, visit_reads};
 use crate::history::{Atom, History, Op, OperationId};
@@ -12,6 +12,8 @@ use crate::sort;
 
 /// The names of the readings for each value of a field, in the order in which they first occur.
 const MEANINGS: [&str; 3] = ["switch", "second-switch", "third-switch"];
+
+const PEEKS: &str = "says that the element stays where it is";
 
 /// The operations that share one value of a field.
 struct Switch<'f> {
@@ -65,6 +67,9 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
             ids,
             is_choice,
         };
+        if let Some(reading) = switch.read_as_named(value) {
+            return vec![reading];
+        }
         readings.extend(match history.operation(first).op {
             Op::Dequeue { .. } | Op::Pop { .. } | Op::PopMin { .. } => {
                 switch.read_as_peek().or_else(|| switch.read_as_loose())
@@ -88,6 +93,40 @@ impl Switch<'_> {
             .read_as(self.meaning, says, ids[0], move |history| edit(history, &ids));
         reading.is_last = true;
         reading
+    }
+
+    /// Returns the meaning that the switch states in words, if the history fails without it.
+    fn read_as_named(&self, value: FieldValue) -> Option<Reading> {
+        const INVERSES: [&str; 9] = [
+            "debit",
+            "down",
+            "dec",
+            "decr",
+            "decrement",
+            "sub",
+            "subtract",
+            "minus",
+            "withdraw",
+        ];
+        let field = self.field;
+        if !field.survey.has_failed() || field.counts.len() > 2 {
+            return None;
+        }
+        let mut reading = match field.history.operation(self.ids[0]).op {
+            // An amount that has its sign is not turned round again.
+            Op::Add {
+                value: Atom::Integer(1..),
+                ..
+            } if field.says(value, &INVERSES) => self.read_as_inverse()?.certain_if(true),
+            // These two leave operations unchecked, so they can confirm a failure, but a pass needs the user's word.
+            Op::Dequeue { .. } | Op::Pop { .. } if field.says(value, &["peek"]) => {
+                self.read_as(PEEKS, History::leave_out)
+            }
+            Op::Acquire { .. } if field.says(value, &["shared", "read"]) => self.read_as_shared()?,
+            _ => return None,
+        };
+        reading.is_named = true;
+        Some(reading)
     }
 
     /// Returns whether the field is only an option of this kind of operation: others lack it, or have one value.
@@ -122,7 +161,7 @@ impl Switch<'_> {
         // A few peeks may all have removed their element by mistake.
         let is_rare =
             (1..=FEW).contains(&peeks.len()) && self.tone != Tone::False && self.is_option() && !survey.has_failed();
-        let mut reading = self.read_as("says that the element stays where it is", History::leave_out);
+        let mut reading = self.read_as(PEEKS, History::leave_out);
         reading.explains_field = is_shown;
         (is_shown || is_rare).then_some(reading)
     }

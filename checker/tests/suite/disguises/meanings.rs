@@ -325,3 +325,9 @@ fn ok_on_the_reads_of_a_set_may_only_say_that_there_was_no_error() {
     let text = table("add,1,,true add,1,,true read,,[1],true").replace("extra", "ok");
     assert!(judge(&text, None).unwrap_err().contains("acknowledgements=plain"));
 }
+
+#[test]
+fn a_switch_that_says_what_it_does_has_no_other_meaning() {
+    assert_stands("add,5,,credit add,2,,debit add,1,,credit get,,4,", Outcome::Passes);
+    assert_stands("add,5,,credit add,2,,debit add,1,,credit get,,6,", Outcome::Fails);
+}

@@ -133,6 +133,7 @@ impl Tone {
                 // In "Empty reply from server" or "the node is busy", these are not about the key.
                 (_, "nil" | "missing" | "empty" | "busy") if is_sentence && !names_object(&words) => Tone::Failure,
                 ("conditional", "check")
+                | ("already", "exists")
                 | ("not" | "no", "found" | "exist" | "key" | "such" | "rows")
                 | ("key", "error") => Tone::Denial,
                 ("connection" | "conn", "aborted" | "reset" | "lost" | "closed")
@@ -262,7 +263,7 @@ pub fn is_outcome(name: &str) -> bool {
             tone >= Tone::Success && tone != Tone::Terms
                 || matches!(
                     word,
-                    "status" | "state" | "code" | "outcome" | "result" | "output" | "value"
+                    "status" | "state" | "sqlstate" | "code" | "outcome" | "result" | "output" | "value"
                 )
         })
 }
