@@ -346,3 +346,45 @@ fn collections_have_their_own_words() {
         "",
     );
 }
+
+#[test]
+fn the_verbs_of_python_and_java_keep_their_meaning() {
+    for text in [
+        "@,op,value,result\n@,put_nowait,11,\n@,put_nowait,12,\n@,get_nowait,,?",
+        "@,op,value,result\n@,append,11,\n@,append,12,\n@,popleft,,?",
+        "@,op,value,result\n@,putIfAbsent,1,\n@,putIfAbsent,2,1\n@,put,11,1\n@,get,,?",
+        "@,op,value,result\n@,sadd,12,1\n@,sadd,12,0\n@,sadd,?,1",
+    ] {
+        assert_judged(text, "");
+    }
+}
+
+#[test]
+fn the_value_of_a_step_may_be_its_total_or_have_its_sign() {
+    for (text, option, code) in [
+        (
+            "@,op,value\n@,incr,1\n@,incr,2\n@,incr,2\n@,incr,3",
+            "--assume amounts=totals",
+            100,
+        ),
+        (
+            "@,op,value\n@,incr,1\n@,incr,2\n@,incr,3\n@,get,3",
+            "--assume amounts=totals",
+            0,
+        ),
+        (
+            "@,op,value\n@,incr,1\n@,decr,-1\n@,get,0",
+            "--assume decrements=signed",
+            0,
+        ),
+    ] {
+        assert_refused(text, "", option);
+        assert_ends(&check(text, option), code, "model counter");
+    }
+}
+
+#[test]
+fn a_doubt_is_weighed_after_the_word_for_no_value_is_settled() {
+    let text = "@,op,value,zq\n@,get,-,0\n@,get,-,0\n@,put,v1,0\n@,get,v1,0\n@,put,v2,7\n@,get,-,7\n@,get,v1,0";
+    assert_refused(text, "", "--assume zq=");
+}

@@ -50,6 +50,10 @@ impl Finder<'_> {
         {
             company.push("any lists".to_owned());
         }
+        // Only queues have Python's `put_nowait` and `get_nowait`.
+        if words.iter().any(|word| matches!(*word, "put_nowait" | "get_nowait")) {
+            company.push("field queue".to_owned());
+        }
         // `get_user` and `get_order` read different things, even under one key.
         let has_two_subjects =
             crate::sort::distinct(words.iter().filter_map(|word| verbs::find_subject(word))).len() > 1;

@@ -18,14 +18,17 @@ impl Finder<'_> {
         let mut words = crate::sort::distinct(changes.iter().map(|seen| &*seen.word));
         words.retain(|word| {
             let own = changes.iter().filter(|seen| seen.word == *word);
+            let own_count = own.clone().count();
             let answers: Vec<_> = own.filter_map(|seen| outputs.at(seen.record)).collect();
+            // Java's `putIfAbsent` has null for yes, so beside a null a 1 is a value.
+            let has_nulls = verbs::strip(word) == "putifabsent" && own_count > answers.len();
             // Words for yes and no were never written, and some libraries answer with the new value.
-            answers
+            answers.iter().any(|seen| {
+                (!seen.is_flag || has_nulls && seen.tone == Tone::Number)
+                    && values.given().any(|value| value.number == seen.number)
+            }) && answers
                 .iter()
-                .any(|seen| !seen.is_flag && values.given().any(|value| value.number == seen.number))
-                && answers
-                    .iter()
-                    .all(|seen| seen.is_data() && values.at(seen.record).is_none_or(|new| new.number != seen.number))
+                .all(|seen| seen.is_data() && values.at(seen.record).is_none_or(|new| new.number != seen.number))
         });
         if !words.iter().any(|word| is_if_absent(word)) {
             return Vec::new();

@@ -184,6 +184,8 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         "nextid" | "nextval" | "nextticket" | "issueid" | "newuuid" | "generateuuid" | "newid" | "genid"
         | "generateid" | "allocid" | "allocateid" | "getnextid" => "generate",
         "lrange" if !has("field stop,field limit,field count,field range") => "read",
+        "append" if has("popleft") && !has("pop,appendleft") => "enqueue",
+        "append" if has("pop") && !has("push,popleft,appendleft") => "push",
         "add" if has("bare remove") => "enqueue",
         "remove" if has("add,offer") && has("bare remove") => "dequeue",
         "value" | "count" | "total" | "getcount" | "gettotal" if has("add,inc,incr,increment,bump") => "read",

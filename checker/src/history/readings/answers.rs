@@ -137,7 +137,7 @@ pub(super) fn list_replies(survey: &Survey<'_>) -> Vec<Reading> {
         ("a counter that is absent is 0", |history| {
             history.replace_value(Atom::Null, 0.into());
         })
-    } else if (shapes.is_set() || survey.context.model.as_deref() == Some("set"))
+    } else if (shapes.is_set() || survey.context.model.as_deref() == Some("set") || answers_with_flags(survey))
         && shapes.answers("add") & INTEGER != 0
     {
         ("an add answers 1 if its element is new, and 0 if not", |history| {
@@ -163,6 +163,35 @@ pub(super) fn list_replies(survey: &Survey<'_>) -> Vec<Reading> {
             .worded("replies are values", says)
             .certain_if(true),
     ]
+}
+
+/// Returns whether a file of nothing but additions answers them with 0 and 1, which cannot be totals of their amounts.
+fn answers_with_flags(survey: &Survey<'_>) -> bool {
+    let is_flagged = |it: Operation| {
+        matches!(
+            (it.op, it.output),
+            (
+                Op::Add {
+                    value: Atom::Integer(0..),
+                    ..
+                },
+                None | Some(Output::Value(Atom::Integer(0 | 1)))
+            )
+        )
+    };
+    survey.context.model.is_none()
+        && survey.history.operations().all(is_flagged)
+        && survey
+            .find(&|it| {
+                matches!(
+                    it.op,
+                    Op::Add {
+                        value: Atom::Integer(2..),
+                        ..
+                    }
+                ) && it.output == Some(Output::Value(Atom::Integer(1)))
+            })
+            .is_some()
 }
 
 /// Absent information is not a value, and a timeout is not a refusal, but a driver may write them so.

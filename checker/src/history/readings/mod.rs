@@ -220,7 +220,9 @@ const SETTLING: [Source; 16] = [
     objects::list_strangers,
 ];
 
-const OTHERS: [Source; 11] = [
+const OTHERS: [Source; 13] = [
+    numbering::list_counts,
+    numbering::list_decrements,
     values::list_deletes,
     errors::list_effects,
     answers::list_flags,
@@ -268,8 +270,17 @@ fn list_meanings(field: &Field<'_>) -> Vec<Reading> {
     }
     readings.extend(numbering::find_amounts(field));
     readings.extend(promises::list(field));
-    readings.extend(marks::list(field));
-    if !readings.iter().any(|reading| reading.explains_field) {
+    let is_explained = readings.iter().any(|reading| reading.explains_field);
+    // Data, such as the values that writes replaced, do not say that an operation failed.
+    let is_data = is_explained
+        && field
+            .counts
+            .keys()
+            .all(|value| matches!(value.tone, Tone::Number | Tone::Label | Tone::Word));
+    if !is_data || field.survey.has_failed() {
+        readings.extend(marks::list(field));
+    }
+    if !is_explained {
         readings.extend(options::find(field));
     }
     readings
@@ -363,8 +374,8 @@ pub fn weigh(
             variation.starts_at_zero |= reading.variation.starts_at_zero;
             variation.lacks_real_time |= reading.variation.lacks_real_time;
         }
-        // A failure is best shown in the history that the file states, even if the literal one fails too.
-        let is_stated = matches!(trial[..], [reading] if reading.is_named && reading.is_certain);
+        // Even if both fail, the other doubts are to be weighed in the history that the file means.
+        let is_stated = outcome == Outcome::Fails && matches!(trial[..], [reading] if reading.is_certain);
         match (
             check(&other, variation).filter(|found| *found != outcome || is_stated),
             &trial[..],

@@ -4,7 +4,7 @@
 use super::edits::Edits;
 use super::field::Field;
 use super::survey::{INTEGER, Map, Survey};
-use super::{Outcome, Reading};
+use super::{Outcome, Reading, Sign};
 use crate::history::{Atom, Op, Operation, Output, OwnedValue};
 use crate::sort;
 
@@ -157,6 +157,79 @@ pub(super) fn list_totals(survey: &Survey<'_>) -> Vec<Reading> {
         readings.push(reading.at(history, first));
     }
     readings
+}
+
+/// Where no addition has an answer and their values count up, those may be the totals after adding 1.
+pub(super) fn list_counts(survey: &Survey<'_>) -> Vec<Reading> {
+    let (history, shapes) = (survey.history, survey.shapes);
+    // Reads that find the sum of the values show that they are amounts.
+    let is_shown = shapes.is_counter() && !survey.has_failed();
+    if shapes.arguments("add") != INTEGER
+        || shapes.answers("add") != 0
+        || shapes.is_set()
+        || is_shown
+        || history.import().evidence.has_typed_outcomes
+    {
+        return Vec::new();
+    }
+    // An answer of no is a set's.
+    if survey.find(&|it| it.output == Some(Output::Done(false))).is_some() {
+        return Vec::new();
+    }
+    let mut ids: Vec<_> = history.ids().collect();
+    ids.retain(|&id| amount(&history.operation(id)) != 0);
+    let values = sort::distinct(
+        ids.iter()
+            .map(|&id| (history.key_place(id), amount(&history.operation(id)))),
+    );
+    let steps = values
+        .windows(2)
+        .filter(|pair| pair[0].0 == pair[1].0 && pair[0].1 + 1 == pair[1].1)
+        .count();
+    if steps == 0 || 3 * steps < ids.len() {
+        return Vec::new();
+    }
+    let first = ids[0];
+    let reading = Reading::new("amounts", "totals", move |history| {
+        for &id in &ids {
+            history.edit(id, |it| {
+                set_answer(it, amount(it));
+                it.op = Op::Add {
+                    key: it.op.key(),
+                    value: Atom::Integer(1),
+                };
+            });
+        }
+    });
+    vec![
+        reading
+            .worded(
+                "the value of an addition is its amount",
+                "it is the total after adding 1",
+            )
+            .at(history, first),
+    ]
+}
+
+/// A driver may write the amount of a decrement with its sign.
+pub(super) fn list_decrements(survey: &Survey<'_>) -> Vec<Reading> {
+    let ids = survey.history.import().evidence.list_signed(Sign::NegativeDecrement);
+    let Some(&first) = ids.first() else { return Vec::new() };
+    let reading = Reading::new("decrements", "signed", move |history| {
+        for &id in &ids {
+            history.edit(id, |it| {
+                it.op = Op::Add {
+                    key: it.op.key(),
+                    value: Atom::Integer(-amount(it)),
+                }
+            });
+        }
+    });
+    vec![
+        reading
+            .worded("a decrement by a negative amount adds", "it takes away")
+            .at(survey.history, first),
+    ]
 }
 
 /// A number that all additions have, and nothing else has, may be their amount.

@@ -138,7 +138,7 @@ fn a_lifetime_may_be_constant_and_excuses_only_what_vanishes() {
 fn a_value_may_switch_an_operation_to_a_related_one() {
     for rows in [
         "enqueue,a,, enqueue,b,, dequeue,,a,true dequeue,,a,true",
-        "add,2,,down add,5,,up get,,3,",
+        "add,2,,out add,5,,up get,,3,",
         "set,a,,true set,b,,true get,,a, get,,a,",
         "set,a,, set,b,, get,,a,one get,,b,all get,,a,one",
         "acquire,,true,S acquire,,true,S release,,true, release,,true,",

@@ -69,6 +69,8 @@ pub enum Sign {
     Echo(Output<Atom>),
     /// The invocation of an increment names no amount.
     NoAmount,
+    /// A decrement has a negative amount, and was read as an increment.
+    NegativeDecrement,
     /// The answer was taken from `ok`, although the operation needs none.
     AnswerInOk,
     /// It ended at this time with an error, and its outcome was made unknown.

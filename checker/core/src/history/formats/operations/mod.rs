@@ -127,6 +127,16 @@ impl Importer<'_> {
         let id = OperationId::new(self.builder.history.len()).ok_or_else(|| Problem::whole("too many operations"))?;
         self.account(record, client, function, returned.is_some())?;
         let mut op = self.read_request(record, function)?;
+        if let (
+            Function::Step(..0),
+            Op::Add {
+                value: Atom::Integer(1..),
+                ..
+            },
+        ) = (function, op)
+        {
+            self.builder.sign(id, Sign::NegativeDecrement);
+        }
         let mut output = match returned {
             Some(_) => Some(self.read_response(record, function.info(), id)?),
             None => {
