@@ -8,7 +8,7 @@ use crate::history::{Atom, History, Op, Operation, Output};
 use crate::memory::block_bytes;
 
 /// A collection whose elements are removed one at a time. Removal returns null if it is empty, so null cannot be an
-/// element.
+/// element. A `fetch` from `"next"` is a peek: it answers as a removal would, and changes nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Collection {
     /// First in, first out: `enqueue`, `dequeue`.
@@ -23,9 +23,14 @@ pub enum Collection {
 enum CollectionOp {
     Put(Atom),
     Take,
+    Peek,
 }
 
 impl Collection {
+    /// What a peek fetches from.
+    #[doc(hidden)]
+    pub const NEXT: &'static str = "next";
+
     /// Returns `None` if `op` is not an operation of this collection.
     fn change(self, op: Op<Atom>) -> Option<CollectionOp> {
         match (self, op) {
@@ -35,6 +40,7 @@ impl Collection {
             (Collection::Queue, Op::Dequeue { .. })
             | (Collection::Stack, Op::Pop { .. })
             | (Collection::PriorityQueue, Op::PopMin { .. }) => Some(CollectionOp::Take),
+            (_, Op::Fetch { .. }) => Some(CollectionOp::Peek),
             _ => None,
         }
     }
@@ -67,8 +73,9 @@ impl Sequential for Collection {
         clippy::match_same_arms,
         reason = "an arm for each operation reads like the specification"
     )]
-    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
-        let Some(change) = self.change(op) else {
+    fn mismatch(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+        let is_of_log = matches!(op, Op::Fetch { from, .. } if history.value(from) != Self::NEXT.into());
+        let Some(change) = self.change(op).filter(|_| !is_of_log) else {
             return Some(match self {
                 Collection::Queue => "a queue has enqueue and dequeue",
                 Collection::Stack => "a stack has push and pop",
@@ -77,9 +84,9 @@ impl Sequential for Collection {
         };
         let is_element = match (change, output) {
             (CollectionOp::Put(value), None | Some(Output::Ok)) => self.is_element(value),
-            (CollectionOp::Take, None | Some(Output::Value(Atom::Null))) => true,
-            (CollectionOp::Take, Some(Output::Value(value))) => self.is_element(value),
-            (CollectionOp::Put(_) | CollectionOp::Take, Some(_)) => {
+            (CollectionOp::Take | CollectionOp::Peek, None | Some(Output::Value(Atom::Null))) => true,
+            (CollectionOp::Take | CollectionOp::Peek, Some(Output::Value(value))) => self.is_element(value),
+            (_, Some(_)) => {
                 return Some("its output belongs to a different operation");
             }
         };
@@ -104,13 +111,19 @@ impl Sequential for Collection {
             }
             (Some(CollectionOp::Take), Collection::Queue | Collection::PriorityQueue) => state.pop_front(),
             (Some(CollectionOp::Take), Collection::Stack) => state.pop_back(),
+            (Some(CollectionOp::Peek), Collection::Queue | Collection::PriorityQueue) => state.front().copied(),
+            (Some(CollectionOp::Peek), Collection::Stack) => state.back().copied(),
             (None, _) => return false,
         };
         output.is_none_or(|output| output == Output::Value(taken.unwrap_or(Atom::Null)))
     }
 
     fn is_read_only(&self, op: Op<Atom>, output: Option<Output<Atom>>) -> bool {
-        matches!(self.change(op), Some(CollectionOp::Take)) && output == Some(Output::Value(Atom::Null))
+        match self.change(op) {
+            Some(CollectionOp::Peek) => true,
+            Some(CollectionOp::Take) => output == Some(Output::Value(Atom::Null)),
+            _ => false,
+        }
     }
 
     fn heap_bytes(&self, state: &VecDeque<Atom>) -> usize {
@@ -132,7 +145,7 @@ impl Sequential for Collection {
                 ]);
             }
             (Some(CollectionOp::Take), _) => flows.push(Flow::Gives(Token::Room, 1)),
-            (None, _) => {}
+            (Some(CollectionOp::Peek) | None, _) => {}
         }
     }
 
@@ -157,6 +170,8 @@ impl Sequential for Collection {
             (CollectionOp::Take, Some(Output::Value(Atom::Null))) => Action::RemoveNothing,
             (CollectionOp::Take, Some(Output::Value(value))) => Action::Remove(Some(value)),
             (CollectionOp::Take, _) => Action::Remove(None),
+            // The specialized algorithms know no peek, so the general search decides.
+            (CollectionOp::Peek, _) => return None,
         })
     }
 }

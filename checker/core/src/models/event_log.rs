@@ -6,7 +6,7 @@ use crate::history::{Atom, History, Op, Operation, Output};
 use crate::memory::vec_bytes;
 
 /// A log, initially empty. The n-th record has offset n - 1. A fetch returns all records from an offset onward, and a
-/// read returns the whole log.
+/// read returns the whole log. A fetch from `[offset]` is of a batch: it may stop anywhere after the first record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EventLog;
 
@@ -16,6 +16,23 @@ fn lists(history: &History, answer: Atom, records: &[Atom]) -> bool {
         Atom::Null => records.is_empty(),
         Atom::List(list) => history.list(list) == records,
         Atom::Integer(_) | Atom::Text(_) | Atom::Other(_) => false,
+    }
+}
+
+/// Returns the offset of a fetch `from`, if that is of a batch.
+fn find_batch(history: &History, from: Atom) -> Option<usize> {
+    let Atom::List(list) = from else { return None };
+    let [Atom::Integer(offset)] = *history.list(list) else {
+        return None;
+    };
+    usize::try_from(offset).ok()
+}
+
+/// Whether `answer` lists the first of `records`, and perhaps more of them.
+fn begins(history: &History, answer: Atom, records: &[Atom]) -> bool {
+    match answer {
+        Atom::List(list) if !history.list(list).is_empty() => records.starts_with(history.list(list)),
+        _ => records.is_empty(),
     }
 }
 
@@ -34,7 +51,7 @@ impl Sequential for EventLog {
         clippy::match_same_arms,
         reason = "an arm for each operation reads like the specification"
     )]
-    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Append { .. }, None | Some(Output::Ok | Output::Value(Atom::Integer(_)))) => None,
             (
@@ -53,6 +70,11 @@ impl Sequential for EventLog {
                 | Op::Read { .. },
                 Some(Output::Value(Atom::Null | Atom::List(_))),
             ) => None,
+            (Op::Fetch { from, .. }, None | Some(Output::Value(Atom::Null | Atom::List(_))))
+                if find_batch(history, from).is_some() =>
+            {
+                None
+            }
             (Op::Append { .. }, _) => Some("an append answers with the offset, an integer, or not at all"),
             (Op::Fetch { .. } | Op::Read { .. }, _) => {
                 Some("a fetch is from an offset, an integer from 0, and answers with a list")
@@ -79,6 +101,9 @@ impl Sequential for EventLog {
                 let from = usize::try_from(from).unwrap_or(usize::MAX).min(state.len());
                 answer.is_none_or(|answer| lists(history, answer, &state[from..]))
             }
+            Op::Fetch { from, .. } => find_batch(history, from).is_some_and(|from| {
+                answer.is_none_or(|answer| begins(history, answer, &state[from.min(state.len())..]))
+            }),
             Op::Read { .. } => answer.is_none_or(|answer| lists(history, answer, state)),
             _ => false,
         }
@@ -112,6 +137,13 @@ impl Sequential for EventLog {
                 from: Atom::Integer(from),
                 ..
             } => i128::from(from),
+            // A batch does not show where the log ends.
+            Op::Fetch { .. } => {
+                if let Some(Output::Value(Atom::List(list))) = operation.output {
+                    flows.push(Flow::ShowsEach(Atom::Null, history.list(list)));
+                }
+                return;
+            }
             _ => 0,
         };
         match operation.output {

@@ -68,6 +68,7 @@ impl<'s> Finder<'s> {
         let mut fields = self.list_unnamed();
         fields.retain(|field| {
             Role::Output.rank_name(&field.name).is_none()
+                && !field.is_named("offset lsn position pos index")
                 && copies * self.list_values(field, takes_value).len() >= writes
         });
         let travelling = fields.iter().copied().filter(|field| {
@@ -97,12 +98,12 @@ impl<'s> Finder<'s> {
             matches!(&*stem(&field.name), "data" | "body" | "content" | "job")
                 && self.list_data(field, is_read).is_empty()
         });
-        // What goes through a queue is often put and taken in one field.
+        // What goes through a queue or a log is often put and taken in one field.
         let queued = fields.iter().copied().filter(|field| {
-            field.is_named("data body job task msg message")
-                && self.count(|info| info.name == "enqueue") > 0
+            field.is_named("data body job task msg message record entry")
+                && self.count(|info| matches!(info.name, "enqueue" | "append")) > 0
                 && copies * field.count_distinct() >= writes.max(2 * copies)
-                && self.is_read_back(field, field)
+                && (self.is_read_back(field, field) || self.list_data(field, is_read).is_empty())
         });
         only(travelling).or(only(amounts)).or(only(named)).or(only(queued))
     }

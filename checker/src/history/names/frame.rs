@@ -81,11 +81,39 @@ impl<'s> Finder<'s> {
             }
         }
         let Some([call, end]) = self.infer_interval().or_else(|| self.find_qualified_times()) else {
-            return self.find_duration();
+            return self.find_duration().or_else(|| self.do_without_times());
         };
         self.assign(Role::Call, Some(call));
         self.assign(Role::Return, Some(end));
         Some(())
+    }
+
+    /// Takes each client's order from the file, if the level needs no real time and no field suggests another order.
+    fn do_without_times(&mut self) -> Option<()> {
+        let client = self.field(Role::Client).filter(|_| !self.options.needs_real_time)?;
+        let mut others = self.list_free();
+        others.retain(|field| {
+            [Role::Key, Role::Value, Role::Output, Role::From, Role::To]
+                .iter()
+                .all(|role| role.rank_name(&field.name).is_none())
+        });
+        let has_other_order = others.iter().any(|field| {
+            let times = sort::distinct(
+                field
+                    .given()
+                    .map(|seen| (client.at(seen.record).map(|own| own.number), seen.record, seen.time)),
+            );
+            // Equal numbers may be those of a transaction whose statements have a row each.
+            field.is_time()
+                && times
+                    .windows(2)
+                    .any(|pair| pair[0].0 == pair[1].0 && pair[0].2 >= pair[1].2)
+        });
+        let has_rows =
+            self.reshape.accesses.is_none() && others.iter().any(|field| field.is_named("txn tx txid xid transaction"));
+        self.reshape.has_no_times =
+            !has_other_order && !has_rows && self.field(Role::Call).or(self.field(Role::Return)).is_none();
+        self.reshape.has_no_times.then_some(())
     }
 
     /// Returns the unit of the times and its name, if the level needs it and the file shows it.
@@ -270,12 +298,15 @@ impl<'s> Finder<'s> {
             || spans
                 .iter()
                 .any(|span| span.call < span.end && calls.binary_search(&span.end).is_ok());
-        may_touch && !self.list_serial_clients(spans).is_empty()
- || self.options.needs_durations
- // A lock may let its holder in again.
- || self.count(|info| info.name == "acquire") > 0
- // The user has named a field that the file lacks.
- || self.options.fields.iter().any(|(ours, _)| ours == "client" || ours == "process")
+        // A lock may let its holder in again.
+        let is_lock = self.count(|info| info.name == "acquire") > 0;
+        // The user has named a field that the file lacks.
+        let is_named = self
+            .options
+            .fields
+            .iter()
+            .any(|(ours, _)| ours == "client" || ours == "process");
+        may_touch && !self.list_serial_clients(spans).is_empty() || self.options.needs_durations || is_lock || is_named
     }
 
     /// The verdict rests on the sessions, so a field must be named as one, and all such fields must agree.

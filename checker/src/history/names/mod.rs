@@ -28,7 +28,9 @@ use reshape::{Reshape, Reshaper};
 
 use super::ReadOptions;
 use crate::history::{HistoryError, Note, OpInfo};
-use checker_core::internal::formats::{Dialect, Function, Named, Naming, Preview, Role, Tone, is_outcome, stem};
+use checker_core::internal::formats::{
+    Dialect, Function, Named, Naming, Preview, Role, Tone, is_circumstance, is_outcome, stem,
+};
 use flows::is_read;
 use sample::{Sample, Seen, SeenField};
 
@@ -297,7 +299,11 @@ impl<'s> Finder<'s> {
         let value = self.find_named(Role::Value, &|field| {
             // What reads are invoked with, such as the `member` of a cluster, is no value.
             let is_asked = |seen: &&Seen| self.types.is_some() && self.is_request(seen.record) && !seen.word.is_empty();
-            !self.list_values(field, |info| !info.arguments.is_empty()).is_empty()
+            let is_server = is_circumstance(&field.name)
+                && self.list_data(field, is_read).iter().any(|seen| !seen.word.is_empty())
+                && self.count(|info| matches!(info.name, "dequeue" | "pop" | "pop-min")) == 0;
+            !is_server
+                && !self.list_values(field, |info| !info.arguments.is_empty()).is_empty()
                 && !self.list_data(field, is_read).iter().any(is_asked)
         });
         // The new value of a compare-and-set may share its field with that of a write.
@@ -307,13 +313,14 @@ impl<'s> Finder<'s> {
         self.assign(Role::Value, value.or(new));
         self.assign(Role::Value, self.infer_value());
         self.infer_ends();
-        // A read is invoked with no value, so what it has there is the driver's word for none.
-        self.reshape.has_null_dashes = self.types.is_some()
-            && self.field(Role::Value).is_some_and(|field| {
-                field.dashes.iter().any(|&record| {
-                    self.is_request(record) && self.functions[record].is_some_and(|it| is_read(it.info()))
-                })
-            });
+        // A delete has no value, nor has the invocation of a read. What they have there is the driver's word for none.
+        self.reshape.has_null_dashes = self.field(Role::Value).is_some_and(|field| {
+            field.dashes.iter().any(|&record| {
+                self.is_request(record)
+                    && self.functions[record]
+                        .is_some_and(|it| it.info().name == "delete" || self.types.is_some() && is_read(it.info()))
+            })
+        });
         if let Some(field) = self
             .field(Role::Value)
             .filter(|field| matches!(&*stem(&field.name), "args" | "arguments" | "params"))

@@ -34,6 +34,12 @@ impl Reshape {
                 "a compare-and-set answers with the value that it found",
             ),
             (self.has_no_clients, "each operation has a client of its own"),
+            (
+                self.has_no_times,
+                "each client's operations are in the order of the file",
+            ),
+            (self.marks_peeks, "a peek gets the field `peek`"),
+            (self.marks_finals, "a final read is marked as one"),
             (self.has_null_dashes, "`-` is null"),
             (self.has_own_events, "events are calls and returns"),
             (self.lists_arguments, "the arguments are a list"),

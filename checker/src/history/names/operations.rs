@@ -123,6 +123,8 @@ impl Finder<'_> {
                 && known != self.naming().function(ours).ok()
             {
                 self.options.operations.push((ours.to_owned(), word.to_owned()));
+                self.reshape.marks_peeks |= verbs::PEEKS.contains(&&*verb);
+                self.reshape.marks_finals |= verbs::FINAL.contains(&&*verb);
             }
         }
         self.functions = vec![None; self.sample.records];

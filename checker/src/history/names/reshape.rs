@@ -27,6 +27,9 @@ pub(super) struct Reshape {
     pub(super) accesses: Option<Accesses>,
     pub(super) transaction_id: Option<String>,
     pub(super) has_no_clients: bool,
+    pub(super) has_no_times: bool,
+    pub(super) marks_peeks: bool,
+    pub(super) marks_finals: bool,
     pub(super) has_null_dashes: bool,
     pub(super) answer_previous: Vec<String>,
     pub(super) reply: Option<Reply>,
@@ -216,6 +219,7 @@ impl Adapter for Reshaper {
 
     fn annotate(&self, evidence: &mut Evidence) {
         evidence.has_typed_outcomes &= !self.shape.has_own_events;
+        evidence.has_no_times = self.shape.has_no_times;
         evidence.has_guessed_flags = self.shape.has_guessed_flags;
     }
 }
@@ -242,6 +246,7 @@ impl Reshape {
             .and_then(word)
             .and_then(|name| naming.function(name).ok());
         let info = function.map(Function::info);
+        self.add_implied(&mut record, naming)?;
         self.add_duration(&mut record)?;
         self.move_sources(&mut record, naming, function)?;
         if let Some(info) = info {
@@ -335,6 +340,22 @@ impl Reshape {
             *record.slot(Role::Ok) = Some(Form::Boolean(true));
         }
         Ok(record)
+    }
+
+    /// Adds the fields that follow from a record's verb, or from its place in the file.
+    fn add_implied(&self, record: &mut Record<'_>, naming: &Naming<'_>) -> Result<(), HistoryError> {
+        if self.marks_peeks && verbs::PEEKS.contains(&&*verb(record)) {
+            record.put(naming, "peek".into(), Form::Boolean(true))?;
+        }
+        if self.marks_finals && verbs::FINAL.contains(&&*verb(record)) {
+            *record.slot(Role::Final) = Some(Form::Boolean(true));
+        }
+        if self.has_no_times {
+            let time = record.place.byte as i64;
+            *record.slot(Role::Call) = Some(Form::Integer(time));
+            *record.slot(Role::Return) = Some(Form::Integer(time + 1));
+        }
+        Ok(())
     }
 
     fn move_sources(

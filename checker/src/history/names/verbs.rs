@@ -10,6 +10,12 @@ pub(super) const IDLE: [&str; 7] = ["ping", "noop", "sleep", "connect", "reconne
 /// The additions that answer with the total before them.
 pub(super) const FETCHING: [&str; 3] = ["fetchadd", "getandincrement", "getandadd"];
 
+/// The verbs that look at the element which would be removed next.
+pub(super) const PEEKS: [&str; 5] = ["peek", "top", "front", "peekmin", "findmin"];
+
+/// The reads that are made after the system had time to converge.
+pub(super) const FINAL: [&str; 3] = ["finalread", "readfinal", "finalget"];
+
 /// The compare-and-sets that expect no value.
 pub(super) const IF_ABSENT: [&str; 4] = ["setnx", "putifabsent", "setifabsent", "insertifabsent"];
 
@@ -20,6 +26,9 @@ const SUBJECTS: &str = "state status balance account order user profile config s
 /// Compare-and-sets, if they have an expected value. Without one they ask that the key exists, or compare a version.
 const CONDITIONAL: &str = "replace,updateif,putif,setif,writeif,conditionalput,conditionalwrite,conditionalupdate,\
                            condput,cput,checkandset,checkandput,testandset,compareandput";
+
+/// The fields that say where a record of a log is.
+const POSITIONS: &str = "field offset,field lsn,field position,field pos";
 
 const POP_MIN: &str = "popmin,extractmin,deletemin,delmin,removemin,pollmin,takemin,dequeuemin,heappop";
 
@@ -84,7 +93,7 @@ fn find_model(company: &[String]) -> Option<&str> {
         Some(model) => Some(model),
         // Beside `pop_min`, a plain `pop` takes something else.
         None if has(POP_MIN) && !has("pop,poll,take,get,dequeue,deq,extract") => Some("priority-queue"),
-        None if has("field offset") && has("fetch,read,readall") && has("any lists") && !has("add,poll,consume") => {
+        None if has(POSITIONS) && has("fetch,read,readall,readat,readfrom") && !has("add,poll,consume") => {
             Some("event-log")
         }
         None if has("transfer") && !has("pay,move") => Some("bank"),
@@ -179,6 +188,27 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
     let is_store = has_writes || inserts_values;
     Some(match &*verb {
         verb if is_among(verb, POP_MIN) => "pop-min",
+        // A peek is imported as a removal with a mark. In a list with two ends, it may look at the other one.
+        "peekmin" | "findmin" if !has(POP_MIN) => return None,
+        verb if PEEKS.contains(&verb) && !has(TAKES[1]) && !has("append") => {
+            if has(POP_MIN) || model == Some("priority-queue") {
+                "pop-min"
+            } else if has("pop") && !has("field queue") {
+                "pop"
+            } else {
+                "dequeue"
+            }
+        }
+        verb if FINAL.contains(&verb) => "read",
+        // The readings give these their position, and their limit.
+        "readat" | "readfrom" if has(POSITIONS) => "read",
+        "fetch"
+            if has(POSITIONS)
+                && !has("field from")
+                && (!has("any lists") || has("field limit,field max,field maxrecords")) =>
+        {
+            "read"
+        }
         // Beside a plain write, an insert needs the key to be absent.
         "insert" if inserts_values && !has_writes => "write",
         "nextid" | "nextval" | "nextticket" | "issueid" | "newuuid" | "generateuuid" | "newid" | "genid"

@@ -50,6 +50,22 @@ fn list_refusals_of_writes(history: &History, column: &Column) -> Vec<i64> {
     crate::sort::distinct(refusals.map(|cell| cell.number))
 }
 
+/// Returns the numbers that stand for `words` in the usual letter cases.
+fn spell(words: &[&str]) -> Vec<i64> {
+    let mut numbers = Vec::new();
+    for word in words {
+        let capitalised = word[..1].to_uppercase() + &word[1..];
+        numbers.extend([*word, &word.to_uppercase(), &capitalised].map(identify));
+    }
+    numbers
+}
+
+/// Returns whether the name or any value of `column` has one of `words`. That costs less than making its [`Field`].
+pub(super) fn may_say(column: &Column, words: &[&str]) -> bool {
+    let numbers = spell(words);
+    column.is_named(words) || column.cells.iter().any(|cell| numbers.contains(&cell.number))
+}
+
 impl<'s> Field<'s> {
     pub(super) fn new(survey: &'s Survey<'s>, column: &'s Column) -> Self {
         let (history, cells) = (survey.history, &column.cells);
@@ -121,15 +137,12 @@ impl<'s> Field<'s> {
 
     /// Returns whether `value` is one of `words`, or is a flag that is set under such a name.
     pub(super) fn says(&self, value: FieldValue, words: &[&str]) -> bool {
-        if value.tone == Tone::True {
+        // SQL has 1 for true.
+        let is_bit = value.number == 1 && self.counts.keys().all(|other| matches!(other.number, 0 | 1));
+        if value.tone == Tone::True || is_bit {
             return self.column.is_named(words) && !self.column.is_named(&["no", "not"]);
         }
-        words.iter().any(|word| {
-            let capitalised = word[..1].to_uppercase() + &word[1..];
-            [*word, &word.to_uppercase(), &capitalised]
-                .map(identify)
-                .contains(&value.number)
-        })
+        spell(words).contains(&value.number)
     }
 
     /// Returns whether the field is a function of `known`, and if so, how many of its values show that by recurring.

@@ -11,13 +11,14 @@
 //! |---|---|
 //! | `errors` | whether an operation whose error is stated had an effect |
 //! | `marks`, `meanings` | whether an unknown field says that some operations failed, or did something else |
-//! | `terms`, `switches` | whether it has one exact meaning, such as a peek, a sign or a total |
+//! | `terms`, `variants`, `switches` | whether it has one exact meaning, such as a peek, a sign or a total |
 //! | `promises` | whether it promises more than the model checks: an expiry, a priority or a fencing token |
 //! | `options` | whether it changes some operations in a way that none of those knows |
 //! | `parts` | whether it is a part of the key |
 //! | `values` | whether two spellings are one value, and which of them means absence |
 //! | `answers` | what `ok` and the value of a completion say |
-//! | `numbering` | where registers, counters, tokens and offsets start |
+//! | `numbering`, `ranks` | where registers and counters start, and how tokens and offsets count |
+//! | `logs` | which records of a log are read |
 //! | `objects` | whether the object is a queue, and whether a lock knows its holder |
 //! | `order` | what came first |
 //!
@@ -27,6 +28,7 @@ mod answers;
 mod edits;
 mod errors;
 mod field;
+mod logs;
 mod marks;
 mod meanings;
 mod numbering;
@@ -35,10 +37,12 @@ mod options;
 mod order;
 mod parts;
 mod promises;
+mod ranks;
 mod survey;
 mod switches;
 mod terms;
 mod values;
+mod variants;
 
 use checker_core::internal::formats::{Column, Sign, Tone};
 
@@ -75,6 +79,18 @@ pub struct Context {
     pub is_eventual: bool,
     /// Whether reads of nil are known to match any value.
     pub drops_nil_reads: bool,
+}
+
+impl Survey<'_> {
+    /// Lists what `read` makes of the fields that are `wanted`, where that leaves no doubt.
+    fn list_certain(&self, wanted: &dyn Fn(&Column) -> bool, read: fn(&Field<'_>) -> Option<Reading>) -> Vec<Reading> {
+        let columns = self.history.import().evidence.columns.iter();
+        columns
+            .filter(|column| !column.cells.is_empty() && wanted(column))
+            .filter_map(|column| read(&Field::new(self, column)))
+            .filter(|reading| reading.is_certain)
+            .collect()
+    }
 }
 
 impl Context {
@@ -185,6 +201,9 @@ impl Reading {
     /// Makes this the meaning of `history`, and closes its subject.
     fn adopt(&self, history: &mut History, context: &mut Context) -> Note {
         (self.edit)(history);
+        if self.variation.starts_at_zero {
+            context.initial = Some(OwnedValue::Integer(0));
+        }
         context.assumed.push((self.subject.clone(), LITERAL.to_owned()));
         if context.assumes(&self.subject, self.meaning) {
             return Note::new("reading", &self.clauses[1]);
@@ -201,26 +220,30 @@ impl Reading {
 type Source = fn(&Survey<'_>) -> Vec<Reading>;
 
 /// The sources whose readings may be certain. Each relies on what those before it have settled.
-const SETTLING: [Source; 16] = [
+const SETTLING: [Source; 20] = [
     errors::list_stated,
+    variants::list,
+    terms::list_named_finals,
     promises::list_named_conditions,
     list_named_parts,
     answers::list_misses,
     answers::list_echoes,
     values::list_printed_nulls,
     errors::list_messages,
+    logs::list_named_positions,
+    objects::list_accounts,
     values::list_joined,
     values::list_types,
     values::list_sentinels,
     answers::list_oks,
     answers::list_replies,
     numbering::list_totals,
-    numbering::list_positions,
+    ranks::list_tokens,
     objects::list_collections,
     objects::list_strangers,
 ];
 
-const OTHERS: [Source; 13] = [
+const OTHERS: [Source; 15] = [
     numbering::list_counts,
     numbering::list_decrements,
     values::list_deletes,
@@ -228,6 +251,8 @@ const OTHERS: [Source; 13] = [
     answers::list_flags,
     objects::list_holders,
     list_fields,
+    logs::list_limits,
+    ranks::list_offsets,
     numbering::list_initial_values,
     values::list_spellings,
     values::list_null_words,
@@ -257,7 +282,7 @@ fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
 }
 
 fn list_meanings(field: &Field<'_>) -> Vec<Reading> {
-    let mut readings = Vec::from_iter(parts::find_positions(field));
+    let mut readings = Vec::from_iter(logs::find_positions(field));
     readings.extend(parts::find(field));
     // A table's name marks no operation as failed.
     if field.column.is_named_as_key && field.bearers.len() == field.history.len() && !readings.is_empty() {
@@ -287,15 +312,7 @@ fn list_meanings(field: &Field<'_>) -> Vec<Reading> {
 }
 
 fn list_named_parts(survey: &Survey<'_>) -> Vec<Reading> {
-    let columns = survey
-        .history
-        .import()
-        .evidence
-        .columns
-        .iter()
-        .filter(|column| column.is_named_as_key && !column.cells.is_empty());
-    let readings = columns.filter_map(|column| parts::find(&Field::new(survey, column)));
-    readings.filter(|reading| reading.is_certain).collect()
+    survey.list_certain(&|column| column.is_named_as_key, parts::find)
 }
 
 fn list_open(survey: &Survey<'_>, sources: &[Source]) -> Vec<Reading> {
@@ -375,7 +392,10 @@ pub fn weigh(
             variation.lacks_real_time |= reading.variation.lacks_real_time;
         }
         // Even if both fail, the other doubts are to be weighed in the history that the file means.
-        let is_stated = outcome == Outcome::Fails && matches!(trial[..], [reading] if reading.is_certain);
+        // An initial value would close the other doubts about the start, so it is adopted only if it passes.
+        let is_stated = outcome == Outcome::Fails
+            && !variation.starts_at_zero
+            && matches!(trial[..], [reading] if reading.is_certain);
         match (
             check(&other, variation).filter(|found| *found != outcome || is_stated),
             &trial[..],

@@ -1,5 +1,5 @@
-//! Readings of where things start. The models begin with null, count from 0, and number tokens and offsets without
-//! gaps. A file need not, unless the user has said so.
+//! Readings of where things start. The models begin with null and count from 0. A file need not, unless the user has
+//! said so.
 
 use super::edits::Edits;
 use super::field::Field;
@@ -25,7 +25,7 @@ fn amount(operation: &Operation) -> i64 {
     }
 }
 
-fn set_answer(operation: &mut Operation, number: i64) {
+pub(super) fn set_answer(operation: &mut Operation, number: i64) {
     operation.output = Some(Output::Value(Atom::Integer(number)));
 }
 
@@ -48,8 +48,14 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
     if let Some(id) = survey.find_reader(ZERO)
         && (survey.is_early(id) || !failed.any(|operation| survey.writes(&operation, ZERO)))
     {
-        let mut reading = Reading::new("initial", "zero", |_| {}).worded("the initial value is null", "it is 0");
+        let mut reading =
+            Reading::new("initial", "zero", |_| {}).worded("the initial value is null", "the initial value is 0");
         reading.variation.starts_at_zero = true;
+        // Nothing else explains a 0 that nobody wrote, in a file in which nothing is ever null.
+        reading.is_certain = !survey.is_written(ZERO)
+            && survey.find_reader(Atom::Null).is_none()
+            && history.import().nil_reads == 0
+            && !history.import().evidence.has_typed_outcomes;
         readings.push(reading.chosen_by("--initial null", "--initial 0").at(history, id));
     }
     let mut starts = Map::default();
@@ -259,94 +265,4 @@ pub(super) fn find_amounts(field: &Field<'_>) -> Option<Reading> {
             }
         },
     ))
-}
-
-/// Fencing tokens need only rise. Offsets may start anywhere, and may have gaps.
-pub(super) fn list_positions(survey: &Survey<'_>) -> Vec<Reading> {
-    let history = survey.history;
-    let is_lock = survey.shapes.answers("acquire") & INTEGER != 0;
-    let is_log = survey.shapes.answers("append") & INTEGER != 0;
-    if !(is_lock || is_log) || survey.context.model.is_some() || !survey.may_be(Outcome::Fails) {
-        return Vec::new();
-    }
-    let mut given: Map<Atom, Vec<i64>> = Map::default();
-    for operation in history.operations() {
-        let number = match (operation.op, operation.output) {
-            // The grant of this token may have an unknown outcome.
-            (
-                Op::Release {
-                    value: Atom::Integer(token),
-                    ..
-                }
-                | Op::Guard {
-                    value: Atom::Integer(token),
-                    ..
-                },
-                Some(Output::Done(true)),
-            ) => Some(token),
-            _ => integer_answer(&operation),
-        };
-        given.entry(operation.op.key()).or_default().extend(number);
-    }
-    for numbers in given.values_mut() {
-        *numbers = sort::distinct(numbers.iter().copied());
-    }
-    let base = i64::from(is_lock);
-    let is_dense = given
-        .values()
-        .all(|numbers| numbers.iter().zip(base..).all(|(number, own)| *number == own));
-    let Some(first) = survey.find(&|it| integer_answer(it).is_some()).filter(|_| !is_dense) else {
-        return Vec::new();
-    };
-    let renumber = |subject, meaning, number: fn(&[i64], i64) -> i64| {
-        let given = given.clone();
-        let reading = Reading::new(subject, meaning, move |history| {
-            history.edit_all(&|it| {
-                let Some(given) = given.get(&it.op.key()) else { return };
-                if let Some(answer) = integer_answer(it) {
-                    set_answer(it, number(given, answer));
-                }
-                if let Op::Release {
-                    value: Atom::Integer(own),
-                    ..
-                }
-                | Op::Guard {
-                    value: Atom::Integer(own),
-                    ..
-                }
-                | Op::Fetch {
-                    from: Atom::Integer(own),
-                    ..
-                } = &mut it.op
-                {
-                    *own = number(given, *own);
-                }
-            });
-        });
-        reading.at(history, first)
-    };
-    if is_lock {
-        let reading = renumber("tokens", "rising", |given, token| {
-            given.binary_search(&token).map_or(0, |rank| rank as i64 + 1)
-        });
-        return vec![
-            reading
-                .worded(
-                    "tokens are 1, 2, 3 and so on",
-                    "tokens need only rise, and are shown as 1, 2, 3",
-                )
-                .certain_if(true),
-        ];
-    }
-    let literal = "offsets count from 0 without gaps";
-    vec![
-        renumber("offsets", "shifted", |given, offset| {
-            offset.saturating_sub(*given.first().unwrap_or(&0)).max(0)
-        })
-        .worded(literal, "offsets count from the least one"),
-        renumber("offsets", "rising", |given, offset| {
-            given.partition_point(|&other| other < offset) as i64
-        })
-        .worded(literal, "offsets need only rise"),
-    ]
 }

@@ -3,20 +3,23 @@
 //! Nearly any field that varies would make a good history fail if it split the keys. What tells a part of the key from
 //! noise is where values travel: they stay within a part, save for the violation, and cross noise as chance has it.
 
-use super::edits::Edits;
 use super::field::{Field, FieldValue};
 use super::marks::CODES_MAX;
-use super::numbering::integer_answer;
-use super::survey::{EMPTY, Ending, Map};
+use super::survey::{Ending, Map};
 use super::{Outcome, Reading};
-use crate::history::{Atom, Op, OperationId, Output};
+use crate::history::{Atom, OperationId};
 use checker_core::internal::formats::Tone;
 
 /// A history of at most so many operations is too short to show what chance would do.
 const SHORT: usize = 8;
 
 /// Words that may name a part of the key, or something else.
-const PARTS: [&str; 12] = [
+const PARTS: [&str; 17] = [
+    "qualifier",
+    "cf",
+    "col",
+    "attribute",
+    "subkey",
     "field",
     "row",
     "column",
@@ -82,16 +85,18 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
             let key = history.intern_list(&[key, Atom::Integer(part.into())]).unwrap_or(key);
             history.set_key(id, key);
         }
+        // Ranks among the numbers of all parts have gaps in each.
+        if history.import().evidence.is_ranked {
+            super::ranks::rank(history);
+        }
     });
     reading.against = (!may_hide).then_some(Outcome::Fails);
     let is_evident = column.is_named_as_key && 4 * travel.across < travel.expected.max(1) && travel.within > 0;
     // A name that only suggests a part is enough if no value leaves its part, and the parts then pass.
-    let is_suggested = column.is_named_as_key || column.is_named(&PARTS) && is_interleaved(field) && !is_of_client;
-    let may_be_confirmed = is_suggested
-        && field.survey.is_checked()
-        && field.survey.has_failed()
-        && travel.across == 0
-        && history.len() > 2 * SHORT;
+    let is_named = column.is_named(&PARTS) || lacks_keys && column.is_named(&["key"]);
+    let is_long = history.len() > 2 * SHORT;
+    let is_suggested = column.is_named_as_key && is_long || is_named && !is_of_client && is_interleaved(field);
+    let may_be_confirmed = is_suggested && field.survey.is_checked() && field.survey.has_failed() && travel.across == 0;
     reading = reading.certain_if(is_evident || may_be_confirmed);
     if lacks_keys && !column.name.contains('.') {
         reading.options[1] = format!("--field key={}", column.name);
@@ -99,60 +104,12 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     Some(reading)
 }
 
-/// A field may say which record of a log is read. Each position gets its own key, so any numbering will do.
-pub(super) fn find_positions(field: &Field<'_>) -> Option<Reading> {
-    let (survey, history) = (field.survey, field.history);
-    if !survey.has_failed() || survey.shapes.arguments("append") == 0 || field.column.is_circumstance {
-        return None;
-    }
-    let position = |id| (field.value(id) != FieldValue::ABSENT).then_some(field.value(id).number);
-    let mut is_shown = field.column.is_named(&["offset", "index", "idx", "position", "pos"]);
-    let mut found = Map::default();
-    let mut latest = Map::default();
-    let mut changes = Vec::new();
-    for (id, operation) in history.ids().zip(history.operations()) {
-        if let (Op::Read { key }, Some(Output::Value(answer))) = (operation.op, operation.output) {
-            let record = *history.items(answer).first().unwrap_or(&answer);
-            let record = (survey.ending(id) != Ending::Nothing && record != EMPTY).then_some(record);
-            if let Some((record, at)) = record.zip(position(id)) {
-                found.insert((key, record), at);
-                // Reads of a whole list would all begin with the same record.
-                is_shown |= latest.insert(key, record).is_some_and(|other| other != record);
-            }
-            changes.push((id, position(id), record));
-        }
-    }
-    let first = changes.iter().find(|(_, at, _)| at.is_some())?.0;
-    let mut taken = Vec::new();
-    for (id, operation) in history.ids().zip(history.operations()) {
-        if let Op::Append { key, value } = operation.op {
-            // An append that timed out was told no position, but a read may show it.
-            let told = integer_answer(&operation).or(operation.returned.and(position(id)));
-            taken.extend(told.map(|at| (history.key_place(id), at)));
-            changes.push((id, told.or(found.get(&(key, value)).copied()), None));
-        }
-    }
-    // What many appends share is no position.
-    if !is_shown || 4 * crate::sort::distinct(taken.iter().copied()).len() < 3 * taken.len() {
-        return None;
-    }
-    let says = "is the position of a record, and only the record at each position is checked, not their order";
-    Some(field.read_as("position", says, first, move |history| {
-        for &(id, at, record) in &changes {
-            let op = history.operation(id).op;
-            let answer = at.and(history.intern_list(record.as_slice())).map(Output::Value);
-            history.set_outputs(&[id], if op.info().answers_ok { Some(Output::Ok) } else { answer });
-            let key = history.intern_list(&[op.key(), at.map_or(Atom::Null, Atom::Integer)]);
-            history.set_key(id, key.unwrap_or(op.key()));
-        }
-    }))
-}
-
 /// Returns whether the field sorts the requests of some key into groups, and no known field explains how.
 fn may_split(field: &Field<'_>) -> bool {
     let (history, column) = (field.history, field.column);
     if !field.is_of_request
         || column.is_named_as_outcome
+        || super::promises::is_named_as_token(field)
         || column.is_circumstance && (!field.survey.has_failed() || history.import().evidence.is_of_jepsen())
     {
         return false;

@@ -7,7 +7,7 @@ use super::errors::is_no;
 use super::field::Field;
 use super::survey::{Ending, Map, NULL, Survey};
 use super::{Column, Outcome, Reading, Sign};
-use crate::history::{Atom, Clock, Op, Output};
+use crate::history::{Atom, Clock, Op, OperationId, Output};
 use crate::sort;
 
 /// A history without a unit of time that is no longer than this may count in the unit of its lifetimes.
@@ -27,15 +27,7 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
 
 /// Lists the conditions that leave no doubt.
 pub(super) fn list_named_conditions(survey: &Survey<'_>) -> Vec<Reading> {
-    let columns = survey
-        .history
-        .import()
-        .evidence
-        .columns
-        .iter()
-        .filter(|column| says_if_absent(column));
-    let readings = columns.filter_map(|column| read_as_if_absent(&Field::new(survey, column)));
-    readings.filter(|reading| reading.is_certain).collect()
+    survey.list_certain(&says_if_absent, read_as_if_absent)
 }
 
 /// Returns whether the name or the value of a field says that a write applies only to a key without a value.
@@ -95,6 +87,8 @@ fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
             }
         }
     }
+    let unacknowledged = list_unacknowledged(field.survey, &ids);
+    refused.extend(unacknowledged.iter().flatten().map(|&id| (id, history.returned(id))));
     for &(id, sign) in &history.import().evidence.signs {
         if let (Sign::Error(returned), Some(end)) = (sign, refused.get_mut(&id)) {
             *end = returned;
@@ -120,6 +114,28 @@ fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
         }
     });
     is_shown.then(|| reading.against(Outcome::Passes).certain_if(is_certain))
+}
+
+/// Redis answers a write with OK, and one whose condition did not hold with null. Returns those of `conditional` that
+/// got null, if all other writes got their OK.
+fn list_unacknowledged(survey: &Survey<'_>, conditional: &[OperationId]) -> Option<Vec<OperationId>> {
+    let history = survey.history;
+    let column = history
+        .import()
+        .evidence
+        .columns
+        .iter()
+        .find(|column| column.name == "output")?;
+    let outputs = Field::new(survey, column);
+    let writes = history
+        .ids()
+        .filter(|&id| matches!(history.operation(id).op, Op::Write { .. }) && history.returned(id).is_some());
+    let (silent, answered): (Vec<_>, Vec<_>) = writes.partition(|&id| outputs.value(id).tone == Tone::Absent);
+    let is_shown = answered
+        .iter()
+        .any(|&id| matches!(outputs.value(id).tone, Tone::Success | Tone::True))
+        && silent.iter().all(|id| conditional.binary_search(id).is_ok());
+    is_shown.then_some(silent)
 }
 
 /// A value must not be read after its lifetime.
@@ -208,43 +224,65 @@ fn read_as_priority(field: &Field<'_>, meaning: &'static str, sign: i64) -> Opti
     Some(reading.against(Outcome::Passes))
 }
 
+pub(super) fn is_named_as_token(field: &Field<'_>) -> bool {
+    field.survey.shapes.arguments("release") != 0 && field.column.is_named(&["token", "fence", "fencing"])
+}
+
 /// A number that mostly rises with each grant of a lock, and that its release repeats, may be a fencing token.
 fn read_as_token(field: &Field<'_>) -> Option<Reading> {
     let (survey, history) = (field.survey, field.history);
     if !field.is_numeric || survey.shapes.arguments("release") != NULL {
         return None;
     }
-    let mut ids = field.bearers.clone();
-    ids.retain(|&id| survey.ending(id) == Ending::Effect);
-    sort::by_key(&mut ids, |&id| history.returned(id).unwrap_or(0));
+    let mut ids: Vec<_> = history.ids().collect();
+    sort::by_key(&mut ids, |&id| history.returned(id).unwrap_or(history.call(id)));
     let mut held = Map::default();
     let mut latest = Map::default();
+    let mut tokens = Vec::new();
     let mut stale = Vec::new();
     let mut rises = 0;
     for id in ids {
         let operation = history.operation(id);
-        let (key, token) = (operation.op.key(), field.value(id).number);
-        if matches!(operation.op, Op::Acquire { .. }) {
-            held.insert((operation.client, key), token);
-            match latest.insert(key, token) {
-                Some(before) if before >= token => stale.push(id),
-                before => rises += usize::from(before.is_some()),
+        let key = operation.op.key();
+        let mut token = field.value(id).number;
+        match (operation.op, survey.ending(id)) {
+            (Op::Acquire { .. }, Ending::Effect) if field.value(id).tone == Tone::Absent => return None,
+            (Op::Acquire { .. }, Ending::Effect) => {
+                held.insert((operation.client, key), token);
+                match latest.insert(key, token) {
+                    Some(before) if before >= token => stale.push(id),
+                    before => rises += usize::from(before.is_some()),
+                }
             }
-        } else if token != 0 && held.get(&(operation.client, key)).is_some_and(|&own| own != token) {
-            return None;
+            (Op::Release { .. }, ending) => match held.remove(&(operation.client, key)) {
+                // A release need not repeat the token of its client.
+                Some(own) if token == 0 => token = own,
+                Some(own) if own != token && ending == Ending::Effect => return None,
+                _ => {}
+            },
+            _ => {}
         }
+        tokens.push((id, Atom::Integer(token)));
     }
-    let is_named = field.column.is_named(&["token", "fence", "fencing"]) && stale.len() <= 2;
+    let mostly_rises = rises >= 3 * stale.len() && field.follows_client().is_none();
+    // A plain `token` may be a random number that only names the holder.
+    let is_certain =
+        field.column.is_named(&["fence", "fencing"]) || is_named_as_token(field) && mostly_rises && rises > 4;
     let &first = stale
         .first()
-        .filter(|_| is_named || rises >= 3 * stale.len() && field.follows_client().is_none())?;
-    let reading = field.read_as(
-        "token",
-        "is a fencing token, and a grant whose token does not rise is shown as refused",
-        first,
-        move |history| {
-            history.set_outputs(&stale, Some(Output::Done(false)));
-        },
-    );
-    Some(reading.against(Outcome::Passes))
+        .filter(|_| is_certain || mostly_rises || is_named_as_token(field) && stale.len() <= 2.max(rises / 2))?;
+    let says = "is a fencing token, which must rise; tokens are shown as 1, 2, 3";
+    let reading = field.read_as("token", says, first, move |history| {
+        history.import_mut().failed.clear();
+        for &(id, token) in &tokens {
+            history.edit(id, |it| match (&mut it.op, it.output) {
+                (Op::Release { value, .. }, _) => *value = token,
+                (_, Some(Output::Done(true))) => it.output = Some(Output::Value(token)),
+                (_, Some(_)) => it.output = Some(Output::Value(Atom::Null)),
+                (_, None) => {}
+            });
+        }
+        super::ranks::rank(history);
+    });
+    Some(reading.against(Outcome::Passes).certain_if(is_certain))
 }

@@ -309,6 +309,9 @@ impl<'h> Survey<'h> {
     /// Returns whether `id` returned before anything was called that could change its key.
     pub(super) fn is_early(&self, id: OperationId) -> bool {
         let history = self.history;
+        if history.import().evidence.has_no_times {
+            return false;
+        }
         let first_changes = self.first_changes.get_or_init(|| {
             let mut calls = vec![u64::MAX; history.keys().len()];
             for record in history

@@ -7,13 +7,12 @@ use super::edits::Edits;
 use super::field::{Field, FieldValue};
 use super::marks::FEW;
 use super::survey::{Ending, Map, visit_reads};
+use super::variants::{STAYS, make_peeks};
 use crate::history::{Atom, History, Op, OperationId};
 use crate::sort;
 
 /// The names of the readings for each value of a field, in the order in which they first occur.
 const MEANINGS: [&str; 3] = ["switch", "second-switch", "third-switch"];
-
-const PEEKS: &str = "says that the element stays where it is";
 
 /// The operations that share one value of a field.
 struct Switch<'f> {
@@ -118,10 +117,7 @@ impl Switch<'_> {
                 value: Atom::Integer(1..),
                 ..
             } if field.says(value, &INVERSES) => self.read_as_inverse()?.certain_if(true),
-            // These two leave operations unchecked, so they can confirm a failure, but a pass needs the user's word.
-            Op::Dequeue { .. } | Op::Pop { .. } if field.says(value, &["peek"]) => {
-                self.read_as(PEEKS, History::leave_out)
-            }
+            // This leaves operations unchecked, so it can confirm a failure, but a pass needs the user's word.
             Op::Acquire { .. } if field.says(value, &["shared", "read"]) => self.read_as_shared()?,
             _ => return None,
         };
@@ -161,7 +157,7 @@ impl Switch<'_> {
         // A few peeks may all have removed their element by mistake.
         let is_rare =
             (1..=FEW).contains(&peeks.len()) && self.tone != Tone::False && self.is_option() && !survey.has_failed();
-        let mut reading = self.read_as(PEEKS, History::leave_out);
+        let mut reading = self.read_as(STAYS, make_peeks);
         reading.explains_field = is_shown;
         (is_shown || is_rare).then_some(reading)
     }

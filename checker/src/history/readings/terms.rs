@@ -6,7 +6,7 @@ use checker_core::internal::formats::{Tone, identify};
 use super::edits::Edits;
 use super::field::{Field, FieldValue};
 use super::marks::CODES_MAX;
-use super::survey::{Ending, Map};
+use super::survey::{Ending, Map, Survey};
 use super::values::spell_numbers;
 use super::{Outcome, Reading};
 use crate::history::{Atom, Op, OperationId, Output};
@@ -281,6 +281,12 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
     {
         return Vec::new();
     }
+    // What is 1 on many writes counts rows.
+    if field.counts.keys().all(|value| matches!(value.number, 0 | 1))
+        && field.column.is_named(&["rows", "rowcount", "count"])
+    {
+        return Vec::new();
+    }
     let written = index_written(field);
     let mut swaps = Vec::new();
     for &id in field.bearers.iter().filter(|&&id| field.value(id).number != 0) {
@@ -361,6 +367,11 @@ fn read_as_answer(field: &Field<'_>) -> Option<Reading> {
     Some(reading.against(Outcome::Passes).explaining_field())
 }
 
+/// Lists the marks of final reads that leave no doubt.
+pub(super) fn list_named_finals(survey: &Survey<'_>) -> Vec<Reading> {
+    survey.list_certain(&|_| survey.context.is_eventual, read_as_final)
+}
+
 /// A value that only reads after the last write have may mark them as final.
 fn read_as_final(field: &Field<'_>) -> Option<Reading> {
     let history = field.history;
@@ -392,5 +403,8 @@ fn read_as_final(field: &Field<'_>) -> Option<Reading> {
     if mark.tone == Tone::True && !field.column.name.contains('.') {
         reading.options[1] = format!("--field final={}", field.column.name);
     }
-    Some(reading)
+    Some(reading.certain_if(field.says(
+        mark,
+        &["final", "final_read", "final-read", "converged", "quiescent", "settled"],
+    )))
 }

@@ -45,6 +45,7 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
     source.notes.extend(readings::settle(&mut source.history, &mut context));
     // Each replacement closes a reading, so this ends.
     loop {
+        args.initial.clone_from(&context.initial);
         let mut subject = Subject::new(&source.history, source.format);
         let question = question::settle(&args, &mut subject, &should_stop)?;
         let history = &*subject.history;

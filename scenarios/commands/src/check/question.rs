@@ -112,6 +112,9 @@ pub(super) fn prepare(args: &CheckArgs, source: &mut Source, is_verbose: bool) {
 pub(super) fn needs_relative(args: &CheckArgs, history: &History) -> bool {
     let relative = match &*args.model {
         "lock" => "mutex",
+        // A reading has found tokens or offsets.
+        "mutex" if history.import().evidence.is_ranked => "lock",
+        "append-list" if history.import().evidence.is_ranked => "event-log",
         "register" | "kv" => "cas-register",
         _ => return false,
     };

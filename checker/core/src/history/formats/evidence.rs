@@ -28,6 +28,10 @@ pub struct Evidence {
     pub nil_read_line: Option<u64>,
     /// Whether nothing but the order of the lines tells the time.
     pub is_untimed: bool,
+    /// Whether the lines give only each client's own order.
+    pub has_no_times: bool,
+    /// Whether a reading has replaced tokens or offsets by their ranks.
+    pub is_ranked: bool,
     /// The first line whose time does not follow the order of the file.
     pub disordered_line: u64,
     /// Whether `ok` is true where it can only mean "no error", on any read, and on a read that found nothing.
