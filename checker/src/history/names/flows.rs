@@ -108,6 +108,33 @@ impl<'s> Finder<'s> {
         only(travelling).or(only(amounts)).or(only(named)).or(only(queued))
     }
 
+    /// Returns whether `-` is the driver's word for no value: operations that take none have it, and nobody writes it.
+    pub(super) fn has_null_dashes(&self) -> bool {
+        let dashes = self.field(Role::Value).into_iter().flat_map(|field| &field.dashes);
+        let requests: Vec<_> = dashes
+            .filter(|&&record| self.is_request(record))
+            .filter_map(|&record| self.functions[record])
+            .collect();
+        requests.iter().any(|it| it.info().arguments.is_empty())
+            && (self.types.is_some() || requests.iter().all(|it| !takes_value(it.info())))
+    }
+
+    /// Returns whether the file is of a set of keys, whose operations have no other argument.
+    pub(super) fn has_elements_as_keys(&self) -> bool {
+        self.dialect == Dialect::Operations
+            && self.field(Role::Value).is_none()
+            && self
+                .field(Role::Key)
+                .is_some_and(|field| field.is_named("key k") && !field.is_constant())
+            && self.count(|info| matches!(info.name, "contains" | "remove")) > 0
+            && self.count(|info| !matches!(info.name, "add" | "contains" | "remove")) == 0
+            && self.list_unnamed().iter().all(|field| {
+                Role::Output.rank_name(&field.name).is_some()
+                    || !field.repeats()
+                    || field.given().all(|seen| !seen.is_data())
+            })
+    }
+
     pub(super) fn may_answer(&self, field: &SeenField) -> bool {
         self.list_data(field, |info| !info.answers_value && !info.answers_done)
             .is_empty()

@@ -313,14 +313,8 @@ impl<'s> Finder<'s> {
         self.assign(Role::Value, value.or(new));
         self.assign(Role::Value, self.infer_value());
         self.infer_ends();
-        // A delete has no value, nor has the invocation of a read. What they have there is the driver's word for none.
-        self.reshape.has_null_dashes = self.field(Role::Value).is_some_and(|field| {
-            field.dashes.iter().any(|&record| {
-                self.is_request(record)
-                    && self.functions[record]
-                        .is_some_and(|it| it.info().name == "delete" || self.types.is_some() && is_read(it.info()))
-            })
-        });
+        self.reshape.has_null_dashes = self.has_null_dashes();
+        self.reshape.has_elements_as_keys = self.has_elements_as_keys();
         if let Some(field) = self
             .field(Role::Value)
             .filter(|field| matches!(&*stem(&field.name), "args" | "arguments" | "params"))

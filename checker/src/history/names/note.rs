@@ -40,6 +40,7 @@ impl Reshape {
             ),
             (self.marks_peeks, "a peek gets the field `peek`"),
             (self.marks_finals, "a final read is marked as one"),
+            (self.has_elements_as_keys, "the elements are the keys"),
             (self.has_null_dashes, "`-` is null"),
             (self.has_own_events, "events are calls and returns"),
             (self.lists_arguments, "the arguments are a list"),

@@ -89,6 +89,12 @@ impl Finder<'_> {
             // A `remove` that is told no element takes one, and such a `lookup` reads, unless they answer yes or no.
             let is_bare = count_with(Role::Value) == Some(0) && !says(Tone::True) && !says(Tone::False);
             company.extend(is_bare.then(|| format!("bare {verb}")));
+            let is_replacing = self.types.is_none()
+                && !is_expecting
+                && named(Role::Output).is_some()
+                && [Tone::Number, Tone::Label, Tone::Word].into_iter().any(says)
+                && named(Role::Ok).is_none();
+            company.extend(is_replacing.then(|| format!("replacing {verb}")));
             company.extend(says(Tone::Number).then(|| format!("numeric {verb}")));
         }
         self.reshape.fetches_first = company.iter().any(|word| verbs::FETCHING.contains(&&**word));

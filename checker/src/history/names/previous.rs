@@ -16,6 +16,8 @@ impl Finder<'_> {
         };
         let changes = self.list_values(operations, |info| matches!(info.name, "write" | "delete" | "cas"));
         let mut words = crate::sort::distinct(changes.iter().map(|seen| &*seen.word));
+        let mut swaps = words.clone();
+        swaps.retain(|word| verbs::SWAPPING.contains(&&*verbs::strip(word)));
         words.retain(|word| {
             let own = changes.iter().filter(|seen| seen.word == *word);
             let own_count = own.clone().count();
@@ -31,9 +33,9 @@ impl Finder<'_> {
                 .all(|seen| seen.is_data() && values.at(seen.record).is_none_or(|new| new.number != seen.number))
         });
         if !words.iter().any(|word| is_if_absent(word)) {
-            return Vec::new();
+            words.clear();
         }
-        words.into_iter().map(str::to_owned).collect()
+        words.into_iter().chain(swaps).map(str::to_owned).collect()
     }
 }
 

@@ -28,6 +28,7 @@ pub(super) struct Reshape {
     pub(super) transaction_id: Option<String>,
     pub(super) has_no_clients: bool,
     pub(super) has_no_times: bool,
+    pub(super) has_elements_as_keys: bool,
     pub(super) marks_peeks: bool,
     pub(super) marks_finals: bool,
     pub(super) has_null_dashes: bool,
@@ -342,13 +343,16 @@ impl Reshape {
         Ok(record)
     }
 
-    /// Adds the fields that follow from a record's verb, or from its place in the file.
+    /// Adds the fields that follow from a record's verb or key, or from its place in the file.
     fn add_implied(&self, record: &mut Record<'_>, naming: &Naming<'_>) -> Result<(), HistoryError> {
         if self.marks_peeks && verbs::PEEKS.contains(&&*verb(record)) {
             record.put(naming, "peek".into(), Form::Boolean(true))?;
         }
         if self.marks_finals && verbs::FINAL.contains(&&*verb(record)) {
             *record.slot(Role::Final) = Some(Form::Boolean(true));
+        }
+        if self.has_elements_as_keys {
+            *record.slot(Role::Value) = record.field(Role::Key).cloned();
         }
         if self.has_no_times {
             let time = record.place.byte as i64;

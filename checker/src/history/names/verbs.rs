@@ -16,6 +16,9 @@ pub(super) const PEEKS: [&str; 5] = ["peek", "top", "front", "peekmin", "findmin
 /// The reads that are made after the system had time to converge.
 pub(super) const FINAL: [&str; 3] = ["finalread", "readfinal", "finalget"];
 
+/// The writes that answer with the value before them.
+pub(super) const SWAPPING: [&str; 5] = ["swap", "getset", "getandset", "exchange", "xchg"];
+
 /// The compare-and-sets that expect no value.
 pub(super) const IF_ABSENT: [&str; 4] = ["setnx", "putifabsent", "setifabsent", "insertifabsent"];
 
@@ -200,6 +203,7 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
             }
         }
         verb if FINAL.contains(&verb) => "read",
+        verb if SWAPPING.contains(&verb) && company.contains(&format!("replacing {verb}")) => "write",
         // The readings give these their position, and their limit.
         "readat" | "readfrom" if has(POSITIONS) => "read",
         "fetch"

@@ -74,8 +74,12 @@ pub(super) fn list_oks(survey: &Survey<'_>) -> Vec<Reading> {
         && survey
             .find(&|it| it.op.info().answers_ok && it.output == Some(Output::Done(false)))
             .is_none();
-    let is_certain =
-        is_counter || follows_errors || evidence.has_ok_without_value && (refused.is_empty() || has_errors);
+    // Of many deletes, some would have found nothing.
+    let is_constant = evidence.has_needless_ok && refused.is_empty() && done.len() > 4;
+    let is_certain = is_counter
+        || is_constant
+        || follows_errors
+        || evidence.has_ok_without_value && (refused.is_empty() || has_errors);
     let reading = Reading::new("acknowledgements", "plain", move |history| {
         history.set_outputs(&done, Some(Output::Ok));
         for &id in &refused {

@@ -25,7 +25,8 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
     let evidence = &history.import().evidence;
     let columns = evidence.columns.iter().filter(|column| {
         column.is_named_as_outcome && !column.is_circumstance
-            || column.is_named(&EXIT_CODES) && column.cells.iter().any(|cell| cell.number == 124)
+            || column.is_named(&EXIT_CODES)
+                && (column.cells.iter().any(|cell| cell.number == 124) || survey.shapes.arguments("release") != 0)
     });
     let is_adverse = columns
         .clone()
@@ -50,12 +51,15 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
         let may_be_miss = ids
             .iter()
             .all(|&id| field.value(id).tone == Tone::NoSuccess && survey.ending(id).is_negative());
-        let is_contradicted = ids.iter().any(|&id| {
-            survey.ending(id) == Ending::Found && field.value(id).tone != Tone::Void
-                || fields
-                    .iter()
-                    .any(|other| other.value(id).tone == Tone::Success && other.value(id).number != 0)
-        });
+        // A dry run succeeds, and yet has no effect.
+        let is_dry = field.column.is_named(&["dry", "dryrun", "validate"]);
+        let is_contradicted = !is_dry
+            && ids.iter().any(|&id| {
+                survey.ending(id) == Ending::Found && field.value(id).tone != Tone::Void
+                    || fields
+                        .iter()
+                        .any(|other| other.value(id).tone == Tone::Success && other.value(id).number != 0)
+            });
         // What every write has may be a setting, as `"timeout": 1` is.
         let effects = survey.count(&ids, Ending::Effect);
         let is_setting = field.counts.len() == 1

@@ -86,6 +86,10 @@ impl<'s> Field<'s> {
             let tone = match tone.unwrap_or(cell.tone) {
                 // In SQL, this is a transaction that was rolled back for a conflict.
                 Tone::Number | Tone::Failure if cell.number == 40001 && column.is_named_as_outcome => Tone::Void,
+                // A command that takes a lock fails if it does not get it.
+                Tone::Number if is_exit_code && matches!(history.operation(cell.id).op, Op::Acquire { .. }) => {
+                    Tone::Failure
+                }
                 // Beside `"timeout": 5`, a 1 is no flag.
                 Tone::Timeout if cell.number == 1 && has_amounts => Tone::Number,
                 // What writes are told too does not say that a read found nothing.

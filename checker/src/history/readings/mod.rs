@@ -12,7 +12,7 @@
 //! | `errors` | whether an operation whose error is stated had an effect |
 //! | `marks`, `meanings` | whether an unknown field says that some operations failed, or did something else |
 //! | `terms`, `variants`, `switches` | whether it has one exact meaning, such as a peek, a sign or a total |
-//! | `promises` | whether it promises more than the model checks: an expiry, a priority or a fencing token |
+//! | `promises`, `priorities` | whether it promises more than the model checks: an expiry, a priority or a fencing token |
 //! | `options` | whether it changes some operations in a way that none of those knows |
 //! | `parts` | whether it is a part of the key |
 //! | `values` | whether two spellings are one value, and which of them means absence |
@@ -36,6 +36,7 @@ mod objects;
 mod options;
 mod order;
 mod parts;
+mod priorities;
 mod promises;
 mod ranks;
 mod survey;
@@ -220,7 +221,8 @@ impl Reading {
 type Source = fn(&Survey<'_>) -> Vec<Reading>;
 
 /// The sources whose readings may be certain. Each relies on what those before it have settled.
-const SETTLING: [Source; 20] = [
+const SETTLING: [Source; 22] = [
+    variants::list_answers,
     errors::list_stated,
     variants::list,
     terms::list_named_finals,
@@ -239,6 +241,7 @@ const SETTLING: [Source; 20] = [
     answers::list_replies,
     numbering::list_totals,
     ranks::list_tokens,
+    priorities::list_named,
     objects::list_collections,
     objects::list_strangers,
 ];
@@ -295,6 +298,7 @@ fn list_meanings(field: &Field<'_>) -> Vec<Reading> {
     }
     readings.extend(numbering::find_amounts(field));
     readings.extend(promises::list(field));
+    readings.extend(priorities::list(field));
     let is_explained = readings.iter().any(|reading| reading.explains_field);
     // Data, such as the values that writes replaced, do not say that an operation failed.
     let is_data = is_explained

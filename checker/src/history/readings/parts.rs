@@ -14,7 +14,11 @@ use checker_core::internal::formats::Tone;
 const SHORT: usize = 8;
 
 /// Words that may name a part of the key, or something else.
-const PARTS: [&str; 17] = [
+const PARTS: [&str; 21] = [
+    "org",
+    "project",
+    "workspace",
+    "customer",
     "qualifier",
     "cf",
     "col",
@@ -226,7 +230,8 @@ fn may_hide_violation(field: &Field<'_>, travel: &Travel) -> bool {
             .counts
             .keys()
             .all(|value| matches!(value.tone, Tone::Word | Tone::Label));
-    let is_unexplained = has_names && field.counts.len() <= CODES_MAX && field.follows_client().is_none();
+    let is_place = field.column.is_named(&["region", "site"]);
+    let is_unexplained = has_names && !is_place && field.counts.len() <= CODES_MAX && field.follows_client().is_none();
     (is_rare || is_unexplained) && is_interleaved(field)
 }
 

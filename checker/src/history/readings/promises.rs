@@ -19,8 +19,6 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
         readings.extend(read_as_token(field));
         readings.extend(read_as_guarded(field));
         readings.extend(read_as_if_absent(field));
-        readings.extend(read_as_priority(field, "least-first", 1));
-        readings.extend(read_as_priority(field, "greatest-first", -1));
     }
     readings
 }
@@ -101,8 +99,9 @@ fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
         .columns
         .iter()
         .flat_map(|column| &column.cells);
+    let is_redis = unacknowledged.is_some() && field.column.is_named(&["nx"]);
     let is_certain = says_if_absent(field.column)
-        && refused.values().any(Option::is_some)
+        && (refused.values().any(Option::is_some) || is_redis)
         && !cells.any(|cell| cell.tone == Tone::Failure && !is_no(cell.tone, cell.number) && is_marked(cell.id));
     let says = "makes this write, and any like it, succeed exactly if the key has no value";
     let reading = field.read_as("if-absent", says, first, move |history| {
@@ -184,41 +183,6 @@ fn read_as_deadline(field: &Field<'_>) -> Option<Reading> {
         move |history| {
             let expired = history.intern_value("(an expired value)".into());
             history.set_outputs(&[late], expired.map(Output::Value));
-        },
-    );
-    Some(reading.against(Outcome::Passes))
-}
-
-fn read_as_priority(field: &Field<'_>, meaning: &'static str, sign: i64) -> Option<Reading> {
-    if !field.column.is_named(&["priority", "prio", "urgent", "rank"]) {
-        return None;
-    }
-    let mut priorities = Map::default();
-    for id in field.history.ids() {
-        if let Op::Enqueue { key, value } = field.history.operation(id).op {
-            priorities.insert((key, value), Atom::Integer(field.value(id).number.saturating_mul(sign)));
-        }
-    }
-    let &first = field.bearers.first().filter(|_| !priorities.is_empty())?;
-    let reading = field.read_as(
-        meaning,
-        "is a priority, by which the elements are then shown",
-        first,
-        move |history| {
-            history.import_mut().failed.clear();
-            history.edit_all(&|it| {
-                let key = it.op.key();
-                let rank = |value| priorities.get(&(key, value)).copied().unwrap_or(value);
-                it.output = it.output.map(|output| output.map(rank));
-                it.op = match it.op {
-                    Op::Enqueue { value, .. } => Op::Insert {
-                        key,
-                        value: rank(value),
-                    },
-                    Op::Dequeue { .. } => Op::PopMin { key },
-                    op => op,
-                };
-            });
         },
     );
     Some(reading.against(Outcome::Passes))

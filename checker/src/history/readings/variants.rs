@@ -4,11 +4,11 @@
 
 use checker_core::models::Collection;
 
-use super::Reading;
 use super::edits::Edits;
 use super::field::{Field, may_say};
 use super::survey::{EMPTY, Survey};
-use crate::history::{Atom, History, Op, OperationId};
+use super::{Reading, Sign};
+use crate::history::{Atom, History, Op, OperationId, Output};
 
 const PEEKS: [&str; 2] = ["peek", "browse"];
 const DELETES: [&str; 3] = ["tombstone", "deleted", "delete"];
@@ -67,4 +67,44 @@ fn read_as_delete(field: &Field<'_>) -> Option<Reading> {
         }
     });
     Some(reading.certain_if(!is_soft))
+}
+
+/// Beside an `ok` that only means "no error", another flag may be the answer of a compare-and-set or of a lock.
+pub(super) fn list_answers(survey: &Survey<'_>) -> Vec<Reading> {
+    const NAMES: [&str; 6] = ["swapped", "matched", "granted", "acquired", "obtained", "won"];
+    survey.list_certain(
+        &|column| NAMES.iter().any(|name| column.name.eq_ignore_ascii_case(name)),
+        read_as_answer,
+    )
+}
+
+fn read_as_answer(field: &Field<'_>) -> Option<Reading> {
+    let mut refused = Vec::new();
+    let mut errors = Vec::new();
+    for &id in &field.bearers {
+        let operation = field.history.operation(id);
+        let has_answer = matches!(operation.op, Op::Cas { .. } | Op::Acquire { .. });
+        match field.value(id).number {
+            0 if has_answer && operation.output == Some(Output::Done(true)) => refused.push(id),
+            // An `ok` that is false then reports an error.
+            _ if has_answer && operation.output == Some(Output::Done(false)) => errors.push(id),
+            0 => {}
+            1 if has_answer => {}
+            _ => return None,
+        }
+    }
+    let reading = field.read_as(
+        "answer",
+        "is the answer, yes or no",
+        *refused.first()?,
+        move |history| {
+            for &id in &errors {
+                let sign = Sign::Error(history.returned(id));
+                history.import_mut().evidence.signs.push((id, sign));
+            }
+            history.set_outputs(&errors, None);
+            history.set_outputs(&refused, Some(Output::Done(false)));
+        },
+    );
+    Some(reading.certain_if(true))
 }

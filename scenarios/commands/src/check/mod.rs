@@ -102,6 +102,11 @@ fn report(
 ) -> u8 {
     let (args, history) = (question.args, &*subject.history);
     let mut notes = [&source.notes[..], &subject.notes].concat();
+    if notes.iter().any(|note| note.subject == "reading")
+        && let Some(unknown) = notes.iter_mut().find(|note| note.subject == "unknown fields")
+    {
+        unknown.text += ", unless a reading names them";
+    }
     let mut model = question.model.unwrap_or_default();
     if let Answer::Findings(report) = answer {
         model = report.model;
