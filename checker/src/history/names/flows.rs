@@ -242,7 +242,8 @@ impl<'s> Finder<'s> {
     fn names_object(&self, field: &SeenField) -> bool {
         let words = separate_words(&field.name);
         let Some((noun, "id" | "name" | "key" | "path")) = words.rsplit_once(' ') else {
-            return matches!(&*words, "pk" | "sku") && self.count(has_elements) == 0;
+            let is_memory = field.is_named("addr address") && field.given().all(|seen| seen.word.starts_with("0x"));
+            return (is_memory || matches!(&*words, "pk" | "sku")) && self.count(has_elements) == 0;
         };
         match noun {
             "stack" | "list" | "semaphore" | "topic" => true,

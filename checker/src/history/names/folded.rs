@@ -18,6 +18,12 @@ pub(super) fn list_parts<'f, 't>(value: &'f Form<'t>, role: Role) -> impl Iterat
         .filter_map(move |(name, part)| role.rank_name(word(name)?).map(|_| part))
 }
 
+/// Returns whether an object names an operation, perhaps in an object inside it.
+pub(super) fn has_verb(value: &Form<'_>) -> bool {
+    let Form::Map(entries) = value else { return false };
+    list_parts(value, Role::Op).filter_map(word).any(verbs::is_verb) || entries.iter().any(|(_, inner)| has_verb(inner))
+}
+
 pub(super) fn has_parts(name: &str, value: &Form<'_>) -> bool {
     let Form::Map(entries) = value else {
         return split_command(name, value).is_some();
@@ -51,10 +57,20 @@ pub(super) fn split<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, For
 }
 
 fn name_entries<'t>(outer: &str, entries: &[(Form<'t>, Form<'t>)]) -> Vec<(String, Form<'t>)> {
-    entries
-        .iter()
-        .map(|(name, value)| (format!("{outer}.{}", word(name).unwrap_or_default()), value.clone()))
-        .collect()
+    let mut parts = Vec::new();
+    for (name, value) in entries {
+        let name = format!("{outer}.{}", word(name).unwrap_or_default());
+        match value {
+            // A logging library may put the driver's fields two objects deep.
+            Form::Map(inner)
+                if has_verb(value) && Role::Value.rank_name(&name).or(Role::Output.rank_name(&name)).is_none() =>
+            {
+                parts.extend(name_entries(&name, inner))
+            }
+            _ => parts.push((name, value.clone())),
+        }
+    }
+    parts
 }
 
 /// Splits `SET x 1` or `put(x, 1)`. A command with quotes or brackets in its arguments is not understood.

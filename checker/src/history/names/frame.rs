@@ -1,6 +1,6 @@
 //! Finds the times and the client of operations by one rule: a client has one operation in flight at a time.
 
-use checker_core::internal::formats::{Dialect, Role, Tone, is_outcome, stem};
+use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, is_outcome, stem};
 
 use super::reshape::Duration;
 use super::sample::SeenField;
@@ -97,18 +97,25 @@ impl<'s> Finder<'s> {
                 .iter()
                 .all(|role| role.rank_name(&field.name).is_none())
         });
-        let has_other_order = others.iter().any(|field| {
-            let times = sort::distinct(
-                field
-                    .given()
-                    .map(|seen| (client.at(seen.record).map(|own| own.number), seen.record, seen.time)),
-            );
-            // Equal numbers may be those of a transaction whose statements have a row each.
-            field.is_time()
-                && times
-                    .windows(2)
-                    .any(|pair| pair[0].0 == pair[1].0 && pair[0].2 >= pair[1].2)
-        });
+        let has_other_order = others
+            .iter()
+            .filter(|field| {
+                !field.is_named("offset position token fence fencingtoken partition limit priority")
+                    && !is_circumstance(&field.name)
+                    || field.unit(true).is_some()
+            })
+            .any(|field| {
+                let times = sort::distinct(
+                    field
+                        .given()
+                        .map(|seen| (client.at(seen.record).map(|own| own.number), seen.record, seen.time)),
+                );
+                // Equal numbers may be those of a transaction whose statements have a row each.
+                field.is_time()
+                    && times
+                        .windows(2)
+                        .any(|pair| pair[0].0 == pair[1].0 && pair[0].2 >= pair[1].2)
+            });
         let has_rows =
             self.reshape.accesses.is_none() && others.iter().any(|field| field.is_named("txn tx txid xid transaction"));
         self.reshape.has_no_times =
@@ -317,7 +324,7 @@ impl<'s> Finder<'s> {
         };
         let is_named = |field: &SeenField| Role::Client.rank_name(&field.name).is_some() || field.is_named("sid");
         let has_named = serial.iter().any(|field| is_named(field));
-        serial.retain(|field| is_named(field) || !has_named && is_user(field));
+        serial.retain(|field| is_named(field) || !has_named && (is_user(field) || field.is_named("cpu core hart")));
         serial.dedup_by(|one, other| sorts_alike(one, other));
         let session = only(serial.into_iter())?;
         // A process may have several sessions, but a thread that borrows connections leaves open which is meant.

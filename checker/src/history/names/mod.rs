@@ -75,8 +75,12 @@ fn take_sample(file: &mut Preview<'_>, options: &ReadOptions) -> Result<Sample, 
 
 fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<Named> {
     let types = only(sample.fields.iter().filter(|field| {
+        // As operations, `send` and `recv` are those of a channel.
+        let is_of_channel =
+            field.given().all(|seen| verbs::is_verb(&seen.word)) && field.is_named("op operation method action");
         let mut words = field.given().map(|seen| verbs::find_type(&seen.word));
-        words.clone().all(|kind| kind.is_some())
+        !is_of_channel
+            && words.clone().all(|kind| kind.is_some())
             && words.clone().any(|kind| kind == Some("invoke"))
             && words.any(|kind| kind != Some("invoke"))
     }));
@@ -115,7 +119,12 @@ fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<N
     let unit = finder.find_unit();
     // In a map, null is an answer like any other. Knossos's registers have no field for a key, and no deletes.
     let has_deletes = finder.functions.iter().flatten().any(|it| it.info().name == "delete");
-    let is_of_map = types.is_some() && (finder.field(Role::Key).is_some() || has_deletes);
+    let is_of_log = finder.count(|info| info.name == "append") > 0
+        && finder
+            .list_free()
+            .iter()
+            .any(|field| field.is_named("offset position pos lsn from"));
+    let is_of_map = types.is_some() && (finder.field(Role::Key).is_some() || has_deletes || is_of_log);
 
     let Finder {
         options: mut found,

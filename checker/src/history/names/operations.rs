@@ -38,6 +38,7 @@ impl Finder<'_> {
             .field(Role::Value)
             .is_some_and(|field| field.given().any(|seen| seen.items.is_some()));
         company.extend(has_lists.then(|| "lists".to_owned()));
+        company.extend(self.types.map(|_| "of events".to_owned()));
         if !self.has_modifier(field) {
             company.extend(self.options.model.iter().map(|model| format!("model {model}")));
         }
@@ -129,6 +130,7 @@ impl Finder<'_> {
                 && known != self.naming().function(ours).ok()
             {
                 self.options.operations.push((ours.to_owned(), word.to_owned()));
+                self.reshape.pops_greatest |= verbs::is_among(&verb, verbs::POP_MAX);
                 self.reshape.marks_peeks |= verbs::PEEKS.contains(&&*verb);
                 self.reshape.marks_finals |= verbs::FINAL.contains(&&*verb);
             }

@@ -29,6 +29,7 @@ pub(super) struct Reshape {
     pub(super) has_no_clients: bool,
     pub(super) has_no_times: bool,
     pub(super) has_elements_as_keys: bool,
+    pub(super) pops_greatest: bool,
     pub(super) marks_peeks: bool,
     pub(super) marks_finals: bool,
     pub(super) has_null_dashes: bool,
@@ -221,6 +222,7 @@ impl Adapter for Reshaper {
     fn annotate(&self, evidence: &mut Evidence) {
         evidence.has_typed_outcomes &= !self.shape.has_own_events;
         evidence.has_no_times = self.shape.has_no_times;
+        evidence.pops_greatest = self.shape.pops_greatest;
         evidence.has_guessed_flags = self.shape.has_guessed_flags;
     }
 }

@@ -75,6 +75,7 @@ pub(super) fn is_remark(record: &Record<'_>) -> bool {
             !is_ours
                 && !is_verb
                 && !has_accesses(&other.value)
+                && !super::folded::has_verb(&other.value)
                 && !matches!(
                     (&*stem(&other.name), &other.value),
                     (
@@ -160,9 +161,10 @@ impl Sample {
         // Data would be missing from some record, and would not have what the record itself lacks.
         super::only(self.fields.iter().filter(|field| {
             field.given().len() == self.records
-                && field
-                    .given()
-                    .any(|seen| seen.has_verb && !has_verbs || seen.has_bare_key && !has_keys)
+                && field.given().any(|seen| {
+                    seen.has_verb && (!has_verbs || field.is_named("attributes") && !has_keys)
+                        || seen.has_bare_key && !has_keys
+                })
         }))
     }
 
@@ -208,9 +210,7 @@ impl Sample {
                         None
                     },
                     is_flag: parse_flag(value).is_some(),
-                    has_verb: super::folded::list_parts(value, Role::Op)
-                        .filter_map(word)
-                        .any(super::verbs::is_verb),
+                    has_verb: super::folded::has_verb(value),
                     has_bare_key: super::folded::list_parts(value, Role::Key).count() > 0
                         && super::folded::list_parts(value, Role::Value).any(|part| *part == Form::Nil),
                     has_accesses: has_accesses(value),

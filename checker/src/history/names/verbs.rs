@@ -34,6 +34,10 @@ const CONDITIONAL: &str = "replace,updateif,putif,setif,writeif,conditionalput,c
 const POSITIONS: &str = "field offset,field lsn,field position,field pos";
 
 const POP_MIN: &str = "popmin,extractmin,deletemin,delmin,removemin,pollmin,takemin,dequeuemin,heappop";
+pub(super) const POP_MAX: &str = "popmax,extractmax,deletemax,removemax,pollmax";
+
+/// The reads that have a field `from`.
+const READS_FROM: &str = "expecting read,expecting readfrom,expecting fetch,expecting consume";
 
 /// For a model and one of its operations, the verbs that can mean nothing else there.
 const IN_MODEL: [(&str, &str, &str); 18] = [
@@ -67,7 +71,7 @@ const TAKES: [&str; 2] = [
     "rpop,brpop,popback,polllast,removelast,takelast",
 ];
 
-fn is_among(verb: &str, words: &str) -> bool {
+pub(super) fn is_among(verb: &str, words: &str) -> bool {
     words.split(',').any(|word| word == verb)
 }
 
@@ -95,10 +99,13 @@ fn find_model(company: &[String]) -> Option<&str> {
         Some("bank-overdraft") => Some("bank"),
         Some(model) => Some(model),
         // Beside `pop_min`, a plain `pop` takes something else.
-        None if has(POP_MIN) && !has("pop,poll,take,get,dequeue,deq,extract") => Some("priority-queue"),
+        None if (has(POP_MIN) || has("peekmin") || has(POP_MAX)) && !has("pop,poll,take,get,dequeue,deq,extract") => {
+            Some("priority-queue")
+        }
         None if has(POSITIONS) && has("fetch,read,readall,readat,readfrom") && !has("add,poll,consume") => {
             Some("event-log")
         }
+        None if has(READS_FROM) && has("append,produce,publish") && has("any lists") => Some("event-log"),
         None if has("transfer") && !has("pay,move") => Some("bank"),
         None => None,
     }
@@ -191,10 +198,22 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
     let is_store = has_writes || inserts_values;
     Some(match &*verb {
         verb if is_among(verb, POP_MIN) => "pop-min",
+        // A reading turns the order round.
+        verb if is_among(verb, POP_MAX) && !has(POP_MIN) && !has("peekmin,findmin,pop,poll,take,dequeue") => "pop-min",
+        // An event has no role for `from`, so there the readings apply it.
+        "read" | "readfrom" | "fetch" | "consume"
+            if model == Some("event-log") && company.contains(&format!("expecting {verb}")) =>
+        {
+            if has("of events") {
+                "read"
+            } else {
+                "fetch"
+            }
+        }
         // A peek is imported as a removal with a mark. In a list with two ends, it may look at the other one.
-        "peekmin" | "findmin" if !has(POP_MIN) => return None,
+        "peekmin" | "findmin" if !has(POP_MIN) && model != Some("priority-queue") => return None,
         verb if PEEKS.contains(&verb) && !has(TAKES[1]) && !has("append") => {
-            if has(POP_MIN) || model == Some("priority-queue") {
+            if has(POP_MIN) || has(POP_MAX) || model == Some("priority-queue") {
                 "pop-min"
             } else if has("pop") && !has("field queue") {
                 "pop"

@@ -3,7 +3,7 @@
 use super::edits::Edits;
 use super::survey::{Ending, INTEGER, NULL, Survey};
 use super::{Outcome, Reading, Sign};
-use crate::history::{Atom, History, Op, Operation, Output};
+use crate::history::{Atom, History, Op, Operation, OperationId, Output};
 
 /// A first time from here on counts from 1970: it is the year 2001 in microseconds, and eleven days in nanoseconds.
 const DATE_MIN: u64 = 1_000_000_000_000_000;
@@ -53,6 +53,23 @@ pub(super) fn list_echoes(survey: &Survey<'_>) -> Vec<Reading> {
     ]
 }
 
+/// Where one kind of completion holds answers, another that is always true may do so too.
+pub(super) fn list_affirmations(survey: &Survey<'_>) -> Vec<Reading> {
+    let history = survey.history;
+    let evidence = &history.import().evidence;
+    let mut ids = evidence.list_signed(Sign::Echo(Output::Done(true)));
+    ids.retain(|&id| history.operation(id).output == Some(Output::Ok));
+    let has_answers = !evidence.list_signed(Sign::Echo(Output::Done(false))).is_empty();
+    let Some(&first) = ids.first().filter(|_| has_answers) else {
+        return Vec::new();
+    };
+    let reading = Reading::new("true", "answer", move |history| {
+        history.set_outputs(&ids, Some(Output::Done(true)))
+    });
+    let reading = reading.worded("true only acknowledges this request", "it says that something changed");
+    vec![reading.at(history, first).against(Outcome::Passes)]
+}
+
 /// `ok` answers "was it there?" or "was it new?", unless the file has it everywhere for "no error".
 pub(super) fn list_oks(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
@@ -75,7 +92,7 @@ pub(super) fn list_oks(survey: &Survey<'_>) -> Vec<Reading> {
             .find(&|it| it.op.info().answers_ok && it.output == Some(Output::Done(false)))
             .is_none();
     // Of many deletes, some would have found nothing.
-    let is_constant = evidence.has_needless_ok && refused.is_empty() && done.len() > 4;
+    let is_constant = evidence.has_needless_ok && refused.is_empty() && done.len() > 4 && !survey.shapes.is_set();
     let is_certain = is_counter
         || is_constant
         || follows_errors
@@ -116,6 +133,7 @@ pub(super) fn list_misses(survey: &Survey<'_>) -> Vec<Reading> {
                 }
             )
         }));
+        ids.extend(list_blank_tokens(survey));
     } else if !evidence.has_needless_ok && !evidence.has_ok_on_reads {
         // Only compare-and-sets use `ok`.
         ids.clear();
@@ -128,9 +146,24 @@ pub(super) fn list_misses(survey: &Survey<'_>) -> Vec<Reading> {
     });
     vec![
         reading
-            .worded("zero is a value", "an operation with `ok` false got no value")
+            .worded("zero is a value", "an operation that was refused got no value")
             .certain_if(true),
     ]
+}
+
+/// Returns the acquires that were answered 0 or -1, if no client ever presents such a token.
+fn list_blank_tokens(survey: &Survey<'_>) -> Vec<OperationId> {
+    let history = survey.history;
+    let is_used = survey
+        .find(&|it| it.op.arguments().any(|token| token == Atom::Integer(0)) && it.output != Some(Output::Done(false)))
+        .is_some();
+    let has_grants = history.ids().any(|id| survey.ending(id) == Ending::Found);
+    history
+        .ids()
+        .filter(|&id| {
+            has_grants && !is_used && survey.shapes.answers("acquire") & NULL == 0 && survey.ending(id) == Ending::Blank
+        })
+        .collect()
 }
 
 /// Replies that have one meaning once the type of the object is known, as those of Redis.

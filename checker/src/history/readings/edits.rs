@@ -13,6 +13,9 @@ pub(super) trait Edits {
 
     fn edit_all(&mut self, change: &dyn Fn(&mut Operation));
 
+    /// Changes the operations that failed too, since the model must fit them.
+    fn edit_with_failed(&mut self, change: &dyn Fn(&mut Operation));
+
     /// Replaces every argument and answer that is no list, and every such item of a list.
     fn map_values(&mut self, map: &dyn Fn(&mut History, Atom) -> Atom);
 
@@ -26,6 +29,13 @@ pub(super) trait Edits {
 }
 
 impl Edits for History {
+    fn edit_with_failed(&mut self, change: &dyn Fn(&mut Operation)) {
+        self.edit_all(change);
+        for failed in &mut self.import_mut().failed {
+            change(failed);
+        }
+    }
+
     fn write_if_absent(&mut self, ids: &[OperationId]) {
         for &id in ids {
             self.edit(id, |it| {

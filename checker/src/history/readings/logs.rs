@@ -4,7 +4,7 @@ use super::edits::Edits;
 use super::field::{Field, FieldValue};
 use super::numbering::integer_answer;
 use super::survey::{EMPTY, Ending, LIST, Map, Survey};
-use super::{Outcome, Reading};
+use super::{Column, Outcome, Reading};
 use crate::history::{Atom, History, Op, OperationId, Output};
 
 /// The names that mean a record's position, and those that may also be the position of a request in Raft's log.
@@ -13,59 +13,125 @@ const INDICES: [&str; 5] = ["index", "idx", "seq", "seqno", "slot"];
 
 /// Lists the positions that leave no doubt.
 pub(super) fn list_named_positions(survey: &Survey<'_>) -> Vec<Reading> {
-    survey.list_certain(
-        &|column| survey.shapes.arguments("append") != 0 && (column.is_named(&POSITIONS) || column.is_named(&INDICES)),
-        find_positions,
-    )
+    let is_named = |column: &Column| column.is_named(&POSITIONS) || column.is_named(&INDICES) || column.name == "from";
+    survey.list_certain(&|column| has_records(survey) && is_named(column), find_positions)
+}
+
+fn has_records(survey: &Survey<'_>) -> bool {
+    survey.shapes.arguments("append") | survey.shapes.arguments("enqueue") != 0
+}
+
+/// What the values of a field would say if they were positions.
+#[derive(Default)]
+struct Positions {
+    /// The completed operations that have one.
+    given: Vec<(OperationId, i64)>,
+    /// How many of those are reads, and how many of these found a record.
+    reads: usize,
+    found: usize,
+    /// How many found a record that somebody appended.
+    known: usize,
+    /// The positions at which a read found the record that was appended there.
+    matched: Vec<i64>,
+}
+
+impl Positions {
+    /// Returns `None` if some operation is not one of a log.
+    fn of(field: &Field<'_>) -> Option<Self> {
+        let history = field.history;
+        let mut positions = Positions::default();
+        let mut told = Map::default();
+        let mut reads = Vec::new();
+        for (id, operation) in history.ids().zip(history.operations()) {
+            let value = field.value(id);
+            let is_given = value != FieldValue::ABSENT && value.number >= 0 && operation.output.is_some();
+            let position = is_given.then_some(value.number);
+            match operation.op {
+                Op::Append { key, value } | Op::Enqueue { key, value } => {
+                    told.insert((key, value), integer_answer(&operation).or(position));
+                }
+                Op::Read { key } | Op::Fetch { key, .. } | Op::Dequeue { key } => {
+                    reads.extend(position.map(|at| (id, key, at)))
+                }
+                _ => return None,
+            }
+            positions.given.extend(position.map(|at| (id, at)));
+        }
+        positions.reads = reads.len();
+        for (id, key, at) in reads {
+            let Some(&record) = list_found(history, id).first() else {
+                continue;
+            };
+            positions.found += 1;
+            if let Some(&own) = told.get(&(key, record)) {
+                positions.known += 1;
+                positions.matched.extend(own.filter(|&own| own == at));
+            }
+        }
+        Some(positions)
+    }
 }
 
 /// A field may say where an append has put its record, and where a read begins.
 pub(super) fn find_positions(field: &Field<'_>) -> Option<Reading> {
-    let (survey, history) = (field.survey, field.history);
-    if survey.shapes.arguments("append") == 0 || field.column.is_circumstance || !field.is_numeric {
+    let (survey, column) = (field.survey, field.column);
+    if !has_records(survey) || column.is_circumstance || !field.is_numeric {
         return None;
     }
-    let mut told = Map::default();
-    let mut positions = Vec::new();
-    let mut reads = Vec::new();
-    for (id, operation) in history.ids().zip(history.operations()) {
-        let position = (field.value(id) != FieldValue::ABSENT).then_some(field.value(id).number);
-        match operation.op {
-            _ if operation.output.is_none() => continue,
-            Op::Append { key, value } => {
-                told.insert((key, value), integer_answer(&operation).or(position));
-            }
-            Op::Read { .. } | Op::Fetch { .. } => reads.extend(position.map(|_| id)),
-            _ => return None,
-        }
-        positions.extend(position.filter(|&at| at >= 0).map(|at| (id, at)));
-    }
-    // For each read that found a record, whether that is the one which was appended there.
-    let mut matches = Vec::new();
-    for &id in &reads {
-        if let Some(&record) = list_found(history, id).first() {
-            let at = told.get(&(history.operation(id).op.key(), record)).copied().flatten();
-            matches.push(at.filter(|&at| at == field.value(id).number));
-        }
-    }
-    let matched = crate::sort::distinct(matches.iter().copied().flatten()).len();
-    let agrees = 2 * matches.iter().flatten().count() >= matches.len();
+    let Positions {
+        given,
+        reads,
+        found,
+        known,
+        matched,
+    } = Positions::of(field)?;
+    let is_queue = survey.shapes.arguments("enqueue") != 0;
     // Reads of a whole list or string would all begin with the first record of their key.
-    let is_shown = agrees && matched > history.keys().len();
-    let is_named = field.column.is_named(&POSITIONS) && !(reads.is_empty() && survey.shapes.appends_to_strings());
-    let is_log = survey.context.model.as_deref().is_none_or(|model| model == "event-log");
+    let is_shown =
+        2 * matched.len() >= found && crate::sort::distinct(matched.into_iter()).len() > field.history.keys().len();
+    let is_named = if reads == 0 {
+        // What a struct never sets is 0 everywhere, and an append to a string has no position to check.
+        column.is_named(&POSITIONS)
+            && (field.counts.len() > 1 || given.len() < 4)
+            && !survey.shapes.appends_to_strings()
+    } else {
+        column.is_named(&POSITIONS) || column.name == "from" && reads == given.len()
+    };
+    let may_be_meant = is_named || !is_queue && (is_shown || reads > 0 && column.is_named(&INDICES));
+    let &(first, _) = given.first().filter(|_| may_be_meant)?;
+    // Consumers may share the records between them, as those of a queue do.
+    let is_log = survey
+        .context
+        .model
+        .as_deref()
+        .map_or(survey.shapes.answers("dequeue") == 0, |model| model == "event-log");
+    // If a read that finds nothing has no position, the field may be a part of the answer.
+    let is_asked = reads == 0
+        || field
+            .history
+            .ids()
+            .all(|id| survey.ending(id) != Ending::Nothing || field.value(id) != FieldValue::ABSENT)
+        || survey.shapes.all_answers() & LIST != 0;
     let is_certain =
-        is_log && (is_named && agrees && field.counts.len() > 1 || is_shown && field.column.is_named(&INDICES));
-    let may_be_meant = is_named || is_shown || !reads.is_empty() && field.column.is_named(&INDICES);
-    let &(first, _) = positions.first().filter(|_| may_be_meant)?;
+        is_log && is_asked && (is_named && 3 * known >= 2 * found || is_shown && column.is_named(&INDICES));
+    // As a doubt, this reading is checked alone, so it must allow any numbering.
+    let is_doubt = !is_certain && !survey.context.assumes(&column.name, "position");
 
     let are_single = survey.shapes.all_answers() & LIST == 0;
     let mut reading = field.read_as("position", "is the position of a record", first, move |history| {
-        for &(id, at) in &positions {
-            set_position(history, id, at, are_single);
+        history.edit_with_failed(&|it| match it.op {
+            Op::Enqueue { key, value } => it.op = Op::Append { key, value },
+            Op::Dequeue { key } => it.op = Op::Read { key },
+            _ => {}
+        });
+        for &(id, at) in &given {
+            set_position(history, id, at, are_single || is_doubt);
         }
-        // As a doubt, this reading is checked alone, so it must allow any numbering.
-        if !is_certain {
+        if is_queue || are_single && reads > 0 {
+            // A read without a position is not one of the whole log.
+            history.edit_all(&|it| it.output = it.output.filter(|_| !matches!(it.op, Op::Read { .. })));
+        }
+        if is_doubt {
             super::ranks::rank(history);
         }
     });
@@ -83,7 +149,7 @@ fn list_found(history: &History, id: OperationId) -> Vec<Atom> {
     }
 }
 
-fn set_position(history: &mut History, id: OperationId, at: i64, is_single: bool) {
+fn set_position(history: &mut History, id: OperationId, at: i64, is_batch: bool) {
     let mut operation = history.operation(id);
     match operation.op {
         Op::Append { .. } if operation.output == Some(Output::Ok) => {
@@ -99,7 +165,7 @@ fn set_position(history: &mut History, id: OperationId, at: i64, is_single: bool
         _ => {}
     }
     history.replace_operation(id, &operation);
-    if is_single {
+    if is_batch {
         make_batch(history, id);
     }
 }

@@ -16,6 +16,7 @@
 //! | `options` | whether it changes some operations in a way that none of those knows |
 //! | `parts` | whether it is a part of the key |
 //! | `values` | whether two spellings are one value, and which of them means absence |
+//! | `encodings` | whether a value stands for something else, or an answer is wrapped |
 //! | `answers` | what `ok` and the value of a completion say |
 //! | `numbering`, `ranks` | where registers and counters start, and how tokens and offsets count |
 //! | `logs` | which records of a log are read |
@@ -26,6 +27,7 @@
 
 mod answers;
 mod edits;
+mod encodings;
 mod errors;
 mod field;
 mod logs;
@@ -221,7 +223,7 @@ impl Reading {
 type Source = fn(&Survey<'_>) -> Vec<Reading>;
 
 /// The sources whose readings may be certain. Each relies on what those before it have settled.
-const SETTLING: [Source; 22] = [
+const SETTLING: [Source; 23] = [
     variants::list_answers,
     errors::list_stated,
     variants::list,
@@ -243,15 +245,17 @@ const SETTLING: [Source; 22] = [
     ranks::list_tokens,
     priorities::list_named,
     objects::list_collections,
+    priorities::list_heaps,
     objects::list_strangers,
 ];
 
-const OTHERS: [Source; 15] = [
+const OTHERS: [Source; 17] = [
     numbering::list_counts,
     numbering::list_decrements,
     values::list_deletes,
     errors::list_effects,
     answers::list_flags,
+    answers::list_affirmations,
     objects::list_holders,
     list_fields,
     logs::list_limits,
@@ -260,6 +264,7 @@ const OTHERS: [Source; 15] = [
     values::list_spellings,
     values::list_null_words,
     values::list_absences,
+    encodings::list,
     answers::list_missing,
     order::list,
 ];

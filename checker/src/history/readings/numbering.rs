@@ -55,7 +55,7 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
         reading.is_certain = !survey.is_written(ZERO)
             && survey.find_reader(Atom::Null).is_none()
             && history.import().nil_reads == 0
-            && !history.import().evidence.has_typed_outcomes;
+            && !history.import().evidence.is_of_jepsen();
         readings.push(reading.chosen_by("--initial null", "--initial 0").at(history, id));
     }
     let mut starts = Map::default();

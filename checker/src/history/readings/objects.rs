@@ -32,10 +32,7 @@ pub(super) fn list_collections(survey: &Survey<'_>) -> Vec<Reading> {
     };
     let mut reading = Reading::new(if has_pushes { "pops" } else { "gets" }, "oldest", |history| {
         history.keep_nil_reads();
-        history.edit_all(&|it| it.op = as_of_queue(it.op));
-        for failed in &mut history.import_mut().failed {
-            failed.op = as_of_queue(failed.op);
-        }
+        history.edit_with_failed(&|it| it.op = as_of_queue(it.op));
     });
     reading = if has_pushes {
         reading

@@ -99,7 +99,10 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     // A name that only suggests a part is enough if no value leaves its part, and the parts then pass.
     let is_named = column.is_named(&PARTS) || lacks_keys && column.is_named(&["key"]);
     let is_long = history.len() > 2 * SHORT;
-    let is_suggested = column.is_named_as_key && is_long || is_named && !is_of_client && is_interleaved(field);
+    // In a short file, parts may follow one another by chance. A `partition` that is on or off is a fault.
+    let may_be_phase = !is_interleaved(field)
+        && (is_long || column.is_named(&["partition"]) && field.survey.shapes.arguments("append") == 0);
+    let is_suggested = column.is_named_as_key && is_long || is_named && !is_of_client && !may_be_phase;
     let may_be_confirmed = is_suggested && field.survey.is_checked() && field.survey.has_failed() && travel.across == 0;
     reading = reading.certain_if(is_evident || may_be_confirmed);
     if lacks_keys && !column.name.contains('.') {
@@ -230,8 +233,8 @@ fn may_hide_violation(field: &Field<'_>, travel: &Travel) -> bool {
             .counts
             .keys()
             .all(|value| matches!(value.tone, Tone::Word | Tone::Label));
-    let is_place = field.column.is_named(&["region", "site"]);
-    let is_unexplained = has_names && !is_place && field.counts.len() <= CODES_MAX && field.follows_client().is_none();
+    let is_noise = field.column.is_named(&["region", "site", "level", "severity"]);
+    let is_unexplained = has_names && !is_noise && field.counts.len() <= CODES_MAX && field.follows_client().is_none();
     (is_rare || is_unexplained) && is_interleaved(field)
 }
 

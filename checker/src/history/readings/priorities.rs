@@ -3,8 +3,8 @@
 use super::Reading;
 use super::edits::Edits;
 use super::field::Field;
-use super::survey::{Map, Survey};
-use crate::history::{Atom, Op, Output};
+use super::survey::{INTEGER, Map, Survey};
+use crate::history::{Atom, History, Op, Output};
 use crate::sort;
 
 const NAMES: [&str; 6] = ["priority", "prio", "pri", "urgent", "rank", "score"];
@@ -36,44 +36,112 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     if distinct < 2 || !is_named && (field.is_derived_number() || survey.flows().reads.len() < 3) {
         return Vec::new();
     }
-    let mut readings = vec![read_as_priority(field, "least-first", priorities.clone())];
-    if survey.shapes.answers("pop-min") == 0 {
-        for priority in priorities.values_mut() {
-            *priority = priority.saturating_neg();
-        }
-        readings.push(read_as_priority(field, "greatest-first", priorities));
-    } else {
+    let mut readings = Vec::new();
+    for (meaning, sign) in list_directions(survey) {
+        let priorities = priorities.clone();
+        let says = format!("is a priority, by which the elements are then shown{}", describe(sign));
+        let mut reading = field.read_as(meaning, &says, field.bearers[0], move |history| {
+            make_heap(history, &|key, value| {
+                Some(priorities.get(&(key, value))?.saturating_mul(sign))
+            });
+        });
+        reading.is_last = true;
         // Among equal priorities, the check could not tell one element from another.
-        readings[0].is_certain = is_named && field.is_numeric && distinct == puts;
+        reading.is_certain = is_heap(survey) && is_named && field.is_numeric && distinct == puts;
+        readings.push(reading);
     }
     readings
 }
 
-fn read_as_priority(field: &Field<'_>, meaning: &'static str, priorities: Map<(Atom, Atom), i64>) -> Reading {
-    let says = "is a priority, by which the elements are then shown";
-    let reading = field.read_as(meaning, says, field.bearers[0], move |history| {
-        history.import_mut().failed.clear();
-        history.edit_all(&|it| {
-            let key = it.op.key();
-            // An element that nobody put gets a priority that nobody put.
-            let rank = |value| Atom::Integer(priorities.get(&(key, value)).copied().unwrap_or(i64::MIN));
-            if let Some(Output::Value(value)) = &mut it.output
-                && *value != Atom::Null
-            {
-                *value = rank(*value);
-            }
-            it.op = match it.op {
-                Op::Enqueue { value, .. } | Op::Push { value, .. } | Op::Insert { value, .. } => Op::Insert {
-                    key,
-                    value: rank(value),
-                },
-                Op::Dequeue { .. } | Op::Pop { .. } => Op::PopMin { key },
-                op => op,
-            };
-        });
+/// The elements may be their own priorities, since heaps have a push and a pop too.
+pub(super) fn list_heaps(survey: &Survey<'_>) -> Vec<Reading> {
+    let history = survey.history;
+    let evidence = &history.import().evidence;
+    let has_priorities = survey.context.assumed.iter().any(|(subject, _)| {
+        evidence
+            .columns
+            .iter()
+            .any(|column| column.name == *subject && column.is_named(&NAMES))
     });
-    Reading {
-        is_last: true,
-        ..reading
+    let is_stated = evidence.pops_greatest && !has_priorities && survey.shapes.arguments("insert") == INTEGER;
+    if !is_stated && !may_be_heap(survey) {
+        return Vec::new();
     }
+    let readings = list_directions(survey).into_iter().map(|(meaning, sign)| {
+        let reading = Reading::new("heap", meaning, move |history| {
+            make_heap(history, &|_, value| match value {
+                Atom::Integer(number) => Some(number.saturating_mul(sign)),
+                _ => None,
+            });
+        });
+        let says = format!("the elements leave in the order of their values{}", describe(sign));
+        reading
+            .worded("the elements leave in the model's order", &says)
+            .certain_if(is_stated)
+    });
+    readings.collect()
+}
+
+fn may_be_heap(survey: &Survey<'_>) -> bool {
+    let puts = survey.shapes.arguments("push") | survey.shapes.arguments("enqueue");
+    if puts != INTEGER
+        || !survey.has_failed()
+        || survey.context.model.is_some()
+        || survey.history.import().evidence.is_of_jepsen()
+    {
+        return false;
+    }
+    // Nobody tests a heap with values that only rise.
+    let mut latest = Map::default();
+    survey.history.operations().any(|it| {
+        it.op
+            .arguments()
+            .next()
+            .is_some_and(|value| matches!(value, Atom::Integer(_)) && latest.insert(it.client, value) > Some(value))
+    })
+}
+
+fn is_heap(survey: &Survey<'_>) -> bool {
+    survey.shapes.answers("pop-min") != 0
+}
+
+/// Returns the orders that the file's verbs leave open, each with the factor that makes its first element the least.
+fn list_directions(survey: &Survey<'_>) -> Vec<(&'static str, i64)> {
+    let mut directions = vec![("least-first", 1), ("greatest-first", -1)];
+    if survey.history.import().evidence.pops_greatest {
+        directions.remove(0);
+    } else if is_heap(survey) {
+        directions.pop();
+    }
+    directions
+}
+
+fn describe(sign: i64) -> &'static str {
+    if sign < 0 {
+        " (the greatest first, so they are negated)"
+    } else {
+        " (the least first)"
+    }
+}
+
+/// Replaces each element by the `priority` of its key and value.
+fn make_heap(history: &mut History, priority: &dyn Fn(Atom, Atom) -> Option<i64>) {
+    history.edit_with_failed(&|it| {
+        let key = it.op.key();
+        // An element that nobody put gets a priority that nobody put.
+        let rank = |value| Atom::Integer(priority(key, value).unwrap_or(i64::MIN));
+        if let Some(Output::Value(value)) = &mut it.output
+            && *value != Atom::Null
+        {
+            *value = rank(*value);
+        }
+        it.op = match it.op {
+            Op::Enqueue { value, .. } | Op::Push { value, .. } | Op::Insert { value, .. } => Op::Insert {
+                key,
+                value: rank(value),
+            },
+            Op::Dequeue { .. } | Op::Pop { .. } => Op::PopMin { key },
+            op => op,
+        };
+    });
 }

@@ -237,7 +237,11 @@ fn read_as_token(field: &Field<'_>) -> Option<Reading> {
         .filter(|_| is_certain || mostly_rises || is_named_as_token(field) && stale.len() <= 2.max(rises / 2))?;
     let says = "is a fencing token, which must rise; tokens are shown as 1, 2, 3";
     let reading = field.read_as("token", says, first, move |history| {
-        history.import_mut().failed.clear();
+        for failed in &mut history.import_mut().failed {
+            if let Op::Release { value, .. } = &mut failed.op {
+                *value = Atom::Integer(0);
+            }
+        }
         for &(id, token) in &tokens {
             history.edit(id, |it| match (&mut it.op, it.output) {
                 (Op::Release { value, .. }, _) => *value = token,

@@ -46,7 +46,8 @@ pub(super) fn list_offsets(survey: &Survey<'_>) -> Vec<Reading> {
     let gaps = steps.clone().filter(|pair| pair[0] + 1 != pair[1]).count();
     // An append of unknown outcome may fill a gap, and a rare gap may be a lost record.
     let pending = list_untold(history).len();
-    let has_own_gaps = gaps > pending + 1 && 5 * gaps >= steps.count();
+    let has_own_gaps =
+        gaps > pending + 1 && gaps == steps.clone().count() || gaps > pending + 4 && 4 * gaps >= steps.count();
 
     let shifted = Reading::new("offsets", "shifted", shift).worded(LITERAL, "offsets count from the least one");
     let mut rising =

@@ -1,7 +1,7 @@
 //! Readings of keys and values: which spellings are one value, and which value stands for absence.
 
 use super::edits::Edits;
-use super::survey::{EMPTY, Ending, INTEGER, LIST, Map, NULL, OTHER, Survey, TEXT, type_of, visit_reads, visit_writes};
+use super::survey::{EMPTY, INTEGER, LIST, Map, NULL, OTHER, Survey, TEXT, type_of, visit_reads, visit_writes};
 use super::{Outcome, Reading, Sign};
 
 use crate::history::edn::Form;
@@ -96,7 +96,8 @@ pub(super) fn list_sentinels(survey: &Survey<'_>) -> Vec<Reading> {
         return Vec::new();
     }
     // A value that is read once may as well be garbage.
-    let is_certain = found.len() > 1 && is_early && !is_of_jepsen;
+    let is_usual = matches!(history.value(value), Value::Integer(-1) | Value::Other("false"));
+    let is_certain = found.len() > 1 && (is_early || is_usual) && !is_of_jepsen;
     Vec::from_iter(
         read_as_absent(survey, value)
             .filter(|_| !survey.is_written(value))
@@ -378,7 +379,7 @@ pub(super) fn list_absences(survey: &Survey<'_>) -> Vec<Reading> {
     if !survey.may_be(Outcome::Fails) || shapes.all_answers() & (INTEGER | TEXT | OTHER) == 0 || shapes.is_counter() {
         return readings;
     }
-    readings.extend(read_as_encoded(survey));
+
     if !has_nulls
         && !history.import().evidence.is_of_jepsen()
         && history.import().nil_reads == 0
@@ -403,42 +404,4 @@ pub(super) fn list_absences(survey: &Survey<'_>) -> Vec<Reading> {
     }
 
     readings
-}
-
-/// If reads find several strings and never one that was written, the driver has rather not decoded them.
-fn read_as_encoded(survey: &Survey<'_>) -> Option<Reading> {
-    let (history, shapes) = (survey.history, survey.shapes);
-    if shapes.answers("read") & !NULL != TEXT
-        || shapes.arguments("append") != 0
-        || history.import().evidence.is_of_jepsen()
-    {
-        return None;
-    }
-    let ids: Vec<_> = history.ids().filter(|&id| survey.ending(id) == Ending::Found).collect();
-    let found = crate::sort::distinct(
-        ids.iter()
-            .filter_map(|id| history.packed()[id.index()].last_argument_and_answer().1),
-    );
-    if !survey.flows().reads.is_empty() || !(2..=survey.flows().writes.len()).contains(&found.len()) {
-        return None;
-    }
-    // A value of another key is in the right encoding.
-    if survey
-        .flows()
-        .numbers
-        .keys()
-        .any(|(_, value)| found.binary_search(value).is_ok())
-    {
-        return None;
-    }
-    let first = ids[0];
-    let reading = Reading::new("answers", "encoded", move |history| history.set_outputs(&ids, None));
-    Some(
-        reading
-            .worded(
-                "no read finds a value that was written",
-                "answers are in another encoding, and cannot be checked",
-            )
-            .at(history, first),
-    )
 }
