@@ -45,6 +45,7 @@ mod skip;
 mod stop;
 mod sweep;
 mod traces;
+mod variants;
 mod warnings;
 #[cfg(target_os = "linux")]
 mod workflows;

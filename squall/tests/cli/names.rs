@@ -4,7 +4,7 @@ use super::imports::assert_ends;
 use super::{Called, file, squall};
 
 /// Checks `text` without its indentation. `@` stands for a client and times, each line's after those before.
-fn check(text: &str, options: &str) -> Called {
+pub(super) fn check(text: &str, options: &str) -> Called {
     let mut history = String::new();
     for (index, line) in text.lines().enumerate() {
         let frame = match index {
@@ -28,12 +28,12 @@ fn check(text: &str, options: &str) -> Called {
 }
 
 /// Asserts that `text` passes with 11 in place of `?`, and fails with 12.
-fn assert_judged(text: &str, options: &str) {
+pub(super) fn assert_judged(text: &str, options: &str) {
     assert_ends(&check(&text.replace('?', "11"), options), 0, "operations");
     assert_ends(&check(&text.replace('?', "12"), options), 100, "operations");
 }
 
-fn assert_refused(text: &str, options: &str, words: &str) {
+pub(super) fn assert_refused(text: &str, options: &str, words: &str) {
     assert_ends(&check(text, options), 3, words);
 }
 

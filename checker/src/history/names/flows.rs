@@ -101,7 +101,7 @@ impl<'s> Finder<'s> {
         // What goes through a queue or a log is often put and taken in one field.
         let queued = fields.iter().copied().filter(|field| {
             field.is_named("data body job task msg message record entry")
-                && self.count(|info| matches!(info.name, "enqueue" | "append")) > 0
+                && self.count(|info| matches!(info.name, "enqueue" | "append" | "push" | "insert")) > 0
                 && copies * field.count_distinct() >= writes.max(2 * copies)
                 && (self.is_read_back(field, field) || self.list_data(field, is_read).is_empty())
         });

@@ -351,7 +351,7 @@ impl<'s> Finder<'s> {
             is_name
                 && !field.is_constant()
                 && Role::Key.rank_name(&field.name).is_none()
-                && (across > 0 || within < 2 && (has_keys || field.is_named("sid backend")))
+                && (across > 0 || within < 2 && (has_keys || field.is_named("sid backend host")))
         });
         // A field with more values is serial by accident, as a number of the request is.
         let fewest = clients.iter().map(|field| field.count_distinct()).min();

@@ -16,6 +16,7 @@ mod operations;
 mod previous;
 mod replies;
 mod reshape;
+mod results;
 mod sample;
 mod sources;
 mod statements;

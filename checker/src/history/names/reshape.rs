@@ -1,6 +1,5 @@
 //! Gives a driver's record the shape of ours, where other names alone do not.
 
-use std::borrow::Cow;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicI64, Ordering};
 
@@ -15,7 +14,7 @@ use super::verbs;
 use crate::history::edn::Form;
 use crate::history::{HistoryError, OpInfo, TimeUnit};
 use checker_core::internal::formats::{
-    Adapter, Evidence, Function, Moment, Naming, Record, Role, Tone, is_outcome, is_zero, parse_flag, parse_text, word,
+    Adapter, Evidence, Function, Moment, Naming, Record, Role, Tone, is_outcome, is_zero, parse_flag, word,
 };
 
 /// How the records of a file differ from ours. [`describe`](Self::describe) says what each field means.
@@ -67,23 +66,6 @@ pub(super) struct Duration {
     pub(super) is_before: bool,
     /// If not, only the ratio of the units is known, and the times keep theirs.
     pub(super) is_in_seconds: bool,
-}
-
-/// Reads a `Result` of Rust, as serde or `Debug` writes it.
-pub(super) fn split_result<'t>(form: &Form<'t>) -> Option<Result<Form<'t>, Form<'t>>> {
-    let (name, inside) = match form {
-        Form::Map(entries) if entries.len() == 1 => (word(&entries[0].0)?, entries[0].1.clone()),
-        Form::Text(Cow::Borrowed(text)) => {
-            let (name, inside) = text.strip_suffix(')')?.split_once('(')?;
-            (name, parse_text(inside))
-        }
-        _ => return None,
-    };
-    match name {
-        "Ok" => Some(Ok(inside)),
-        "Err" => Some(Err(inside)),
-        _ => None,
-    }
 }
 
 fn verb(record: &Record<'_>) -> String {
@@ -259,9 +241,12 @@ impl Reshape {
             .take_other(self.answer.as_deref())
             .filter(|answer| *answer != Form::Nil)
             .or_else(|| record.slot(Role::Output).take());
-        if let Some(result) = answer.as_ref().filter(|_| self.unwraps_results).and_then(split_result) {
-            answer = Some(result.clone().unwrap_or(Form::Nil));
-            record.put(naming, "error".into(), result.err().unwrap_or(Form::Nil))?;
+        if let Some(result) = answer
+            .as_ref()
+            .filter(|_| self.unwraps_results)
+            .and_then(super::results::split)
+        {
+            answer = Some(super::results::apply(result, &mut record, naming)?);
         }
         let has_source = |role| {
             self.sources

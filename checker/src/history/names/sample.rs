@@ -220,7 +220,7 @@ impl Sample {
                         .flatten()
                         .map(transactions::number_entry)
                         .collect(),
-                    is_result: super::reshape::split_result(value).is_some(),
+                    is_result: super::results::split(value).is_some(),
                     has_ends: super::folded::split_ends(value).is_some(),
                     is_folded: super::folded::has_parts(&other.name, value),
                     time: may_be_time.then(|| Moment::parse(value)).flatten(),

@@ -228,7 +228,7 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         "fetch"
             if has(POSITIONS)
                 && !has("field from")
-                && (!has("any lists") || has("field limit,field max,field maxrecords")) =>
+                && (!has("any lists") || has("of events,field limit,field max,field maxrecords")) =>
         {
             "read"
         }

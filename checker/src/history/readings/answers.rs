@@ -5,9 +5,6 @@ use super::survey::{Ending, INTEGER, NULL, Survey};
 use super::{Outcome, Reading, Sign};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output};
 
-/// A first time from here on counts from 1970: it is the year 2001 in microseconds, and eleven days in nanoseconds.
-const DATE_MIN: u64 = 1_000_000_000_000_000;
-
 /// Jepsen's completions repeat their request. If some of a kind do not, then all of that kind hold answers.
 pub(super) fn list_echoes(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
@@ -266,17 +263,9 @@ pub(super) fn list_missing(survey: &Survey<'_>) -> Vec<Reading> {
         let reading = reading.worded("an answer that is left out is null or no", "it was not recorded");
         readings.push(reading.at(history, first).against(Outcome::Fails));
     }
-    // In Jepsen's own files, nil and :fail have Jepsen's meaning. Its times count from the start of the test.
-    let has_dates = history
-        .import()
-        .times
-        .first()
-        .is_some_and(|&(_, time)| time >= DATE_MIN);
-    let has_key_field = history.keys() != [Atom::Null] && !history.import().has_keys_in_values;
-    if !evidence.has_foreign_events && !has_dates && !has_key_field {
-        return readings;
-    }
-    if history.import().nil_reads > 0 && !survey.context.drops_nil_reads {
+    // A register with versions checks such reads by their version.
+    let has_versions = survey.context.model.as_deref() == Some("versioned-register");
+    if history.import().nil_reads > 0 && !survey.context.drops_nil_reads && !has_versions {
         let is_counter = survey.shapes.is_counter();
         let reading = Reading::new("nil-reads", "kept", move |history| {
             history.keep_nil_reads();

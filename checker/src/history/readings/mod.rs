@@ -321,7 +321,10 @@ fn list_meanings(field: &Field<'_>) -> Vec<Reading> {
 }
 
 fn list_named_parts(survey: &Survey<'_>) -> Vec<Reading> {
-    survey.list_certain(&|column| column.is_named_as_key, parts::find)
+    survey.list_certain(
+        &|column| column.is_named_as_key || parts::is_partition(survey, column),
+        parts::find,
+    )
 }
 
 fn list_open(survey: &Survey<'_>, sources: &[Source]) -> Vec<Reading> {

@@ -5,8 +5,8 @@
 
 use super::field::{Field, FieldValue};
 use super::marks::CODES_MAX;
-use super::survey::{Ending, Map};
-use super::{Outcome, Reading};
+use super::survey::{Ending, INTEGER, Map, Survey};
+use super::{Column, Outcome, Reading};
 use crate::history::{Atom, OperationId};
 use checker_core::internal::formats::Tone;
 
@@ -14,7 +14,10 @@ use checker_core::internal::formats::Tone;
 const SHORT: usize = 8;
 
 /// Words that may name a part of the key, or something else.
-const PARTS: [&str; 21] = [
+const PARTS: [&str; 24] = [
+    "doc",
+    "env",
+    "environment",
     "org",
     "project",
     "workspace",
@@ -51,9 +54,20 @@ struct Travel {
     first_across: Option<OperationId>,
 }
 
+/// Returns whether `column` says which partition of a log is meant.
+pub(super) fn is_partition(survey: &Survey<'_>, column: &Column) -> bool {
+    let mut columns = survey.history.import().evidence.columns.iter();
+    column.is_named(&["partition"])
+        && !column.is_circumstance
+        && !column.is_named(&["offset", "epoch", "count"])
+        && survey.shapes.arguments("append") != 0
+        && (survey.shapes.answers("append") & INTEGER != 0 || columns.any(|other| other.is_named(&["offset"])))
+}
+
 pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     let (history, column) = (field.history, field.column);
-    let is_assumed = field.survey.context.assumes(&column.name, "key");
+    let is_partition = is_partition(field.survey, column) && field.is_numeric && field.bearers.len() == history.len();
+    let is_assumed = is_partition || field.survey.context.assumes(&column.name, "key");
     if !is_assumed && !may_split(field) {
         return None;
     }
@@ -100,11 +114,10 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     let is_named = column.is_named(&PARTS) || lacks_keys && column.is_named(&["key"]);
     let is_long = history.len() > 2 * SHORT;
     // In a short file, parts may follow one another by chance. A `partition` that is on or off is a fault.
-    let may_be_phase = !is_interleaved(field)
-        && (is_long || column.is_named(&["partition"]) && field.survey.shapes.arguments("append") == 0);
+    let may_be_phase = !is_interleaved(field) && (is_long || column.is_named(&["partition"]));
     let is_suggested = column.is_named_as_key && is_long || is_named && !is_of_client && !may_be_phase;
     let may_be_confirmed = is_suggested && field.survey.is_checked() && field.survey.has_failed() && travel.across == 0;
-    reading = reading.certain_if(is_evident || may_be_confirmed);
+    reading = reading.certain_if(is_partition || is_evident || may_be_confirmed);
     if lacks_keys && !column.name.contains('.') {
         reading.options[1] = format!("--field key={}", column.name);
     }
@@ -128,7 +141,13 @@ fn may_split(field: &Field<'_>) -> bool {
     if is_everywhere && field.follows_key().is_some() {
         return false;
     }
-    if column.is_named_as_key {
+    if column.is_named_as_key
+        || column.is_named(&PARTS)
+            && is_everywhere
+            && history.len() <= 2 * SHORT
+            && field.survey.has_failed()
+            && field.counts.len() < history.len()
+    {
         return true;
     }
     let counted: usize = field.counts.values().sum();

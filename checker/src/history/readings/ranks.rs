@@ -30,10 +30,10 @@ pub(super) fn list_tokens(survey: &Survey<'_>) -> Vec<Reading> {
 pub(super) fn list_offsets(survey: &Survey<'_>) -> Vec<Reading> {
     const LITERAL: &str = "offsets count from 0 without gaps";
     let history = survey.history;
-    if survey.shapes.answers("append") & INTEGER == 0 || !survey.has_failed() {
+    if survey.shapes.arguments("append") == 0 || survey.shapes.appends_to_strings() || !survey.has_failed() {
         return Vec::new();
     }
-    let Some(first) = survey.find(&|it| integer_answer(it).is_some()) else {
+    let Some(first) = survey.find(&|it| integer_answer(it).or(find_start(history, it.op)).is_some()) else {
         return Vec::new();
     };
     // The model that the user names says how offsets count.
@@ -42,12 +42,15 @@ pub(super) fn list_offsets(survey: &Survey<'_>) -> Vec<Reading> {
         return Vec::new();
     }
     let given = list_given(history);
+    if counts_from(&given, 0) {
+        return Vec::new();
+    }
     let steps = given.values().flat_map(|offsets| offsets.windows(2));
     let gaps = steps.clone().filter(|pair| pair[0] + 1 != pair[1]).count();
     // An append of unknown outcome may fill a gap, and a rare gap may be a lost record.
     let pending = list_untold(history).len();
     let has_own_gaps =
-        gaps > pending + 1 && gaps == steps.clone().count() || gaps > pending + 4 && 4 * gaps >= steps.count();
+        gaps > pending + 2 && gaps == steps.clone().count() || gaps > pending + 4 && 4 * gaps >= steps.count();
 
     let shifted = Reading::new("offsets", "shifted", shift).worded(LITERAL, "offsets count from the least one");
     let mut rising =

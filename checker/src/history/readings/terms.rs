@@ -304,6 +304,26 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
     let Some(&(first, _)) = swaps.first() else {
         return Vec::new();
     };
+    // A write's answer is no condition. Where it has none, the key had no value.
+    let is_answer =
+        field.column.name == "output" && field.counts.len() > 3 && 3 * swaps.len() >= field.survey.flows().writes.len();
+    if is_answer {
+        for id in history
+            .ids()
+            .filter(|&id| field.value(id) == FieldValue::ABSENT && history.returned(id).is_some())
+        {
+            if let Op::Write { key, value: to } = history.operation(id).op {
+                swaps.push((
+                    id,
+                    Op::Cas {
+                        key,
+                        from: Atom::Null,
+                        to,
+                    },
+                ));
+            }
+        }
+    }
     let meanings = [
         ("condition", "makes this write conditional", None, Outcome::Fails),
         (
@@ -320,6 +340,12 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
                 history.edit(id, |write| (write.op, write.output) = (op, output));
             }
         });
+        if is_answer && output.is_some() {
+            return Reading {
+                is_named: true,
+                ..reading.certain_if(true)
+            };
+        }
         reading.against(outcome).explaining_field()
     });
     readings.into()

@@ -32,8 +32,8 @@ pub struct Evidence {
     pub has_no_times: bool,
     /// Whether a reading has replaced tokens or offsets by their ranks.
     pub is_ranked: bool,
-/// Whether what was imported as `pop-min` takes the greatest element.
-pub pops_greatest: bool,
+    /// Whether what was imported as `pop-min` takes the greatest element.
+    pub pops_greatest: bool,
     /// The first line whose time does not follow the order of the file.
     pub disordered_line: u64,
     /// Whether `ok` is true where it can only mean "no error", on any read, and on a read that found nothing.

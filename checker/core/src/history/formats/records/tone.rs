@@ -212,7 +212,7 @@ pub fn is_circumstance(name: &str) -> bool {
                          conn connection cpu core term phase stage attempt attempts try tries retry retries hops \
                          inflight latency duration elapsed took rtt ms us bytes size trace span dial reused \
                          member served instance upstream proxy zone az rack dc datacenter colo role fault \
-                         nemesis agent sdk retried restarts length";
+                         nemesis agent sdk retried restarts length proposer";
     // The last noun says what a field is: `conn_id` is a connection, and `conn_lost` is not.
     let words = separate_words(name);
     let mut words = words.split_whitespace().rev();
@@ -253,7 +253,18 @@ pub fn is_outcome(name: &str) -> bool {
         .filter(|word| {
             !matches!(
                 *word,
-                "is" | "was" | "out" | "back" | "msg" | "message" | "type" | "kind" | "class" | "http" | "grpc"
+                "is" | "was"
+                    | "out"
+                    | "back"
+                    | "msg"
+                    | "message"
+                    | "type"
+                    | "kind"
+                    | "class"
+                    | "http"
+                    | "grpc"
+                    | "txn"
+                    | "tx"
             )
         })
         .peekable();
