@@ -21,6 +21,11 @@ fn a_file_with_one_meaning_gets_its_verdict() {
         ("kafka-poll.edn", 98, "was not recorded"),
         ("kafka-transactions.edn", 98, "G1c"),
         ("final-column.csv --consistency eventual", 0, "final-reads 1"),
+        (
+            "final-renamed.jsonl --consistency eventual",
+            100,
+            "marks the final reads",
+        ),
         ("equal-times.jsonl", 100, "keep their order within one tick"),
         ("equal-times.jsonl --assume ties=literal", 0, "3 operations"),
         ("found-hides.jsonl", 100, "`found` says whether"),
@@ -74,7 +79,6 @@ fn a_file_with_two_meanings_is_refused_and_each_option_gives_the_verdict_that_wa
         ("key-types.jsonl", 2, [0, 100]),
         ("ok-with-error.jsonl", 3, [100, 0]),
         ("joined-logs.jsonl", 5, [100, 0]),
-        ("final-renamed.jsonl --consistency eventual", 3, [0, 100]),
         ("empty-is-absent.jsonl", 1, [0, 100]),
     ] {
         let refused = check(call);
@@ -331,7 +335,7 @@ fn a_field_may_say_which_record_of_a_log_is_read() {
         let (good, bad) = (rows.replace('@', "c"), rows.replace('@', "b"));
         let option = "--assume zq=position";
         assert_ends(&check_rows("check-position", &good, ""), 3, option);
-        assert_ends(&check_rows("check-position", &good, option), 0, "not their order");
+        assert_ends(&check_rows("check-position", &good, option), 0, "model event-log");
         assert_ends(&check_rows("check-position", &bad, option), 100, "not linearizable");
     }
 }

@@ -59,7 +59,7 @@ fn a_read_past_the_end_of_a_log_keeps_its_offset_in_events() {
 
 #[test]
 fn a_fetch_may_stop_at_its_limit() {
-    let appends = "op,value,offset,limit append,11,0, append,12,1,";
+    let appends = "op,value,offset,limit read,[],0,1 read,[],0,5 append,11,0, append,12,1,";
     assert_judged(&table(&format!("{appends} read,[?],0,1")), "");
     assert_fails(&format!("{appends} read,[11],0,5"));
 }
@@ -93,6 +93,35 @@ fn the_verb_says_which_priority_comes_first() {
     assert_judged(&table("op,value,priority push,12,7 push,11,3 push,13,5 pop_min,?,"), "");
     assert_judged(&table("op,value,priority push,12,3 push,11,7 push,13,5 pop_max,?,"), "");
     assert_judged(&table("op,value push,5 push,11 push,7 pop_max,?"), "");
+}
+
+#[test]
+fn an_element_cannot_stand_in_for_another_of_its_priority() {
+    let rows = "op,value,priority enqueue,11,1 enqueue,12,1 enqueue,13,2 dequeue,12, dequeue,?,";
+    assert_judged(&table(rows), "--assume priority=least-first");
+}
+
+#[test]
+fn a_delete_with_a_condition_gets_no_verdict() {
+    for ok in ["true", "false"] {
+        assert_refused(
+            &table(&format!("op,value,expected,ok put,1,, get,1,, delete,,2,{ok}")),
+            "",
+            "`expected`",
+        );
+    }
+}
+
+#[test]
+fn naming_the_argument_of_events_keeps_their_answers() {
+    assert_judged(
+        "process,type,f,member,value
+        0,invoke,add,12,
+        0,ok,add,12,
+        0,invoke,contains,?,
+        0,ok,contains,?,false",
+        "--field value=member",
+    );
 }
 
 #[test]
@@ -157,7 +186,7 @@ fn a_level_without_real_time_needs_no_times() {
 
 #[test]
 fn a_zero_that_nobody_wrote_is_the_initial_value() {
-    assert_judged(&table("op,value read,0 write,12 write,11 read,?"), "");
+    assert_judged(&table("op,value read,0 read,0 write,12 read,12 write,11 read,?"), "");
     assert_fails("op,value read,0 write,11 read,0");
 }
 

@@ -148,6 +148,10 @@ impl<'s> Finder<'s> {
         }
         let has_totals = self.count(|info| matches!(info.name, "add" | "append")) > 0;
         only(self.list_unnamed().into_iter().filter(|field| {
+            // What every record has alike is no answer.
+            if field.is_constant() && field.given().len() == self.sample.records {
+                return false;
+            }
             if !has_totals {
                 return self.may_answer(field) && values.is_some_and(|values| self.is_read_back(values, field));
             }

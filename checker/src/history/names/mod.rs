@@ -237,7 +237,10 @@ impl<'s> Finder<'s> {
             .list_free()
             .into_iter()
             .filter_map(|field| Some((Role::Client.rank_name(&field.name)?, field)));
-        let clients: Vec<_> = clients.collect();
+        // A logger's `caller` is a line of source code.
+        let clients: Vec<_> = clients
+            .filter(|(_, field)| !(field.is_named("caller") && field.given().all(|seen| seen.word.contains(".go:"))))
+            .collect();
         if clients.len() == 1 || !self.options.needs_sessions {
             let best = clients
                 .into_iter()

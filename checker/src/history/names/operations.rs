@@ -11,7 +11,9 @@ impl Finder<'_> {
     pub(super) fn find_verbs(&mut self) {
         let verbs = self.list_free().into_iter().filter(|field| {
             let is_verb = |seen: &&Seen| self.naming().function(&seen.word).is_ok() || verbs::is_verb(&seen.word);
+            // A level of isolation may be called "snapshot".
             2 * field.given().filter(is_verb).count() > field.given().count()
+                && !stem(&field.name).starts_with("isolation")
         });
         let verbs: Vec<_> = verbs.collect();
         let best = verbs

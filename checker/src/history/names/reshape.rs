@@ -273,6 +273,16 @@ impl Reshape {
                 *said = Form::Boolean(flag);
             }
         }
+        if asked.is_some()
+            && event_type(&record) == Some("ok")
+            && self.answer.is_some()
+            && answer.is_none()
+            && verb(&record) == "compareexchange"
+        {
+            return Err(record
+                .place
+                .refuse("this null may be the value that was found, or no answer; record true or false"));
+        }
         // Where totals have a field of their own, an amount that a completion repeats is none.
         if name == "add" && (self.answer.is_some() || has_source(Role::Output)) {
             record
@@ -332,7 +342,10 @@ impl Reshape {
 
     /// Adds the fields that follow from a record's verb or key, or from its place in the file.
     fn add_implied(&self, record: &mut Record<'_>, naming: &Naming<'_>) -> Result<(), HistoryError> {
-        if self.marks_peeks && verbs::PEEKS.contains(&&*verb(record)) {
+        if self.marks_peeks
+            && matches!(event_type(record), None | Some("invoke"))
+            && verbs::PEEKS.contains(&&*verb(record))
+        {
             record.put(naming, "peek".into(), Form::Boolean(true))?;
         }
         if self.marks_finals && verbs::FINAL.contains(&&*verb(record)) {
@@ -473,6 +486,13 @@ impl Reshape {
             } else {
                 items.pop()
             };
+        }
+        if info.name == "transfer"
+            && event_type(record).is_some()
+            && let Some(amount @ Form::Integer(_)) = record.given(Role::Value).cloned()
+            && let [Some(from), Some(to)] = [0, 1].map(|end| record.take_other(self.ends[end].as_deref()))
+        {
+            *record.slot(Role::Value) = Some(Form::Sequence(vec![from, to, amount]));
         }
         if info.arguments.len() < 2 {
             return Ok(());

@@ -141,7 +141,10 @@ impl Sample {
             .into_iter()
             .filter(|name| {
                 is_request(name)
-                    || matches!(&*stem(name), "time" | "times" | "timing" | "span" | "interval")
+                    || matches!(
+                        &*stem(name),
+                        "time" | "times" | "timing" | "span" | "interval" | "context" | "extra" | "fields"
+                    )
                     || Role::Output.rank_name(name).is_some()
             })
             .map(str::to_owned)

@@ -201,7 +201,10 @@ impl<'s> Finder<'s> {
             "fetch" => own.iter().all(|seen| seen.items.is_some()) && !is_outcome(&field.name),
             "read" if self.has_states(field) => true,
             "read" if self.count(|info| info.name == "transfer") > 0 => {
-                own.len() == field.given().len() && own.iter().all(|seen| !seen.entries.is_empty())
+                own.len() == field.given().len()
+                    && own
+                        .iter()
+                        .all(|seen| !seen.entries.is_empty() || seen.items.is_some() && field.is_named("balances"))
             }
             "cas" | "transition" | "transfer"
                 if field.is_named("rows rowcount rowsaffected affectedrows matchedcount") =>

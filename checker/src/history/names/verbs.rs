@@ -279,6 +279,11 @@ pub(super) const ERROR: &str = "an error";
 
 /// Returns Jepsen's name for the type `word`, or [`ERROR`].
 pub(super) fn find_type(word: &str) -> Option<&'static str> {
+    // A log's message may be "request started".
+    let word = match word.split_once([' ', '_', '.']) {
+        Some(("request" | "op" | "operation" | "call", rest)) => rest,
+        _ => word,
+    };
     Some(match &*squeeze(word) {
         "invoke" | "inv" | "invocation" | "call" | "start" | "begin" | "request" | "req" | "send" | "sent"
         | "enter" | "started" | "invoked" | "before" | "submit" | "issue" => "invoke",

@@ -17,7 +17,7 @@ pub(super) fn list(survey: &Survey<'_>) -> Vec<Reading> {
     readings.into_iter().flatten().collect()
 }
 
-/// If reads find several strings and never one that was written, the driver has rather not decoded them.
+/// If several reads find strings and never one that was written, those are rather not decoded, or no answers at all.
 fn read_as_encoded(survey: &Survey<'_>) -> Option<Reading> {
     let (history, shapes) = (survey.history, survey.shapes);
     if shapes.answers("read") & !NULL != TEXT || shapes.arguments("append") != 0 {
@@ -28,7 +28,8 @@ fn read_as_encoded(survey: &Survey<'_>) -> Option<Reading> {
         ids.iter()
             .filter_map(|id| history.packed()[id.index()].last_argument_and_answer().1),
     );
-    if !survey.flows().reads.is_empty() || !(2..=survey.flows().writes.len()).contains(&found.len()) {
+    if !survey.flows().reads.is_empty() || found.len() > survey.flows().writes.len() || found.len() < 2 && ids.len() < 3
+    {
         return None;
     }
     // A value of another key is in the right encoding.

@@ -115,10 +115,15 @@ pub(super) fn find_positions(field: &Field<'_>) -> Option<Reading> {
     let is_certain =
         is_log && is_asked && (is_named && 3 * known >= 2 * found || is_shown && column.is_named(&INDICES));
     // As a doubt, this reading is checked alone, so it must allow any numbering.
-    let is_doubt = !is_certain && !survey.context.assumes(&column.name, "position");
+    let is_doubt = !is_certain && survey.context.assumed.iter().all(|(subject, _)| subject != "offsets");
+    let says = if is_doubt {
+        "is the position of a record, in any numbering, and a read may stop early"
+    } else {
+        "is the position of a record"
+    };
 
     let are_single = survey.shapes.all_answers() & LIST == 0;
-    let mut reading = field.read_as("position", "is the position of a record", first, move |history| {
+    let mut reading = field.read_as("position", says, first, move |history| {
         history.edit_with_failed(&|it| match it.op {
             Op::Enqueue { key, value } => it.op = Op::Append { key, value },
             Op::Dequeue { key } => it.op = Op::Read { key },
@@ -198,6 +203,7 @@ pub(super) fn list_limits(survey: &Survey<'_>) -> Vec<Reading> {
             }
         ) && survey.ending(id) == Ending::Found
     });
+    let any = ids.first().copied();
     let mut columns = history.import().evidence.columns.iter();
     let stated = columns.find(|column| column.is_named(&["limit", "max"]) && !column.is_circumstance);
     let limits = stated.map(|column| Field::new(survey, column));
@@ -207,14 +213,25 @@ pub(super) fn list_limits(survey: &Survey<'_>) -> Vec<Reading> {
         limit == Some(list_found(history, id).len() as i64)
     });
     // Some fetch is always the longest, so it takes several to suggest a limit.
-    let Some(&first) = ids.first().filter(|_| limits.is_some() || ids.len() > 2) else {
+    let Some(first) = ids
+        .first()
+        .copied()
+        .or(any)
+        .filter(|_| limits.is_some() || ids.len() > 2)
+    else {
         return Vec::new();
     };
-    let reading = Reading::new("fetches", "limited", move |history| {
+    let edit = move |history: &mut History| {
         for &id in &ids {
             make_batch(history, id);
         }
-    });
-    let reading = reading.worded("a fetch reads to the end of the log", "a fetch stops at a limit");
-    vec![reading.at(history, first).certain_if(limits.is_some())]
+    };
+    vec![match limits {
+        Some(field) => field
+            .read_as("limit", "is the most records that a fetch returns", first, edit)
+            .certain_if(true),
+        None => Reading::new("fetches", "limited", edit)
+            .worded("a fetch reads to the end of the log", "a fetch stops at a limit")
+            .at(history, first),
+    }]
 }

@@ -456,7 +456,15 @@ fn describe(readings: &[&Reading], outcomes: [Outcome; 2]) -> String {
         format!("{verb} if {}", clauses.join(" and "))
     });
     let [first, second] = [0, 1].map(|side| {
-        let options: Vec<&str> = readings.iter().map(|reading| &*reading.options[side]).collect();
+        let option = |reading: &&Reading| {
+            if side == 1 && readings.len() > 1 && reading.meaning == "key" {
+                // `--field key=` can name only one part.
+                format!("--assume {}=key", reading.subject)
+            } else {
+                reading.options[side].clone()
+            }
+        };
+        let options: Vec<String> = readings.iter().map(option).collect();
         options.join(" ")
     });
     let place = readings[0]

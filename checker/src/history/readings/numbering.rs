@@ -51,8 +51,9 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
         let mut reading =
             Reading::new("initial", "zero", |_| {}).worded("the initial value is null", "the initial value is 0");
         reading.variation.starts_at_zero = true;
-        // Nothing else explains a 0 that nobody wrote, in a file in which nothing is ever null.
-        reading.is_certain = !survey.is_written(ZERO)
+        // Nothing else explains a 0 that nobody wrote, in a file of some length in which nothing is ever null.
+        reading.is_certain = history.len() > 5
+            && !survey.is_written(ZERO)
             && survey.find_reader(Atom::Null).is_none()
             && history.import().nil_reads == 0
             && !history.import().evidence.is_of_jepsen();

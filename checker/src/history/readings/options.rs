@@ -76,6 +76,12 @@ fn list_takers(field: &Field<'_>) -> Vec<OperationId> {
     if is_known || !field.is_of_request && history.import().evidence.is_of_jepsen() {
         return Vec::new();
     }
+    // No other reading knows a delete with a condition.
+    let mut deletes = field.bearers.clone();
+    deletes.retain(|&id| field.value(id).tone == Tone::Terms && matches!(history.operation(id).op, Op::Delete { .. }));
+    if !deletes.is_empty() {
+        return deletes;
+    }
     // What differs only between an answer and none, or between yes and no, repeats the answer. So only operations that
     // ended alike are compared.
     let mut groups: Map<(usize, Ending), Vec<FieldValue>> = Map::default();

@@ -4,7 +4,7 @@ use super::Reading;
 use super::edits::Edits;
 use super::field::Field;
 use super::survey::{INTEGER, Map, Survey};
-use crate::history::{Atom, History, Op, Output};
+use crate::history::{Atom, History, Op, OperationId, Output};
 use crate::sort;
 
 const NAMES: [&str; 6] = ["priority", "prio", "pri", "urgent", "rank", "score"];
@@ -33,7 +33,15 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
         }
     }
     let distinct = sort::distinct(priorities.iter().map(|(&(key, _), &priority)| (key, priority))).len();
-    if distinct < 2 || !is_named && (field.is_derived_number() || survey.flows().reads.len() < 3) {
+    let is_assumed = survey
+        .context
+        .assumed
+        .iter()
+        .any(|(subject, _)| *subject == field.column.name);
+    if puts == 0
+        || distinct < 2 && !is_assumed && !(is_named && is_heap(survey))
+        || !is_named && (field.is_derived_number() || survey.flows().reads.len() < 3)
+    {
         return Vec::new();
     }
     let mut readings = Vec::new();
@@ -41,9 +49,15 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
         let priorities = priorities.clone();
         let says = format!("is a priority, by which the elements are then shown{}", describe(sign));
         let mut reading = field.read_as(meaning, &says, field.bearers[0], move |history| {
+            let impossible = list_impossible(history);
             make_heap(history, &|key, value| {
                 Some(priorities.get(&(key, value))?.saturating_mul(sign))
             });
+            // Another element of the same priority must not stand in for these, so each gets a key of its own.
+            for (id, element) in impossible {
+                let key = history.intern_list(&element).unwrap_or(element[0]);
+                history.set_key(id, key);
+            }
         });
         reading.is_last = true;
         // Among equal priorities, the check could not tell one element from another.
@@ -53,17 +67,44 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     readings
 }
 
+/// Returns all operations on the elements that were taken too often or before they were put, with key and element.
+fn list_impossible(history: &History) -> Vec<(OperationId, [Atom; 2])> {
+    // A put counts from its call, and a removal only from its return.
+    let mut changes = Vec::new();
+    for (id, it) in history.ids().zip(history.operations()) {
+        match (it.op, it.returned.zip(it.output)) {
+            (Op::Enqueue { key, value } | Op::Push { key, value } | Op::Insert { key, value }, _) => {
+                changes.push((it.call, false, id, [key, value]))
+            }
+            (Op::Dequeue { key } | Op::Pop { key } | Op::PopMin { key }, Some((end, Output::Value(value))))
+                if value != Atom::Null =>
+            {
+                changes.push((end, true, id, [key, value]))
+            }
+            _ => {}
+        }
+    }
+    sort::by_key(&mut changes, |&(time, is_removal, ..)| (time, u64::from(is_removal)));
+    // An element that has run out stays at `None`.
+    let mut stocks: Map<[Atom; 2], Option<usize>> = Map::default();
+    for &(_, is_removal, _, element) in &changes {
+        let stock = stocks.entry(element).or_insert(Some(0));
+        *stock = stock.and_then(|count| count.checked_add_signed(if is_removal { -1 } else { 1 }));
+    }
+    let operations = changes.into_iter().map(|(_, _, id, element)| (id, element));
+    operations.filter(|(_, element)| stocks[element].is_none()).collect()
+}
+
 /// The elements may be their own priorities, since heaps have a push and a pop too.
 pub(super) fn list_heaps(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
     let evidence = &history.import().evidence;
-    let has_priorities = survey.context.assumed.iter().any(|(subject, _)| {
-        evidence
-            .columns
-            .iter()
-            .any(|column| column.name == *subject && column.is_named(&NAMES))
-    });
-    let is_stated = evidence.pops_greatest && !has_priorities && survey.shapes.arguments("insert") == INTEGER;
+    let puts = survey.shapes.arguments("push") | survey.shapes.arguments("enqueue");
+    let has_priorities = evidence.columns.iter().any(|column| column.is_named(&NAMES));
+    // Only the verb that takes says that this is a heap, or it takes the greatest.
+    let is_stated = is_heap(survey)
+        && !has_priorities
+        && (puts == INTEGER || evidence.pops_greatest && survey.shapes.arguments("insert") == INTEGER);
     if !is_stated && !may_be_heap(survey) {
         return Vec::new();
     }

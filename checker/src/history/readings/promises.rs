@@ -32,6 +32,7 @@ pub(super) fn list_named_conditions(survey: &Survey<'_>) -> Vec<Reading> {
 fn says_if_absent(column: &Column) -> bool {
     let words = ["nx", "NX", "if_absent", "if_not_exists"].map(identify);
     column.is_named(&["nx"])
+        || column.is_named(&["unless"]) && column.is_named(&["exist", "exists"])
         || column.is_named(&["if"])
             && (column.is_named(&["absent"]) || column.is_named(&["not"]) && column.is_named(&["exists"]))
         || column.cells.iter().any(|cell| words.contains(&cell.number))
@@ -63,7 +64,11 @@ fn read_as_guarded(field: &Field<'_>) -> Option<Reading> {
 fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
     let history = field.history;
     let is_write = |id| matches!(history.operation(id).op, Op::Write { .. });
-    let is_marked = |id| matches!(field.value(id).tone, Tone::Terms | Tone::True | Tone::Word);
+    // Beside a value that names the condition, another word such as "always" is none.
+    let has_terms = field.counts.keys().any(|value| value.tone == Tone::Terms);
+    let is_marked = |id| {
+        field.value(id).tone == Tone::Terms || !has_terms && matches!(field.value(id).tone, Tone::True | Tone::Word)
+    };
     let ids: Vec<_> = history.ids().filter(|&id| is_marked(id)).collect();
     let &first = ids.first().filter(|_| !field.column.is_named_as_lifetime())?;
     if !ids
@@ -101,6 +106,7 @@ fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
         .flat_map(|column| &column.cells);
     let is_redis = unacknowledged.is_some() && field.column.is_named(&["nx"]);
     let is_certain = says_if_absent(field.column)
+        && field.counts.keys().all(|value| value.tone != Tone::Word || !has_terms)
         && (refused.values().any(Option::is_some) || is_redis)
         && !cells.any(|cell| cell.tone == Tone::Failure && !is_no(cell.tone, cell.number) && is_marked(cell.id));
     let says = "makes this write, and any like it, succeed exactly if the key has no value";

@@ -133,7 +133,7 @@ fn read_as_stamp(field: &Field<'_>) -> Option<Reading> {
     let &first = late.first().filter(|_| 3 * late.len() <= 2 * ids.len())?;
     Some(field.read_as(
         "version",
-        "lets a write take effect only if it is the greatest so far",
+        "allows a write to be ignored unless it is the greatest so far",
         first,
         move |history| history.set_outputs(&late, None),
     ))
@@ -307,7 +307,7 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
     // A write's answer is no condition. Where it has none, the key had no value.
     let is_answer =
         field.column.name == "output" && field.counts.len() > 3 && 3 * swaps.len() >= field.survey.flows().writes.len();
-    if is_answer {
+    if is_answer || field.survey.context.assumes(&field.column.name, "previous") {
         for id in history
             .ids()
             .filter(|&id| field.value(id) == FieldValue::ABSENT && history.returned(id).is_some())

@@ -71,7 +71,9 @@ fn read_as_delete(field: &Field<'_>) -> Option<Reading> {
 
 /// Beside an `ok` that only means "no error", another flag may be the answer of a compare-and-set or of a lock.
 pub(super) fn list_answers(survey: &Survey<'_>) -> Vec<Reading> {
-    const NAMES: [&str; 6] = ["swapped", "matched", "granted", "acquired", "obtained", "won"];
+    const NAMES: [&str; 8] = [
+        "applied", "updated", "swapped", "matched", "granted", "acquired", "obtained", "won",
+    ];
     survey.list_certain(
         &|column| NAMES.iter().any(|name| column.name.eq_ignore_ascii_case(name)),
         read_as_answer,

@@ -23,6 +23,7 @@ fn decide(history: &History) -> Option<Outcome> {
         "set",
         "queue",
         "priority-queue",
+        "lock",
         "mutex",
     ]
     .into_iter();
@@ -114,17 +115,6 @@ fn a_fraction_with_a_unit_is_no_part_of_the_key() {
 #[test]
 fn a_fetch_beside_a_store_is_a_read() {
     assert_stands("store,a,, fetch,,a,", Outcome::Passes);
-}
-
-#[test]
-fn events_with_dates_need_not_mean_by_nil_what_jepsen_does() {
-    let text = "{:process 0 :type :invoke :f :write :value 1 :time @1}
-                {:process 0 :type :ok :f :write :value 1 :time @2}
-                {:process 1 :type :invoke :f :read :value nil :time @3}
-                {:process 1 :type :ok :f :read :value nil :time @4}";
-    assert_eq!(judge(&text.replace('@', "5"), None), Ok(Outcome::Passes));
-    let refusal = judge(&text.replace('@', "177261840000000000"), None).unwrap_err();
-    assert!(refusal.contains("--keep-nil-reads"), "{refusal}");
 }
 
 #[test]

@@ -45,7 +45,8 @@ impl Importer<'_> {
         };
         let done = record.flag(Role::Ok)?;
         let given = output.filter(|output| !matches!(output, Form::Nil));
-        self.is_given[OUTPUT] |= given.is_some();
+        self.is_given[OUTPUT] |=
+            given.is_some() || role == Role::Output && output.is_some() && info.arguments.is_empty();
         self.is_given[OK] |= info.answers_done && (done.is_some() || given.is_some());
         if let Some(done) = done.filter(|_| !info.answers_done) {
             self.builder.keep("ok", &Form::Boolean(done), id)?;

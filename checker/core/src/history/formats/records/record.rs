@@ -161,6 +161,15 @@ impl<'t> Record<'t> {
             // Of two fields for one role, the one that the user named counts, unless it is null.
             Some(old) if bit != 0 && *old == Form::Nil => true,
             Some(_) if bit != 0 && value == Form::Nil => false,
+            // A completion's yes or no is its answer, and the named field only repeats the argument.
+            Some(old)
+                if naming.dialect == Some(Dialect::Events)
+                    && role == Role::Value
+                    && bit != self.fields.renamed & (1 << role as u16)
+                    && matches!(if bit == 0 { &value } else { &*old }, Form::Boolean(_)) =>
+            {
+                bit == 0
+            }
             Some(old) if bit != self.fields.renamed & (1 << role as u16) => bit != 0 || *old == Form::Nil,
             Some(_) => {
                 let what = format!("`{}` is given twice, with different values; remove one", shorten(&name));

@@ -138,6 +138,7 @@ impl Tone {
                 | ("key", "error") => Tone::Denial,
                 ("connection" | "conn", "aborted" | "reset" | "lost" | "closed")
                 | ("lost", "connection")
+                | ("server", "closed")
                 | ("hang", "up")
                 | ("broken", "pipe")
                 | ("abort", "error") => Tone::Timeout,
@@ -158,12 +159,11 @@ impl Tone {
 
     fn of_word(word: &str) -> Tone {
         match word {
-            "ok" | "success" | "succeeded" | "successful" | "done" | "completed" | "acked" | "acknowledged" => {
-                Tone::Success
-            }
+            "ok" | "okay" | "success" | "succeeded" | "successful" | "done" | "completed" | "acked"
+            | "acknowledged" => Tone::Success,
             "committed" | "applied" | "swapped" | "granted" | "acquired" | "released" => Tone::Effect,
             _ if LIFETIMES.contains(&word) => Tone::Terms,
-            "nx" | "xx" | "if" | "expected" | "expect" | "append" | "incr" | "merge" => Tone::Terms,
+            "nx" | "xx" | "unless" | "if" | "expected" | "expect" | "append" | "incr" | "merge" => Tone::Terms,
             "error" | "errors" | "err" | "errno" | "exception" | "fail" | "failed" | "failure" | "refused" | "exc"
             | "denied" | "unavailable" => Tone::Failure,
             "abort" | "aborted" | "rollback" | "rolled" | "rejected" | "reverted" | "econnrefused" | "dryrun" => {
@@ -212,7 +212,7 @@ pub fn is_circumstance(name: &str) -> bool {
                          conn connection cpu core term phase stage attempt attempts try tries retry retries hops \
                          inflight latency duration elapsed took rtt ms us bytes size trace span dial reused \
                          member served instance upstream proxy zone az rack dc datacenter colo role fault \
-                         nemesis agent sdk retried restarts length proposer";
+                         nemesis agent sdk retried restarts length proposer rounds";
     // The last noun says what a field is: `conn_id` is a connection, and `conn_lost` is not.
     let words = separate_words(name);
     let mut words = words.split_whitespace().rev();

@@ -210,8 +210,11 @@ pub(super) fn read(
         let cells = || row.cells().map(str::trim);
         if names.is_empty() {
             names = cells().map(str::to_owned).collect();
-        } else if cells().all(str::is_empty) || cells().eq(&names) {
-            // Joined files repeat their header.
+        } else if cells().all(str::is_empty)
+            || cells().eq(&names)
+            || place.line == header.line + 1 && cells().all(is_sql_type)
+        {
+            // Joined files repeat their header, and DuckDB prints the types below it.
             filler.skip(line.text.len(), place)?;
         } else {
             filler.count_record();
@@ -224,6 +227,14 @@ pub(super) fn read(
         return Err(place.refuse("a quote in this row is never closed; close it, or double a quote inside a cell"));
     }
     Ok(notes)
+}
+
+/// Returns whether `cell` is the type of a column, or the empty edge of a frame.
+fn is_sql_type(cell: &str) -> bool {
+    const TYPES: [&str; 10] = [
+        "varchar", "int", "uint", "double", "float", "boolean", "time", "decimal", "json", "uuid",
+    ];
+    cell.is_empty() || TYPES.iter().any(|name| cell.starts_with(name))
 }
 
 /// Puts [`COLUMNS`] between the cells of `line`, which begin where the names do. The header sets `starts`.
