@@ -125,6 +125,12 @@ fn naming_the_argument_of_events_keeps_their_answers() {
 }
 
 #[test]
+fn a_timeout_of_one_client_does_not_let_another_release_twice() {
+    let rows = "op,ok,error lock,,timeout lock,true, lock,false, unlock,true, lock,false, unlock,true,";
+    assert_refused(&table(rows), "", "releases=owned");
+}
+
+#[test]
 fn a_tombstone_deletes() {
     assert_judged(
         &table("op,value,tombstone put,12,false put,0,true get,, put,11,false get,?,"),
@@ -209,4 +215,18 @@ fn no_pass_rests_on_a_read_of_nil_in_jepsens_files() {
         {:process 0 :type :ok :f :read :value nil}";
     assert_refused(text, "", "--keep-nil-reads");
     assert_ends(&check(text, "--drop-nil-reads"), 0, "linearizable");
+}
+
+#[test]
+fn a_failed_write_of_zero_leaves_the_initial_value_open() {
+    for failed in [":f :cas :value [2 0]", ":f :write :value 0"] {
+        let text = format!(
+            "{{:process 0 :type :invoke :f :cas :value [0 1]}}
+            {{:process 0 :type :ok :f :cas :value [0 1]}}
+            {{:process 0 :type :invoke {failed}}}
+            {{:process 0 :type :fail {failed}}}"
+        );
+        assert_refused(&text, "", "--initial 0");
+        assert_ends(&check(&text, "--initial 0"), 0, "linearizable");
+    }
 }

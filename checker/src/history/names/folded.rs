@@ -65,7 +65,7 @@ fn name_entries<'t>(outer: &str, entries: &[(Form<'t>, Form<'t>)]) -> Vec<(Strin
             Form::Map(inner)
                 if has_verb(value) && Role::Value.rank_name(&name).or(Role::Output.rank_name(&name)).is_none() =>
             {
-                parts.extend(name_entries(&name, inner))
+                parts.extend(name_entries(&name, inner));
             }
             _ => parts.push((name, value.clone())),
         }

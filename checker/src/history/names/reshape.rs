@@ -334,7 +334,11 @@ impl Reshape {
                 reply.apply(&mut record, name)?;
             }
         }
-        if has_returned && record.given(Role::Ok).is_none() && self.unanswered.contains(&name) {
+        if has_returned
+            && record.given(Role::Ok).is_none()
+            && self.unanswered.contains(&name)
+            && verb(&record) != "compareexchange"
+        {
             *record.slot(Role::Ok) = Some(Form::Boolean(true));
         }
         Ok(record)

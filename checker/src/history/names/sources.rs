@@ -123,6 +123,20 @@ impl<'s> Finder<'s> {
             .list_requests()
             .into_iter()
             .partition(|&record| self.functions[record] == Some(function));
+        // In events, `value` may hold only answers, beside a field for the element of a set.
+        let has_only_answers = self
+            .field(Role::Value)
+            .is_some_and(|field| field.given().all(|seen| !self.is_request(seen.record)));
+        if has_only_answers
+            && self.dialect == Dialect::Events
+            && matches!(function, Function::Row(_))
+            && matches!(function.info().name, "add" | "remove" | "contains")
+            && let Some(element) = only(self.list_free().into_iter().filter(|field| {
+                field.is_named("member element elem item") && own.iter().all(|&record| field.at(record).is_some())
+            }))
+        {
+            return Some(element);
+        }
         let mut fields = self.list_unnamed();
         // What every operation has is rather its key or its number.
         fields.retain(|field| {

@@ -61,7 +61,7 @@ pub(super) fn list_affirmations(survey: &Survey<'_>) -> Vec<Reading> {
         return Vec::new();
     };
     let reading = Reading::new("true", "answer", move |history| {
-        history.set_outputs(&ids, Some(Output::Done(true)))
+        history.set_outputs(&ids, Some(Output::Done(true)));
     });
     let reading = reading.worded("true only acknowledges this request", "it says that something changed");
     vec![reading.at(history, first).against(Outcome::Passes)]

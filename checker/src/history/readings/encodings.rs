@@ -112,7 +112,7 @@ fn read_as_tombstone(survey: &Survey<'_>) -> Option<Reading> {
     })?;
     let word = history.operation(first).op.arguments().next()?;
     let reading = Reading::new("tombstones", "absent", move |history| {
-        history.replace_value(word, Value::Null)
+        history.replace_value(word, Value::Null);
     });
     Some(
         reading

@@ -33,6 +33,8 @@ struct Positions {
     known: usize,
     /// The positions at which a read found the record that was appended there.
     matched: Vec<i64>,
+    /// The positions, within the log, at which a read found a record whose append does not say where it went.
+    untold: Vec<i64>,
 }
 
 impl Positions {
@@ -51,7 +53,7 @@ impl Positions {
                     told.insert((key, value), integer_answer(&operation).or(position));
                 }
                 Op::Read { key } | Op::Fetch { key, .. } | Op::Dequeue { key } => {
-                    reads.extend(position.map(|at| (id, key, at)))
+                    reads.extend(position.map(|at| (id, key, at)));
                 }
                 _ => return None,
             }
@@ -66,6 +68,9 @@ impl Positions {
             if let Some(&own) = told.get(&(key, record)) {
                 positions.known += 1;
                 positions.matched.extend(own.filter(|&own| own == at));
+                if own.is_none() && at <= history.len() as i64 {
+                    positions.untold.push(at);
+                }
             }
         }
         Some(positions)
@@ -84,11 +89,15 @@ pub(super) fn find_positions(field: &Field<'_>) -> Option<Reading> {
         found,
         known,
         matched,
+        untold,
     } = Positions::of(field)?;
     let is_queue = survey.shapes.arguments("enqueue") != 0;
     // Reads of a whole list or string would all begin with the first record of their key.
-    let is_shown =
-        2 * matched.len() >= found && crate::sort::distinct(matched.into_iter()).len() > field.history.keys().len();
+    let are_telling = |positions: Vec<i64>| {
+        2 * positions.len() >= found && crate::sort::distinct(positions.into_iter()).len() > field.history.keys().len()
+    };
+    let is_shown = are_telling(matched);
+    let is_suggested = are_telling(untold) || reads > 0 && column.is_named(&INDICES);
     let is_named = if reads == 0 {
         // What a struct never sets is 0 everywhere, and an append to a string has no position to check.
         column.is_named(&POSITIONS)
@@ -97,7 +106,7 @@ pub(super) fn find_positions(field: &Field<'_>) -> Option<Reading> {
     } else {
         column.is_named(&POSITIONS) || column.name == "from" && reads == given.len()
     };
-    let may_be_meant = is_named || !is_queue && (is_shown || reads > 0 && column.is_named(&INDICES));
+    let may_be_meant = is_named || !is_queue && (is_shown || is_suggested);
     let &(first, _) = given.first().filter(|_| may_be_meant)?;
     // Consumers may share the records between them, as those of a queue do.
     let is_log = survey

@@ -12,7 +12,7 @@
 //! | `errors` | whether an operation whose error is stated had an effect |
 //! | `marks`, `meanings` | whether an unknown field says that some operations failed, or did something else |
 //! | `terms`, `variants`, `switches` | whether it has one exact meaning, such as a peek, a sign or a total |
-//! | `promises`, `priorities` | whether it promises more than the model checks: an expiry, a priority or a fencing token |
+//! | `promises`, `priorities` | whether it promises more than the model checks: an expiry, a priority or a token |
 //! | `options` | whether it changes some operations in a way that none of those knows |
 //! | `parts` | whether it is a part of the key |
 //! | `values` | whether two spellings are one value, and which of them means absence |

@@ -40,14 +40,8 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
     if !survey.may_be(Outcome::Fails) || survey.context.initial.is_some() || has_other_objects {
         return readings;
     }
-    // After a write of 0 that failed, a read of 0 is an aborted read.
-    let aborted = history
-        .operations()
-        .filter(|it| it.output == Some(Output::Done(false)) && matches!(it.op, Op::Txn { .. }));
-    let mut failed = history.import().failed.iter().copied().chain(aborted);
-    if let Some(id) = survey.find_reader(ZERO)
-        && (survey.is_early(id) || !failed.any(|operation| survey.writes(&operation, ZERO)))
-    {
+    // A failed write of 0 does not settle it: tests that start at 0 write 0 as often as any other value.
+    if let Some(id) = survey.find_reader(ZERO) {
         let mut reading =
             Reading::new("initial", "zero", |_| {}).worded("the initial value is null", "the initial value is 0");
         reading.variation.starts_at_zero = true;

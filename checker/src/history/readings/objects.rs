@@ -73,7 +73,7 @@ pub(super) fn list_accounts(survey: &Survey<'_>) -> Vec<Reading> {
         match (operation.op, operation.output) {
             (Op::Transfer { value, .. }, _) => accounts.extend(history.items(value).iter().take(2).copied()),
             (_, Some(Output::Value(balances))) if matches!(history.items(balances), [Atom::Integer(_), ..]) => {
-                reads.push((id, balances))
+                reads.push((id, balances));
             }
             (_, Some(_)) => return Vec::new(),
             _ => {}
@@ -128,10 +128,15 @@ impl Holders {
         let mut ids: Vec<_> = history.ids().collect();
         sort::by_key(&mut ids, |&id| history.call(id));
         let mut depths: Map<(u32, Atom), usize> = Map::default();
-        let mut is_known = true;
+        let mut has_unknowns = false;
+        let mut known: Map<(u32, Atom), bool> = Map::default();
         for id in ids {
             let operation = history.operation(id);
             let depth = depths.entry((operation.client, operation.op.key())).or_default();
+            // A client that appears after an unknown outcome may be the same one under another number.
+            let is_known = known
+                .entry((operation.client, operation.op.key()))
+                .or_insert(!has_unknowns);
             match (operation.op, operation.output) {
                 (Op::Acquire { .. }, Some(Output::Done(true))) => {
                     holders.nested.extend((*depth > 0).then_some(id));
@@ -143,11 +148,15 @@ impl Holders {
                 }
                 (Op::Release { .. }, Some(Output::Done(true))) => {
                     *depth -= 1;
+                    *is_known = true;
                     holders.nested.extend((*depth > 0).then_some(id));
                     holders.has_nested_release |= *depth > 0;
                 }
-                // After this a client may hold the lock without a record of it, even under another number.
-                (_, None) => is_known = false,
+                // After this a client may hold the lock without a record of it.
+                (_, None) => {
+                    *is_known = false;
+                    has_unknowns = true;
+                }
                 _ => {}
             }
         }

@@ -74,12 +74,12 @@ fn list_impossible(history: &History) -> Vec<(OperationId, [Atom; 2])> {
     for (id, it) in history.ids().zip(history.operations()) {
         match (it.op, it.returned.zip(it.output)) {
             (Op::Enqueue { key, value } | Op::Push { key, value } | Op::Insert { key, value }, _) => {
-                changes.push((it.call, false, id, [key, value]))
+                changes.push((it.call, false, id, [key, value]));
             }
             (Op::Dequeue { key } | Op::Pop { key } | Op::PopMin { key }, Some((end, Output::Value(value))))
                 if value != Atom::Null =>
             {
-                changes.push((end, true, id, [key, value]))
+                changes.push((end, true, id, [key, value]));
             }
             _ => {}
         }

@@ -341,7 +341,7 @@ impl<'h> Survey<'h> {
         })
     }
 
-    pub(super) fn writes(&self, operation: &Operation, value: Atom) -> bool {
+    fn writes(&self, operation: &Operation, value: Atom) -> bool {
         let mut is_written = false;
         visit_writes(self.history, operation.op, &mut |_, written| {
             is_written |= written == value;

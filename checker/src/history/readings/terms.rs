@@ -298,6 +298,8 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
             Some(&from) if from != to && !matches!(value.tone, Tone::True | Tone::Success) => {
                 swaps.push((id, Op::Cas { key, from, to }));
             }
+            // A write that was turned down may have expected anything.
+            _ if history.returned(id).is_none() => {}
             _ => return Vec::new(),
         }
     }
@@ -307,7 +309,8 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
     // A write's answer is no condition. Where it has none, the key had no value.
     let is_answer =
         field.column.name == "output" && field.counts.len() > 3 && 3 * swaps.len() >= field.survey.flows().writes.len();
-    if is_answer || field.survey.context.assumes(&field.column.name, "previous") {
+    let is_named = field.column.is_named(&["prev", "previous", "replaced"]) && !field.survey.has_failed();
+    if is_answer || is_named || field.survey.context.assumes(&field.column.name, "previous") {
         for id in history
             .ids()
             .filter(|&id| field.value(id) == FieldValue::ABSENT && history.returned(id).is_some())

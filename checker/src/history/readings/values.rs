@@ -79,7 +79,7 @@ pub(super) fn list_sentinels(survey: &Survey<'_>) -> Vec<Reading> {
             let is_like_one = match history.value(value) {
                 Value::Integer(number) => number < 0,
                 Value::Text(text) | Value::Other(text) => {
-                    !text.is_empty() && !text.contains(|it: char| it.is_ascii_digit())
+                    is_hex_zero(text) || !text.is_empty() && !text.contains(|it: char| it.is_ascii_digit())
                 }
                 _ => false,
             };
@@ -96,13 +96,18 @@ pub(super) fn list_sentinels(survey: &Survey<'_>) -> Vec<Reading> {
         return Vec::new();
     }
     // A value that is read once may as well be garbage.
-    let is_usual = matches!(history.value(value), Value::Integer(-1) | Value::Other("false"));
+    let is_usual = matches!(history.value(value), Value::Integer(-1) | Value::Other("false"))
+        || matches!(history.value(value), Value::Text(text) if is_hex_zero(text));
     let is_certain = found.len() > 1 && (is_early || is_usual) && !is_of_jepsen;
     Vec::from_iter(
         read_as_absent(survey, value)
             .filter(|_| !survey.is_written(value))
             .map(|reading| reading.certain_if(is_certain)),
     )
+}
+
+fn is_hex_zero(text: &str) -> bool {
+    text.trim_end_matches('0') == "0x"
 }
 
 /// A table may have the elements of a set in one cell, as in `1;2;3`.
