@@ -230,3 +230,11 @@ fn a_failed_write_of_zero_leaves_the_initial_value_open() {
         assert_ends(&check(&text, "--initial 0"), 0, "linearizable");
     }
 }
+
+#[test]
+fn a_log_whose_appends_state_no_offset_may_count_from_one() {
+    let text = table("op,value,offset append,a, append,b, append,c, read,b,2 read,c,3");
+    assert_refused(&text, "", "--assume offsets=from-one");
+    assert_ends(&check(&text, "--assume offsets=from-one"), 0, "linearizable");
+    assert_fails("op,value,offset append,a, append,b, append,c, read,c,1 read,b,2");
+}

@@ -124,7 +124,9 @@ pub(super) fn find_positions(field: &Field<'_>) -> Option<Reading> {
     let is_certain =
         is_log && is_asked && (is_named && 3 * known >= 2 * found || is_shown && column.is_named(&INDICES));
     // As a doubt, this reading is checked alone, so it must allow any numbering.
-    let is_doubt = !is_certain && survey.context.assumed.iter().all(|(subject, _)| subject != "offsets");
+    // Where only reads have positions, they count the appends, and whoever assumes them means that.
+    let is_settled = |subject: &str| subject == "offsets" || subject == column.name && reads == given.len();
+    let is_doubt = !is_certain && !survey.context.assumed.iter().any(|(subject, _)| is_settled(subject));
     let says = if is_doubt {
         "is the position of a record, in any numbering, and a read may stop early"
     } else {

@@ -6,7 +6,7 @@ use super::edits::Edits;
 use super::numbering::{integer_answer, set_answer};
 use super::survey::{INTEGER, Map, Survey};
 use super::{Outcome, Reading};
-use crate::history::{Atom, History, Op, Operation, Output};
+use crate::history::{Atom, History, Op, Operation, OperationId, Output};
 use crate::sort;
 
 /// The tokens or offsets that each key has given out, in order.
@@ -55,9 +55,17 @@ pub(super) fn list_offsets(survey: &Survey<'_>) -> Vec<Reading> {
     let shifted = Reading::new("offsets", "shifted", shift).worded(LITERAL, "offsets count from the least one");
     let mut rising =
         Reading::new("offsets", "rising", rank).worded(LITERAL, "offsets need only rise, and are shown as 0, 1, 2");
-    rising.is_partial = has_unplaced_records(history);
+    rising.is_partial = has_unplaced_records(history) || !list_unseen(history).is_empty();
     rising.is_certain = has_own_gaps && !rising.is_partial;
-    let mut readings = vec![shifted.certain_if(counts_from(&given, 1)), rising];
+    let mut readings = vec![shifted.certain_if(counts_from(&given, 1))];
+    if is_assumed || survey.shapes.answers("append") & INTEGER != 0 {
+        readings.push(rising);
+    }
+    if survey.shapes.answers("append") & INTEGER == 0 {
+        // Readers that are told no offsets can only count, and may never ask for the first record.
+        let from_one = |history: &mut History| renumber(history, |_, offset| offset.max(1) - 1);
+        readings.push(Reading::new("offsets", "from-one", from_one).worded(LITERAL, "offsets count from 1"));
+    }
     for reading in &mut readings {
         reading.line = history.line(first);
         reading.is_last = true;
@@ -103,6 +111,24 @@ fn has_unplaced_records(history: &History) -> bool {
         let mut others = list_records(history, &it).iter().skip(placed);
         others.any(|&record| untold.binary_search(&(it.op.key(), record)).is_ok())
     })
+}
+
+/// Lists the completed appends that were told no offset, and whose records nobody has read.
+fn list_unseen(history: &History) -> Vec<OperationId> {
+    let seen = sort::distinct(history.operations().flat_map(|it| {
+        list_records(history, &it)
+            .iter()
+            .map(move |&record| (it.op.key(), record))
+    }));
+    let is_unseen = |&id: &OperationId| match history.operation(id) {
+        Operation {
+            op: Op::Append { key, value },
+            output: Some(Output::Ok),
+            ..
+        } => seen.binary_search(&(key, value)).is_err(),
+        _ => false,
+    };
+    history.ids().filter(is_unseen).collect()
 }
 
 fn list_given(history: &History) -> Given {
@@ -167,6 +193,9 @@ pub(super) fn rank(history: &mut History) {
             _ => {}
         });
     } else {
+        // These have no rank, so the log must be free to leave them out.
+        let unseen = list_unseen(history);
+        history.set_outputs(&unseen, None);
         renumber(history, |given, offset| {
             given.partition_point(|&other| other < offset) as i64
         });
