@@ -39,6 +39,7 @@ mod released;
 mod run;
 #[cfg(target_os = "linux")]
 mod running;
+mod shapes;
 mod shards;
 mod skip;
 #[cfg(target_os = "linux")]

@@ -194,7 +194,9 @@ impl<'s> Finder<'s> {
             return;
         }
         let mut fields = self.list_free();
-        fields.retain(|field| self.list_data(field, |info| !is_swap(info)).is_empty());
+        fields.retain(|field| {
+            Role::Output.rank_name(&field.name).is_none() && self.list_data(field, |info| !is_swap(info)).is_empty()
+        });
         fields.extend([values].into_iter().chain(self.field(Role::To)));
         fields.retain(|field| !self.list_data(field, is_swap).is_empty());
         let written = sort::distinct(self.list_data(values, takes_value).iter().map(|seen| seen.number));

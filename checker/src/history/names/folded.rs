@@ -1,6 +1,6 @@
 //! Fields that hold several of ours: an object, a variant of a Rust enum, or a command such as `SET x 1`.
 
-use checker_core::internal::formats::{Naming, Record, Role, parse_text, word};
+use checker_core::internal::formats::{Naming, Record, Role, parse_text, stem, word};
 
 use super::verbs;
 use crate::history::HistoryError;
@@ -24,6 +24,18 @@ pub(super) fn has_verb(value: &Form<'_>) -> bool {
     list_parts(value, Role::Op).filter_map(word).any(verbs::is_verb) || entries.iter().any(|(_, inner)| has_verb(inner))
 }
 
+/// Returns whether a field called `name` may hold the operation with its arguments.
+pub(super) fn names_request(name: &str) -> bool {
+    matches!(&*stem(name), "request" | "req" | "input" | "args") || Role::Op.rank_name(name).is_some()
+}
+
+/// Returns whether `tag`, the only name in the field `name`, is an operation. An argument may be called `member` too.
+fn is_variant(name: &str, tag: &str) -> bool {
+    verbs::is_verb(tag)
+        && (Role::Op.rank_name(name).is_some()
+            || names_request(name) && tag.starts_with(char::is_uppercase) && Role::Value.rank_name(tag).is_none())
+}
+
 pub(super) fn has_parts(name: &str, value: &Form<'_>) -> bool {
     let Form::Map(entries) = value else {
         return split_command(name, value).is_some();
@@ -32,7 +44,7 @@ pub(super) fn has_parts(name: &str, value: &Form<'_>) -> bool {
     names.any(|inner| {
         matches!(&*inner.to_ascii_lowercase(), "op" | "type" | "key" | "value")
             || Role::Call.rank_name(inner).is_some()
-            || entries.len() == 1 && verbs::is_verb(inner) && Role::Op.rank_name(name).is_some()
+            || entries.len() == 1 && is_variant(name, inner)
     })
 }
 
@@ -42,8 +54,7 @@ pub(super) fn split<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, For
         return split_command(name, value);
     };
     if let [(tag, inside)] = &entries[..]
-        && word(tag).is_some_and(verbs::is_verb)
-        && Role::Op.rank_name(name).is_some()
+        && word(tag).is_some_and(|tag| is_variant(name, tag))
     {
         let mut parts = match inside {
             Form::Map(entries) => name_entries(name, entries),

@@ -196,12 +196,15 @@ impl<'s> Finder<'s> {
     /// Finds one time and a duration. Where names leave the unit open, or whether the time is the call or the return,
     /// the one choice is taken under which no client overlaps itself.
     fn find_duration(&mut self) -> Option<()> {
-        let length = only(self.list_free().into_iter().filter(|field| {
-            matches!(
-                &*stem(&field.name),
-                "duration" | "dur" | "latency" | "lat" | "elapsed" | "took" | "rtt"
-            )
-        }))?;
+        let mut lengths = self.list_free();
+        lengths.retain(|field| field.is_named("duration dur latency lat elapsed took rtt"));
+        // Fields that always agree are no rivals.
+        lengths.dedup_by(|one, other| {
+            one.given()
+                .map(|seen| seen.time)
+                .eq(other.given().map(|seen| seen.time))
+        });
+        let length = only(lengths.into_iter())?;
         let end = self.find_named(Role::Return, &SeenField::is_time);
         let (time, choices): (_, &[bool]) = match (self.field(Role::Call), end) {
             (Some(call), _) => (call, &[false]),
@@ -293,6 +296,21 @@ impl<'s> Finder<'s> {
         let mut guesses = self.options.fields.iter_mut().skip(self.given_fields);
         if let Some((client, (_, theirs))) = client.zip(guesses.find(|(_, theirs)| *theirs == named.name)) {
             theirs.clone_from(&client.name);
+        }
+    }
+
+    /// A logger's `process` is that of the operating system. If it cannot pair the events, its threads may.
+    pub(super) fn replace_process(&mut self) {
+        let Some(process) = self.field(Role::Client) else {
+            return;
+        };
+        if process.is_named("process")
+            && self.given_fields == 0
+            && process.is_constant()
+            && !self.pairs_events(process)
+            && let Some(thread) = self.find_named(Role::Client, &|field| self.pairs_events(field))
+        {
+            self.options.fields.push(("process".to_owned(), thread.name.clone()));
         }
     }
 

@@ -74,17 +74,32 @@ fn take_sample(file: &mut Preview<'_>, options: &ReadOptions) -> Result<Sample, 
     Ok(sample)
 }
 
-fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<Named> {
-    let types = only(sample.fields.iter().filter(|field| {
+/// Returns the field that says whether a record is a call or a return.
+fn find_types(sample: &Sample) -> Option<&SeenField> {
+    let kinds = |field: &SeenField| {
+        field
+            .given()
+            .map(|seen| verbs::find_type(&seen.word))
+            .collect::<Vec<_>>()
+    };
+    let fields = sample.fields.iter().filter(|field| {
         // As operations, `send` and `recv` are those of a channel.
         let is_of_channel =
             field.given().all(|seen| verbs::is_verb(&seen.word)) && field.is_named("op operation method action");
-        let mut words = field.given().map(|seen| verbs::find_type(&seen.word));
+        let kinds = kinds(field);
         !is_of_channel
-            && words.clone().all(|kind| kind.is_some())
-            && words.clone().any(|kind| kind == Some("invoke"))
-            && words.any(|kind| kind != Some("invoke"))
-    }));
+            && !kinds.contains(&None)
+            && kinds.contains(&Some("invoke"))
+            && kinds.iter().any(|kind| *kind != Some("invoke"))
+    });
+    let mut fields: Vec<_> = fields.collect();
+    // A log's message may say the same in other words.
+    fields.dedup_by(|one, other| kinds(one) == kinds(other));
+    only(fields.into_iter())
+}
+
+fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<Named> {
+    let types = find_types(sample);
     let mut finder = Finder {
         sample,
         options: options.clone(),
@@ -252,6 +267,7 @@ impl<'s> Finder<'s> {
             );
         }
         if self.dialect == Dialect::Events {
+            self.replace_process();
             self.assign(Role::Time, self.find_named(Role::Time, &SeenField::is_time));
             return Some(());
         }
@@ -293,6 +309,13 @@ impl<'s> Finder<'s> {
                 only(self.list_free().into_iter().filter(|field| {
                     let is_named = match &*stem(&field.name) {
                         "update" | "next" => role == Role::To,
+                        // Rust's atomics call it so. Elsewhere it is the value that was found.
+                        "current" => {
+                            role == Role::From
+                                && self.field(Role::Op).is_some_and(|verbs| {
+                                    verbs.given().any(|seen| verbs::strip(&seen.word) == "compareexchange")
+                                })
+                        }
                         // Only an invocation shows that this is no answer.
                         "prev" | "prevvalue" => {
                             role == Role::From
@@ -430,7 +453,7 @@ impl<'s> Finder<'s> {
         {
             let flag = self.infer_flag();
             // These names say which value is yes.
-            self.reshape.has_guessed_flags = flag.is_some_and(|flag| !flag.is_named("inserted stored"));
+            self.reshape.has_guessed_flags = flag.is_some_and(|flag| !flag.is_named("inserted stored created"));
             self.assign(Role::Ok, flag);
         }
         let answers = [Role::Ok, Role::Output]

@@ -9,7 +9,11 @@ use super::{Finder, only, verbs};
 
 impl Finder<'_> {
     pub(super) fn find_verbs(&mut self) {
-        let verbs = self.list_free().into_iter().filter(|field| {
+        // A `call` may say what was called, and not when.
+        let call = self
+            .field(Role::Call)
+            .filter(|field| field.is_named("call") && self.given_fields == 0);
+        let verbs = self.list_free().into_iter().chain(call).filter(|field| {
             let is_verb = |seen: &&Seen| self.naming().function(&seen.word).is_ok() || verbs::is_verb(&seen.word);
             // A level of isolation may be called "snapshot".
             2 * field.given().filter(is_verb).count() > field.given().count()

@@ -71,6 +71,14 @@ pub(super) fn apply(record: &mut Record<'_>, words: &[String], naming: &Naming<'
     *record.slot(Role::Ok) = Some(Form::Boolean(true));
 }
 
+/// Returns the value that a compare-and-set expects.
+pub(super) fn find_expected<'r, 't>(record: &'r Record<'t>) -> Option<&'r Form<'t>> {
+    match (record.given(Role::From), record.given(Role::Value)) {
+        (None, Some(Form::Sequence(ends))) => ends.first(),
+        (from, _) => from,
+    }
+}
+
 /// Turns a compare-and-set that has changed nothing, and shown the value, into a read.
 pub(super) fn make_read(record: &mut Record<'_>) {
     *record.slot(Role::Op) = Some(Form::Keyword("read"));

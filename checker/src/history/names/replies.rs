@@ -29,7 +29,9 @@ impl Finder<'_> {
         let outputs = self
             .field(Role::Output)
             .filter(|_| self.dialect == Dialect::Operations)?;
-        self.find_granted(outputs).or_else(|| self.find_found(outputs))
+        self.find_granted(outputs)
+            .or_else(|| self.find_found(outputs))
+            .or_else(|| self.find_found_of_pairs(outputs))
     }
 
     fn find_granted(&self, outputs: &SeenField) -> Option<Reply> {
@@ -55,6 +57,31 @@ impl Finder<'_> {
             }
         }
         (released[1] > 4 * released[0]).then_some(Reply::Granted)
+    }
+
+    /// As `find_found`, where the expected and the new value are a list.
+    fn find_found_of_pairs(&self, outputs: &SeenField) -> Option<Reply> {
+        let [Some(values), None, None] = [Role::Value, Role::From, Role::Ok].map(|role| self.field(role)) else {
+            return None;
+        };
+        let answers = self.list_values(outputs, is_swap);
+        let is_expected = |seen: &Seen| {
+            values
+                .at(seen.record)
+                .and_then(|own| own.pair)
+                .is_some_and(|[from, to]| from == seen.number && from != to)
+        };
+        let is_named = self
+            .list_values(self.field(Role::Op)?, is_swap)
+            .iter()
+            .all(|seen| super::verbs::strip(&seen.word) == "compareexchange");
+        (answers
+            .iter()
+            .all(|seen| matches!(seen.tone, Tone::Zero | Tone::Number) && !seen.is_result)
+            && answers
+                .iter()
+                .any(|seen| !seen.is_flag && (is_named || is_expected(seen))))
+        .then_some(Reply::Found)
     }
 
     fn find_found(&self, outputs: &SeenField) -> Option<Reply> {
@@ -96,7 +123,7 @@ impl Reply {
             (Reply::Granted, "acquire") => parse_flag(output).map_or_else(|| output.clone(), Form::Boolean),
             // Beside an error, the field may never have been set.
             (Reply::Found, "cas") if super::previous::has_error(record) => Form::Nil,
-            (Reply::Found, "cas") if record.given(Role::From) == Some(output) => Form::Boolean(true),
+            (Reply::Found, "cas") if super::previous::find_expected(record) == Some(output) => Form::Boolean(true),
             (Reply::Found, "cas") => {
                 super::previous::make_read(record);
                 return Ok(());

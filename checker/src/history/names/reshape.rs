@@ -248,6 +248,10 @@ impl Reshape {
         {
             answer = Some(super::results::apply(result, &mut record, naming)?);
         }
+        // Where requests are objects, an empty one is a response without a value.
+        if !self.folded.is_empty() && answer == Some(Form::Map(Vec::new())) {
+            answer = Some(Form::Nil);
+        }
         let has_source = |role| {
             self.sources
                 .iter()

@@ -31,10 +31,7 @@ pub(super) fn apply<'t>(
     naming: &Naming<'_>,
 ) -> Result<Form<'t>, HistoryError> {
     let verb = verbs::strip(record.given(Role::Op).and_then(word).unwrap_or_default());
-    let expected = match record.given(Role::Value) {
-        Some(Form::Sequence(ends)) => ends.first(),
-        _ => record.given(Role::From),
-    };
+    let expected = super::previous::find_expected(record);
     Ok(match (&*verb, result) {
         // An atomic answers with the value that it found, either way.
         ("compareexchange", Ok(found)) if expected == Some(&found) => Form::Boolean(true),

@@ -41,6 +41,8 @@ pub(super) struct Seen {
     pub(super) number: i64,
     /// The length of a list.
     pub(super) items: Option<usize>,
+    /// The numbers of its last two items.
+    pub(super) pair: Option<[i64; 2]>,
     pub(super) is_flag: bool,
     /// Whether it is a `Result` of Rust.
     pub(super) is_result: bool,
@@ -68,7 +70,8 @@ pub(super) fn is_remark(record: &Record<'_>) -> bool {
             let is_ours = [Role::Client, Role::Key, Role::Value, Role::Output]
                 .iter()
                 .any(|role| role.rank_name(&other.name).is_some())
-                && other.name != "ops";
+                // A summary counts `ops`, and a logger adds its `caller` and `pid` to every line.
+&& !matches!(&*other.name, "ops" | "caller" | "pid");
             let is_verb = word(&other.value).is_some_and(|word| {
                 super::verbs::is_verb(word) || super::verbs::find_type(word).is_some() && other.name != "level"
             });
@@ -125,11 +128,7 @@ impl Sample {
             .fields
             .iter()
             .filter(|field| field.given().any(|seen| seen.is_folded) || envelope == Some(&field.name));
-        let is_request = |name: &str| {
-            matches!(&*stem(name), "request" | "req" | "input" | "args")
-                || Role::Op.rank_name(name).is_some()
-                || envelope == Some(name)
-        };
+        let is_request = |name: &str| super::folded::names_request(name) || envelope == Some(name);
         let names: Vec<&str> = objects.map(|field| &*field.name).collect();
         if names
             .iter()
@@ -199,7 +198,11 @@ impl Sample {
             field.mentions += 1;
             field.dashes.extend((word(value) == Some("-")).then_some(self.records));
             if *value != Form::Nil && !matches!(word(value), Some("" | "-")) {
-                let (tone, number) = Tone::of_value(value);
+                let result = super::results::split(value);
+                let (tone, number) = Tone::of_value(match &result {
+                    Some(Ok(answer)) => answer,
+                    _ => value,
+                });
                 let text = word(value).unwrap_or_default();
                 let may_be_time = text.is_empty() || text.len() < 64 && !matches!(tone, Tone::Word | Tone::Success);
                 field.values.push(Seen {
@@ -212,6 +215,12 @@ impl Sample {
                     } else {
                         None
                     },
+                    pair: match value {
+                        Form::Sequence(items) => items
+                            .last_chunk()
+                            .map(|pair| pair.each_ref().map(|item| Tone::of_value(item).1)),
+                        _ => None,
+                    },
                     is_flag: parse_flag(value).is_some(),
                     has_verb: super::folded::has_verb(value),
                     has_bare_key: super::folded::list_parts(value, Role::Key).count() > 0
@@ -223,7 +232,7 @@ impl Sample {
                         .flatten()
                         .map(transactions::number_entry)
                         .collect(),
-                    is_result: super::results::split(value).is_some(),
+                    is_result: result.is_some(),
                     has_ends: super::folded::split_ends(value).is_some(),
                     is_folded: super::folded::has_parts(&other.name, value),
                     time: may_be_time.then(|| Moment::parse(value)).flatten(),

@@ -195,7 +195,9 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         && !has(POP_MIN);
     let is_queue = has("field queue,take,poll,dequeue,enqueue,offer,shift");
     let has_writes = has("put,set,write,store,save,update,upsert,upload");
-    let is_store = has_writes || inserts_values;
+    // If nothing else can create a value, a `replace` does not ask for one.
+    let only_replaces = has("replace") && !has_writes && !has("insert,add,create,putifabsent,expecting replace");
+    let is_store = has_writes || inserts_values || only_replaces;
     Some(match &*verb {
         verb if is_among(verb, POP_MIN) => "pop-min",
         // A reading turns the order round.
@@ -232,6 +234,7 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         {
             "read"
         }
+        "replace" if only_replaces => "write",
         // Beside a plain write, an insert needs the key to be absent.
         "insert" if inserts_values && !has_writes => "write",
         "nextid" | "nextval" | "nextticket" | "issueid" | "newuuid" | "generateuuid" | "newid" | "genid"

@@ -249,7 +249,8 @@ const SETTLING: [Source; 23] = [
     objects::list_strangers,
 ];
 
-const OTHERS: [Source; 17] = [
+const OTHERS: [Source; 18] = [
+    ranks::list_sequences,
     numbering::list_counts,
     numbering::list_decrements,
     values::list_deletes,

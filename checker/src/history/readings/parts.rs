@@ -14,7 +14,8 @@ use checker_core::internal::formats::Tone;
 const SHORT: usize = 8;
 
 /// Words that may name a part of the key, or something else.
-const PARTS: [&str; 24] = [
+const PARTS: [&str; 25] = [
+    "stream",
     "doc",
     "env",
     "environment",
@@ -111,7 +112,7 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     reading.against = (!may_hide).then_some(Outcome::Fails);
     let is_evident = column.is_named_as_key && 4 * travel.across < travel.expected.max(1) && travel.within > 0;
     // A name that only suggests a part is enough if no value leaves its part, and the parts then pass.
-    let is_named = column.is_named(&PARTS) || lacks_keys && column.is_named(&["key"]);
+    let is_named = column.is_named(&PARTS) || lacks_keys && (column.is_named(&["key"]) || column.name == "name");
     let is_long = history.len() > 2 * SHORT;
     // In a short file, parts may follow one another by chance. A `partition` that is on or off is a fault.
     let may_be_phase = !is_interleaved(field) && (is_long || column.is_named(&["partition"]));

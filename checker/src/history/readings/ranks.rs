@@ -1,4 +1,4 @@
-//! Readings of how fencing tokens and the offsets of a log are numbered.
+//! Readings of how fencing tokens, identifiers and the offsets of a log are numbered.
 //!
 //! The models count without gaps. Numbers that need only rise are therefore replaced by their ranks.
 
@@ -24,6 +24,51 @@ pub(super) fn list_tokens(survey: &Survey<'_>) -> Vec<Reading> {
         "tokens need only rise, and are shown as 1, 2, 3",
     );
     vec![reading.against(Outcome::Fails).certain_if(true)]
+}
+
+/// Identifiers that nearly always rise may come from a sequence, which promises more than that they differ.
+pub(super) fn list_sequences(survey: &Survey<'_>) -> Vec<Reading> {
+    let history = survey.history;
+    if survey.shapes.answers("generate") != INTEGER
+        || survey.context.model.is_some()
+        || history.import().evidence.is_of_jepsen()
+    {
+        return Vec::new();
+    }
+    let issued = sort::distinct(
+        history
+            .ids()
+            .zip(history.operations())
+            .filter_map(|(id, it)| Some((history.key_place(id), integer_answer(&it)?, id))),
+    );
+    let mut falls = Vec::new();
+    for of_key in issued.chunk_by(|one, other| one.0 == other.0) {
+        let mut earliest_return = u64::MAX;
+        for &(_, _, id) in of_key.iter().rev() {
+            falls.extend((earliest_return < history.call(id)).then_some(id));
+            earliest_return = earliest_return.min(history.returned(id).unwrap_or(u64::MAX));
+        }
+    }
+    // Random identifiers, and those from a range for each node, fall all the time.
+    let Some(&first) = falls.first().filter(|_| 4 * falls.len() < issued.len()) else {
+        return Vec::new();
+    };
+    let reading = Reading::new("identifiers", "rising", |history| {
+        renumber(history, |given, number| {
+            given.partition_point(|&other| other <= number) as i64
+        });
+        history.edit_with_failed(&|it| {
+            it.op = Op::Add {
+                key: it.op.key(),
+                value: Atom::Integer(1),
+            }
+        });
+    });
+    let reading = reading.worded(
+        "identifiers need only differ",
+        "they must rise, and are shown as a counter",
+    );
+    vec![reading.at(history, first).against(Outcome::Passes)]
 }
 
 /// Offsets may start anywhere, and may have gaps.

@@ -194,7 +194,18 @@ pub(super) fn list_types(survey: &Survey<'_>) -> Vec<Reading> {
         && respell(history, found).is_some()
         && respell(history, written).is_none();
     let differ = (shapes.all_arguments() & shapes.answers("read") & !NULL == 0) && type_of(found) != type_of(written);
-    let is_amount = shapes.arguments("add") == TEXT && shapes.all_answers() & (TEXT | LIST) == TEXT;
+    // Redis answers an increment with a number, and a read of it with a string.
+    let has_spelled_totals = shapes.answers("add") & INTEGER != 0 && shapes.answers("read") & (TEXT | LIST) == TEXT;
+    let spelled = history
+        .operations()
+        .take_while(|_| has_spelled_totals)
+        .find_map(|it| match it.output {
+            Some(Output::Value(text @ Atom::Text(_))) => Some(text),
+            _ => None,
+        });
+    let found = spelled.unwrap_or(found);
+    let is_amount =
+        spelled.is_some() || shapes.arguments("add") == TEXT && shapes.all_answers() & (TEXT | LIST) == TEXT;
     if is_printed && !survey.is_written(found) || is_amount || differ && !shapes.appends_to_strings() {
         let reading = read_as_spelled(history, found).or_else(|| read_as_spelled(history, written));
         if let Some(reading) = reading.filter(|_| !survey.context.assumes("values", super::LITERAL)) {

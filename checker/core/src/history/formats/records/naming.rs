@@ -45,7 +45,7 @@ impl Role {
         match self {
             Role::Client => {
                 "client thread tid goroutine worker task process proc session conn connection actor caller pid cid \
-                 vu fiber coroutine greenlet isolate spid backendpid sess owner holder"
+                 vu fiber coroutine greenlet isolate spid backendpid sess owner holder rank"
             }
             Role::Op => "op operation f optype function fn cmd command action method verb kind type",
             Role::Key => {
@@ -54,7 +54,7 @@ impl Role {
             }
             Role::Value => {
                 "value val v arg args argument arguments params input payload element elem member item amount delta \
-                 amt written writevalue writtenvalue ops mops"
+                 amt written writevalue writtenvalue ops mops operand"
             }
             Role::From => {
                 "from old oldvalue oldval expected expectedvalue expect compare src source fromaccount \
@@ -66,7 +66,7 @@ impl Role {
             }
             Role::Output => {
                 "output result res response resp reply out ret retval returned returnvalue readvalue observed got \
-                 results"
+                 results returnedvalue"
             }
             Role::Ok => "ok success succeeded swapped applied acquired granted accepted",
             Role::Call => {
@@ -105,7 +105,7 @@ impl Role {
 }
 
 fn is_of_time(word: &str) -> bool {
-    "t ts time timestamp mono tick at utc unix epoch s sec secs seconds ms millis us micros ns nano nanos"
+    "t ts time timestamp stamp mono tick at utc unix epoch s sec secs seconds ms millis us micros ns nano nanos"
         .split(' ')
         .any(|own| own == word)
 }

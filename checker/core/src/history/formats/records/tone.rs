@@ -115,6 +115,8 @@ impl Tone {
         let tone = Tone::of_text(text);
         match (tone == Tone::Word).then(|| parse_flag(value)).flatten() {
             Some(flag) => Tone::of_value(&Form::Boolean(flag)),
+            // A request that is "accepted" may still be waiting.
+            None if text.eq_ignore_ascii_case("accepted") => (Tone::Word, identify(text)),
             None if tone == Tone::Effect => (Tone::Success, identify(text)),
             None => (tone, identify(text)),
         }
@@ -161,7 +163,7 @@ impl Tone {
         match word {
             "ok" | "okay" | "success" | "succeeded" | "successful" | "done" | "completed" | "acked"
             | "acknowledged" => Tone::Success,
-            "committed" | "applied" | "swapped" | "granted" | "acquired" | "released" => Tone::Effect,
+            "committed" | "applied" | "swapped" | "granted" | "acquired" | "released" | "accepted" => Tone::Effect,
             _ if LIFETIMES.contains(&word) => Tone::Terms,
             "nx" | "xx" | "unless" | "if" | "expected" | "expect" | "append" | "incr" | "merge" => Tone::Terms,
             "error" | "errors" | "err" | "errno" | "exception" | "fail" | "failed" | "failure" | "refused" | "exc"
@@ -261,6 +263,7 @@ pub fn is_outcome(name: &str) -> bool {
                     | "type"
                     | "kind"
                     | "class"
+                    | "info"
                     | "http"
                     | "grpc"
                     | "txn"

@@ -42,9 +42,17 @@ pub(in crate::history) fn find_header(head: &str, options: &ReadOptions) -> Opti
     let is_field = |cell: &&str| {
         let name = cell.trim_matches(|letter: char| letter == '"' || letter == MARK || letter.is_whitespace());
         namings.iter().any(|naming| naming.role(name).is_some())
-            || [Role::Client, Role::Op, Role::Call, Role::Return]
-                .iter()
-                .any(|role| role.rank_name(name).is_some() && !name.contains([':', '{']))
+            || [
+                Role::Client,
+                Role::Op,
+                Role::Call,
+                Role::Return,
+                Role::Time,
+                Role::Key,
+                Role::Value,
+            ]
+            .iter()
+            .any(|role| role.rank_name(name).is_some() && !name.contains([':', '{']))
     };
     (1..).zip(head.lines().take(LINES_BEFORE_MAX)).find_map(|(line, text)| {
         if let Some(delimiter) = expanded::find_separator(text) {
