@@ -238,3 +238,14 @@ fn a_log_whose_appends_state_no_offset_may_count_from_one() {
     assert_ends(&check(&text, "--assume offsets=from-one"), 0, "linearizable");
     assert_fails("op,value,offset append,a, append,b, append,c, read,c,1 read,b,2");
 }
+
+#[test]
+fn inferred_balances_do_not_hide_a_transfer_that_was_lost_before_the_first_read() {
+    let text = r#"{@,"op":"transfer","from":"a","to":"b","amount":7,"ok":true}
+        {@,"op":"transfer","from":"b","to":"a","amount":2,"ok":true}
+        {@,"op":"read","output":{"a":102,"b":98}}"#;
+    assert_refused(text, "", "--assume initial=equal");
+    assert_ends(&check(text, "--assume initial=equal"), 100, "not linearizable");
+    assert_ends(&check(text, "--assume initial=literal"), 0, "linearizable");
+    assert_ends(&check(&text.replace("98", "50"), ""), 0, "linearizable");
+}

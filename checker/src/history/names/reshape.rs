@@ -223,8 +223,10 @@ impl Reshape {
             }
             accesses.apply(&mut record)?;
         }
-        if self.has_null_dashes && record.given(Role::Value).and_then(word) == Some("-") {
-            *record.slot(Role::Value) = Some(Form::Nil);
+        for role in [Role::Value, Role::Output] {
+            if self.has_null_dashes && record.given(role).and_then(word) == Some("-") {
+                *record.slot(role) = Some(Form::Nil);
+            }
         }
         let function = record
             .given(Role::Op)

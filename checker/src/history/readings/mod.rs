@@ -20,12 +20,14 @@
 //! | `answers` | what `ok` and the value of a completion say |
 //! | `numbering`, `ranks` | where registers and counters start, and how tokens and offsets count |
 //! | `logs` | which records of a log are read |
+//! | `banks` | which accounts a read lists, and what they start with |
 //! | `objects` | whether the object is a queue, and whether a lock knows its holder |
 //! | `order` | what came first |
 //!
 //! `survey` and `field` hold what they know of the history and of one field, and `edits` the changes that they share.
 
 mod answers;
+mod banks;
 mod edits;
 mod encodings;
 mod errors;
@@ -115,11 +117,11 @@ pub enum Outcome {
 }
 
 /// How a reading changes the question that is asked of its history.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Variation {
-    /// Registers start at 0.
-    pub starts_at_zero: bool,
+    /// The initial value, in place of the usual one.
+    pub initial: Option<OwnedValue>,
     /// Only each client's own order is known.
     pub lacks_real_time: bool,
 }
@@ -204,8 +206,8 @@ impl Reading {
     /// Makes this the meaning of `history`, and closes its subject.
     fn adopt(&self, history: &mut History, context: &mut Context) -> Note {
         (self.edit)(history);
-        if self.variation.starts_at_zero {
-            context.initial = Some(OwnedValue::Integer(0));
+        if self.variation.initial.is_some() {
+            context.initial.clone_from(&self.variation.initial);
         }
         context.assumed.push((self.subject.clone(), LITERAL.to_owned()));
         if context.assumes(&self.subject, self.meaning) {
@@ -235,7 +237,7 @@ const SETTLING: [Source; 23] = [
     values::list_printed_nulls,
     errors::list_messages,
     logs::list_named_positions,
-    objects::list_accounts,
+    banks::list_accounts,
     values::list_joined,
     values::list_types,
     values::list_sentinels,
@@ -249,7 +251,8 @@ const SETTLING: [Source; 23] = [
     objects::list_strangers,
 ];
 
-const OTHERS: [Source; 18] = [
+const OTHERS: [Source; 19] = [
+    banks::list_starts,
     ranks::list_sequences,
     numbering::list_counts,
     numbering::list_decrements,
@@ -401,13 +404,13 @@ pub fn weigh(
         let mut variation = Variation::default();
         for reading in trial {
             (reading.edit)(&mut other);
-            variation.starts_at_zero |= reading.variation.starts_at_zero;
+            variation.initial = variation.initial.or_else(|| reading.variation.initial.clone());
             variation.lacks_real_time |= reading.variation.lacks_real_time;
         }
         // Even if both fail, the other doubts are to be weighed in the history that the file means.
         // An initial value would close the other doubts about the start, so it is adopted only if it passes.
         let is_stated = outcome == Outcome::Fails
-            && !variation.starts_at_zero
+            && variation.initial.is_none()
             && matches!(trial[..], [reading] if reading.is_certain);
         match (
             check(&other, variation).filter(|found| *found != outcome || is_stated),

@@ -44,7 +44,7 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
     if let Some(id) = survey.find_reader(ZERO) {
         let mut reading =
             Reading::new("initial", "zero", |_| {}).worded("the initial value is null", "the initial value is 0");
-        reading.variation.starts_at_zero = true;
+        reading.variation.initial = Some(OwnedValue::Integer(0));
         // Nothing else explains a 0 that nobody wrote, in a file of some length in which nothing is ever null.
         reading.is_certain = history.len() > 5
             && !survey.is_written(ZERO)

@@ -61,47 +61,6 @@ fn as_of_queue(op: Op<Atom>) -> Op<Atom> {
     }
 }
 
-/// A bank whose accounts are numbered may be read as a plain list of balances.
-pub(super) fn list_accounts(survey: &Survey<'_>) -> Vec<Reading> {
-    let history = survey.history;
-    if survey.shapes.arguments("transfer") == 0 {
-        return Vec::new();
-    }
-    let mut accounts = Vec::new();
-    let mut reads = Vec::new();
-    for (id, operation) in history.ids().zip(history.operations()) {
-        match (operation.op, operation.output) {
-            (Op::Transfer { value, .. }, _) => accounts.extend(history.items(value).iter().take(2).copied()),
-            (_, Some(Output::Value(balances))) if matches!(history.items(balances), [Atom::Integer(_), ..]) => {
-                reads.push((id, balances));
-            }
-            (_, Some(_)) => return Vec::new(),
-            _ => {}
-        }
-    }
-    let count = reads
-        .first()
-        .map_or(0, |&(_, balances)| history.items(balances).len() as i64);
-    // Only a transfer with the first or the last account shows where the numbers start.
-    let first = match sort::distinct(accounts.into_iter())[..] {
-        [Atom::Integer(0), .., Atom::Integer(last)] if last < count => 0,
-        [Atom::Integer(1..), .., Atom::Integer(last)] if last == count => 1,
-        _ => return Vec::new(),
-    };
-    let reading = Reading::new("accounts", "numbered", move |history| {
-        for &(id, balances) in &reads {
-            let mut pairs = history.items(balances).to_vec();
-            for (item, account) in pairs.iter_mut().zip(first..) {
-                *item = history.intern_list(&[Atom::Integer(account), *item]).unwrap_or(*item);
-            }
-            let answer = history.intern_list(&pairs).unwrap_or(balances);
-            history.set_outputs(&[id], Some(Output::Value(answer)));
-        }
-    });
-    let says = format!("a read lists the balances of the accounts from {first} on");
-    vec![reading.worded("a read names its accounts", &says).certain_if(true)]
-}
-
 /// The operations of a mutex whose meaning depends on who holds it, which the model does not know.
 #[derive(Default)]
 struct Holders {

@@ -3,8 +3,8 @@
 use crate::check::args::{AUTO, CheckArgs, Consistency};
 use crate::check::question::{self, Subject};
 use crate::check::reading::Source;
+use checker::history::History;
 use checker::history::readings::{Outcome, Variation};
-use checker::history::{History, OwnedValue};
 
 /// Decides `reading`, another history of the file of `source`. Returns `None` if it fits no model.
 pub(super) fn decide(
@@ -15,9 +15,7 @@ pub(super) fn decide(
     should_stop: &dyn Fn() -> bool,
 ) -> Option<Outcome> {
     let mut args = args.clone();
-    if variation.starts_at_zero {
-        args.initial = Some(OwnedValue::Integer(0));
-    }
+    args.initial = variation.initial.or(args.initial);
     if variation.lacks_real_time && args.consistency != Consistency::Eventual && !checker::kafka::is_kafka(reading) {
         args.consistency = Consistency::Sequential;
     }
