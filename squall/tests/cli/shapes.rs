@@ -69,3 +69,78 @@ fn identifiers_that_nearly_always_rise_may_have_to() {
     assert_ends(&check(text, "--model unique-ids"), 0, "linearizable");
     assert_ends(&check(&text.replace("30", "45"), ""), 0, "linearizable");
 }
+
+#[test]
+fn a_cell_that_was_shortened_for_display_gets_no_verdict() {
+    for cell in [
+        "payload-payload-p…",
+        "[Object]",
+        "1.152921504606847e+18",
+        "\"[ 1, 2, ... 1 more item ]\"",
+    ] {
+        let text = format!("@,op,value\n@,write,{cell}\n@,read,{cell}");
+        assert_refused(&text, "", "cut short");
+        assert_ends(&check(&text, "--assume cells=literal"), 0, "linearizable");
+        assert_refused(&format!("{text}\n@,read,"), "", "cut short");
+    }
+    assert_refused(
+        "client,op,value,call,return\n0,write,1,1.79867e+09,1.79867e+09\n1,read,,1.79867e+09,1.79867e+09",
+        "",
+        "rounded",
+    );
+}
+
+#[test]
+fn lists_are_read_as_python_and_postgres_print_them() {
+    for (first, second, list) in [
+        ("7", "11", "[np.int64(7), np.int64(?)]"),
+        ("7", "11", "dict_keys([7, ?])"),
+        (r"a\b", "v11", r"['a\\b', 'v?']"),
+        ("a b", "c 11", r#"{""a b"",""c ?""}"#),
+    ] {
+        assert_judged(
+            &format!("client,call,return,op,value\n1,1,2,append,{first}\n1,3,4,append,{second}\n1,5,6,read,\"{list}\""),
+            "",
+        );
+    }
+    assert_refused(
+        "@,op,value\n@,append,7\n@,read,[Ticket(7)]",
+        "",
+        "--assume answers=printed",
+    );
+}
+
+#[test]
+fn an_empty_message_is_an_error_where_success_is_null() {
+    let text = r#"{@,"op":"write","value":1,"error":null}
+        {@,"op":"write","value":2,"error":""}
+        {@,"op":"read","value":1,"error":null}"#;
+    assert_ends(&check(text, ""), 0, "1 of unknown outcome");
+    assert_ends(&check(&text.replace("null", "\"\""), ""), 100, "not linearizable");
+}
+
+#[test]
+fn a_cell_of_a_box_may_hold_a_bar_but_not_wrap() {
+    let text = "│ client │ op │ value │ call │ return │\n│ 1 │ put │ a|11 │ 1 │ 2 │\n│ 1 │ get │ a|? │ 3 │ 4 │";
+    assert_judged(text, "");
+    assert_refused(&format!("{text}\n│ │ │ more │ │ │"), "", "continues a cell");
+}
+
+#[test]
+fn text_before_each_object_is_named() {
+    assert_refused(r#"INFO:root:{@,"op":"write","value":1}"#, "", "text before its JSON");
+}
+
+#[test]
+fn a_failure_does_not_rest_on_numbers_that_were_lost() {
+    assert_refused(
+        "@,op,value\n@,append,1.152921504606847e+18\n@,read,[1152921504606846977]",
+        "",
+        "rounded",
+    );
+    assert_refused(
+        "@,op,value\n@,add,2\n@,add,3\n@,read,3\n@,add,6\n@,read,6",
+        "",
+        "amounts=unrecorded",
+    );
+}

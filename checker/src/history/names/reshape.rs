@@ -281,7 +281,7 @@ impl Reshape {
         }
         if asked.is_some()
             && event_type(&record) == Some("ok")
-            && self.answer.is_some()
+            && (self.answer.is_some() || record.field(Role::Value) == Some(&Form::Nil))
             && answer.is_none()
             && verb(&record) == "compareexchange"
         {

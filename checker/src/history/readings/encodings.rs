@@ -42,12 +42,13 @@ fn read_as_encoded(survey: &Survey<'_>) -> Option<Reading> {
         return None;
     }
     let first = ids[0];
-    let reading = Reading::new("answers", "encoded", move |history| history.set_outputs(&ids, None));
+    let mut reading = Reading::new("answers", "encoded", move |history| history.set_outputs(&ids, None));
+    reading.is_partial = true;
     Some(
         reading
             .worded(
                 "no read finds a value that was written",
-                "answers are in another encoding, and cannot be checked",
+                "answers are in another encoding",
             )
             .at(history, first),
     )

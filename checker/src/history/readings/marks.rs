@@ -49,7 +49,8 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     let mut suspects = Suspects::default();
     let mut inverse = Vec::new();
     add_stated(field, &mut suspects);
-    if !field.column.is_circumstance && field.column.name != "ok" {
+    // A coarse clock gives many records one time, which marks none of them.
+    if !field.column.is_circumstance && !matches!(&*field.column.name, "ok" | "time" | "asctime" | "@timestamp") {
         inverse = add_unusual(field, &mut suspects).unwrap_or_default();
     }
     if field.survey.may_be(Outcome::Fails) && may_be_lifetime(field) {

@@ -17,6 +17,7 @@
 //! | `parts` | whether it is a part of the key |
 //! | `values` | whether two spellings are one value, and which of them means absence |
 //! | `encodings` | whether a value stands for something else, or an answer is wrapped |
+//! | `losses` | whether a value was cut short, rounded or left escaped |
 //! | `answers` | what `ok` and the value of a completion say |
 //! | `numbering`, `ranks` | where registers and counters start, and how tokens and offsets count |
 //! | `logs` | which records of a log are read |
@@ -33,6 +34,7 @@ mod encodings;
 mod errors;
 mod field;
 mod logs;
+mod losses;
 mod marks;
 mod meanings;
 mod numbering;
@@ -251,7 +253,8 @@ const SETTLING: [Source; 23] = [
     objects::list_strangers,
 ];
 
-const OTHERS: [Source; 19] = [
+const OTHERS: [Source; 20] = [
+    losses::list,
     banks::list_starts,
     ranks::list_sequences,
     numbering::list_counts,
@@ -412,8 +415,12 @@ pub fn weigh(
         let is_stated = outcome == Outcome::Fails
             && variation.initial.is_none()
             && matches!(trial[..], [reading] if reading.is_certain);
+        // What a partial reading leaves may fit no model, which does not rule that reading out.
+        let unchecked = matches!(trial[..], [reading] if reading.is_partial).then_some(Outcome::Undecided);
         match (
-            check(&other, variation).filter(|found| *found != outcome || is_stated),
+            check(&other, variation)
+                .or(unchecked)
+                .filter(|found| *found != outcome || is_stated),
             &trial[..],
         ) {
             (None, _) => {}

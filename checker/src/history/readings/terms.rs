@@ -328,7 +328,12 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
         }
     }
     let meanings = [
-        ("condition", "makes this write conditional", None, Outcome::Fails),
+        (
+            "condition",
+            "makes this write conditional, with an unknown outcome",
+            None,
+            Outcome::Fails,
+        ),
         (
             "previous",
             "is the value that this write replaced",

@@ -22,6 +22,8 @@ fn respell(history: &History, atom: Atom) -> Option<OwnedValue> {
     };
     let value = match form {
         Form::Nil => return None,
+        // A float of this size stands for many integers.
+        Form::Integer(integer) if integer.unsigned_abs() > 1 << 53 && text.contains("e+") => return None,
         Form::Integer(integer) => OwnedValue::Integer(integer),
         _ => to_value(&form).ok()?,
     };

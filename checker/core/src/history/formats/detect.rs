@@ -81,6 +81,15 @@ pub(super) fn kind(head: &[u8], options: &ReadOptions) -> Result<Kind, HistoryEr
         },
         _ if plume::is_line(line) => return Ok(Kind::Plume),
         _ if log::is_event(line) => Syntax::Text,
+        _ if line.trim_end().ends_with('}')
+            && line.contains("{\"")
+            && !rest.lines().any(log::has_event)
+            && table::find_header(text, options).is_none() =>
+        {
+            return Err(
+                place.refuse("this line has text before its JSON object; remove it, as with `sed 's/^[^{]*//'`")
+            );
+        }
         _ if log::begins_log(line) => Syntax::Log,
         _ => match table::find_header(text, options) {
             Some(header) => Syntax::Table(header),

@@ -66,6 +66,7 @@ fn parse_nested(text: &str, depth: usize) -> Form<'_> {
         _ if text.eq_ignore_ascii_case("true") => Some(Form::Boolean(true)),
         _ if text.eq_ignore_ascii_case("false") => Some(Form::Boolean(false)),
         [b'"', ..] => json::form(text).ok(),
+        [b'\'', inside @ .., b'\''] if depth > 0 && inside.contains(&b'\\') => unescape(&text[1..text.len() - 1]),
         [b'\'', inside @ .., b'\''] | [b'b', b'\'', inside @ .., b'\''] if !inside.contains(&b'\'') => {
             let end = text.len() - 1;
             Some(Form::Text(Cow::Borrowed(&text[end - inside.len()..end])))
@@ -79,19 +80,47 @@ fn parse_nested(text: &str, depth: usize) -> Form<'_> {
     parsed.unwrap_or(Form::Text(Cow::Borrowed(text)))
 }
 
+/// Undoes the escapes of a string in a list of Python or DuckDB.
+fn unescape<'t>(inside: &str) -> Option<Form<'t>> {
+    let mut text = String::new();
+    let mut letters = inside.chars();
+    while let Some(letter) = letters.next() {
+        text.push(match letter {
+            '\\' => match letters.next()? {
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                own @ ('\\' | '\'') => own,
+                _ => return None,
+            },
+            _ => letter,
+        });
+    }
+    Some(Form::Text(Cow::Owned(text)))
+}
+
 /// Parses a text that ends in a bracket, and is not JSON.
 fn parse_collection(text: &str, depth: usize) -> Option<Form<'_>> {
     let open = text.find(['[', '{', '('])?;
     let (opening, inside) = (&text[..=open], text[open + 1..text.len() - 1].trim());
     let mut items = split_outside(inside, b",")?;
     // In a map of Clojure a space follows each key, so `{1,2}` is a set of Python or an array of PostgreSQL.
-    let may_be_edn = opening != "{" || items.iter().any(|item| item.contains(' '));
+    let may_be_edn = opening != "{"
+        || items
+            .iter()
+            .any(|item| split_outside(item, b" ").is_some_and(|words| words.len() > 1));
     if may_be_edn && let Some(form) = parse_edn(text) {
         return Some(form);
     }
     match (opening, &text[text.len() - 1..]) {
         ("set(" | "frozenset(" | "deque(", ")") if inside.is_empty() => return Some(Form::Sequence(Vec::new())),
-        ("set(" | "frozenset(" | "deque(" | "Some(", ")") => return Some(parse_nested(inside, depth)),
+        ("set(" | "frozenset(" | "deque(" | "dict_keys(" | "dict_values(" | "array(" | "Some(", ")") => {
+            return Some(parse_nested(inside, depth));
+        }
+        // Python prints these with their type in a list, and without it alone.
+        (name, ")") if name.starts_with("np.") || matches!(name, "UUID(" | "Decimal(") => {
+            return Some(parse_nested(inside.trim_matches('\''), depth));
+        }
         ("(", ")") if inside.starts_with("empty ") => items.clear(),
         // Go puts only a space between items.
         ("[" | "map[", "]") if items.len() == 1 => items = split_outside(items[0], b" ")?,

@@ -166,7 +166,10 @@ impl<'t> Record<'t> {
                 if naming.dialect == Some(Dialect::Events)
                     && role == Role::Value
                     && bit != self.fields.renamed & (1 << role as u16)
-                    && matches!(if bit == 0 { &value } else { &*old }, Form::Boolean(_)) =>
+                    && matches!(
+                        if bit == 0 { (&value, &*old) } else { (&*old, &value) },
+                        (Form::Boolean(_), _) | (Form::Integer(0 | 1), Form::Text(_))
+                    ) =>
             {
                 bit == 0
             }

@@ -90,6 +90,8 @@ struct Watched {
     stands_in: [Option<Place>; OPTIONAL.len()],
     /// The roles that it was seen beside.
     beside: u16,
+    /// The operations for which it is an error with an empty message.
+    blanks: Vec<OperationId>,
     as_time: TimeSigns,
 }
 
@@ -101,6 +103,13 @@ fn explains_no_answer(column: &Column, value: &Form<'_>, record: &Record<'_>) ->
     });
     (has_error || is_status && column.is_named_as_outcome || matches!(record.flag(Role::Ok), Ok(Some(false))))
         && Role::Output.rank_name(&column.name).is_none()
+}
+
+fn is_message(name: &str) -> bool {
+    matches!(
+        name,
+        "error" | "err" | "exception" | "exc" | "error_message" | "error_msg"
+    )
 }
 
 /// Whether a field behaves as a time, and would then change the order.
@@ -133,6 +142,8 @@ pub(in crate::history) struct Unknown {
     fields: Vec<Watched>,
     /// The number of values that were watched.
     watched: usize,
+    /// The number of operations that returned with null for an error.
+    null_errors: usize,
     /// Whether any record had a key other than null, and whether any had a time of its own.
     pub(in crate::history) has_keys: bool,
     pub(in crate::history) has_times: bool,
@@ -147,6 +158,7 @@ impl Unknown {
             fields: Vec::new(),
 
             watched: 0,
+            null_errors: 0,
             has_keys: false,
             has_times: false,
             has_key_field: false,
@@ -157,6 +169,8 @@ impl Unknown {
     pub(super) fn watch(&mut self, record: &Record<'_>, usage: Usage, options: &ReadOptions) -> Result<(), Problem> {
         for other in &record.fields.others {
             let (name, value) = (&*other.name, &other.value);
+            self.null_errors +=
+                usize::from(*value == Form::Nil && is_message(name) && record.given(Role::Return).is_some());
             if *value == Form::Nil || options.ignores_field(name) {
                 continue;
             }
@@ -168,6 +182,9 @@ impl Unknown {
                 self.keep(name, value, id, usage.step == Step::Completion, options)?;
             }
             let field = &mut self.fields[place];
+            field
+                .blanks
+                .extend(usage.id.filter(|_| word(value) == Some("") && is_message(name)));
             field.beside |= usage.has;
             for (first, role) in field.stands_in.iter_mut().zip(OPTIONAL) {
                 if first.is_none()
@@ -236,12 +253,23 @@ impl Unknown {
 
     /// Returns a bound on the memory that grows with the file.
     pub(super) fn bytes(&self) -> usize {
-        size_of::<Cell>() * self.watched
+        size_of::<Cell>() * (self.watched + self.fields.iter().map(|field| field.blanks.len()).sum::<usize>())
     }
 
     pub(super) fn take_columns(&mut self) -> Vec<Column> {
         for field in &mut self.fields {
             let column = &mut field.column;
+            // Where success is null, "" is an error without a message, as Python's timeouts are.
+            if (1..=self.null_errors).contains(&field.blanks.len()) {
+                field.has_addresses = false;
+                column.cells.extend(field.blanks.drain(..).map(|id| Cell {
+                    id,
+                    tone: Tone::Timeout,
+                    number: 0,
+                    is_late: false,
+                }));
+                crate::sort::by_key(&mut column.cells, |cell| cell.id.index() as u64);
+            }
             column.is_circumstance |= field.has_addresses && !column.cells.is_empty() && !column.is_named_as_key;
         }
         let columns = self
@@ -294,6 +322,7 @@ impl Unknown {
             is_noted: is_noted && !is_irrelevant && !(has_events && JEPSEN_ERRORS.contains(&name)),
             stands_in: [None; OPTIONAL.len()],
             beside: 0,
+            blanks: Vec::new(),
             has_addresses: true,
             as_time: TimeSigns::default(),
         });

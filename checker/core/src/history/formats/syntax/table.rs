@@ -21,6 +21,9 @@ const DELIMITERS: [u8; 4] = *b",\t;|";
 /// The delimiter of a table that is drawn as a box.
 const BAR: char = '│';
 
+/// The byte that stands for [`BAR`], since a cell of a box may hold any usual delimiter.
+const BOX: u8 = 0x1e;
+
 /// The delimiter that is put between columns which only spaces align.
 const COLUMNS: u8 = 0x1f;
 
@@ -62,12 +65,13 @@ pub(in crate::history) fn find_header(head: &str, options: &ReadOptions) -> Opti
                 is_expanded: true,
             });
         }
-        let text = &*text.replace(BAR, "|");
+        let text = &*unbox(text);
         let names_fields = |delimiter: &u8| text.split(char::from(*delimiter)).filter(is_field).count() >= 3;
         // A line of prose has such words too, but not in columns.
         let is_in_columns = text.trim().contains("  ") && !text.contains([':', ';', '{']) && names_fields(&b' ');
-        let delimiter = DELIMITERS
+        let delimiter = [BOX]
             .into_iter()
+            .chain(DELIMITERS)
             .find(names_fields)
             .or(is_in_columns.then_some(COLUMNS))?;
         (!skip_filler(text).is_empty()).then_some(Header {
@@ -207,8 +211,8 @@ pub(super) fn read(
         }
         if header.delimiter == COLUMNS {
             row.add(&delimit(line.text, &mut starts, place)?, place)?;
-        } else if header.delimiter == b'|' && line.text.contains(BAR) {
-            row.add(&line.text.replace(BAR, "|"), place)?;
+        } else if header.delimiter == BOX {
+            row.add(&unbox(line.text), place)?;
         } else {
             row.add(line.text, place)?;
         }
@@ -224,6 +228,11 @@ pub(super) fn read(
         {
             // Joined files repeat their header, and DuckDB prints the types below it.
             filler.skip(line.text.len(), place)?;
+        } else if matches!(header.delimiter, BOX | b'|')
+            && row.cells > 6
+            && cells().filter(|cell| !cell.is_empty()).count() == 1
+        {
+            return Err(place.refuse("this line only continues a cell of the row above; write the table as CSV"));
         } else {
             filler.count_record();
             if visit(&record(&row, &names, place, naming)?)?.is_break() {
@@ -235,6 +244,10 @@ pub(super) fn read(
         return Err(place.refuse("a quote in this row is never closed; close it, or double a quote inside a cell"));
     }
     Ok(notes)
+}
+
+fn unbox(line: &str) -> String {
+    line.replace(BAR, &char::from(BOX).to_string())
 }
 
 /// Returns whether `cell` is the type of a column, or the empty edge of a frame.
@@ -277,7 +290,7 @@ pub(super) fn is_decoration(line: &str, delimiter: u8) -> bool {
         return false;
     }
     let after_count = line.trim_start_matches(|letter: char| letter == '(' || letter.is_ascii_digit());
-    after_count.starts_with(" row") || line.starts_with("Time: ")
+    after_count.starts_with(" row") || line.starts_with("Time: ") || line == "Bye"
 }
 
 fn record<'t>(
