@@ -144,3 +144,66 @@ fn a_failure_does_not_rest_on_numbers_that_were_lost() {
         "amounts=unrecorded",
     );
 }
+
+#[test]
+fn a_field_that_a_struct_never_sets_does_not_hide_the_one_that_it_uses() {
+    assert_judged(
+        "@,op,value,delta,amount,result\n@,incr,0,3,0,3\n@,incr,0,8,0,11\n@,get,0,0,0,?",
+        "",
+    );
+    assert_judged(
+        "@,op,value,old,new,from,to,result\n@,put,1,0,0,,,\n@,cas,0,1,11,,,true\n@,get,0,0,0,,,?",
+        "",
+    );
+    assert_judged(
+        r#"{@,"op":"read","value":0,"amount":0,"result":{"a":10,"b":10}}
+        {@,"op":"transfer","value":0,"amount":1,"from":"a","to":"b","result":true}
+        {@,"op":"read","value":0,"amount":0,"result":{"a":9,"b":?}}"#,
+        "",
+    );
+}
+
+#[test]
+fn an_error_is_no_identifier() {
+    assert_judged(
+        "@,op,result,success\n@,nextId,12,true\n@,nextId,,false\n@,nextId,,false\n@,nextId,?,true",
+        "",
+    );
+    assert_judged(
+        "@,op,result\n@,nextId,12\n@,nextId,ERROR: timeout\n@,nextId,ERROR: timeout\n@,nextId,?",
+        "",
+    );
+}
+
+#[test]
+fn the_flags_of_a_set_may_be_omitted_or_mean_no_error() {
+    assert_refused(
+        "@,op,value,ok\n@,add,1,true\n@,remove,1,true\n@,add,2,true\n@,remove,2,",
+        "",
+        "flags=omitted",
+    );
+    assert_refused(
+        "@,op,value,ok,result\n@,add,1,true,\n@,add,1,true,\n@,remove,2,true,false",
+        "",
+        "acknowledgements=plain",
+    );
+}
+
+#[test]
+fn a_promise_that_was_rejected_for_a_timeout_may_have_had_an_effect() {
+    assert_judged(
+        "@,op,from,to,value,status,result,reason
+        @,set,,,1,fulfilled,,
+        @,cas,1,2,,fulfilled,true,
+        @,cas,7,8,,rejected,,aborted due to timeout
+        @,set,,,11,rejected,,aborted due to timeout
+        @,get,,,,fulfilled,?,",
+        "",
+    );
+}
+
+#[test]
+fn a_reading_that_leaves_something_unchecked_gives_no_pass() {
+    let text = "@,op,value\n@,append,7\n@,read,[7]\n@,read,[Ticket(7)]";
+    assert_ends(&check(text, "--assume answers=printed"), 98, "only a part");
+}

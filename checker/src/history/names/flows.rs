@@ -58,6 +58,32 @@ impl<'s> Finder<'s> {
         found > 0 && 2 * found >= read.len()
     }
 
+    /// A struct for all operations may never set the fields that have our names, and use `Amount` or `Old` and `New`.
+    pub(super) fn ignore_unset(&mut self) {
+        for roles in [&[Role::Value][..], &[Role::From, Role::To]] {
+            let own: Vec<_> = roles.iter().filter_map(|&role| self.field(role)).collect();
+            let is_used = |field: &SeenField| !field.is_unset() && !is_circumstance(&field.name);
+            let is_unset = |field: &&SeenField| {
+                field.is_unset()
+                    && field.mentions == self.sample.records
+                    && self.options.fields.iter().all(|(_, theirs)| *theirs != field.name)
+            };
+            // Reads need `value` if they have no other field for their answer.
+            let has_answers = roles.len() > 1
+                || self
+                    .sample
+                    .fields
+                    .iter()
+                    .any(|field| Role::Output.rank_name(&field.name).is_some() || field.is_named("balances"));
+            if has_answers && own.iter().all(is_unset) && self.find_named(roles[roles.len() - 1], &is_used).is_some() {
+                // To ignore `value` would also ignore the field that takes its role, so it gets a name without one.
+                self.options
+                    .fields
+                    .extend(own.iter().map(|field| ("unused".to_owned(), field.name.clone())));
+            }
+        }
+    }
+
     pub(super) fn infer_value(&self) -> Option<&'s SeenField> {
         let writes = self.count(takes_value);
         if self.field(Role::Value).is_some() || writes == 0 {

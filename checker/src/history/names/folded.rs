@@ -26,7 +26,7 @@ pub(super) fn has_verb(value: &Form<'_>) -> bool {
 
 /// Returns whether a field called `name` may hold the operation with its arguments.
 pub(super) fn names_request(name: &str) -> bool {
-    matches!(&*stem(name), "request" | "req" | "input" | "args") || Role::Op.rank_name(name).is_some()
+    matches!(&*stem(name), "request" | "req" | "input" | "args" | "params") || Role::Op.rank_name(name).is_some()
 }
 
 /// Returns whether `tag`, the only name in the field `name`, is an operation. An argument may be called `member` too.

@@ -114,6 +114,7 @@ fn find_in(sample: &Sample, options: &ReadOptions, reshape: Reshape) -> Option<N
         given_fields: options.fields.len(),
     };
     finder.assign(Role::Type, types);
+    finder.ignore_unset();
     finder.find_frame()?;
     // A driver that has its own words for events does not follow Knossos in what a read of null means.
     let has_own_types = types.is_some_and(|field| {
@@ -207,8 +208,11 @@ impl<'s> Finder<'s> {
     fn find_named(&self, role: Role, fits: &dyn Fn(&SeenField) -> bool) -> Option<&'s SeenField> {
         let mut fields = self.list_free();
         fields.retain(|field| role.rank_name(&field.name).is_some() && fits(field));
-        // One that is always null is no rival.
-        only(fields.iter().copied().filter(|field| field.given().len() > 0)).or(only(fields.into_iter()))
+        // One that is always null is no rival, and nor is an argument that is always 0.
+        let is_argument = matches!(role, Role::Value | Role::From | Role::To);
+        only(fields.iter().copied().filter(|field| is_argument && !field.is_unset()))
+            .or(only(fields.iter().copied().filter(|field| field.given().len() > 0)))
+            .or(only(fields.into_iter()))
     }
 
     fn assign(&mut self, role: Role, field: Option<&SeenField>) {

@@ -295,6 +295,10 @@ impl SeenField {
         self.given().all(|seen| seen.number == self.values[0].number)
     }
 
+    pub(super) fn is_unset(&self) -> bool {
+        self.given().all(|seen| seen.tone == Tone::Zero)
+    }
+
     pub(super) fn repeats(&self) -> bool {
         self.count_distinct() < self.values.len()
     }

@@ -141,6 +141,7 @@ impl<'s> Finder<'s> {
         // What every operation has is rather its key or its number.
         fields.retain(|field| {
             takes_value(function.info())
+                && !(field.is_unset() && field.mentions == self.sample.records && self.field(Role::Value).is_some())
                 && own.iter().all(|&record| field.at(record).is_some())
                 && (field.is_named("delta")
                     || others

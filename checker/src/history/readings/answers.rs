@@ -114,6 +114,33 @@ pub(super) fn list_oks(survey: &Survey<'_>) -> Vec<Reading> {
     ]
 }
 
+/// Go's `omitempty` writes an `ok` only if it is true, so an update without one may have been answered no.
+pub(super) fn list_omitted_flags(survey: &Survey<'_>) -> Vec<Reading> {
+    let history = survey.history;
+    let signed = history.import().evidence.list_signed(Sign::AnswerInOk);
+    let mut rows = 0u32;
+    for id in signed {
+        match history.operation(id).output {
+            Some(Output::Done(true)) => rows |= 1 << history.row(id),
+            Some(_) => return Vec::new(),
+            None => {}
+        }
+    }
+    let is_silent =
+        |&id: &OperationId| rows & 1 << history.row(id) != 0 && history.operation(id).output == Some(Output::Ok);
+    let ids: Vec<_> = history.ids().filter(is_silent).collect();
+    let Some(&first) = ids.first() else { return Vec::new() };
+    let reading = Reading::new("flags", "omitted", move |history| {
+        history.set_outputs(&ids, Some(Output::Done(false)));
+    });
+    vec![
+        reading
+            .worded("this answer was not recorded", "an `ok` that is left out is false")
+            .at(history, first)
+            .against(Outcome::Passes),
+    ]
+}
+
 /// Go's `value, ok` has a zero value where it found none.
 pub(super) fn list_misses(survey: &Survey<'_>) -> Vec<Reading> {
     let evidence = &survey.history.import().evidence;

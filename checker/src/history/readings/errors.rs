@@ -8,7 +8,7 @@ use super::edits::Edits;
 use super::field::{EXIT_CODES, Field};
 use super::marks::{Suspects, add_stated};
 use super::meanings::fail;
-use super::survey::{Ending, Survey, TEXT};
+use super::survey::{Ending, LIST, NULL, Survey, TEXT};
 use super::{Outcome, Reading, Sign};
 use crate::history::{Atom, Op, Output};
 use checker_core::internal::formats::{Tone, identify};
@@ -48,9 +48,11 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
         let mut ids = [suspects.unknown, suspects.failed].concat();
         ids.retain(|&id| field.value(id).tone.is_adverse());
         // A flag that is only ever false on reads may say "not found".
-        let may_be_miss = ids
-            .iter()
-            .all(|&id| field.value(id).tone == Tone::NoSuccess && survey.ending(id).is_negative());
+        let may_be_miss = ids.is_empty()
+            || survey.may_find_nothing()
+                && ids
+                    .iter()
+                    .all(|&id| field.value(id).tone == Tone::NoSuccess && survey.ending(id).is_negative());
         // A dry run succeeds, and yet has no effect.
         let is_dry = field.column.is_named(&["dry", "dryrun", "validate"]);
         let is_contradicted = !is_dry
@@ -88,7 +90,10 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
             .cells
             .iter()
             .filter(|cell| cell.tone == Tone::Timeout && history.returned(cell.id).is_some());
-        if timeouts.clone().all(|cell| tones[cell.id.index()].is_adverse()) {
+        if timeouts.clone().all(|cell| {
+            fields.iter().any(|field| field.value(cell.id).tone.is_adverse())
+                && (tones[cell.id.index()].is_adverse() || survey.ending(cell.id).is_negative())
+        }) {
             for cell in timeouts {
                 tones[cell.id.index()] = Tone::Timeout;
             }
@@ -223,7 +228,7 @@ pub(super) fn list_effects(survey: &Survey<'_>) -> Vec<Reading> {
 /// A read may have the words of an error in place of a value that somebody wrote.
 pub(super) fn list_messages(survey: &Survey<'_>) -> Vec<Reading> {
     let (history, shapes) = (survey.history, survey.shapes);
-    if shapes.all_answers() & TEXT == 0 || history.import().evidence.is_of_jepsen() || shapes.answers("generate") != 0 {
+    if shapes.all_answers() & TEXT == 0 || history.import().evidence.is_of_jepsen() {
         return Vec::new();
     }
     let mut is_data = vec![false; history.texts()];
@@ -244,11 +249,16 @@ pub(super) fn list_messages(survey: &Survey<'_>) -> Vec<Reading> {
     }
     let mut answers = Vec::new();
     // What is appended may add up to any words.
-    let is_certain = shapes.arguments("append") == 0 && survey.context.initial.is_none();
+    let is_certain =
+        (shapes.arguments("append") == 0 || shapes.answers("read") & LIST != 0) && survey.context.initial.is_none();
     for id in history.ids().filter(|_| is_certain || survey.has_failed()) {
         if let (_, Some(Atom::Text(text))) = history.packed()[id.index()].last_argument_and_answer()
             && !is_data[text.index()]
         {
+            // A random identifier may spell any word.
+            if shapes.answers("generate") & !NULL == TEXT && !history.text(text).contains(' ') {
+                continue;
+            }
             let tone = Tone::of_text(history.text(text));
             is_data[text.index()] = !tone.is_adverse();
             answers.extend(

@@ -156,7 +156,9 @@ fn may_be_no(field: &Field<'_>, id: OperationId) -> bool {
 fn is_comma_ok(field: &Field<'_>, ids: &[OperationId]) -> bool {
     let survey = field.survey;
     let is_only_on_reads = survey.count(&field.bearers, Ending::Effect) == 0 && field.column.name == "ok";
-    repeats_answers(field, ids) && (is_only_on_reads || ids.iter().any(|&id| survey.is_early(id)))
+    survey.may_find_nothing()
+        && repeats_answers(field, ids)
+        && (is_only_on_reads || ids.iter().any(|&id| survey.is_early(id)))
 }
 
 /// Returns whether `ids` are exactly the operations of their kinds that were refused or found nothing.

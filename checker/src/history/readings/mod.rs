@@ -208,6 +208,7 @@ impl Reading {
     /// Makes this the meaning of `history`, and closes its subject.
     fn adopt(&self, history: &mut History, context: &mut Context) -> Note {
         (self.edit)(history);
+        history.import_mut().evidence.is_partial |= self.is_partial;
         if self.variation.initial.is_some() {
             context.initial.clone_from(&self.variation.initial);
         }
@@ -253,7 +254,8 @@ const SETTLING: [Source; 23] = [
     objects::list_strangers,
 ];
 
-const OTHERS: [Source; 20] = [
+const OTHERS: [Source; 21] = [
+    answers::list_omitted_flags,
     losses::list,
     banks::list_starts,
     ranks::list_sequences,

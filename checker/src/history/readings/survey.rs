@@ -328,6 +328,12 @@ impl<'h> Survey<'h> {
             .is_some_and(|end| end < first_changes[history.key_place(id) as usize])
     }
 
+    /// Returns whether null can be an answer. A bank and a source of identifiers always have something to show.
+    pub(super) fn may_find_nothing(&self) -> bool {
+        self.shapes.answers("generate") == 0
+            && (self.shapes.arguments("transfer") == 0 || self.shapes.answers("read") & NULL == 0)
+    }
+
     pub(super) fn find(&self, is_it: &dyn Fn(&Operation) -> bool) -> Option<OperationId> {
         self.history.ids().find(|&id| is_it(&self.history.operation(id)))
     }

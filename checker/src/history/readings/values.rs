@@ -408,7 +408,10 @@ pub(super) fn list_absences(survey: &Survey<'_>) -> Vec<Reading> {
             EMPTY => survey.is_written(blank),
             // A register that starts at 0 has a reading of its own.
             Atom::Integer(0)
-                if shapes.answers("read") != 0 && survey.find(&|it| matches!(it.op, Op::Delete { .. })).is_none() =>
+                if shapes.answers("read") != 0
+                    && survey
+                        .find(&|it| matches!(it.op, Op::Delete { .. } | Op::Cas { from: Atom::Null, .. }))
+                        .is_none() =>
             {
                 false
             }

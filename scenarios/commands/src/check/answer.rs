@@ -117,6 +117,9 @@ impl Answer {
                 "no read was left to check; if nil means that there was no value, give `--keep-nil-reads`"
             }
             Conclusion::Holds if history.has_lost_all_reads() => "no read was left to check: none has a known result",
+            Conclusion::Holds if history.import().evidence.is_partial => {
+                "the assumed reading lets only a part be checked, and that part has no violation"
+            }
             conclusion => return conclusion,
         };
         Conclusion::Unknown(reason.to_owned())

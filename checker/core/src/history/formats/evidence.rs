@@ -32,6 +32,8 @@ pub struct Evidence {
     pub has_no_times: bool,
     /// Whether a reading has replaced tokens or offsets by their ranks.
     pub is_ranked: bool,
+    /// Whether a reading has left out what it cannot check.
+    pub is_partial: bool,
     /// Whether what was imported as `pop-min` takes the greatest element.
     pub pops_greatest: bool,
     /// The first line whose time does not follow the order of the file.

@@ -103,6 +103,8 @@ impl Importer<'_> {
                     if said && info.name == "add" {
                         self.builder.sign(id, Sign::AnswerInOk);
                     }
+                    // The answer is no, so this `ok` can only mean that there was no error.
+                    self.builder.history.import.evidence.has_needless_ok |= !said && done == Some(true);
                     return Ok(Output::Done(said));
                 }
                 Some(false) if info.name == "txn" => return Ok(Output::Done(false)),
