@@ -111,11 +111,12 @@ fn lists_are_read_as_python_and_postgres_print_them() {
 }
 
 #[test]
-fn an_empty_message_is_an_error_where_success_is_null() {
+fn an_empty_message_may_be_an_error_where_success_is_null() {
     let text = r#"{@,"op":"write","value":1,"error":null}
         {@,"op":"write","value":2,"error":""}
         {@,"op":"read","value":1,"error":null}"#;
-    assert_ends(&check(text, ""), 0, "1 of unknown outcome");
+    assert_refused(text, "", "--assume error=unknown");
+    assert_ends(&check(text, "--assume error=unknown"), 0, "1 of unknown outcome");
     assert_ends(&check(&text.replace("null", "\"\""), ""), 100, "not linearizable");
 }
 
@@ -206,4 +207,19 @@ fn a_promise_that_was_rejected_for_a_timeout_may_have_had_an_effect() {
 fn a_reading_that_leaves_something_unchecked_gives_no_pass() {
     let text = "@,op,value\n@,append,7\n@,read,[7]\n@,read,[Ticket(7)]";
     assert_ends(&check(text, "--assume answers=printed"), 98, "only a part");
+}
+
+#[test]
+fn a_value_that_only_resembles_a_notation_stays_itself() {
+    for (old, new) in [
+        ("np.sin(x)", "np.cos(x)"),
+        ("Decimal(1)", "1"),
+        ("array(1)", "1"),
+        ("Object", "Array"),
+        ("1.5e+3", "..."),
+    ] {
+        let writes = format!("@,op,value\n@,write,{old}\n@,write,{new}");
+        assert_ends(&check(&format!("{writes}\n@,read,{new}"), ""), 0, "linearizable");
+        assert_ends(&check(&format!("{writes}\n@,read,{old}"), ""), 100, "not linearizable");
+    }
 }

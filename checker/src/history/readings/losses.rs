@@ -44,13 +44,24 @@ fn is_cut(text: &str) -> bool {
     text.ends_with('…') && text.len() > 12
         || text.ends_with("...") && text.len() > 40
         || text.starts_with("... ") && text.contains(" more item")
-        || matches!(text, "..." | "Object" | "Array")
-        || text.contains("e+") && text.contains('.') && text.parse::<f64>().is_ok()
+        || is_rounded(text)
+}
+
+/// Writers keep at least six digits, so a smaller number with an exponent is whole.
+fn is_rounded(text: &str) -> bool {
+    text.split_once("e+").is_some_and(|(digits, exponent)| {
+        digits.contains('.') && digits.parse::<f64>().is_ok() && exponent.parse::<u32>().is_ok_and(|it| it >= 6)
+    })
+}
+
+/// Returns whether `text` stands for something that was left out, if it is in brackets.
+fn is_placeholder(text: &str) -> bool {
+    matches!(text, "..." | "Object" | "Array")
 }
 
 fn read_as_cut(history: &History) -> Option<Reading> {
     let mut texts = (0..history.texts() as u32).map(|index| history.text(TextId::at(index)));
-    if !history.import().evidence.is_table || !texts.any(is_cut) {
+    if !history.import().evidence.is_table || !texts.any(|text| is_cut(text) || is_placeholder(text)) {
         return None;
     }
     let first = history.ids().find(|&id| {
@@ -59,7 +70,11 @@ fn read_as_cut(history: &History) -> Option<Reading> {
             .arguments()
             .chain([op.key()])
             .chain(history.packed()[id.index()].last_argument_and_answer().1);
-        atoms.any(|atom| has_text(history, atom, &|_, text| is_cut(text)))
+        atoms.any(|atom| {
+            has_text(history, atom, &|item, text| {
+                is_cut(text) || item != atom && is_placeholder(text)
+            })
+        })
     })?;
     // Any other operation may depend on such a value or key.
     let reading = leave_unchecked("cells", "cut", history.ids().collect());

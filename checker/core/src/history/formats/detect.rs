@@ -81,8 +81,10 @@ pub(super) fn kind(head: &[u8], options: &ReadOptions) -> Result<Kind, HistoryEr
         },
         _ if plume::is_line(line) => return Ok(Kind::Plume),
         _ if log::is_event(line) => Syntax::Text,
-        _ if line.trim_end().ends_with('}')
-            && line.contains("{\"")
+        // A logger may put its level before each record.
+        _ if line
+            .find("{\"")
+            .is_some_and(|start| syntax::json::form(&line[start..]).is_ok())
             && !rest.lines().any(log::has_event)
             && table::find_header(text, options).is_none() =>
         {

@@ -29,6 +29,9 @@ pub const NULLS: [&str; 15] = [
     "undefined",
 ];
 
+/// The starts of the names that Python puts around a plain value, as in `np.int64(1)`.
+const PYTHON_TYPES: [&str; 6] = ["np.int", "np.uint", "np.float", "np.str_(", "UUID(", "Decimal("];
+
 /// Reads a value in a place where only yes or no makes sense.
 pub fn parse_flag(form: &Form<'_>) -> Option<bool> {
     match form {
@@ -114,11 +117,12 @@ fn parse_collection(text: &str, depth: usize) -> Option<Form<'_>> {
     }
     match (opening, &text[text.len() - 1..]) {
         ("set(" | "frozenset(" | "deque(", ")") if inside.is_empty() => return Some(Form::Sequence(Vec::new())),
-        ("set(" | "frozenset(" | "deque(" | "dict_keys(" | "dict_values(" | "array(" | "Some(", ")") => {
+        ("set(" | "frozenset(" | "deque(" | "Some(", ")") => return Some(parse_nested(inside, depth)),
+        ("dict_keys(" | "dict_values(" | "array(", ")") if inside.starts_with('[') => {
             return Some(parse_nested(inside, depth));
         }
         // Python prints these with their type in a list, and without it alone.
-        (name, ")") if name.starts_with("np.") || matches!(name, "UUID(" | "Decimal(") => {
+        (name, ")") if depth > 1 && PYTHON_TYPES.iter().any(|start| name.starts_with(start)) => {
             return Some(parse_nested(inside.trim_matches('\''), depth));
         }
         ("(", ")") if inside.starts_with("empty ") => items.clear(),

@@ -45,7 +45,7 @@ impl Role {
         match self {
             Role::Client => {
                 "client thread tid goroutine worker task process proc session conn connection actor caller pid cid \
-                 vu fiber coroutine greenlet isolate spid backendpid sess owner holder rank"
+                 vu fiber coroutine greenlet isolate spid backendpid sess owner holder"
             }
             Role::Op => "op operation f optype function fn cmd command action method verb kind type",
             Role::Key => {

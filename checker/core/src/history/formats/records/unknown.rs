@@ -105,6 +105,7 @@ fn explains_no_answer(column: &Column, value: &Form<'_>, record: &Record<'_>) ->
         && Role::Output.rank_name(&column.name).is_none()
 }
 
+/// Returns whether a field called `name` holds the message of an error.
 fn is_message(name: &str) -> bool {
     matches!(
         name,
@@ -259,9 +260,11 @@ impl Unknown {
     pub(super) fn take_columns(&mut self) -> Vec<Column> {
         for field in &mut self.fields {
             let column = &mut field.column;
-            // Where success is null, "" is an error without a message, as Python's timeouts are.
+            // Where success is null, "" may be an error without a message, as Python's timeouts are. It may also be
+            // another client's success, so the field no longer states errors, and is read both ways.
             if (1..=self.null_errors).contains(&field.blanks.len()) {
                 field.has_addresses = false;
+                column.is_named_as_outcome = false;
                 column.cells.extend(field.blanks.drain(..).map(|id| Cell {
                     id,
                     tone: Tone::Timeout,
