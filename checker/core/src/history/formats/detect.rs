@@ -74,11 +74,9 @@ pub(super) fn kind(head: &[u8], options: &ReadOptions) -> Result<Kind, HistoryEr
             return Err(HistoryError::UnknownFormat { place, found: first });
         }
         '{' if !inside.starts_with([':', ',', ';']) => Syntax::JsonObjects,
-        '[' | '{' | '(' | ';' | '#' | ',' => match table::find_header(text, options) {
-            // A table may begin with a column that has no name.
-            Some(header) if !matches!(first, '[' | '{' | '(') => Syntax::Table(header),
-            _ => Syntax::Edn,
-        },
+        '[' | '{' | '(' => Syntax::Edn,
+        // A table may begin with a column that has no name.
+        ';' | '#' | ',' => table::find_header(text, options).map_or(Syntax::Edn, Syntax::Table),
         _ if plume::is_line(line) => return Ok(Kind::Plume),
         _ if log::is_event(line) => Syntax::Text,
         // A logger may put its level before each record.

@@ -86,13 +86,14 @@ impl Role {
     /// Returns the place of `name` among the usual names for the role.
     pub fn rank_name(self, name: &str) -> Option<usize> {
         let stem = stem(&shorten(name));
+        let rank = self
+            .other_names()
+            .split_ascii_whitespace()
+            .position(|other| other == stem)?;
         // A unit makes a time or a duration of any name.
         let is_time = matches!(self, Role::Call | Role::Return | Role::Time);
         let has_unit = separate_words(name).split(' ').any(is_of_time);
-        self.other_names()
-            .split_whitespace()
-            .position(|other| other == stem)
-            .filter(|_| is_time || !has_unit)
+        (is_time || !has_unit).then_some(rank)
     }
 
     /// Returns whether `name` is a usual name for the role, or a slip for its own.
@@ -105,9 +106,13 @@ impl Role {
 }
 
 fn is_of_time(word: &str) -> bool {
-    "t ts time timestamp stamp mono tick at utc unix epoch s sec secs seconds ms millis us micros ns nano nanos"
-        .split(' ')
-        .any(|own| own == word)
+    matches!(
+        word,
+        "t" | "ts" | "time" | "timestamp" | "stamp" | "mono" | "tick" | "at" | "utc" | "unix" | "epoch"
+    ) || matches!(
+        word,
+        "s" | "sec" | "secs" | "seconds" | "ms" | "millis" | "us" | "micros" | "ns" | "nano" | "nanos"
+    )
 }
 
 /// Returns the words of `name` that say what it is: `start` for `startTimeMs`, and `client` for `client_id`.

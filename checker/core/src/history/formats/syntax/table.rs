@@ -45,17 +45,18 @@ pub(in crate::history) fn find_header(head: &str, options: &ReadOptions) -> Opti
     let is_field = |cell: &&str| {
         let name = cell.trim_matches(|letter: char| letter == '"' || letter == MARK || letter.is_whitespace());
         namings.iter().any(|naming| naming.role(name).is_some())
-            || [
-                Role::Client,
-                Role::Op,
-                Role::Call,
-                Role::Return,
-                Role::Time,
-                Role::Key,
-                Role::Value,
-            ]
-            .iter()
-            .any(|role| role.rank_name(name).is_some() && !name.contains([':', '{']))
+            || !name.contains([':', '{'])
+                && [
+                    Role::Client,
+                    Role::Op,
+                    Role::Call,
+                    Role::Return,
+                    Role::Time,
+                    Role::Key,
+                    Role::Value,
+                ]
+                .iter()
+                .any(|role| role.rank_name(name).is_some())
     };
     (1..).zip(head.lines().take(LINES_BEFORE_MAX)).find_map(|(line, text)| {
         if let Some(delimiter) = expanded::find_separator(text) {
@@ -66,7 +67,11 @@ pub(in crate::history) fn find_header(head: &str, options: &ReadOptions) -> Opti
             });
         }
         let text = &*unbox(text);
-        let names_fields = |delimiter: &u8| text.split(char::from(*delimiter)).filter(is_field).count() >= 3;
+        let names_fields = |delimiter: &u8| {
+            let cells = text.split(char::from(*delimiter));
+            // Counting cells costs far less than recognising their names.
+            cells.clone().count() >= 3 && cells.filter(is_field).nth(2).is_some()
+        };
         // A line of prose has such words too, but not in columns.
         let is_in_columns = text.trim().contains("  ") && !text.contains([':', ';', '{']) && names_fields(&b' ');
         let delimiter = [BOX]
