@@ -154,3 +154,15 @@ fn it_runs_on_the_largest_cluster() {
     let scenario = scenario::parse("large", text, &[], &info().known).unwrap();
     assert_eq!(run(&scenario, 1, RunOptions::default()).failure, None);
 }
+
+#[test]
+fn the_environment_overrides_the_number_of_seeds() {
+    let mut test = std::process::Command::new(std::env::current_exe().unwrap());
+    test.args(["--exact", "the_register_survives_storms", "--nocapture"]);
+    let output = test.env("PROPTEST_CASES", "0").output().unwrap();
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        !output.status.success() && said.contains("inconclusive: no seed"),
+        "{said}"
+    );
+}

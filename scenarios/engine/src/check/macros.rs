@@ -41,9 +41,14 @@ macro_rules! check_seeds {
             use ::proptest::test_runner::{Config, TestCaseError, TestError, TestRunner};
             // Shrink the capsule rather than the seed: a smaller seed does not give a smaller run.
             let seeds = ::proptest::arbitrary::any::<u64>().no_shrink();
+            // Only proptest's default heeds the variable.
+            let cases = match ::std::env::var_os("PROPTEST_CASES") {
+                Some(_) => Config::default().cases,
+                None => $cases,
+            };
             let config = Config {
                 failure_persistence: None,
-                ..Config::with_cases($cases)
+                ..Config::with_cases(cases)
             };
             let holds = |seed| check.seed(seed).map_err(TestCaseError::fail);
             match TestRunner::new(config).run(&seeds, holds) {
