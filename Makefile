@@ -8,6 +8,14 @@ ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
 export MALLOC_CONF ?= thp:always,metadata_thp:always
 endif
 
+# Settings that you have exported for your own runs must not change the demo or the tests. These four are meant for them.
+FOR_TESTS = SQUALL_BINARY SQUALL_FREEZE SQUALL_PUBLIC PROPTEST_RNG_SEED
+SETTINGS := $(filter-out $(FOR_TESTS),$(filter SQUALL_% PROPTEST_%,$(.VARIABLES)))
+WITHOUT_SETTINGS = $(if $(SETTINGS),env $(addprefix -u ,$(SETTINGS)))
+
+# No test fails by chance. `.ci/run --all` draws other cases each time.
+test test-queue test-programs test-tokio: export PROPTEST_RNG_SEED ?= 1
+
 DAILY = demo|test|test-programs|test-tokio|lint|sweep|cluster|bench|package|ci
 DESCRIBED = grep -E '^[a-z-]+:.*\#\# ' $(MAKEFILE_LIST)
 AS_TABLE = awk -F ':.*\#\# ' '{printf "  make %-16s %s\n", $$1, $$2}'
@@ -20,12 +28,12 @@ help-more:
 	@$(DESCRIBED) | grep -Ev '^($(DAILY)):' | $(AS_TABLE)
 
 demo: ## from a fresh clone: check two seeds of every built-in scenario, then find, shrink and explain a planted bug
-	cargo run --profile demo -- sweep --seeds 0..2 --verify-determinism off
-	@tools/demo "$${CARGO_TARGET_DIR:-target}/demo/squall"
+	$(WITHOUT_SETTINGS) cargo run --profile demo -- sweep --seeds 0..2 --verify-determinism off
+	@$(WITHOUT_SETTINGS) tools/demo "$${CARGO_TARGET_DIR:-target}/demo/squall"
 
 NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude squall-libc --exclude kv-server --exclude kv-server-simulated --exclude notes
 WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
-CARGO_TEST = INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" cargo test --no-fail-fast
+CARGO_TEST = $(WITHOUT_SETTINGS) INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" cargo test --no-fail-fast
 TEST = $(CARGO_TEST) $(WITH_TOKIO) $(NO_TOKIO)
 
 test: ## the tests of all crates but those of the queue, of programs and of Tokio (ARGS are passed to cargo)

@@ -16,6 +16,10 @@ fn new_system(folder: &Path, args: &[&str]) -> Called {
 fn read_metadata(folder: &Path) -> serde_json::Value {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["metadata", "--format-version", "1", "--no-deps", "--offline"]);
+    // Only the manifest may cause a warning, not the caller's settings.
+    cargo
+        .env_remove("CARGO_LOG")
+        .env("CARGO_HOME", Path::new(env!("CARGO_TARGET_TMPDIR")).join("cargo-home"));
     let called = Called::from(cargo.current_dir(folder).output().unwrap());
     assert_eq!((called.code, &*called.err), (Some(0), ""));
     called.json()

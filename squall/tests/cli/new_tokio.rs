@@ -4,8 +4,22 @@ use super::{Called, command, folder};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::sync::Once;
+
+/// `make test` does not compile Tokio, so on a fresh machine nothing has downloaded it yet.
+fn download_locked_packages() {
+    static DOWNLOAD: Once = Once::new();
+    DOWNLOAD.call_once(|| {
+        // This keeps the caller's environment, which may name a proxy or a mirror.
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.args(["fetch", "--locked", "--target", "host-tuple"]);
+        let output = cargo.current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    });
+}
 
 fn new_tokio(folder: &Path, args: &[&str]) -> Called {
+    download_locked_packages();
     let mut command = command();
     // Cargo needs its toolchain and the packages that it has downloaded.
     for name in ["HOME", "CARGO_HOME", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN"] {
@@ -149,6 +163,7 @@ fn list_packages(simulation: &Path, features: &str) -> String {
     cargo.args([
         "tree",
         "--frozen",
+        "--color=never",
         "--prefix=depth",
         "--format={p} {f}",
         "--features",

@@ -209,10 +209,12 @@ fn what_can_have_no_effect_is_warned_of_in_its_place_and_fails_a_sweep() {
 #[test]
 fn a_time_limit_ends_a_sweep_that_has_no_end() {
     let sweep = squall(&["sweep", "calm", "gusts", "--time", "300ms", "--format", "json"]);
-    assert_eq!(sweep.code, Some(0), "{sweep:?}");
     let json = sweep.json();
     let runs = |index: usize| json["scenarios"][index]["runs"].as_u64().unwrap();
     assert!(runs(0) > 0 && runs(0) - runs(1) <= 1, "scenarios take turns: {json}");
+    // On a busy machine the first run may take all the time, and a scenario that never ran is no pass.
+    let expected = if runs(1) > 0 { 0 } else { 98 };
+    assert_eq!(sweep.code, Some(expected), "{sweep:?}");
 }
 
 #[cfg(target_os = "linux")]

@@ -116,8 +116,7 @@ fn a_failure_within_the_assumptions_names_none() {
 
 #[test]
 fn no_built_in_scenario_gets_a_warning() {
-    squall_generators::alarms::register_systems();
-    for info in system::all() {
+    for info in squall_generators::alarms::register_systems() {
         for builtin in &info.scenarios {
             assert_eq!(
                 find_warnings(&read(info.name, builtin.text, &[])),
