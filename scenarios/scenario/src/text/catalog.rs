@@ -69,12 +69,32 @@ impl Builtin {
     /// Creates a built-in scenario from its name and text.
     ///
     /// # Panics
-    /// Panics if `text` is not a valid document. A program's tests are expected to parse its built-in scenarios.
+    /// Panics if `text` does not begin as a valid document. A program's tests are expected to parse its built-in
+    /// scenarios.
     pub fn new(name: &'static str, text: &'static str) -> Self {
-        let mut about = String::new();
-        let read = document::read(text)
-            .and_then(|document| declare_about(&mut Keys::reader(Section::top(&document)), &mut about));
-        assert!(read.is_ok(), "the built-in scenario `{name}` is not a valid document");
+        // Each start of a program does this for all its scenarios, so the tables are left until one is used. A cut
+        // inside a string leaves no valid document, and then the whole text is read.
+        let before_tables = text.split("\n[").next().unwrap_or(text);
+        let about = read_about(before_tables).or_else(|| read_about(text));
+        let about = about.unwrap_or_else(|| panic!("the built-in scenario `{name}` is not a valid document"));
         Self { name, about, text }
+    }
+}
+
+fn read_about(text: &str) -> Option<String> {
+    let document = document::read(text).ok()?;
+    let mut about = String::new();
+    declare_about(&mut Keys::reader(Section::top(&document)), &mut about).ok()?;
+    Some(about)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Builtin;
+
+    #[test]
+    fn a_line_of_the_description_may_look_like_a_table() {
+        let text = "about = '''\nSets\n[cluster]\nto three.'''\n[cluster]\nnodes = 3\n";
+        assert_eq!(Builtin::new("three", text).about, "Sets [cluster] to three.");
     }
 }

@@ -83,23 +83,17 @@ struct OnlineConfig<S> {
 }
 
 impl<S: Eq> OnlineConfig<S> {
-    /// Returns whether `self` can reach every state that `other` can.
+    /// Returns whether `self` can reach every state that `other` can. States may be long, so compare sketches first.
     fn dominates(&self, other: &Self) -> bool {
-        // States may be long, so the numbers come first.
-        self.used.iter().all(|call| other.used.binary_search(call).is_ok())
-            && self.list_placed().eq(other.list_placed())
-            && self.state == other.state
+        self.state == other.state
             && self.placed == other.placed
-    }
-
-    fn list_placed(&self) -> impl Iterator<Item = CallId> {
-        self.placed.iter().map(|(call, _)| *call)
+            && self.used.iter().all(|call| other.used.binary_search(call).is_ok())
     }
 
     fn sketch(&self) -> Sketch {
         let add = |bits: u64, call: CallId| bits | 1 << (call.0 % u64::BITS);
         Sketch {
-            placed: self.list_placed().fold(0, add),
+            placed: self.placed.iter().map(|(call, _)| *call).fold(0, add),
             used: self.used.iter().copied().fold(0, add),
         }
     }
@@ -285,7 +279,7 @@ impl<M: Steps> OnlineCheck<M> {
         let Object { configurations, open } = self.objects.get_mut(key);
         let (configurations, mut open) = (std::mem::take(configurations), std::mem::take(open));
         let was_given_up = configurations.is_empty();
-        let mut kept: Vec<OnlineConfig<M::Reached>> = Vec::new();
+        let mut kept = Vec::new();
         let mut steps = 64 * self.configurations_max;
         let mut is_overfull = false;
         for mut configuration in configurations {
@@ -313,7 +307,7 @@ impl<M: Steps> OnlineCheck<M> {
         open.retain(|&other| other != call);
         let lost: Vec<CallId> = open.iter().copied().filter(|&call| self.is_lost(call)).collect();
         *self.objects.get_mut(key) = Object {
-            configurations: kept,
+            configurations: kept.into_iter().map(|(_, configuration)| configuration).collect(),
             open,
         };
         self.free(call);
@@ -327,7 +321,7 @@ impl<M: Steps> OnlineCheck<M> {
         from: OnlineConfig<M::Reached>,
         (call, due): (CallId, &Operation),
         open: &[CallId],
-        kept: &mut Vec<OnlineConfig<M::Reached>>,
+        kept: &mut Vec<(Sketch, OnlineConfig<M::Reached>)>,
         steps: &mut usize,
     ) -> bool {
         let mut tried = vec![(from.sketch(), from)];
@@ -343,7 +337,7 @@ impl<M: Steps> OnlineCheck<M> {
                 if other != call
                     && let Some(after) = self.before_due(&here, other, open)
                     && let sketch = after.sketch()
-                    && !(tried.iter()).any(|(rough, known)| rough.may_dominate(sketch) && known.dominates(&after))
+                    && !is_dominated(&after, sketch, &tried)
                 {
                     tried.push((sketch, after));
                 }
@@ -423,9 +417,17 @@ impl<M: Steps> OnlineCheck<M> {
 }
 
 /// Adds `configuration` unless one in `kept` dominates it, and drops those that it dominates.
-fn keep<S: Eq>(kept: &mut Vec<OnlineConfig<S>>, configuration: OnlineConfig<S>) {
-    if !kept.iter().any(|other| other.dominates(&configuration)) {
-        kept.retain(|other| !configuration.dominates(other));
-        kept.push(configuration);
+fn keep<S: Eq>(kept: &mut Vec<(Sketch, OnlineConfig<S>)>, configuration: OnlineConfig<S>) {
+    let sketch = configuration.sketch();
+    if !is_dominated(&configuration, sketch, kept) {
+        kept.retain(|(rough, other)| !(sketch.may_dominate(*rough) && configuration.dominates(other)));
+        kept.push((sketch, configuration));
     }
+}
+
+/// Returns whether one of `others` dominates `configuration`, whose sketch is `sketch`.
+fn is_dominated<S: Eq>(configuration: &OnlineConfig<S>, sketch: Sketch, others: &[(Sketch, OnlineConfig<S>)]) -> bool {
+    others
+        .iter()
+        .any(|(rough, other)| rough.may_dominate(sketch) && other.dominates(configuration))
 }
