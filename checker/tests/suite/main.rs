@@ -15,6 +15,7 @@ mod limits;
 mod methods;
 mod models;
 mod online;
+mod reading;
 mod reasons;
 mod refusals;
 mod shapes;

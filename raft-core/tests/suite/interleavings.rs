@@ -106,7 +106,13 @@ fn no_check_quorum(config: &mut Config) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 3000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: 3000,
+        failure_persistence: None,
+        // Unoptimised, the default generator would take a fifth of these tests' time.
+        rng_algorithm: prop::test_runner::RngAlgorithm::XorShift,
+        ..ProptestConfig::default()
+    })]
 
     #[test]
     fn three_cores_are_safe(seed: u64, moves in moves()) {

@@ -164,8 +164,10 @@ fn forge(kind: u8, flags: u8, body: &[u8]) -> Vec<u8> {
 /// CRC-32C computed bit by bit, from its definition (RFC 3720, appendix B.4).
 fn checksum(bytes: &[u8]) -> u32 {
     let shift = |crc: u32| (crc >> 1) ^ if crc & 1 == 1 { 0x82f6_3b78 } else { 0 };
-    let step = |crc: u32, byte: &u8| (0..8).fold(crc ^ u32::from(*byte), |crc, _| shift(crc));
-    !bytes.iter().fold(!0, step)
+    let table: [u32; 256] = std::array::from_fn(|byte| (0..8).fold(byte as u32, |crc, _| shift(crc)));
+    !bytes
+        .iter()
+        .fold(!0, |crc, byte| (crc >> 8) ^ table[usize::from(crc as u8 ^ byte)])
 }
 
 proptest! {

@@ -128,18 +128,19 @@ proptest! {
         let mut outcomes = vec![];
         disk.crash(&config, &mut Stream::new(seed, "disk", 0), |outcome| outcomes.push(outcome));
         prop_assert_eq!(outcomes.len(), volatile.len());
-        let mut legal = vec![synced.clone()];
+        let found = File::of(&disk);
+        let mut is_legal = found == synced;
         let mut image = synced;
         for act in &volatile {
-            for kept in 1..=len(act) {
+            is_legal = is_legal || (1..=len(act)).any(|kept| {
                 let mut partial = image.clone();
                 partial.act(act, kept);
-                legal.push(partial);
-            }
+                partial == found
+            });
             image.act(act, len(act));
-            legal.push(image.clone());
+            is_legal |= image == found;
         }
-        prop_assert!(legal.contains(&File::of(&disk)));
+        prop_assert!(is_legal);
         prop_assert!(disk.writes.is_empty() && disk.syncs.is_empty() && disk.bytes.is_empty());
         let broken = outcomes.iter().position(|outcome| outcome.fate != Fate::Kept).unwrap_or(outcomes.len());
         prop_assert!(outcomes.iter().skip(broken + 1).all(|outcome| outcome.fate == Fate::Lost));

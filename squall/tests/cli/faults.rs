@@ -20,6 +20,9 @@ struct Drill {
 }
 
 const STALE: &str = "leader-isolation --bug L2 --seed 1";
+/// With this, the seed fails after a sixth of the events. The drill "run json" keeps the long trace.
+const SHORT: &str = "--set workload.clients=2";
+const SHORT_REPLAY: &str = "squall run leader-isolation --seed 0x0000000000000001 --set workload.clients=2 --bug L2";
 const TOLD: [&str; 3] = [
     "0x0000000000000001",
     "read-freshness/stale-read",
@@ -42,7 +45,13 @@ fn drills(at: &Path) -> Vec<Drill> {
     let run =
         format!("run {STALE} --trace @/t.jsonl.zst --history @/h.jsonl --capsule @/c.capsule.json --junit @/j.xml");
     vec![
-        drill("run", &run, 100, &TOLD, &[]),
+        drill(
+            "run",
+            &format!("{run} {SHORT}"),
+            100,
+            &[TOLD[0], TOLD[1], SHORT_REPLAY],
+            &[],
+        ),
         drill("run json", &format!("{run} --format json -q"), 100, &TOLD, &[]),
         drill(
             "run that passes",
@@ -124,7 +133,7 @@ fn prepared(name: &str) -> PathBuf {
         let called = command().args(words(args, &at)).output().unwrap();
         assert!(called.status.code().is_some_and(|code| code < 104), "{called:?}");
     };
-    run(&format!("run {STALE} --capsule @/kept.capsule.json"));
+    run(&format!("run {STALE} {SHORT} --capsule @/kept.capsule.json"));
     run("run calm --seed 1 --set time.chaos=100ms --trace @/a.jsonl");
     run("run calm --seed 2 --set time.chaos=100ms --trace @/b.jsonl");
     fs::create_dir(at.join("of")).unwrap();

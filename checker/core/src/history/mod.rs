@@ -16,9 +16,6 @@ mod operation;
 pub(crate) mod record;
 mod value;
 
-#[cfg(test)]
-mod tests;
-
 pub use clock::Clock;
 pub use disturbance::{DISTURBANCES_MAX, Disturbance};
 

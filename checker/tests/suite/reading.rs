@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use super::{History, HistoryError, Op, Operation, Output, OwnedValue, Value, jepsen, jsonl};
+use checker::history::{History, HistoryError, Op, Operation, Output, OwnedValue, Value, jepsen, jsonl};
 
 const VALID: &str = r#"{"client":1,"op":"write","key":"r","value":1,"call":4,"return":8}
 {"client":4,"op":"read","key":"r","output":null,"call":2,"return":3}
