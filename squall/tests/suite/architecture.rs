@@ -7,11 +7,12 @@ use std::path::Path;
 use std::process::Command;
 
 /// Each library, and the packages of this workspace that it may use outside its tests.
-const LAYERS: [(&str, &[&str]); 24] = [
+const LAYERS: [(&str, &[&str]); 25] = [
     ("raft-core", &[]),
     ("simulator", &[]),
     ("checker-core", &[]),
     ("checker", &["checker-core"]),
+    ("checker-readings", &["checker-core"]),
     ("exhaust", &[]),
     ("squall-queue", &[]),
     ("squall-base", &[]),
@@ -52,6 +53,7 @@ const LAYERS: [(&str, &[&str]); 24] = [
             "squall-queue",
             "simulator",
             "checker",
+            "checker-readings",
         ],
     ),
     (
@@ -104,6 +106,7 @@ fn cargo(arguments: &str) -> String {
     let mut cargo = Command::new(env!("CARGO"));
     let output = cargo
         .args(arguments.split(' '))
+        .arg("--color=never")
         .current_dir(root())
         .output()
         .expect("cargo runs");

@@ -1,7 +1,7 @@
 //! Small files with a second meaning, each beside a similar file that has none.
 
-use checker::history::readings::{self, Context, Outcome, Weighed};
 use checker::history::{History, ReadOptions};
+use checker_readings::readings::{self, Context, Outcome, Weighed};
 
 use super::is_linearizable;
 

@@ -4,7 +4,6 @@ use crate::check::args::Consistency;
 use crate::check::question::{KAFKA, Question};
 use crate::error::CliError;
 use checker::consistency::{SequentialOutcome, decide_sequential_history};
-use checker::history::readings::Outcome;
 use checker::history::{History, OwnedValue};
 use checker::linearizability::{
     CheckError, Guide, Metered, Spent, Verdict, Witness, WitnessError, check_history_within, has_answers,
@@ -13,6 +12,7 @@ use checker::linearizability::{
 use checker::models::{Model, ModelError, Transactions};
 use checker::transactions::{Isolation, IsolationFindings, IsolationVerdict, check_isolation};
 use checker::{eventual, findings, kafka};
+use checker_readings::readings::Outcome;
 use squall_report::check::Conclusion;
 
 const OUT_OF_MEMORY: &str = "the check has reached its limit of memory; raise it with `--memory`";

@@ -1,9 +1,9 @@
 //! The arguments of `squall check`.
 
-use checker::history::readings::{self, Context};
 use checker::history::{EventOrder, History, Keys, OwnedValue, ReadOptions, TimeUnit};
 use checker::linearizability::Options;
 use checker::transactions::Isolation;
+use checker_readings::readings::{self, Context};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, FromArgMatches, ValueEnum};
 use squall_base::quantity::{self, parse_duration, parse_duration_or_seconds, parse_size};

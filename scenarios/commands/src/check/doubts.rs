@@ -4,7 +4,7 @@ use crate::check::args::{AUTO, CheckArgs, Consistency};
 use crate::check::question::{self, Subject};
 use crate::check::reading::Source;
 use checker::history::History;
-use checker::history::readings::{Outcome, Variation};
+use checker_readings::readings::{Outcome, Variation};
 
 /// Decides `reading`, another history of the file of `source`. Returns `None` if it fits no model.
 pub(super) fn decide(

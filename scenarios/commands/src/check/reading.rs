@@ -95,7 +95,7 @@ fn follow_workload(args: &mut CheckArgs, test: &FoundHistory) -> Result<Option<N
     if test.name.as_deref() == Some("lin-kv") && args.model == args::AUTO {
         // Maelstrom's keys start absent.
         args.assume
-            .push(("initial".to_owned(), checker::history::readings::LITERAL.to_owned()));
+            .push(("initial".to_owned(), checker_readings::readings::LITERAL.to_owned()));
     }
     if test.levels.is_empty() || args.given.consistency || args.verify.is_some() {
         return Ok(None);
