@@ -121,10 +121,24 @@ fn rewrite(mut command: Command, change: &dyn Fn(&str) -> String) -> Command {
     command.mut_subcommands(|command| rewrite(command, change))
 }
 
+/// Returns the text below a command's options, without styles.
+pub(crate) fn read_after_help(command: &Command) -> String {
+    let Some(styled) = command.get_after_help() else {
+        return String::new();
+    };
+    // Stripping styles is slow, each start reads all these texts, and few have any.
+    let text = styled.ansi().to_string();
+    if text.contains('\x1b') {
+        styled.to_string()
+    } else {
+        text
+    }
+}
+
 /// Moves the descriptions of examples below their commands wherever the two columns do not fit the width, and
 /// continues the commands that still do not fit as a shell does.
 pub(crate) fn fit_examples(mut command: Command, name: &str, width: usize) -> Command {
-    let text = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let text = read_after_help(&command);
     let start = format!("  {name} ");
     if text
         .lines()

@@ -1,7 +1,7 @@
 //! Keeps `-h` to what a newcomer needs: the common options of `sweep`, and a few examples. `--help`, the man pages and
 //! the completions have everything. `groups` chooses the commands that `-h` shows.
 
-use crate::system_options;
+use crate::{help, system_options};
 use clap::{Arg, Command};
 use squall_base::program;
 
@@ -49,7 +49,7 @@ fn keep_in_man_page(option: Arg) -> Arg {
 
 /// Leaves the text below the options to `--help`. `-h` gets its first examples, and then `pointer`.
 fn shorten_examples(command: Command, pointer: &str) -> Command {
-    let whole = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let whole = help::read_after_help(&command);
     let mut examples = whole.split("\n\n").next().unwrap_or_default();
     let start_of_example = format!("\n  {} ", program::name());
     if let Some((end, _)) = examples.match_indices(&start_of_example).nth(EXAMPLES_SHOWN) {

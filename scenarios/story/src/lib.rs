@@ -21,6 +21,8 @@ pub mod chronicle;
 pub mod diff;
 pub mod explain;
 pub mod export;
+#[cfg(test)]
+mod tests;
 pub mod timeline;
 mod values;
 pub mod view;

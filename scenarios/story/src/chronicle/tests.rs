@@ -1,5 +1,5 @@
 use super::*;
-use crate::timeline::tests::{REMARKED, traced, written};
+use crate::tests::{REMARKED, traced, written};
 
 fn assert_restored(trace: &Trace) {
     let chronicle = Chronicle::new(trace);

@@ -98,3 +98,16 @@ pub(crate) fn of_property(name: &str) -> &'static [Ingredient] {
         _ => &[],
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use checker::properties::PROPERTIES;
+
+    #[test]
+    fn every_property_has_ingredients() {
+        for property in PROPERTIES {
+            assert!(!of_property(property.name).is_empty(), "{}", property.name);
+        }
+    }
+}

@@ -103,6 +103,3 @@ impl Chronicle {
 pub use csv::{head as csv_head, line as csv_line};
 #[doc(hidden)]
 pub use edn::EdnWriter;
-
-#[cfg(test)]
-mod tests;

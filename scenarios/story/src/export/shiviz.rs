@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 /// The regex that ShiViz applies to each line.
-pub(crate) const PATTERN: &str = r"(?<host>\S+) (?<clock>\{[^}]*\}) (?<event>.*)";
+const PATTERN: &str = r"(?<host>\S+) (?<clock>\{[^}]*\}) (?<event>.*)";
 /// The maximum length of an event's description, in characters.
 const SHOWN: usize = 200;
 

@@ -158,6 +158,3 @@ impl Chronicle {
         passages
     }
 }
-
-#[cfg(test)]
-pub(crate) mod tests;

@@ -100,4 +100,26 @@ fn count_kept(keep: &[bool]) -> usize {
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use super::*;
+    use crate::tests::{REMARKED, written};
+
+    #[test]
+    fn a_page_that_leaves_out_a_change_has_the_whole_state_after_it() {
+        let trace = written(&REMARKED, "pass");
+        let timeline = Chronicle::new(&trace);
+        let remarks = |keep: &[bool]| {
+            serde_json::json!(columns::Data::new(&Contents::new(&timeline), keep))["events"]["remarks"].take()
+        };
+        let all = remarks(&[true; 6]);
+        let timer = r#"{"changes":["view: 0 → 1"],"edits":[[["view"],true,"1"]],"log":["WARN vr: late"]}"#;
+        assert_eq!(all[1].to_string(), timer);
+        assert_eq!(all[2].to_string(), r#"{"own":"crash type=7"}"#);
+        assert_eq!(all[4].to_string(), r#"{"whole":null}"#);
+        let cut = remarks(&[true, false, false, true, true, true]);
+        assert_eq!(
+            cut[1].to_string(),
+            r#"{"changes":["log[0] = 4"],"whole":{".log":["4"],".view":"1"}}"#
+        );
+    }
+}

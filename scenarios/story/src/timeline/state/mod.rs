@@ -508,7 +508,7 @@ pub(crate) fn list_lives(chronicle: &Chronicle) -> Vec<Life> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::timeline::tests::traced;
+    use crate::tests::traced;
 
     #[test]
     fn the_logs_of_a_run_that_passed_agree_as_far_as_they_are_committed() {
@@ -555,7 +555,7 @@ mod tests {
             r#"{"seq":5,"t":4,"node":0,"kind":"stand","word":"a word of a good many more bytes than one","epoch":4,"primary":false}"#,
             r#"{"seq":6,"t":5,"node":0,"kind":"stand","word":null,"epoch":0,"primary":false}"#,
         ];
-        let trace = crate::timeline::tests::written(&lines, "pass");
+        let trace = crate::tests::written(&lines, "pass");
         let timeline = Timeline::new(&trace);
         let reported = ReportedState::of(&timeline);
         assert!(

@@ -1,8 +1,10 @@
-use super::*;
-use crate::timeline::tests::{REMARKED, STALE, traced, written};
+use crate::fixtures::{REMARKED, traced, written};
+use crate::timeline::STALE;
 use checker::history::History;
 use checker::linearizability::{Options, check_history};
 use serde_json::Value;
+use simulator::trace::format::{self, Trace};
+use squall_story::export::*;
 use std::collections::{BTreeMap, BTreeSet};
 
 fn exported(trace: &Trace, format: Format, key: Option<&str>) -> String {
@@ -103,7 +105,8 @@ fn shiviz_clocks_count_their_own_events_and_an_arrival_has_seen_its_send() {
     let (trace, _) = traced("storm", 1, None);
     let text = exported(&trace, Format::Shiviz, None);
     let mut lines = text.lines();
-    assert_eq!((lines.next(), lines.next()), (Some(shiviz::PATTERN), Some("")));
+    let pattern = r"(?<host>\S+) (?<clock>\{[^}]*\}) (?<event>.*)";
+    assert_eq!((lines.next(), lines.next()), (Some(pattern), Some("")));
     let mut own: BTreeMap<String, u64> = BTreeMap::new();
     let mut clocks: BTreeMap<u64, BTreeMap<String, u64>> = BTreeMap::new();
     for line in lines {
@@ -248,8 +251,8 @@ fn edn_is_read_back_with_the_same_verdict() {
     let fresh = written(&fresh.iter().map(String::as_str).collect::<Vec<_>>(), "pass");
     assert_eq!(read(&exported(&fresh, Format::Edn, Some("k1"))), (true, 3));
     let (trace, _) = traced("calm", 1, None);
-    let timeline = crate::timeline::Timeline::new(&trace);
-    let whole = crate::timeline::operations::history(&timeline).unwrap();
+    let timeline = squall_story::timeline::Timeline::new(&trace);
+    let whole = squall_story::timeline::operations::history(&timeline).unwrap();
     assert!(judged(&whole).0);
     let keys: BTreeSet<String> = whole
         .operations()

@@ -1,9 +1,11 @@
-use super::*;
-use crate::timeline::tests::{REMARKED, STALE, traced, written};
+use crate::fixtures::{traced, written};
+use crate::timeline::STALE;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
+use simulator::trace::format::Trace;
+use squall_story::view::*;
 use std::io::Read as _;
 
 /// Returns the text between the first `before` and the next `after`.
@@ -394,23 +396,4 @@ fn two_traces_of_which_one_is_cut_short_are_not_said_to_be_the_same_or_to_differ
     let alone = head(&page(&cut, SIZE_MAX).html);
     assert_eq!(alone["verdict"], "CUT SHORT");
     assert!(alone["signature"].as_str().unwrap().contains("it ends after event 200"));
-}
-
-#[test]
-fn a_page_that_leaves_out_a_change_has_the_whole_state_after_it() {
-    let trace = written(&REMARKED, "pass");
-    let timeline = Chronicle::new(&trace);
-    let remarks = |keep: &[bool]| {
-        serde_json::json!(columns::Data::new(&Contents::new(&timeline), keep))["events"]["remarks"].take()
-    };
-    let all = remarks(&[true; 6]);
-    let timer = r#"{"changes":["view: 0 → 1"],"edits":[[["view"],true,"1"]],"log":["WARN vr: late"]}"#;
-    assert_eq!(all[1].to_string(), timer);
-    assert_eq!(all[2].to_string(), r#"{"own":"crash type=7"}"#);
-    assert_eq!(all[4].to_string(), r#"{"whole":null}"#);
-    let cut = remarks(&[true, false, false, true, true, true]);
-    assert_eq!(
-        cut[1].to_string(),
-        r#"{"changes":["log[0] = 4"],"whole":{".log":["4"],".view":"1"}}"#
-    );
 }

@@ -4,10 +4,12 @@ mod own;
 mod witnesses;
 mod wording;
 
-use super::*;
-use crate::timeline::tests::{STALE, traced, untraced, written};
+use crate::fixtures::{run_of, traced, written};
+use crate::timeline::STALE;
 use serde_json::Value;
 use squall_engine::system::PlantedBug;
+use squall_story::explain::*;
+use squall_story::timeline::Timeline;
 
 const QUESTION: Question = Question { at: None, last: 6 };
 
@@ -22,7 +24,7 @@ fn bug(name: &str) -> Option<&'static PlantedBug> {
 /// Explains the first seed of a scenario that fails with a planted bug.
 fn first_failure(scenario: &str, name: &str, property: &str) -> Explanation {
     let breaks = |seed: &u64| {
-        let failure = untraced(scenario, *seed, bug(name)).failure;
+        let failure = run_of(scenario, *seed, bug(name), false).failure;
         failure.is_some_and(|failure| failure.property == property)
     };
     let seed = (0..60).find(breaks);
@@ -297,7 +299,7 @@ fn hostile_and_empty_traces_are_explained_all_the_same() {
 
 #[test]
 fn in_what_two_states_differ_is_told() {
-    let told = (0..20).filter_map(|seed| untraced("calm", seed, bug("A6")).failure);
+    let told = (0..20).filter_map(|seed| run_of("calm", seed, bug("A6"), false).failure);
     let told: Vec<String> = told.map(|failure| failure.message).collect();
     let differs = |message: &&String| message.contains(" They differ: k") && message.contains(" on n");
     assert!(told.iter().any(|message| differs(&message)), "{told:?}");
@@ -308,13 +310,6 @@ fn column<'e>(told: &'e Explanation, name: &str) -> Vec<&'e str> {
     let found = told.ingredients.iter().find(|column| column.name == name);
     let cells = &found.unwrap_or_else(|| panic!("{name}: {:?}", told.ingredients)).cells;
     cells.iter().map(|cell| cell.as_deref().unwrap_or("")).collect()
-}
-
-#[test]
-fn every_property_has_ingredients() {
-    for property in PROPERTIES {
-        assert!(!ingredients::of_property(property.name).is_empty(), "{}", property.name);
-    }
 }
 
 #[test]
