@@ -25,6 +25,8 @@ mod by_name;
 mod core;
 mod metered;
 mod methods;
+#[doc(hidden)]
+pub mod precompiled;
 mod refutation;
 mod report;
 

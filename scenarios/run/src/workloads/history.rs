@@ -8,6 +8,7 @@ use crate::operation::objects::{
 };
 use crate::operation::{Key, Operation, Reply};
 use checker::history::{Clock, History, Op, OperationId, Output, OwnedValue, Value};
+use checker::linearizability::precompiled::Precompiled;
 use checker::linearizability::{Guide, Options, Report, check_guided};
 use checker::models::{
     AppendList, Bank, Collection, Counter, EventLog, KeyValue, Lock, ModelMismatch, Orders, Set, Transactions,
@@ -157,18 +158,19 @@ pub fn judge(model: Model, seen: &ClientHistory, options: &Options) -> Result<Re
         ..Guide::default()
     };
     match model {
+        // Most systems have these, so only this check is compiled here, where a user's profile optimises it.
         Model::Kv | Model::Register => check_guided(history, &KeyValue, options, guide),
-        Model::Counter => check_guided(history, &Counter, options, guide),
-        Model::Set => check_guided(history, &Set, options, guide),
-        Model::Queue => check_guided(history, &Collection::Queue, options, guide),
-        Model::Stack => check_guided(history, &Collection::Stack, options, guide),
-        Model::PriorityQueue => check_guided(history, &Collection::PriorityQueue, options, guide),
-        Model::AppendList => check_guided(history, &AppendList, options, guide),
-        Model::EventLog => check_guided(history, &EventLog, options, guide),
-        Model::Transactions => check_guided(history, &Transactions::default(), options, guide),
-        Model::Bank => check_guided(history, &bank(), options, guide),
-        Model::Lock => check_guided(history, &Lock, options, guide),
-        Model::Orders => check_guided(history, &Orders::default(), options, guide),
+        Model::Counter => Counter.check(history, options, guide),
+        Model::Set => Set.check(history, options, guide),
+        Model::Queue => Collection::Queue.check(history, options, guide),
+        Model::Stack => Collection::Stack.check(history, options, guide),
+        Model::PriorityQueue => Collection::PriorityQueue.check(history, options, guide),
+        Model::AppendList => AppendList.check(history, options, guide),
+        Model::EventLog => EventLog.check(history, options, guide),
+        Model::Transactions => Transactions::default().check(history, options, guide),
+        Model::Bank => bank().check(history, options, guide),
+        Model::Lock => Lock.check(history, options, guide),
+        Model::Orders => Orders::default().check(history, options, guide),
     }
 }
 
