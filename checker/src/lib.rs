@@ -99,7 +99,7 @@ pub mod transactions;
 #[doc(inline)]
 pub use checker_core::properties;
 #[doc(hidden)]
-pub use checker_core::{SOURCE as CORE_SOURCE, sort};
+pub use checker_core::{HISTORY_SOURCE, SOURCE as CORE_SOURCE, sort};
 
 /// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
 #[doc(hidden)]

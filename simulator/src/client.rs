@@ -10,8 +10,8 @@ use crate::process::{Never, Payload, Polled, Process};
 use crate::random::{Ratio, Stream};
 use crate::time::{Duration, Time};
 use crate::trace::events::TypedEvent;
-use crate::trace::own;
 use serde_json::Value;
+use simulator_trace::internal::choose_kind;
 use std::marker::PhantomData;
 
 /// A client as a state machine.
@@ -189,7 +189,7 @@ impl<'a, C: Client> ClientContext<'a, C> {
     /// `fields` returns an object and is called only when tracing is on. Call this method even when tracing is off,
     /// because each call consumes an event number.
     pub fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) -> u64 {
-        let kind = if self.tracing() { own::choose_kind(kind) } else { kind };
+        let kind = if self.tracing() { choose_kind(kind) } else { kind };
         self.note(kind, fields)
     }
 

@@ -253,6 +253,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             stream: stream(StreamName::Client(ClientId(index))),
         };
         let states = (0..nodes).map(node).collect();
+        let mut clock_decisions = Decisions::default();
+        clocks.add_recorded_to(&mut clock_decisions);
         Self {
             now: Time::ZERO,
             seq: 0,
@@ -285,7 +287,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             damage_stream: stream(StreamName::Damage),
             disk_stream: stream(StreamName::Disk),
             fault_stream: stream(StreamName::Faults),
-            clock_decisions: clocks.recorded().collect(),
+            clock_decisions,
             applied: (config.chance != DecisionSource::Drawn).then(Vec::new),
             exposure: Exposure::default(),
             digester: Digester::new(config.digest),
@@ -360,8 +362,11 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
 
     /// Returns all decisions recorded so far.
     pub fn decisions(&self) -> Decisions {
-        let recorded = self.stream_names().flat_map(|name| self.stream(name).recorded());
-        recorded.chain(self.clock_decisions.iter()).collect()
+        let mut decisions = self.clock_decisions.clone();
+        for name in self.stream_names() {
+            self.stream(name).add_recorded_to(&mut decisions);
+        }
+        decisions
     }
 
     // --- scheduling ---

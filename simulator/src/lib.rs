@@ -87,6 +87,9 @@ pub use time::{Duration, LocalTime, Time};
 pub use trace::{EventLine, Fields, TraceEvent, TraceSink};
 pub use world::World;
 
+#[doc(hidden)]
+pub use simulator_trace::SOURCE as TRACE_SOURCE;
+
 /// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
 #[doc(hidden)]
 pub const SOURCE: &str = file!();

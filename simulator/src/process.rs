@@ -12,9 +12,10 @@ use crate::latency::Latency;
 use crate::random::Stream;
 use crate::serialized;
 use crate::time::{Duration, LocalTime};
+use crate::trace::LogLevel;
 use crate::trace::events::TypedEvent;
-use crate::trace::{LogLevel, own};
 use serde::Serialize;
+use simulator_trace::internal::choose_kind;
 
 /// The content of a message between nodes, a request or a response.
 pub trait Payload: Clone + Serialize {
@@ -357,7 +358,7 @@ impl<'a, P: Process> Context<'a, P> {
     /// when tracing is off, because each call consumes an event number.
     #[inline]
     pub fn trace<F: Serialize>(&mut self, kind: &'static str, fields: impl FnOnce() -> F) {
-        let kind = if self.tracing() { own::choose_kind(kind) } else { kind };
+        let kind = if self.tracing() { choose_kind(kind) } else { kind };
         self.note(kind, fields);
     }
 

@@ -9,7 +9,7 @@
 
 mod generator;
 
-use crate::decision::{DecisionIndex, DecisionScope, DecisionSource, Subject, Tape, Topic};
+use crate::decision::{DecisionIndex, DecisionScope, DecisionSource, Decisions, Subject, Tape, Topic};
 use crate::time::Duration;
 use blake3::hazmat::{ContextKey, HasherExt as _, hash_derive_key_context};
 pub(crate) use generator::Generator;
@@ -18,8 +18,8 @@ use std::fmt;
 use std::hint::cold_path;
 use std::sync::LazyLock;
 
-/// Identifies the generator and its key derivation in traces. Changing either requires a new name.
-pub const RNG: &str = "chacha8/streams-v1";
+#[doc(inline)]
+pub use simulator_trace::RNG;
 
 /// Separates the keys of streams from every other use of BLAKE3.
 const KEY_CONTEXT: &str = "squall simulator 2026 random streams v1";
@@ -227,6 +227,11 @@ impl Stream {
     /// Returns the recorded decisions that differ from their neutral default.
     pub(crate) fn recorded(&self) -> impl Iterator<Item = (Subject, DecisionIndex, u64)> {
         self.tape.iter().flat_map(|tape| tape.recorded())
+    }
+
+    /// Adds what [`recorded`](Self::recorded) returns to `decisions`.
+    pub(crate) fn add_recorded_to(&self, decisions: &mut Decisions) {
+        decisions.extend(self.recorded());
     }
 
     /// Returns the next 64 random bits.

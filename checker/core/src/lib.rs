@@ -1,10 +1,9 @@
-//! The part of `checker` that nearly every simulated run executes: histories, models, the search for an order, the
-//! fast methods for registers, and the properties of replicated logs.
+//! The part of `checker` that nearly every simulated run executes: models, the search for an order, the fast methods
+//! for registers, and the properties of replicated logs.
 //!
 //! Depend on `checker`, which re-exports what is public of it. The paths of this crate are no stable interface.
 //!
-//! A user's development profile optimises this crate and not `checker`, so what few runs need belongs there. The
-//! parsers of history files are the exception: `History::read` is a method, and must be in the crate of its type.
+//! A user's development profile optimises this crate and not `checker`, so what few runs need belongs there.
 
 pub mod history;
 pub mod models;
@@ -18,18 +17,16 @@ pub mod linearizability;
 #[doc(hidden)]
 pub mod memory;
 #[doc(hidden)]
-pub mod sort;
+pub use checker_history::{SOURCE as HISTORY_SOURCE, sort};
 
 /// The parts of `history` and `models` that only the algorithms use. Users see all that those two modules export, and
 /// after `use checker::models::*` the methods of `DataType` would collide with those of `Model`.
 #[doc(hidden)]
 pub mod internal {
-    #[cfg(feature = "formats")]
-    pub use crate::history::formats::internal as formats;
-    pub use crate::history::record::PackedAtom;
     pub use crate::models::action::DataType;
     pub use crate::models::flow::{Flow, Token};
     pub use crate::models::transactions::{Access, Hint, access, accesses};
+    pub use checker_history::internal::*;
 }
 
 /// The path of this file, from which the engine tells a panic in this crate from one in the code under test.

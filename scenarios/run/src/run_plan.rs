@@ -89,11 +89,15 @@ impl RunPlan {
                 plan.orders.get_or_insert_with(|| operator.tasks());
             }
         }
-        let mut decisions = world.decisions();
+        plan.set_decisions(world.decisions());
+        plan
+    }
+
+    /// Keeps the decisions that a replay needs. Apart from [`of`](Self::of), which every system's crate compiles.
+    fn set_decisions(&mut self, mut decisions: Decisions) {
         // The draws of the topic `Work` chose the operations and pauses, which the plan lists as tasks instead.
         decisions.retain(|subject, _, _| subject.topic != simulator::Topic::Work);
-        plan.decisions = Arc::new(decisions);
-        plan
+        self.decisions = Arc::new(decisions);
     }
 
     /// Returns the faults that fire before any other event at their instant.

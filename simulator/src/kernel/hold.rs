@@ -36,14 +36,37 @@ struct Hold<M, Q, R> {
     waiting: LiteMap<u32, HeldMessages<M, Q, R>>,
 }
 
+/// For each link, the keys of the holds that can still take messages from it.
+#[derive(Clone, Debug, Default)]
+struct HoldsByLink(LiteMap<u32, BTreeSet<u64>>);
+
+impl HoldsByLink {
+    #[inline]
+    fn get(&self, link: u32) -> Option<&BTreeSet<u64>> {
+        self.0.get(&link)
+    }
+
+    fn add(&mut self, link: u32, place: u64) {
+        self.0.entry(link).or_default().insert(place);
+    }
+
+    fn forget(&mut self, link: u32, place: u64) {
+        if let Some(places) = self.0.get_mut(&link) {
+            places.remove(&place);
+            if places.is_empty() {
+                self.0.remove(&link);
+            }
+        }
+    }
+}
+
 /// All holds of a world.
 #[derive(Clone, Debug)]
 pub(crate) struct Holds<M, Q, R> {
     /// Keyed by creation order.
     holds: LiteMap<u64, Hold<M, Q, R>>,
     places: LiteMap<CutId, u64>,
-    /// For each link, the keys of the holds that can still take messages from it.
-    on_link: LiteMap<u32, BTreeSet<u64>>,
+    on_link: HoldsByLink,
     begun: u64,
     /// The number of messages ever held, and the number held now.
     taken: u64,
@@ -57,7 +80,7 @@ impl<M, Q, R> Default for Holds<M, Q, R> {
         Self {
             holds: LiteMap::new(),
             places: LiteMap::new(),
-            on_link: LiteMap::new(),
+            on_link: HoldsByLink::default(),
             begun: 0,
             taken: 0,
             held: 0,
@@ -82,7 +105,7 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
         self.begun += 1;
         let place = self.begun;
         for &link in &links {
-            self.on_link.entry(link).or_default().insert(place);
+            self.on_link.add(link, place);
         }
         self.places.insert(id, place);
         let hold = Hold {
@@ -95,20 +118,11 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
         self.holds.insert(place, hold);
     }
 
-    fn forget(&mut self, link: u32, place: u64) {
-        if let Some(places) = self.on_link.get_mut(&link) {
-            places.remove(&place);
-            if places.is_empty() {
-                self.on_link.remove(&link);
-            }
-        }
-    }
-
     /// Returns the hold that takes a message of this kind on this link, if any.
     fn taker(&mut self, link: u32, kind: &str) -> Option<u64> {
         let mut spent = Vec::new();
         let mut taker = None;
-        for &place in self.on_link.get(&link)? {
+        for &place in self.on_link.get(link)? {
             let hold = self.holds.get_mut(&place)?;
             match hold.takes(kind) {
                 Takes::It => {
@@ -120,7 +134,7 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
             }
         }
         for place in spent {
-            self.forget(link, place);
+            self.on_link.forget(link, place);
         }
         taker
     }
@@ -135,11 +149,11 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
             return Vec::new();
         };
         for &link in &hold.links {
-            self.forget(link, place);
+            self.on_link.forget(link, place);
         }
         let mut released: Vec<(u64, InFlightMessage<M, Q, R>)> = Vec::new();
         for (link, messages) in std::mem::take(&mut hold.waiting) {
-            let others = self.on_link.get(&link).filter(|places| places.len() >= CROWD);
+            let others = self.on_link.get(link).filter(|places| places.len() >= CROWD);
             let next = others.and_then(|places| places.first());
             match next.and_then(|place| self.holds.get_mut(place)) {
                 Some(next) if next.chosen.is_all() => {

@@ -6,22 +6,31 @@ use crate::id::Endpoint;
 use crate::network::{CutId, Impairment};
 use crate::process::Payload;
 use crate::time::Time;
-use std::collections::BTreeMap;
+use litemap::LiteMap;
+use std::collections::VecDeque;
 
-/// Delayed messages, keyed by link and send order, each with the time it would have arrived on a healthy link.
-type LateQueue<M, Q, R> = BTreeMap<(u32, u64), (Time, InFlightMessage<M, Q, R>)>;
+/// A delayed message.
+#[derive(Clone, Debug)]
+struct LateMessage<M, Q, R> {
+    /// Its position in the order in which all delayed messages were sent.
+    number: u64,
+    /// When it would have arrived on a healthy link.
+    arrival: Time,
+    in_flight: InFlightMessage<M, Q, R>,
+}
 
 /// The messages currently delayed by impairments.
 #[derive(Clone, Debug)]
 pub(crate) struct LateMessages<M, Q, R> {
-    waiting: LateQueue<M, Q, R>,
+    /// The messages of each link, sorted by number.
+    waiting: LiteMap<u32, VecDeque<LateMessage<M, Q, R>>>,
     sent: u64,
 }
 
 impl<M, Q, R> Default for LateMessages<M, Q, R> {
     fn default() -> Self {
         Self {
-            waiting: BTreeMap::new(),
+            waiting: LiteMap::new(),
             sent: 0,
         }
     }
@@ -30,12 +39,15 @@ impl<M, Q, R> Default for LateMessages<M, Q, R> {
 impl<M, Q, R> LateMessages<M, Q, R> {
     /// Removes and returns a message, unless it has already arrived.
     pub fn take(&mut self, link: u32, number: u64) -> Option<InFlightMessage<M, Q, R>> {
-        self.waiting.remove(&(link, number)).map(|(_, in_flight)| in_flight)
+        let of_link = self.waiting.get_mut(&link)?;
+        // It is near the front, since the messages of a link arrive roughly in order. So removing it is cheap.
+        let place = of_link.binary_search_by_key(&number, |late| late.number).ok()?;
+        of_link.remove(place).map(|late| late.in_flight)
     }
 
     /// Iterates over the delayed messages.
     pub fn iter(&self) -> impl Iterator<Item = &InFlightMessage<M, Q, R>> {
-        self.waiting.values().map(|(_, in_flight)| in_flight)
+        self.waiting.values().flatten().map(|late| &late.in_flight)
     }
 }
 
@@ -47,7 +59,12 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let link = self.network.link_number(from, to);
         self.late.sent += 1;
         let number = self.late.sent;
-        self.late.waiting.insert((link, number), (arrival, in_flight));
+        let message = LateMessage {
+            number,
+            arrival,
+            in_flight,
+        };
+        self.late.waiting.entry(link).or_default().push_back(message);
         self.schedule(late, Event::LateMessage { link, number });
     }
 
@@ -63,10 +80,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     /// healthy link.
     pub fn restore(&mut self, id: Option<CutId>) {
         for link in self.network.restore(id) {
-            let numbers = (link, 0)..=(link, u64::MAX);
-            let waiting: Vec<_> = self.late.waiting.extract_if(numbers, |_, _| true).collect();
-            for (_, (arrival, in_flight)) in waiting {
-                self.schedule(arrival.max(self.now), Event::Message(in_flight));
+            for late in self.late.waiting.remove(&link).unwrap_or_default() {
+                self.schedule(late.arrival.max(self.now), Event::Message(late.in_flight));
             }
         }
     }

@@ -2,8 +2,8 @@
 
 use super::format::LINE_LIMIT;
 use super::line::Head;
-use super::remarks::{LOG, STATE};
 use super::{EventLine, LogLevel, LogRecord};
+use simulator_trace::internal::{LOG, STATE, abbreviated, make_log_record};
 use std::fmt::Write as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -130,7 +130,7 @@ impl HeldLine {
         }
         // Readers refuse a longer line, so the message gives way.
         if self.json.len() + remarks.len() > LINE_LIMIT {
-            self.json = super::scan::abbreviated(&self.json).unwrap_or(self.json);
+            self.json = abbreviated(&self.json).unwrap_or(self.json);
         }
         self.json.insert_str(self.json.len() - 1, &remarks);
         self.json
@@ -142,9 +142,5 @@ fn make_record(level: LogLevel, target: &str, text: &str) -> LogRecord {
         (whole, "") => whole.to_owned(),
         (start, rest) => format!("{start}… ({} bytes more)", rest.len()),
     };
-    LogRecord {
-        level,
-        target: bound(target),
-        text: bound(text),
-    }
+    make_log_record(level, bound(target), bound(text))
 }

@@ -10,9 +10,10 @@
 mod collections;
 
 use super::format::LINE_LIMIT;
-use super::{RESERVED, scan};
 use collections::{Array, Object};
 use serde::ser::{self, Serialize};
+use simulator_trace::RESERVED;
+use simulator_trace::internal::abbreviated;
 use std::fmt::{self, Display};
 use std::ops::Range;
 
@@ -140,7 +141,7 @@ impl LineWriter {
     #[cold]
     fn abbreviate(&mut self) {
         let line = std::str::from_utf8(&self.out).expect("JSON is text");
-        if let Ok(short) = scan::abbreviated(line) {
+        if let Ok(short) = abbreviated(line) {
             self.out = short.into_bytes();
         }
     }

@@ -4,11 +4,11 @@
 //! one serialization. `line` bounds the size of a state; this module bounds what is written about it. `remarks` reads
 //! the result.
 
+use super::format_value;
 use super::line::{HIDDEN, LineWriter};
-use super::scan;
-use super::words::{TEXT_MAX, format_value};
 use serde::Serialize;
 use serde_json::Value;
+use simulator_trace::internal::{TEXT_MAX, split};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -141,7 +141,7 @@ struct Items<'a> {
 impl<'a> Items<'a> {
     /// Returns `None` for a scalar.
     fn split(text: &'a str) -> Option<Self> {
-        let mut items = scan::split(text).ok()?;
+        let mut items = split(text).ok()?;
         let is_partial = matches!(items.first(), Some((Some(HIDDEN), _)));
         let hidden = is_partial.then(|| items.remove(0).1);
         let name = |(place, (key, item)): (usize, (Option<&'a str>, _))| {

@@ -357,12 +357,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let mut stamp = self.kernel.digester.entry(Entry::Skip, now, ticket, to, NO_ENDPOINT);
         stamp.u8(reason as u8);
         action.stamp(&mut stamp);
-        self.record(
-            node,
-            "skip",
-            StepKind::Skipped { reason },
-            || json!({ "reason": reason.name(), "action": action }),
-        )
+        self.record(node, "skip", StepKind::Skipped { reason }, || {
+            describe_skipped(action, reason)
+        })
     }
 
     fn end_faults(&mut self) -> Step {
@@ -424,6 +421,11 @@ fn drawn_cut(id: CutId, node: NodeId, others: &[Endpoint], one_way: OneWay) -> F
     };
     let one_way = one_way != OneWay::None;
     FaultAction::Cut { id, from, to, one_way }
+}
+
+/// Returns the trace fields of an action that was skipped.
+fn describe_skipped(action: &FaultAction, reason: SkipReason) -> Value {
+    json!({ "reason": reason.name(), "action": action })
 }
 
 /// Converts an action to trace fields, renaming `kind` to `action`.

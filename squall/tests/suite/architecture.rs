@@ -7,10 +7,12 @@ use std::path::Path;
 use std::process::Command;
 
 /// Each library, and the packages of this workspace that it may use outside its tests.
-const LAYERS: [(&str, &[&str]); 25] = [
+const LAYERS: [(&str, &[&str]); 27] = [
     ("raft-core", &[]),
-    ("simulator", &[]),
-    ("checker-core", &[]),
+    ("simulator-trace", &[]),
+    ("simulator", &["simulator-trace"]),
+    ("checker-history", &[]),
+    ("checker-core", &["checker-history"]),
     ("checker", &["checker-core"]),
     ("checker-readings", &["checker-core"]),
     ("exhaust", &[]),
@@ -170,7 +172,7 @@ fn a_property_test_compiles_no_importer_page_schema_generator_compressor_or_argu
         assert!(!crates.contains(heavy), "the engine must do without {heavy}");
     }
     let tree = cargo("tree -p squall-engine -e normal --prefix none --format {p}|{f}");
-    for name in ["checker ", "checker-core "] {
+    for name in ["checker ", "checker-core ", "checker-history "] {
         let checker = tree.lines().find(|line| line.starts_with(name)).unwrap();
         assert!(
             checker.ends_with('|'),

@@ -17,7 +17,7 @@ const MUTATED: [&str; 5] = [
 ];
 
 /// The packages in a run's inner loop. No others are optimised.
-const HOT: [&str; 22] = [
+const HOT: [&str; 23] = [
     "paxos",
     "primary-backup",
     "abd-register",
@@ -27,6 +27,7 @@ const HOT: [&str; 22] = [
     "simulator",
     "checker",
     "checker-core",
+    "checker-history",
     "squall-run",
     "squall-scenario",
     "blake3",

@@ -183,7 +183,13 @@ impl<'a> Triggers<'a> {
         draw: &'a Parameters,
         faults: impl Iterator<Item = &'b run_plan::ScheduledFault>,
     ) -> Self {
-        let pending = |(number, given): (usize, &run_plan::ScheduledFault)| {
+        Self::replay(scenario, draw, &faults.collect::<Vec<_>>())
+    }
+
+    /// The part of [`given`](Self::given) that is not generic, and so is compiled only once.
+    fn replay(scenario: &Scenario, draw: &'a Parameters, faults: &[&run_plan::ScheduledFault]) -> Self {
+        let mut queue = BTreeMap::new();
+        for (number, given) in faults.iter().enumerate() {
             let pending = PendingAction {
                 action: given.action.clone(),
                 fault: number,
@@ -191,8 +197,8 @@ impl<'a> Triggers<'a> {
                 situation: None,
                 after: given.after,
             };
-            ((given.at, number as u64), pending)
-        };
+            queue.insert((given.at, number as u64), pending);
+        }
         // With no triggers, nothing that these streams draw is used, so any seed will do.
         Self {
             planner: Planner::new(scenario, draw, 0),
@@ -201,7 +207,7 @@ impl<'a> Triggers<'a> {
             active: Vec::new(),
             linger_stream: Stream::new(0, "linger", 0),
             end: Time(scenario.time.chaos_ns),
-            queue: faults.enumerate().map(pending).collect(),
+            queue,
             next_ticket: 0,
         }
     }
@@ -324,7 +330,6 @@ impl<'a> Triggers<'a> {
     }
 
     /// Pops the next action if it is due, given that `events` events have already run at `now`.
-    #[inline]
     pub fn due(&mut self, now: Time, events: u64) -> Option<PendingAction> {
         let ((at, _), pending) = self.queue.first_key_value()?;
         let is_due = *at < now || *at == now && pending.after <= events;

@@ -101,13 +101,15 @@ pub fn find_backtrace(failure: &Failure) -> Option<String> {
 }
 
 /// The crates of the standard library, of Squall and of Tokio, as they begin the name of a function.
-const OTHERS_CRATES: [&str; 13] = [
+const OTHERS_CRATES: [&str; 15] = [
     "std",
     "core",
     "alloc",
     "simulator",
+    "simulator_trace",
     "checker",
     "checker_core",
+    "checker_history",
     "squall_base",
     "squall_engine",
     "squall_run",
@@ -140,8 +142,10 @@ impl Frame<'_> {
         let path = std::path::absolute(file).unwrap_or_else(|_| file.into());
         let folders = [
             "simulator/src",
+            "simulator/trace/src",
             "checker/src",
             "checker/core/src",
+            "checker/history/src",
             "scenarios/base/src",
             "scenarios/run/src",
             "scenarios/engine/src",

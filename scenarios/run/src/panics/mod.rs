@@ -170,9 +170,15 @@ pub fn file_and_text<'a>(signature: &'a str, message: &'a str) -> Option<(&'a st
 /// The folders come from the paths that this build gave to the harness's own files. They therefore hold for a checkout,
 /// a git dependency and a package alike, and a project under test may use the same directory names.
 fn is_ours(place: &str) -> bool {
-    let mut libraries = [simulator::SOURCE, checker::SOURCE, checker::CORE_SOURCE]
-        .into_iter()
-        .filter_map(crate_folder);
+    let mut libraries = [
+        simulator::SOURCE,
+        simulator::TRACE_SOURCE,
+        checker::SOURCE,
+        checker::CORE_SOURCE,
+        checker::HISTORY_SOURCE,
+    ]
+    .into_iter()
+    .filter_map(crate_folder);
     crate_folder(place).is_some_and(|folder| {
         libraries.any(|library| library == folder) || crate_folder(file!()).is_some_and(|own| is_sibling(folder, own))
     })
@@ -246,9 +252,11 @@ mod tests {
         ];
         let ours = [
             "simulator/src/world.rs:7",
+            "simulator/trace/src/own.rs:7",
             "scenarios/run/src/workloads/client.rs:7",
             "checker/src/findings.rs:7",
             "checker/core/src/models/mod.rs:7",
+            "checker/history/src/record.rs:7",
         ];
         for place in under_test {
             let failure = failure_at(place, "oops");

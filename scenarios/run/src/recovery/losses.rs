@@ -53,7 +53,7 @@ impl<'a, S: System> LossChooser<'a, S> {
             assumptions,
             founders,
             nodes: world.nodes().len() as u16,
-            damaged: world.nodes().filter(has_lost_data).collect(),
+            damaged: collect_nodes(&mut world.nodes().filter(has_lost_data)),
         };
         Self {
             system,
@@ -139,7 +139,7 @@ impl<'a, S: System> LossChooser<'a, S> {
                 scripted.push(operator.operation().clone());
             }
         }
-        let lost: BTreeSet<NodeId> = lost.iter().copied().collect();
+        let lost = collect_nodes(&mut lost.iter().copied());
         let nobody = BTreeSet::new();
         let mut all = Survivors::of(world, &nobody);
         if let Some(quorums) = &self.quorums {
@@ -152,4 +152,11 @@ impl<'a, S: System> LossChooser<'a, S> {
         }
         self.system.can_do_without(&lost, &all, (&asked, &scripted))
     }
+}
+
+/// Collects nodes into a set. In generic code, `collect` would compile a sort again for every system.
+pub(crate) fn collect_nodes(nodes: &mut dyn Iterator<Item = NodeId>) -> BTreeSet<NodeId> {
+    let mut set = BTreeSet::new();
+    set.extend(nodes);
+    set
 }

@@ -18,6 +18,7 @@ mod remaining;
 #[doc(hidden)]
 pub use crate::system::quorums::keeps_majority;
 pub(crate) use losses::LossChooser;
+pub(crate) use losses::collect_nodes;
 pub use losses::{affordable, losses};
 pub use milestones::{Milestone, Reached, RecoveryProgress};
 

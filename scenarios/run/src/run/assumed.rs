@@ -44,7 +44,8 @@ impl<S: System> Run<'_, S> {
             // A replay has its faults in its plan, not in its scenario.
             Some(run_plan) => {
                 let fired = run_plan.faults.iter().filter(|fault| fault.at <= self.world.now());
-                assumptions.find_breaches_by(fired.map(|fault| &fault.action), self.scenario, &self.draw)
+                let actions: Vec<_> = fired.map(|fault| &fault.action).collect();
+                assumptions.find_breaches_by(&actions, self.scenario, &self.draw)
             }
         };
         // A fault that had no effect in this run explains nothing.

@@ -149,7 +149,7 @@ impl<S: System> Run<'_, S> {
         self.world.watch_traffic(false);
         self.world.heal();
         // A retired node has lost its disk and never restarts.
-        let retired = self.world.nodes().filter(|node| self.world.is_retired(*node));
+        let mut retired = self.world.nodes().filter(|node| self.world.is_retired(*node));
         // A scenario may list several cluster sizes. The deadlines must depend only on the one that was drawn, because
         // a replay of this run knows no other.
         let mut sized = self.scenario.clone();
@@ -157,7 +157,7 @@ impl<S: System> Run<'_, S> {
         self.phase = Phase::Recovery(Box::new(Recovering {
             faults_applied,
             progress: RecoveryProgress::new(self.system, &sized, self.faults_end, extra_time, &self.world),
-            lost: retired.collect(),
+            lost: recovery::collect_nodes(&mut retired),
         }));
         self.watcher.links(links::<S>(&self.world));
         self.observe_all()?;

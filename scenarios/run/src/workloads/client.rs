@@ -18,7 +18,6 @@ use super::script::{Ctx, Script, Unique};
 use super::tasks::Tasks;
 use crate::operation::{Operation, Reply};
 use crate::system::{Answer, Attempt, System};
-use serde::Serialize;
 use serde_json::Value;
 use simulator::trace::events::{Invoke, Return};
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
@@ -465,7 +464,7 @@ impl Client {
         let process = self.process.into();
         let end = ctx.tell(|| Return {
             process,
-            reply: json(&reply),
+            reply: reply_to_json(&reply),
         });
         self.served_fresh = self.is_in_serve_phase();
         let now = ctx.now();
@@ -485,7 +484,7 @@ impl Client {
         let process = self.process.into();
         let end = ctx.tell(|| Return {
             process,
-            reply: json(&reply),
+            reply: reply_to_json(&reply),
         });
         // Former leaders may name each other for a long time, so every few operations the client picks a node itself.
         let follows_redirect = !self.sequence.is_multiple_of(u64::from(REDIRECTS_MAX) + 1);
@@ -509,7 +508,7 @@ impl Client {
         let process = self.process.into();
         let end = ctx.tell(|| Return {
             process,
-            reply: json(&Reply::Unknown),
+            reply: reply_to_json(&Reply::Unknown),
         });
         self.history.push(OperationRecord {
             end: Some(end),
@@ -639,7 +638,12 @@ impl Client {
     }
 }
 
-/// Converts an operation or reply to JSON for the trace.
-pub(super) fn json(value: &impl Serialize) -> Value {
-    serde_json::to_value(value).expect("operations and replies serialize to JSON")
+/// Converts an operation to JSON for the trace. It is not generic, so that no system's crate compiles it again.
+pub(super) fn operation_to_json(operation: &Operation) -> Value {
+    serde_json::to_value(operation).expect("operations serialize to JSON")
+}
+
+/// Like [`operation_to_json`], for a reply.
+pub(super) fn reply_to_json(reply: &Reply) -> Value {
+    serde_json::to_value(reply).expect("replies serialize to JSON")
 }

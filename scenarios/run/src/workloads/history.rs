@@ -118,9 +118,9 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
     let places_by_offset = effects.indexes.is_empty().then(|| offsets::find_places(&recorded));
     for (number, record) in recorded.iter().enumerate() {
         let asked = CheckerOp::of(&record.operation);
-        let id = history.invoke(record.client(), record.call.0, asked.op());
+        let id = history.invoke_inlined(record.client(), record.call.0, asked.op());
         if let Some((time, reply)) = &record.returned {
-            history.complete(id, time.0, output(reply, &owned_value(reply)));
+            history.complete_inlined(id, time.0, output(reply, &owned_value(reply)));
         }
         let place_by_offset = places_by_offset.as_ref().and_then(|places| places[number]);
         // An operation without a known place is in the history, but not in the suggested order.

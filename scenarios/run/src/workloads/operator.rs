@@ -1,7 +1,7 @@
 //! A simulated operator that issues commands during the fault phase: membership changes, leadership transfers and badly
 //! timed elections. A refused or unanswered command is dropped, and the next one follows on schedule.
 
-use super::client::json;
+use super::client::{operation_to_json, reply_to_json};
 use super::tasks::{Task, Tasks};
 use super::{ActorContext, Redirects};
 use crate::operation::{Operation, Reply};
@@ -123,7 +123,7 @@ impl RandomOperator {
             self.issued.push(operation.clone());
             self.was_obeyed = false;
             ctx.tell(|| Order {
-                operation: json(&operation),
+                operation: operation_to_json(&operation),
             });
             self.current = Some((operation, ctx.now() + self.config.timeout));
             self.send_command(ctx);
@@ -147,7 +147,9 @@ impl RandomOperator {
                 if let (Reply::Done, Some((Operation::Change { voters, .. }, _))) = (reply, &self.current) {
                     self.voters.clone_from(voters);
                 }
-                ctx.tell(|| Ordered { reply: json(reply) });
+                ctx.tell(|| Ordered {
+                    reply: reply_to_json(reply),
+                });
                 self.current = None;
                 self.was_obeyed = *reply == Reply::Done;
                 self.pause(ctx);

@@ -1,10 +1,10 @@
 //! An operator (a simulated administrator) that issues one command at the time that the scenario gives, and retries
 //! until it succeeds. It remembers how that went, so that the run can say if the command came late or never.
 
+use super::client::{operation_to_json, reply_to_json};
 use super::{ActorContext, Redirects};
 use crate::operation::{Operation, Reply};
 use crate::system::{Answer, Attempt, System};
-use serde_json::json;
 use simulator::trace::events;
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
 use squall_scenario::scenario::{Order, ScriptedOrder};
@@ -183,7 +183,7 @@ impl Scripted {
         self.progress.timeouts += u32::from(self.progress.is_waiting);
         if self.sequence == 0 {
             ctx.tell(|| events::Order {
-                operation: json!(self.operation),
+                operation: operation_to_json(&self.operation),
             });
         } else if self.fixed_recipient.is_none() {
             // The last attempt failed, so perhaps another node leads.
@@ -237,7 +237,9 @@ impl Scripted {
     }
 
     fn finish<S: System>(&mut self, reply: &Reply, ctx: &mut ActorContext<'_, '_, S>) {
-        ctx.tell(|| events::Ordered { reply: json!(reply) });
+        ctx.tell(|| events::Ordered {
+            reply: reply_to_json(reply),
+        });
         self.is_done = true;
         ctx.set_timer(None);
     }

@@ -164,16 +164,16 @@ impl Assumptions {
 
     /// Like [`find_breaches`](Self::find_breaches), for a run with these actions in place of the scenario's faults.
     #[doc(hidden)]
-    pub fn find_breaches_by<'a>(
+    pub fn find_breaches_by(
         &self,
-        actions: impl Iterator<Item = &'a FaultAction>,
+        actions: &[&FaultAction],
         scenario: &Scenario,
         parameters: &Parameters,
     ) -> Vec<Breach> {
         let check = Check::new(self, scenario, parameters);
         let mut breaches = BTreeMap::new();
         let mut drift = Drift { fast: 0, slow: 0 };
-        for action in actions {
+        for &action in actions {
             if let Some(hazard) = Hazard::of_action(action) {
                 breaches.entry(hazard).or_insert_with(|| check.hazard(hazard, None));
             }

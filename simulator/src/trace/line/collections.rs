@@ -1,9 +1,8 @@
 //! Writes the arrays and objects of a line: sorts fields, names keys, and skips the items that a bound hides.
 
 use super::{FieldSpan, HIDDEN, LineWriter, Unwritable, Written};
-use crate::trace::RESERVED;
-use crate::trace::words::format_value;
 use serde::ser::{self, Serialize};
+use simulator_trace::{RESERVED, format_value};
 
 impl LineWriter {
     pub(super) fn begin_object(&mut self, is_variant: bool) -> Object<'_> {

@@ -38,7 +38,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             self.kernel.fault_stream.topic(Topic::Target);
             self.kernel.fault_stream.shuffle(&mut nodes);
             nodes.truncate(nodes.len().saturating_sub(keeps.into()));
-            nodes.sort_unstable();
+            // Back into their order. A sort would be compiled again for every system.
+            nodes = self.nodes().filter(|other| nodes.contains(other)).collect();
         }
         let clients = self.clients().filter(|_| with_clients).map(Endpoint::from);
         nodes.into_iter().map(Endpoint::from).chain(clients).collect()

@@ -98,7 +98,7 @@ impl<M: Steps> InOrder<M> {
     ///
     /// See [`History::invoke`].
     pub fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> OperationId {
-        let id = self.history.invoke(client, time, op);
+        let id = self.history.invoke_inlined(client, time, op);
         let key = self.history.operation(id).op.key();
         let initial = || Versions {
             states: VecDeque::from([(0, self.model.begin())]),
@@ -164,7 +164,7 @@ impl<M: Steps> InOrder<M> {
         output: Output<Value<'_>>,
         asked_at: Option<u64>,
     ) -> Result<(), OutOfOrder> {
-        self.history.complete(id, time, output);
+        self.history.complete_inlined(id, time, output);
         let known = self.known[id.index()];
         let operation = self.history.operation(id);
         let versions = self.keys.get_mut(operation.op.key());

@@ -8,8 +8,8 @@ use crate::new::system::make_profile;
 use serde_json::{Value, json};
 use squall_base::file_error::FileError;
 
-/// The profile leaves these unoptimised for the sake of `proptest`. Here it is the program that would use them.
-const KEPT_OPTIMISED: [&str; 2] = ["rand", "regex-syntax"];
+/// The profile leaves these unoptimised because only `proptest` and the reports use them. A service may use them too.
+const KEPT_OPTIMISED: [&str; 5] = ["indexmap", "rand", "regex-syntax", "uuid", "zerocopy"];
 
 /// What Cargo has made of a first version of the manifest.
 pub(super) struct Resolved {

@@ -3,7 +3,7 @@
 //! That script is a generator of operations which the system under test supplies, and it also interprets the replies.
 //! After the faults have ended, it yields the *last operations*, each of which is invoked anew until it has a result.
 
-use super::{ActorContext, Client, OperationRecord, json};
+use super::{ActorContext, Client, OperationRecord, operation_to_json};
 use crate::operation::{Operation, Reply};
 use crate::system::System;
 use crate::system::own_workload::OwnScript;
@@ -85,7 +85,7 @@ impl Client {
     pub(super) fn show_operation(&self, operation: &Operation) -> Value {
         match &self.own {
             Some(own) => own.script.show_operation(operation),
-            None => json(operation),
+            None => operation_to_json(operation),
         }
     }
 

@@ -1,0 +1,166 @@
+//! Tells the format of a history file from its content: the syntax from its head, and the meaning of its records from
+//! the first one.
+
+use super::edn::Form;
+use super::options::{ReadOptions, is_same_name};
+use super::plume;
+use super::records::{Dialect, Naming, Record, Role, word};
+use super::syntax::{self, Syntax, log, table};
+use crate::{HistoryError, Place};
+
+/// The number of bytes from which the syntax is told.
+pub(super) const HEAD_BYTES: usize = 1 << 18;
+
+/// A file format of histories. A file of another syntax has the format whose records mean the same: a table is
+/// [`JsonLines`](Self::JsonLines) or [`JsonEvents`](Self::JsonEvents), and Plume's text is
+/// [`JepsenText`](Self::JepsenText).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// One JSON object per line: [`jsonl`](super::jsonl).
+    JsonLines,
+    /// The same objects in an array, or over several lines each.
+    JsonArray,
+    /// Jepsen's events as JSON, in an array or one after another.
+    JsonEvents,
+    /// Jepsen's EDN: [`jepsen`](super::jepsen).
+    JepsenEdn,
+    /// Lines of Jepsen's log: [`jepsen`](super::jepsen).
+    JepsenLog,
+    /// Jepsen's `history.txt`, with a process, type, function and value per line: [`jepsen`](super::jepsen).
+    JepsenText,
+    /// Porcupine's operations, in JSON.
+    Porcupine,
+}
+
+impl Format {
+    /// Returns whether the format stores whole operations, with keys and times, rather than separate events.
+    pub fn has_operations(self) -> bool {
+        matches!(self, Format::JsonLines | Format::JsonArray | Format::Porcupine)
+    }
+}
+
+/// What the head of a file shows.
+pub(super) enum Kind {
+    Records(Syntax),
+    Plume,
+}
+
+/// Tells the syntax from `head`, the first [`HEAD_BYTES`] of a file.
+pub(super) fn kind(head: &[u8], options: &ReadOptions) -> Result<Kind, HistoryError> {
+    let text = head.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    let rest = syntax::skip_filler(text);
+    let place = Place::START.after(&head[..text.len() - rest.len()]);
+    let Some(first) = rest.chars().next() else {
+        return Err(match head.get(text.len()) {
+            _ if head.len() == HEAD_BYTES && text.len() + 4 > HEAD_BYTES => HistoryError::TooLarge {
+                place: Place::START,
+                what: "it begins with more than 256 KiB of space and comments",
+            },
+            Some(&found) => HistoryError::NotText { place, found },
+            None => HistoryError::Empty,
+        });
+    };
+    let line = rest.lines().next().unwrap_or_default();
+    let inside = syntax::skip_filler(&rest[first.len_utf8()..]);
+    let opens_json = |inside: &str| inside.trim_start().starts_with('"');
+    Ok(Kind::Records(match first {
+        '[' if inside.strip_prefix('{').is_some_and(opens_json) => Syntax::JsonObjects,
+        // JSON whose records are nested in further arrays.
+        '[' if inside
+            .trim_start_matches(|it: char| it == '[' || it.is_whitespace())
+            .strip_prefix('{')
+            .is_some_and(opens_json) =>
+        {
+            return Err(HistoryError::UnknownFormat { place, found: first });
+        }
+        '{' if !inside.starts_with([':', ',', ';']) => Syntax::JsonObjects,
+        '[' | '{' | '(' => Syntax::Edn,
+        // A table may begin with a column that has no name.
+        ';' | '#' | ',' => table::find_header(text, options).map_or(Syntax::Edn, Syntax::Table),
+        _ if plume::is_line(line) => return Ok(Kind::Plume),
+        _ if log::is_event(line) => Syntax::Text,
+        // A logger may put its level before each record.
+        _ if line
+            .find("{\"")
+            .is_some_and(|start| syntax::json::form(&line[start..]).is_ok())
+            && !rest.lines().any(log::has_event)
+            && table::find_header(text, options).is_none() =>
+        {
+            return Err(
+                place.refuse("this line has text before its JSON object; remove it, as with `sed 's/^[^{]*//'`")
+            );
+        }
+        _ if log::begins_log(line) => Syntax::Log,
+        _ => match table::find_header(text, options) {
+            Some(header) => Syntax::Table(header),
+            // What a terminal showed may begin with anything.
+            None if rest.lines().any(log::has_event) => Syntax::Log,
+            None if first.is_control() => {
+                return Err(HistoryError::NotText {
+                    place,
+                    found: rest.as_bytes()[0],
+                });
+            }
+            // The import will name the columns that it misses.
+            None => Syntax::Table(
+                table::first_line_as_header(line, place).ok_or(HistoryError::UnknownFormat { place, found: first })?,
+            ),
+        },
+    }))
+}
+
+/// What the first record of a file shows.
+#[derive(Clone, Copy)]
+pub(super) struct FirstRecord {
+    pub(super) dialect: Option<Dialect>,
+    is_of_porcupine: bool,
+    is_alone_on_its_line: bool,
+}
+
+/// Examines a record none of whose fields has been given a role.
+pub(super) fn first_record(record: &Record<'_>, options: &ReadOptions) -> FirstRecord {
+    let fields = &record.fields.others;
+    let find = |dialect, role| {
+        let naming = Naming::new(Some(dialect), options);
+        let field = fields.iter().find(|field| naming.role(&field.name) == Some(role));
+        field.map(|field| &field.value)
+    };
+    let count = |dialect, roles: &[Role]| roles.iter().filter(|&&role| find(dialect, role).is_some()).count();
+    let is_step = |form: &Form<'_>| word(form).is_some_and(|word| is_same_name(word, "invoke"));
+    let of_operations = count(Dialect::Operations, &[Role::Client, Role::Op, Role::Call, Role::Return]);
+    let of_events = count(Dialect::Events, &[Role::Client, Role::Op, Role::Type]);
+    let has_times = count(Dialect::Operations, &[Role::Call, Role::Return]) == 2;
+    let is_invocation = fields.iter().any(|field| is_step(&field.value));
+    let has = |name: &str| fields.iter().any(|field| is_same_name(&field.name, name));
+    FirstRecord {
+        dialect: match of_events.cmp(&of_operations) {
+            _ if has_times => Some(Dialect::Operations),
+            _ if is_invocation => Some(Dialect::Events),
+            std::cmp::Ordering::Greater => Some(Dialect::Events),
+            std::cmp::Ordering::Less => Some(Dialect::Operations),
+            std::cmp::Ordering::Equal => None,
+        },
+        is_of_porcupine: (has("Input") && has("Call") || has("Kind") && has("Id") && has("Value"))
+            && find(Dialect::Operations, Role::Op).is_none(),
+        is_alone_on_its_line: !record.is_in_array && !record.text.contains('\n'),
+    }
+}
+
+/// Returns the format of a file with this syntax and first record. If that could not be read, the import says why.
+pub(super) fn format(syntax: Syntax, first: Option<FirstRecord>) -> Format {
+    let dialect = first.and_then(|first| first.dialect);
+    match syntax {
+        Syntax::Log => Format::JepsenLog,
+        Syntax::Text => Format::JepsenText,
+        Syntax::Edn if dialect == Some(Dialect::Operations) => Format::JsonArray,
+        Syntax::Edn => Format::JepsenEdn,
+        Syntax::Table(_) if dialect == Some(Dialect::Events) => Format::JsonEvents,
+        Syntax::Table(_) => Format::JsonLines,
+        Syntax::JsonLines | Syntax::JsonObjects | Syntax::JsonInside(_) => match first {
+            Some(first) if first.is_of_porcupine => Format::Porcupine,
+            _ if dialect == Some(Dialect::Events) => Format::JsonEvents,
+            Some(first) if first.is_alone_on_its_line => Format::JsonLines,
+            _ => Format::JsonArray,
+        },
+    }
+}

@@ -1,0 +1,152 @@
+//! Imports the text format of Plume, PolySI and AWDIT: `r(key,value,session,transaction)` or `w(…)` on each line.
+//!
+//! Every key starts as 0, which becomes null. The transaction -1 holds what aborted transactions did. The format has no
+//! real time: a session's transactions are in the order of their first lines.
+
+use std::io::BufRead;
+
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
+
+use super::ReadOptions;
+use super::edn::{Form, number_or_symbol};
+use super::records::{Builder, Client, Dialect, Problem};
+use super::syntax::lines::Lines;
+use super::syntax::{Filler, skip_filler};
+use crate::{Atom, History, HistoryError, Note, Op, Operation, Output, Place, Value};
+
+/// The transaction of aborted accesses.
+const ABORTED: Form<'static> = Form::Integer(-1);
+
+struct Access<'t> {
+    is_write: bool,
+    key: Form<'t>,
+    value: Form<'t>,
+    session: Form<'t>,
+    transaction: Form<'t>,
+}
+
+#[derive(Default)]
+struct Transaction {
+    client: u32,
+    accesses: Vec<Atom>,
+    read: Vec<Atom>,
+}
+
+pub(super) fn is_line(line: &str) -> bool {
+    parse(line).is_some()
+}
+
+fn parse(line: &str) -> Option<Access<'_>> {
+    let (name, rest) = line.trim().split_once('(')?;
+    let mut parts = rest.strip_suffix(')')?.split(',').map(str::trim);
+    let mut next = || {
+        let is_integer = |part: &&str| part.parse::<i128>().is_ok();
+        parts.next().filter(is_integer).map(number_or_symbol)
+    };
+    let access = Access {
+        is_write: ["r", "w"].iter().position(|own| name.eq_ignore_ascii_case(own))? == 1,
+        key: next()?,
+        value: next()?,
+        session: next()?,
+        transaction: next()?,
+    };
+    parts.next().is_none().then_some(access)
+}
+
+pub(super) fn read(source: &mut dyn BufRead, options: &ReadOptions) -> Result<History, HistoryError> {
+    if options.needs_real_time {
+        return Err(Place::START.refuse(
+            "this is Plume's format, which has no real time; choose a level that needs none, such as `--consistency \
+             read-atomic`, `causal` or `serializable`",
+        ));
+    }
+    let mut importer = Importer {
+        builder: Builder::new(Dialect::Events, options),
+        transactions: Vec::new(),
+        places: HashMap::default(),
+    };
+    let (mut lines, mut filler, mut count) = (Lines::new(source), Filler::new(), 0);
+    while let Some(line) = lines.next()? {
+        if skip_filler(line.text).is_empty() {
+            filler.skip(line.text.len(), line.place)?;
+            continue;
+        }
+        let what = "a line of Plume's format is r(key,value,session,transaction) or w(…), with four integers";
+        let access = parse(line.text).ok_or_else(|| line.place.refuse(what))?;
+        importer
+            .add(&access)
+            .map_err(|problem| line.place.refuse(problem.what))?;
+        filler.count_record();
+        count += 1;
+        // An access is held twice, in lists that may be half empty, and a transaction has an operation to come.
+        importer
+            .builder
+            .limit(80 * count + 256 * importer.transactions.len(), line.place)?;
+    }
+    importer.finish().map_err(|problem| Place::START.refuse(problem.what))
+}
+
+struct Importer<'o> {
+    builder: Builder<'o>,
+    transactions: Vec<Transaction>,
+    /// The index in `transactions` of each session's transactions.
+    places: HashMap<(u32, Atom), usize, FxBuildHasher>,
+}
+
+impl Importer<'_> {
+    fn add(&mut self, access: &Access<'_>) -> Result<(), Problem> {
+        let builder = &mut self.builder;
+        let client = builder
+            .clients
+            .number(Client::parse(&access.session).expect("it is an integer"));
+        let name = builder.intern_value(Value::Text(if access.is_write { "w" } else { "r" }))?;
+        let value = if access.value == Form::Integer(0) {
+            &Form::Nil
+        } else {
+            &access.value
+        };
+        let parts = [name, builder.intern(&access.key)?, builder.intern(value)?];
+        let step = builder.intern_list(&parts[..2 + usize::from(access.is_write)])?;
+        if access.transaction == ABORTED {
+            let (key, value) = (Atom::Null, builder.intern_list(&[step])?);
+            let time = self.transactions.len() as u64;
+            builder.history.import.failed.push(Operation {
+                client,
+                call: time,
+                returned: Some(time),
+                op: Op::Txn { key, value },
+                output: None,
+            });
+            return Ok(());
+        }
+        let next = self.transactions.len();
+        let place = *self
+            .places
+            .entry((client, builder.intern(&access.transaction)?))
+            .or_insert(next);
+        if place == next {
+            self.transactions.push(Transaction {
+                client,
+                ..Transaction::default()
+            });
+        }
+        self.transactions[place].accesses.push(step);
+        self.transactions[place]
+            .read
+            .extend((!access.is_write).then_some(parts[2]));
+        Ok(())
+    }
+
+    fn finish(mut self) -> Result<History, Problem> {
+        for (time, transaction) in (1..).zip(self.transactions) {
+            let (key, value) = (Atom::Null, self.builder.intern_list(&transaction.accesses)?);
+            let id = self.builder.invoke(transaction.client, time, Op::Txn { key, value })?;
+            let read = self.builder.intern_list(&transaction.read)?;
+            self.builder.complete(id, time, Output::Value(read));
+        }
+        let text = "Plume's; the initial value 0 is shown as null, and times count transactions in the file's order";
+        self.builder.note(Note::new("format", text));
+        Ok(self.builder.finish(&|_| None).expect("it has no unknown fields"))
+    }
+}

@@ -1,0 +1,304 @@
+//! What the value of an unknown field is like, and what it says if it is English.
+//!
+//! Words open readings that the data alone would not, as when every write of a file has timed out.
+//! A flag is read as its name, so `"timed_out": true` is `"timed out"`.
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::{is_zero, word};
+use crate::formats::edn::Form;
+use crate::formats::grammar::{NULLS, parse_flag};
+
+pub const LIFETIMES: [&str; 8] = [
+    "lifetime",
+    "ephemeral",
+    "ttl",
+    "ex",
+    "px",
+    "expires",
+    "expire",
+    "expiry",
+];
+
+/// The kind of a value. A text with words of several tones has the last of them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Tone {
+    /// Missing, null or empty.
+    Absent,
+    True,
+    Zero,
+    False,
+    /// Any other integer.
+    Number,
+    /// A fraction or a list.
+    Measure,
+    /// Text with digits, as identifiers have.
+    Label,
+    /// Any other text that says none of the following.
+    Word,
+    Success,
+    /// Only in a name: the operation took effect.
+    Effect,
+    /// The operation had a condition or a lifetime, or was of another kind.
+    Terms,
+    /// A flag of success is false.
+    NoSuccess,
+    /// There was an error, before or after the operation took effect.
+    Failure,
+    /// The operation was undone, or never begun.
+    Void,
+    /// The system answered no.
+    Denial,
+    /// No answer came.
+    Timeout,
+}
+
+impl Tone {
+    /// Returns the tone of `value` in a field whose name has the tone `name`, and a number that identifies the value.
+    pub fn of_field(name: Tone, value: &Form<'_>) -> (Tone, i64) {
+        let (tone, number) = Tone::of_value(value);
+        let is_set = tone == Tone::True || (tone, number) == (Tone::Number, 1);
+        let tone = match (name, tone) {
+            (Tone::Effect, Tone::False | Tone::Zero) => Tone::Void,
+            (Tone::Effect, _) if is_set => Tone::Success,
+            (Tone::Success, Tone::False | Tone::Zero) => Tone::NoSuccess,
+            (_, Tone::False | Tone::Zero) if name > Tone::Success => Tone::Success,
+            _ if is_set && name >= Tone::Success => name,
+            (Tone::Failure | Tone::Terms, Tone::Number | Tone::Measure | Tone::Label | Tone::Word) => name,
+            // As in `"dryRun": "All"`.
+            (Tone::Void, Tone::Word) => Tone::Failure,
+            _ => tone,
+        };
+        (tone, number)
+    }
+
+    pub fn of_value(value: &Form<'_>) -> (Tone, i64) {
+        let text = match value {
+            Form::Boolean(true) => return (Tone::True, 1),
+            Form::Boolean(false) => return (Tone::False, 0),
+            Form::Integer(0) => return (Tone::Zero, 0),
+            Form::Integer(number) => return (Tone::Number, *number),
+            _ if is_zero(value) => return (Tone::Absent, 0),
+            // A data frame writes 1 as `1.0` in a column that has nulls.
+            Form::Other(text) => match text.strip_suffix(".0") {
+                Some(whole) => whole,
+                None => return (Tone::Measure, identify(text)),
+            },
+            Form::Text(_) | Form::Keyword(_) => word(value).unwrap_or_default(),
+            // Clojure's errors begin with their kind, as in `[:timeout "n1"]`.
+            Form::Sequence(items) | Form::Set(items) => {
+                let (tone, number) = Tone::of_value(&items[0]);
+                return (if tone.is_adverse() { tone } else { Tone::Measure }, number);
+            }
+            // An error may be an object, with its kind in a code or a message.
+            Form::Map(entries) => {
+                let tones = entries.iter().map(|(_, inner)| Tone::of_value(inner));
+                return tones
+                    .filter(|(tone, _)| tone.is_adverse())
+                    .max()
+                    .unwrap_or((Tone::Measure, 0));
+            }
+            _ => return (Tone::Measure, 0),
+        };
+        if let Ok(number) = text.parse() {
+            return Tone::of_value(&Form::Integer(number));
+        }
+        if text == "-" || NULLS.iter().any(|null| text.eq_ignore_ascii_case(null)) {
+            return (Tone::Absent, 0);
+        }
+        // A fraction or a duration may have a unit, as in "1.5ms" and "5s".
+        let amount = text.trim_end_matches(char::is_alphabetic);
+        let is_duration = matches!(&text[amount.len()..], "ns" | "us" | "µs" | "ms" | "s" | "m" | "h");
+        if amount != text && (amount.contains('.') || is_duration) && amount.trim().parse::<f64>().is_ok() {
+            return (Tone::Measure, identify(text));
+        }
+        let tone = Tone::of_text(text);
+        match (tone == Tone::Word).then(|| parse_flag(value)).flatten() {
+            Some(flag) => Tone::of_value(&Form::Boolean(flag)),
+            // A request that is "accepted" may still be waiting.
+            None if text.eq_ignore_ascii_case("accepted") => (Tone::Word, identify(text)),
+            None if tone == Tone::Effect => (Tone::Success, identify(text)),
+            None => (tone, identify(text)),
+        }
+    }
+
+    pub fn of_text(text: &str) -> Tone {
+        let has_digits = text.bytes().any(|byte| byte.is_ascii_digit());
+        let mut tone = if has_digits { Tone::Label } else { Tone::Word };
+        let mut previous = "";
+        let words = separate_words(text);
+        let is_sentence = words.split_whitespace().nth(3).is_some();
+        for word in words.split_whitespace() {
+            tone = tone.max(match (previous, word) {
+                ("no", "error" | "err") | ("err", "none") => return Tone::Success,
+                ("such", "host") => return Tone::Void,
+                // In "Empty reply from server" or "the node is busy", these are not about the key.
+                (_, "nil" | "missing" | "empty" | "busy") if is_sentence && !names_object(&words) => Tone::Failure,
+                ("conditional", "check")
+                | ("already", "exists")
+                | ("not" | "no", "found" | "exist" | "key" | "such" | "rows")
+                | ("key", "error") => Tone::Denial,
+                ("connection" | "conn", "aborted" | "reset" | "lost" | "closed")
+                | ("lost", "connection")
+                | ("server", "closed")
+                | ("hang", "up")
+                | ("broken", "pipe")
+                | ("abort", "error") => Tone::Timeout,
+                ("connection" | "conn", "refused")
+                | ("permission", "denied")
+                | ("deadlock", "found" | "detected")
+                | ("serialization", "failure")
+                | ("dry", "run")
+                | ("validate", "only")
+                | ("not", "stored" | "sent" | "applied") => Tone::Void,
+                ("not", _) => Tone::Failure,
+                _ => Tone::of_word(word),
+            });
+            previous = word;
+        }
+        tone
+    }
+
+    fn of_word(word: &str) -> Tone {
+        match word {
+            "ok" | "okay" | "success" | "succeeded" | "successful" | "done" | "completed" | "acked"
+            | "acknowledged" => Tone::Success,
+            "committed" | "applied" | "swapped" | "granted" | "acquired" | "released" | "accepted" => Tone::Effect,
+            _ if LIFETIMES.contains(&word) => Tone::Terms,
+            "nx" | "xx" | "unless" | "if" | "expected" | "expect" | "append" | "incr" | "merge" => Tone::Terms,
+            "error" | "errors" | "err" | "errno" | "exception" | "fail" | "failed" | "failure" | "refused" | "exc"
+            | "denied" | "unavailable" => Tone::Failure,
+            "abort" | "aborted" | "rollback" | "rolled" | "rejected" | "reverted" | "econnrefused" | "dryrun" => {
+                Tone::Void
+            }
+            "notfound" | "enoent" | "nil" | "missing" | "empty" | "mismatch" | "conflict" | "precondition"
+            | "insufficient" | "busy" => Tone::Denial,
+            "timeout" | "timed" | "timedout" | "etimedout" | "deadline" | "unknown" | "indeterminate" | "cancelled"
+            | "canceled" | "econnreset" | "epipe" | "eof" | "doubt" | "ambiguous" => Tone::Timeout,
+            _ => Tone::Absent,
+        }
+    }
+
+    /// Returns what `number` says as a status of HTTP, if it is one.
+    pub fn of_status(number: i64) -> Option<Tone> {
+        match number {
+            200 | 201 | 204 => Some(Tone::Success),
+            304 | 404 | 409 | 412 | 423 => Some(Tone::Denial),
+            // 202 only promises to do the work, and clients write 0 or -1 where no status came.
+            -1 | 0 | 202 | 408 | 499 | 504 => Some(Tone::Timeout),
+            // These turn a request away before it is looked at.
+            401 | 403 | 429 => Some(Tone::Void),
+            301..=308 | 400..=431 | 500..=511 => Some(Tone::Failure),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the tone says that an operation did not simply succeed.
+    pub fn is_adverse(self) -> bool {
+        self >= Tone::NoSuccess
+    }
+}
+
+fn names_object(words: &str) -> bool {
+    words
+        .split(' ')
+        .any(|word| matches!(word, "key" | "value" | "queue" | "stack" | "list" | "deque" | "lock"))
+}
+
+/// Returns whether `name` says where an operation was served, how often it was tried or how long it took.
+///
+/// No data can say that: replicas that lose each other's writes look exactly like separate tables that work.
+pub fn is_circumstance(name: &str) -> bool {
+    const NOUNS: &str = "node host hostname server replica leader coordinator machine endpoint addr address port \
+                         peer pod broker gateway backend via thread tid goroutine worker client process pid session \
+                         conn connection cpu core term phase stage attempt attempts try tries retry retries hops \
+                         inflight latency duration elapsed took rtt ms us bytes size trace span dial reused \
+                         member served instance upstream proxy zone az rack dc datacenter colo role fault \
+                         nemesis agent sdk retried restarts length proposer rounds";
+    // The last noun says what a field is: `conn_id` is a connection, and `conn_lost` is not.
+    let words = separate_words(name);
+    let mut words = words.split_whitespace().rev();
+    let noun = words.find(|word| {
+        !matches!(
+            *word,
+            "id" | "name" | "no" | "num" | "count" | "s" | "ns" | "in" | "out" | "by"
+        )
+    });
+    NOUNS.split(' ').any(|known| Some(known) == noun)
+}
+
+/// Returns whether `text` names a machine, as `n1`, `replica-b`, `10.0.0.7` and `db.local:5432` do.
+pub(super) fn is_address(text: &str) -> bool {
+    let host = text.split_once("://").map_or(text, |(_, host)| host);
+    let has_port = host.rsplit_once(':').is_some_and(|(name, port)| {
+        port.len() > 3 && port.parse::<u16>().is_ok() && (name.contains('.') || name == "localhost")
+    });
+    let kind = host
+        .split(|letter: char| !letter.is_ascii_alphabetic())
+        .next()
+        .unwrap_or(host);
+    let is_numbered = kind.len() < host.len()
+        && host.len() - kind.len() <= 3
+        && (matches!(kind, "n" | "srv") || is_circumstance(kind));
+    has_port || is_numbered || host.parse::<std::net::IpAddr>().is_ok()
+}
+
+/// Returns whether every word of `name` is about how an operation ended.
+pub fn is_outcome(name: &str) -> bool {
+    let words = separate_words(name);
+    // Neither word of these says so alone.
+    if matches!(&*words, "dry run" | "validate only" | "in doubt") {
+        return true;
+    }
+    let mut words = words
+        .split_whitespace()
+        .filter(|word| {
+            !matches!(
+                *word,
+                "is" | "was"
+                    | "out"
+                    | "back"
+                    | "msg"
+                    | "message"
+                    | "type"
+                    | "kind"
+                    | "class"
+                    | "info"
+                    | "http"
+                    | "grpc"
+                    | "txn"
+                    | "tx"
+            )
+        })
+        .peekable();
+    words.peek().is_some()
+        && words.all(|word| {
+            let tone = Tone::of_word(word);
+            tone >= Tone::Success && tone != Tone::Terms
+                || matches!(
+                    word,
+                    "status" | "state" | "sqlstate" | "code" | "outcome" | "result" | "output" | "value"
+                )
+        })
+}
+
+/// Returns the first words of `text` in lower case, with spaces between them: `ErrNo_key` becomes `err no key`.
+pub fn separate_words(text: &str) -> String {
+    let mut words = String::with_capacity(64);
+    let mut previous = b' ';
+    for byte in text.bytes().take(200) {
+        if !byte.is_ascii_alphanumeric() || byte.is_ascii_uppercase() && previous.is_ascii_lowercase() {
+            words.push(' ');
+        }
+        if byte.is_ascii_alphanumeric() {
+            words.push(byte.to_ascii_lowercase().into());
+        }
+        previous = byte;
+    }
+    words
+}
+
+/// Returns a number that stands for `text`.
+pub fn identify(text: &str) -> i64 {
+    (xxh3_64(text.as_bytes()) >> 1) as i64
+}
