@@ -3,7 +3,10 @@
 //! It holds the string map, the other [objects](super::objects), and each session's latest sequence number and reply.
 //! It uses no clock or randomness, so replicas that apply the same commands in the same order have the same state.
 
-use super::objects::{Call, Object};
+mod compact;
+mod tagged;
+
+use super::objects::Object;
 use super::{Key, Operation, Reply, Value};
 use serde::{Deserialize, Serialize};
 use simulator::Payload;
@@ -31,107 +34,6 @@ impl Command {
             session,
             sequence,
             operation,
-        })
-    }
-}
-
-/// Serializes an operation for formats that are not self-describing, such as that of
-/// [`Records`](crate::records::Records). They cannot deserialize [`Operation`] directly because it is internally
-/// tagged.
-mod compact {
-    use super::{Call, Key, Operation, Value};
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-    use std::borrow::Cow;
-
-    /// The texts `T` and the call `C` have one type for writing and one for reading.
-    #[derive(Serialize, Deserialize)]
-    enum Compact<T, C> {
-        Read(Key),
-        Write(Key, T),
-        Cas(Key, T, T),
-        Append(Key, T),
-        Call(Key, C),
-    }
-
-    /// A text that is borrowed from the input if possible, so that it is copied only once.
-    #[derive(Deserialize)]
-    #[serde(transparent)]
-    struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
-
-    /// A client operation as [`Operation`] writes it for people.
-    ///
-    /// `Operation` reads this too, but buffers it first, because its tag need not come first. That code is large, and
-    /// would be compiled for every format in which a system reads commands, even for a binary one that never runs it.
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Tagged {
-        op: String,
-        key: Key,
-        value: Option<Value>,
-        from: Option<Value>,
-        to: Option<Value>,
-        call: Option<Call>,
-    }
-
-    impl Tagged {
-        fn into_operation(self) -> Result<Operation, String> {
-            let key = self.key;
-            match (self.op.as_str(), self.value, self.from, self.to, self.call) {
-                ("read", None, None, None, None) => Ok(Operation::Read { key }),
-                ("write", Some(value), None, None, None) => Ok(Operation::Write { key, value }),
-                ("cas", None, Some(from), Some(to), None) => Ok(Operation::Cas { key, from, to }),
-                ("append", Some(value), None, None, None) => Ok(Operation::Append { key, value }),
-                ("call", None, None, None, Some(call)) => Ok(Operation::Call { key, call }),
-                (op, ..) => Err(format!(
-                    "`{op}` with these fields is no client operation: expected `read`, `write` or `append` with \
-                     `value`, `cas` with `from` and `to`, or `call` with `call`"
-                )),
-            }
-        }
-    }
-
-    #[inline]
-    pub(super) fn serialize<S: Serializer>(operation: &Operation, serializer: S) -> Result<S::Ok, S::Error> {
-        if serializer.is_human_readable() {
-            return operation.serialize(serializer);
-        }
-        let compact = match operation {
-            Operation::Read { key } => Compact::Read(*key),
-            Operation::Write { key, value } => Compact::Write(*key, value),
-            Operation::Cas { key, from, to } => Compact::Cas(*key, from, to),
-            Operation::Append { key, value } => Compact::Append(*key, value),
-            Operation::Call { key, call } => Compact::Call(*key, call),
-            order => {
-                return Err(serde::ser::Error::custom(format!(
-                    "\"{order}\" is an operator's command, not a client operation"
-                )));
-            }
-        };
-        compact.serialize(serializer)
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Operation, D::Error> {
-        if deserializer.is_human_readable() {
-            return Tagged::deserialize(deserializer)?
-                .into_operation()
-                .map_err(serde::de::Error::custom);
-        }
-        Ok(match Compact::<Text<'de>, Call>::deserialize(deserializer)? {
-            Compact::Read(key) => Operation::Read { key },
-            Compact::Write(key, value) => Operation::Write {
-                key,
-                value: value.0.into(),
-            },
-            Compact::Cas(key, from, to) => Operation::Cas {
-                key,
-                from: from.0.into(),
-                to: to.0.into(),
-            },
-            Compact::Append(key, value) => Operation::Append {
-                key,
-                value: value.0.into(),
-            },
-            Compact::Call(key, call) => Operation::Call { key, call },
         })
     }
 }
@@ -219,7 +121,7 @@ impl Store {
 
 #[cfg(test)]
 mod tests {
-    use super::super::objects::CounterCall;
+    use super::super::objects::{Call, CounterCall};
     use super::*;
 
     fn command(session: u32, sequence: u64, operation: Operation) -> Command {
@@ -235,48 +137,6 @@ mod tests {
             key: 1,
             from: from.into(),
             to: to.into(),
-        }
-    }
-
-    #[test]
-    fn every_client_operation_is_read_back_from_json_whatever_the_order_of_its_fields() {
-        let operations = [
-            Operation::Read { key: 1 },
-            Operation::Write {
-                key: 2,
-                value: "".into(),
-            },
-            cas("a", "b"),
-            Operation::Append {
-                key: 3,
-                value: "\"".into(),
-            },
-            Operation::Call {
-                key: 4,
-                call: Call::Counter(CounterCall::Add(5)),
-            },
-        ];
-        for operation in operations {
-            let written = command(1, 2, operation);
-            let in_order = serde_json::to_string(&written).unwrap();
-            let sorted = serde_json::to_value(&written).unwrap().to_string();
-            for text in [in_order, sorted] {
-                assert_eq!(serde_json::from_str::<Command>(&text).unwrap(), written, "{text}");
-            }
-        }
-    }
-
-    #[test]
-    fn json_with_the_fields_of_another_operation_is_refused() {
-        for operation in [
-            r#"{"op":"read","key":1,"value":"a"}"#,
-            r#"{"op":"write","key":1}"#,
-            r#"{"op":"cas","key":1,"from":"a"}"#,
-            r#"{"op":"swap","key":1}"#,
-        ] {
-            let text = format!(r#"{{"session":1,"sequence":2,"operation":{operation}}}"#);
-            let error = serde_json::from_str::<Command>(&text).unwrap_err().to_string();
-            assert!(error.contains("is no client operation"), "{error}");
         }
     }
 
