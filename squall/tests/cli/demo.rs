@@ -16,6 +16,8 @@ fn the_demo_ends_with_a_shrunk_failure_and_its_story_on_one_screen() {
         "leader-isolation  read-freshness/stale-read\n",
         "\nshrunk ",
         "the network is cut",
+        // The cause of the stale read is a second leader.
+        "term 2 with votes from",
     ];
     let unwrapped = screen.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(unwrapped.contains("violates read-freshness"), "{screen}");
