@@ -66,7 +66,7 @@ fn order_keys<K: Ord>(mut keys: Vec<(K, u32)>) -> Vec<u32> {
 
 /// Returns the places below `count` in the order of `compare`, and in their own where it finds them equal.
 ///
-/// `C` is always a `dyn`. Being generic, the function is compiled again in an optimised crate, and shared by the others.
+/// `C` is always a `dyn`. As a generic, this is compiled again in an optimised crate, and shared by the others.
 fn order_places<C: Fn(usize, usize) -> Ordering + ?Sized>(count: usize, compare: &C) -> Vec<u32> {
     let mut order: Vec<u32> = (0..u32::try_from(count).expect("a place fits in 32 bits")).collect();
     order.sort_by(|&one, &other| compare(one as usize, other as usize));
