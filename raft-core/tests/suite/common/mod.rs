@@ -26,6 +26,9 @@ pub struct Node {
     pub applied: Vec<Entry>,
     pub now: Time,
     starts: u64,
+    /// The index and term at which the log ended when it was last compared with the others, if it has not been written
+    /// since.
+    matched_end: Option<(Index, Option<Term>)>,
 }
 
 /// A cluster of nodes 1 to n, and the messages in flight.
@@ -84,6 +87,7 @@ impl Cluster {
                 applied: Vec::new(),
                 now: Time(0),
                 starts: 0,
+                matched_end: None,
             };
             cluster.nodes.insert(id, node);
         }
@@ -130,7 +134,10 @@ impl Cluster {
                     self.ghost.vote_left(&message)?;
                     self.wire.push(message);
                 }
-                Output::Persist(write) => node.writes.push_back(write),
+                Output::Persist(write) => {
+                    node.matched_end = None;
+                    node.writes.push_back(write);
+                }
                 Output::Apply(entry) => {
                     if entry.index != node.applied.len() as Index + 1 {
                         return Err(format!("{id} applied {} after {}", entry.index, node.applied.len()));
@@ -160,7 +167,14 @@ impl Cluster {
         if status.role == Role::Leader && role != Role::Leader {
             self.ghost.elected(&node.raft)?;
         }
+        let log = node.raft.log();
+        let end = Some((log.last_index(), log.term(log.last_index())));
+        let is_log_unchanged = std::mem::replace(&mut node.matched_end, end) == end;
         answers.into_iter().try_for_each(|answer| self.answered(answer))?;
+        // Most inputs leave the log alone, and each other log was compared with this one when it last changed.
+        if is_log_unchanged {
+            return Ok(());
+        }
         self.log_matching(id)
     }
 
@@ -274,6 +288,7 @@ impl Cluster {
             applied,
             now,
             starts,
+            matched_end: None,
         };
         self.nodes.insert(NodeId(id), fresh);
     }
