@@ -8,11 +8,11 @@ use clap::Args;
 use squall_base::exit;
 use squall_base::file_error::FileError;
 use squall_engine::verdict::FailureKind;
+use squall_report::diff::digests::{self, compare_digests};
+use squall_report::diff::traces::{DiffError, compare_traces};
 use squall_search::error::LoadError;
 use squall_search::store::trace::TraceReader;
 use squall_search::store::{files, rerun};
-use squall_story::diff::digests::{self, compare_digests};
-use squall_story::diff::traces::{DiffError, compare_traces};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

@@ -14,6 +14,7 @@ pub mod check;
 pub mod ci;
 pub mod counts;
 pub mod cut;
+pub mod diff;
 pub mod expected;
 pub mod explanation;
 pub mod explore;

@@ -12,13 +12,10 @@
 //! | `explain` | a failure in prose |
 //! | `view` | the page |
 //! | `export` | the formats of other tools, from the same timeline |
-//! | `diff` (feature `cli`) | where two traces or two lists of digests part |
 
 #![warn(unreachable_pub)]
 
 pub mod chronicle;
-#[cfg(feature = "cli")]
-pub mod diff;
 pub mod explain;
 pub mod export;
 #[cfg(test)]

@@ -2,12 +2,12 @@
 
 use crate::diff::states::StateDifference;
 use crate::diff::{DETAIL, DiffResult, LISTED, cut};
-use crate::timeline::{cut_short, place};
 use serde_json::{Map, Value, json};
 use similar::algorithms::{Capture, Compact, Replace, myers};
 use simulator::trace::format::{Reader, TraceError, TraceFooter, TraceHeader};
 use simulator::{DigestAlgorithm, TraceEvent};
 use squall_base::text::style::{BAD, DIM, GOOD};
+use squall_story::timeline::{cut_short, place};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Write as _;
 use std::io::BufRead;

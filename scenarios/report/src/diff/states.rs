@@ -3,9 +3,9 @@
 //! That often lies long before the first difference in what the nodes do, and is its cause. It decides no verdict: one
 //! trace may be of a release or a build that shows other state, or none.
 
-use crate::timeline::place;
 use simulator::TraceEvent;
 use squall_base::text::style::{BAD, GOOD};
+use squall_story::timeline::place;
 use std::fmt::Write as _;
 
 /// The most changes shown of each side.
