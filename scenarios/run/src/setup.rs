@@ -250,10 +250,15 @@ fn client_config(scenario: &Scenario, draw: &Parameters) -> ClientConfig {
     let from = &scenario.workload;
     let mix = &scenario.workload.mix;
     let timeout = Duration(from.timeout_ns);
+    let weights = if scenario.strictness().is_chained && mix.cas > 0 {
+        [mix.read, 0, mix.write + mix.cas, mix.append]
+    } else {
+        [mix.read, mix.write, mix.cas, mix.append]
+    };
     let settings = ScriptConfig {
         model: from.model,
         keys: draw.keys,
-        mix: [mix.read, mix.write, mix.cas, mix.append],
+        mix: weights,
         value_bytes: usize::try_from(draw.value_bytes).expect("bounded by the scenario format"),
         chaos: Duration(scenario.time.chaos_ns),
     };

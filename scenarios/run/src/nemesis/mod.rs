@@ -9,6 +9,7 @@ mod clog;
 mod cues;
 mod disk;
 mod effects;
+mod exclusive;
 mod impair;
 mod leader;
 mod network;
@@ -39,17 +40,18 @@ pub fn plan(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<PlannedFau
 /// Like [`plan`], but pairs each action with the `[[fault]]` that injects it.
 pub fn attributed(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<(PlannedFault, Option<FaultOrigin>)> {
     let mut planner = Planner::new(scenario, draw, seed);
-    // The end of a fault with `until` is only known at run time; see `trigger`.
-    for (number, fault) in scenario
-        .faults
-        .iter()
-        .enumerate()
-        .filter(|(_, fault)| fault.until.is_none())
-    {
-        planner.plan_fault_number(number, fault, seed, Time(scenario.time.chaos_ns));
+    for (number, fault) in scenario.faults.iter().enumerate() {
+        if !depends_on_run(scenario, number) {
+            planner.plan_fault_number(number, fault, seed, Time(scenario.time.chaos_ns));
+        }
     }
     sort::by_any_key(&mut planner.plan, |(planned, _)| planned.at);
     planner.plan
+}
+
+/// Returns whether the end of a scenario's fault is known only during the run, so that `trigger` must schedule it.
+fn depends_on_run(scenario: &Scenario, fault: usize) -> bool {
+    scenario.faults[fault].until.is_some() || scenario.extras(fault).is_exclusive
 }
 
 /// Expands faults into timed actions, and collects them in `plan`.

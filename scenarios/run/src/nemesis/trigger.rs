@@ -6,8 +6,9 @@
 //! A situation is a state of the cluster, such as a split vote. A cue is an event that shows in any system, such as a
 //! restart or a message of some kind.
 
+use super::exclusive::{Exclusive, find_end};
 use super::until::{ActiveFault, Awaited, end_of};
-use super::{FaultOrigin, Planner, Sign};
+use super::{FaultOrigin, Planner, Sign, depends_on_run};
 use crate::run_plan;
 use crate::situations::{Situation, Watcher};
 use litemap::LiteMap;
@@ -42,6 +43,7 @@ pub struct Triggers<'a> {
     /// For each `[[fault]]`, the situation that ends it, if any.
     until: Vec<Option<Awaited>>,
     active: Vec<ActiveFault>,
+    exclusive: Exclusive,
     /// Decides how long faults outlast their `until`.
     linger_stream: Stream,
     /// When the fault phase ends.
@@ -94,25 +96,24 @@ impl<'a> Triggers<'a> {
         planner.next_cut = FIRST_CUT;
         let armed = arm(&scenario.faults, 0, seed, &planner);
         let until = |fault: &Fault| fault.until.and_then(Awaited::from_name);
+        let exclusive = (0..scenario.faults.len()).filter(|fault| scenario.extras(*fault).is_exclusive);
         let mut triggers = Self {
             planner,
             armed,
             until: scenario.faults.iter().map(until).collect(),
             active: Vec::new(),
+            exclusive: Exclusive::new(exclusive.collect()),
             linger_stream: Stream::new(seed, "linger", 0),
             end: Time(scenario.time.chaos_ns),
             queue: BTreeMap::new(),
             next_ticket: 0,
         };
-        // A timed fault with `until` is queued here and not in the world, so that its end can be moved.
-        for (number, fault) in scenario
-            .faults
-            .iter()
-            .enumerate()
-            .filter(|(_, fault)| fault.until.is_some())
-        {
-            triggers.planner.plan_fault_number(number, fault, seed, triggers.end);
-            triggers.take_planned(number, None);
+        for (number, fault) in scenario.faults.iter().enumerate() {
+            // Such a fault is queued here and not in the world even if it is timed, so that its end can be moved.
+            if depends_on_run(scenario, number) {
+                triggers.planner.plan_fault_number(number, fault, seed, triggers.end);
+                triggers.take_planned(number, None);
+            }
         }
         triggers.subscribe(watcher);
         triggers
@@ -205,6 +206,7 @@ impl<'a> Triggers<'a> {
             armed: Vec::new(),
             until: Vec::new(),
             active: Vec::new(),
+            exclusive: Exclusive::default(),
             linger_stream: Stream::new(0, "linger", 0),
             end: Time(scenario.time.chaos_ns),
             queue,
@@ -225,9 +227,11 @@ impl<'a> Triggers<'a> {
     /// Ends and starts the faults that wait for `awaited`. `message` is the kind of message that it is about, if any.
     fn react(&mut self, now: Time, awaited: Awaited, node: Option<u32>, message: Option<&'static str>) {
         self.end_until(now, awaited);
+        let mut has_exclusive_fired = false;
         for number in 0..self.armed.len() {
             let armed = &mut self.armed[number];
-            if armed.awaited != awaited {
+            let is_exclusive = self.exclusive.contains(armed.fault);
+            if armed.awaited != awaited || is_exclusive && has_exclusive_fired {
                 continue;
             }
             let probability = Ratio::from_ppm(armed.trigger.probability_ppm);
@@ -255,12 +259,56 @@ impl<'a> Triggers<'a> {
             self.planner.observed = None;
             std::mem::swap(&mut self.planner.stream, &mut armed.stream);
             let fault = armed.fault;
+            if is_exclusive {
+                has_exclusive_fired = true;
+                // A fault that still waits for its delay was aimed at a state of affairs that is over.
+                while let Some(key) = self.find_waiting_exclusive() {
+                    self.cancel(key);
+                }
+            }
             self.take_planned(fault, awaited.situation());
+        }
+    }
+
+    /// Returns the key in `queue` of the start of an exclusive fault that has been triggered, and has not begun yet.
+    fn find_waiting_exclusive(&self) -> Option<(Time, u64)> {
+        let mut starts = self.queue.iter().filter(|(_, pending)| self.starts_exclusive(pending));
+        let waiting = starts.find(|(_, pending)| !self.is_timed(pending.fault));
+        waiting.map(|(key, _)| *key)
+    }
+
+    fn starts_exclusive(&self, pending: &PendingAction) -> bool {
+        pending.origin.is_some() && self.exclusive.contains(pending.fault)
+    }
+
+    fn is_timed(&self, fault: usize) -> bool {
+        self.armed.iter().all(|armed| armed.fault != fault)
+    }
+
+    /// Removes the start of an exclusive fault from the queue, together with its end.
+    fn cancel(&mut self, key: (Time, u64)) {
+        if let Some(end) = self.queue.remove(&key).and_then(|start| find_end(&start.action)) {
+            self.queue.retain(|_, pending| pending.action != end);
+        }
+    }
+
+    /// Moves an action that ends a fault forward to `now`.
+    fn bring_forward(&mut self, end: &FaultAction, now: Time) {
+        let planned = self.queue.iter().find(|(_, pending)| pending.action == *end);
+        let key = planned.map(|(key, _)| *key);
+        if let Some(pending) = key.and_then(|key| self.queue.remove(&key)) {
+            self.queue.insert((now, self.next_ticket), pending);
+            self.next_ticket += 1;
         }
     }
 
     /// Records that an action was applied. `node` is the node that it hit, if any.
     pub fn applied(&mut self, now: Time, fault: usize, action: &FaultAction, node: Option<NodeId>) {
+        if self.exclusive.contains(fault) {
+            for end in self.exclusive.note_applied(now, fault, action) {
+                self.bring_forward(&end, now);
+            }
+        }
         // Once the plan has ended a fault, a situation must not end it again.
         self.active.retain(|active| active.end != *action);
         let Some(until) = self.until.get(fault).copied().flatten() else {
@@ -331,8 +379,24 @@ impl<'a> Triggers<'a> {
 
     /// Pops the next action if it is due, given that `events` events have already run at `now`.
     pub fn due(&mut self, now: Time, events: u64) -> Option<PendingAction> {
-        let ((at, _), pending) = self.queue.first_key_value()?;
-        let is_due = *at < now || *at == now && pending.after <= events;
-        is_due.then(|| self.queue.pop_first().map(|(_, pending)| pending))?
+        loop {
+            let (&(at, ticket), pending) = self.queue.first_key_value()?;
+            let is_due = at < now || at == now && pending.after <= events;
+            if !is_due {
+                return None;
+            }
+            if !self.must_give_way(pending, now) {
+                return self.queue.remove(&(at, ticket));
+            }
+            self.cancel((at, ticket));
+        }
+    }
+
+    /// Returns whether an action starts a timed exclusive fault during the turn of another. A triggered fault has a
+    /// reason for its moment, and a timed one only fills the gaps.
+    fn must_give_way(&self, pending: &PendingAction, now: Time) -> bool {
+        self.starts_exclusive(pending)
+            && self.is_timed(pending.fault)
+            && (self.exclusive.is_taken(pending.fault, now) || self.find_waiting_exclusive().is_some())
     }
 }

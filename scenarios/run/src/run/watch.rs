@@ -133,6 +133,9 @@ impl<S: System> Run<'_, S> {
         }
         if let StepKind::Response { client, .. } | StepKind::ClientTimer { client } = step.kind {
             self.check_reply(client, step)?;
+            if self.scenario.strictness().is_chained {
+                self.share_results(client);
+            }
             // A sweep checks the history only at the end of a run.
             if self.online.is_some() {
                 cold_path();
@@ -216,6 +219,18 @@ impl<S: System> Run<'_, S> {
     fn restarted(&mut self, node: NodeId) {
         if !self.observes {
             self.watcher.observe(node.0.into(), &UP);
+        }
+    }
+
+    /// Shows all clients the new results of one, so that their next updates can build on them.
+    #[inline(never)]
+    fn share_results(&mut self, from: ClientId) {
+        while let Some(record) = self.world.client_mut(from).client_mut().and_then(Client::take_news) {
+            for id in self.world.clients() {
+                if let Some(client) = self.world.client_mut(id).client_mut() {
+                    client.learn(&record);
+                }
+            }
         }
     }
 

@@ -13,6 +13,7 @@ mod own;
 pub use crate::operation::record::OperationRecord;
 
 use super::ActorContext;
+use super::chains::Chains;
 use super::edge_values::EdgeValues;
 use super::script::{Ctx, Script, Unique};
 use super::tasks::Tasks;
@@ -61,6 +62,10 @@ pub struct Client {
     /// Takes the place of the usual longest pause before a retry, if it is longer.
     retry_pause: Duration,
     edge_values: EdgeValues,
+    /// Present with `workload.chained`.
+    chains: Option<Chains>,
+    /// How many operations of `history` the other clients have been shown.
+    shared: usize,
     /// The node to send requests to.
     node: NodeId,
     /// The round-robin position, which ignores redirects.
@@ -219,6 +224,8 @@ impl Client {
             late_requests: Ratio::ZERO,
             retry_pause: Duration::ZERO,
             edge_values: EdgeValues::default(),
+            chains: None,
+            shared: 0,
             node: NodeId(0),
             round_robin: 0,
             session: 0,
@@ -243,6 +250,23 @@ impl Client {
         // The deadlines of recovery allow a quarter of the timeout for each attempt.
         self.retry_pause = Duration(scenario.strictness().retry_pause_ns.min(self.config.timeout.0 / 4));
         self.edge_values = EdgeValues::new(scenario);
+        if scenario.strictness().is_chained {
+            self.chains = Some(Chains::new(scenario.workload.mix.write > 0));
+        }
+    }
+
+    /// Returns the next operation that has ended since the last call, for all clients to [`learn`](Self::learn).
+    pub(crate) fn take_news(&mut self) -> Option<OperationRecord> {
+        let record = self.history.get(self.shared)?;
+        self.shared += 1;
+        Some(record.clone())
+    }
+
+    /// Takes in how an operation of any client has ended.
+    pub(crate) fn learn(&mut self, record: &OperationRecord) {
+        if let (Some(chains), Some((_, reply))) = (&mut self.chains, &record.returned) {
+            chains.learn(&record.operation, reply);
+        }
     }
 
     /// Leaves the client nothing to do, in either phase. A world always has a client, even if its system has none.
@@ -335,7 +359,8 @@ impl Client {
             return None;
         }
         if let Some(own) = &mut self.own {
-            return Some(own.script.draw(ctx.stream()));
+            let operation = own.script.draw(ctx.stream());
+            return Some(self.continue_chain(operation));
         }
         if let Some(follow_up) = self.follow_up.take() {
             return Some(follow_up);
@@ -345,7 +370,15 @@ impl Client {
         let mut operation = self.config.script.draw(unique, &mut Ctx::new(now, ctx.stream()));
         // The script writes values that are unique in the run. The scenario may want some to be zero or empty instead.
         self.edge_values.apply(&mut operation, ctx.id(), ctx.stream());
-        Some(operation)
+        Some(self.continue_chain(operation))
+    }
+
+    #[inline]
+    fn continue_chain(&self, mut operation: Operation) -> Operation {
+        if let Some(chains) = &self.chains {
+            chains.apply(&mut operation);
+        }
+        operation
     }
 
     /// Starts the next operation of the serve phase, if one is left. The first call enters that phase.

@@ -8,6 +8,7 @@
 //! first impossible response, and `boxed_model` lets most models share one copy of it.
 
 mod boxed_model;
+mod chains;
 pub mod client;
 mod edge_values;
 pub mod history;
@@ -310,6 +311,13 @@ impl<S: System> Actor<S> {
     /// Returns the client, if this actor is one.
     pub fn client(&self) -> Option<&Client> {
         match &self.kind {
+            ActorKind::Client(client) => Some(client),
+            ActorKind::Operator(_) | ActorKind::Scripted(_) => None,
+        }
+    }
+
+    pub(crate) fn client_mut(&mut self) -> Option<&mut Client> {
+        match &mut self.kind {
             ActorKind::Client(client) => Some(client),
             ActorKind::Operator(_) | ActorKind::Scripted(_) => None,
         }

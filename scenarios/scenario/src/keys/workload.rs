@@ -156,6 +156,12 @@ pub(super) fn declare_unusual_requests(keys: &mut Keys<'_>, scenario: &mut Scena
     .added_later()
     .ratio(&mut strictness.edge_values_ppm, 0, 0..=WHOLE)?;
     keys.key(
+        "chained",
+        "whether each write is a compare-and-set from the latest value that any client has seen, if `mix` has those",
+    )
+    .added_later()
+    .flag(&mut strictness.is_chained, false)?;
+    keys.key(
         "retry_pause",
         "the longest pause before a client retries without a redirect, from 20ms to a quarter of `timeout`",
     )

@@ -46,6 +46,8 @@ pub struct FaultExtras {
     pub region: Option<FileRegion>,
     /// `around_observed` of a `partition`: the node on which its `when` was observed is in the smaller group.
     pub is_around_observed: bool,
+    /// `exclusive` of a fault of links: it takes turns with the other faults that have this key.
+    pub is_exclusive: bool,
 }
 
 /// What a scenario asks beyond the default.
@@ -64,6 +66,8 @@ pub struct Strictness {
     pub late_requests_ppm: u32,
     /// `workload.edge_values`: the share of values that are zero, empty or repeated, in parts per million.
     pub edge_values_ppm: u32,
+    /// `workload.chained`: updates are compare-and-sets from the latest value that any client has seen.
+    pub is_chained: bool,
     /// `workload.retry_pause`: how long a client may wait before it tries again, if longer than usual.
     pub retry_pause_ns: u64,
     /// `network.infer_leader`: while no node has reported that it leads, faults find the leader by its messages.

@@ -2,6 +2,7 @@
 
 mod systems;
 mod turnover;
+mod turns;
 
 use squall::check::Check;
 use squall::run::{RunOptions, guarded};

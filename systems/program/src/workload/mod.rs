@@ -38,6 +38,8 @@ pub(crate) struct Workload {
     settings: Settings,
     /// How often a request has a value that programs tend to mishandle: zero, empty or repeated.
     edge_values: Ratio,
+    /// With `workload.chained`, the share of reads in `lin-kv`. All other requests are then compare-and-sets.
+    chained_reads: Option<Ratio>,
     /// For `kafka`, the highest offset of each key that any client has had acknowledged.
     acknowledged: Arc<Mutex<BTreeMap<String, u64>>>,
     key_pool: Arc<Mutex<paced::KeyPool>>,
@@ -50,9 +52,14 @@ impl Workload {
             0 if settings.rate.is_some() && settings.service == Service::LinKv => 200_000,
             ppm => ppm,
         };
+        let mix = scenario.workload.mix;
+        let total = u64::from(mix.read) + u64::from(mix.write) + u64::from(mix.cas) + u64::from(mix.append);
+        let reads = Ratio::from_ppm((1_000_000 * u64::from(mix.read) / total.max(1)) as u32);
+        let is_chained = scenario.strictness().is_chained && settings.has_cas;
         Self {
             settings,
             edge_values: Ratio::from_ppm(edge_values_ppm),
+            chained_reads: is_chained.then_some(reads),
             acknowledged: Arc::default(),
             key_pool: Arc::default(),
         }

@@ -52,6 +52,8 @@ pub(super) struct Script {
     is_ending: bool,
     /// How often a request has an edge value, which programs tend to mishandle: zero, empty or repeated.
     edge_values: Ratio,
+    /// With `workload.chained`, the share of reads in `lin-kv`.
+    chained_reads: Option<Ratio>,
     /// For `kafka`, the highest offset of each key that any client has had acknowledged.
     acknowledged: Arc<Mutex<BTreeMap<String, u64>>>,
     /// How often the last polls of the current key have come back empty too soon.
@@ -101,6 +103,7 @@ impl Script {
                 .collect(),
             is_ending: false,
             edge_values: workload.edge_values,
+            chained_reads: workload.chained_reads,
             acknowledged: Arc::clone(&workload.acknowledged),
             empty_polls: 0,
             empty_polls_max: EMPTY_POLLS_MAX,
@@ -152,9 +155,14 @@ impl Script {
     /// Draws an operation of `lin-kv`. A compare-and-set expects the value last seen, so that it often succeeds.
     fn draw_kv_operation(&mut self, stream: &mut Stream) -> Operation {
         let key = self.draw_key(stream);
-        // A read is twice as likely as each other kind.
-        let kinds = if self.has_cas { 4 } else { 3 };
-        match stream.below(kinds) {
+        let kind = match self.chained_reads {
+            Some(reads) if stream.chance(reads) => 0,
+            // The engine's client fills in the value to expect.
+            Some(_) => 3,
+            // A read is twice as likely as each other kind.
+            None => stream.below(if self.has_cas { 4 } else { 3 }),
+        };
+        match kind {
             0 | 1 => Operation::Read { key },
             2 => Operation::Write {
                 key,

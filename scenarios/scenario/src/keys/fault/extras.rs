@@ -40,6 +40,14 @@ pub(super) fn declare_extras(
     if let FaultKind::Partition { split, .. } = kind {
         declare_around_observed(keys, &mut extras.is_around_observed, split)?;
     }
+    if may_take_turns(kind) {
+        keys.key(
+            "exclusive",
+            "whether it takes turns with the other faults that have this key, so that one is in force at a time",
+        )
+        .added_later()
+        .flag(&mut extras.is_exclusive, false)?;
+    }
     if kind.may_end_early() {
         keys.key(
             "linger",
@@ -174,6 +182,22 @@ fn parse_region(text: &str, path: &str, mark: SourceMark) -> Result<FileRegion> 
         },
         false => FileRegion::Bytes { start, end },
     })
+}
+
+/// Returns whether a fault of this kind affects links, and begins at one moment.
+fn may_take_turns(kind: &FaultKind) -> bool {
+    matches!(
+        kind,
+        FaultKind::Partition { .. }
+            | FaultKind::CutClients { .. }
+            | FaultKind::CutLinks { .. }
+            | FaultKind::Isolate { .. }
+            | FaultKind::OneWay { .. }
+            | FaultKind::Impair { .. }
+            | FaultKind::Clog { .. }
+            | FaultKind::ClogLink { .. }
+            | FaultKind::Hold { .. }
+    )
 }
 
 fn declare_around_observed(keys: &mut Keys<'_>, is_around_observed: &mut bool, split: &Split) -> Result<()> {

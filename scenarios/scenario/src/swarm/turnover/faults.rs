@@ -1,10 +1,10 @@
 //! The faults of a seed with a high turnover of leaders. Each is drawn only if the swarm may draw its class.
 
-use super::themes::{Deposition, Links, Pattern, Size};
+use super::kinds::{LIMIT, clog, hold_incoming, isolate, partition};
+use super::themes::{Links, Pattern, Size};
 use super::{PERCENT, Turnover};
 use crate::spec::cue::{Cue, Kinds};
-use crate::spec::extensions::FaultExtras;
-use crate::spec::fault::{Direction, FaultKind, Split, When};
+use crate::spec::fault::{FaultKind, Split, When};
 use crate::spec::range::DurationRange;
 use crate::spec::target::{Side, Target};
 use crate::swarm::classes::cued::{add, add_after, at_cue, end_last};
@@ -13,24 +13,20 @@ use crate::swarm::scales::{Scales, around, within};
 /// The longest delay of a message, in nanoseconds. It may outlast the faults, and so shortens the time to converge.
 const DELAY_MAX: u64 = 3_000_000_000;
 
-/// How often a fault may follow its cue. A system without a leader gives far more cues than there are failovers.
-const LIMIT: u32 = 40;
-
 impl Turnover<'_> {
-    fn allows(&self, class: &str) -> bool {
+    pub(super) fn allows(&self, class: &str) -> bool {
         self.allowed.contains(&class)
     }
 
     /// Draws whether this seed has a class that `percent` of all have.
-    fn has(&mut self, class: &str, percent: u32) -> bool {
+    pub(super) fn has(&mut self, class: &str, percent: u32) -> bool {
         self.draws.chance(percent * PERCENT) && self.allows(class)
     }
 
     pub(super) fn draw_faults(&mut self) {
         if self.scenario.cluster.nodes.smallest() > 1 {
             match self.theme.pattern {
-                Pattern::Chase(deposition, reign) if self.allows("isolate") => self.chase(deposition, self.time(reign)),
-                Pattern::LastWords if self.allows("isolate") => self.cut_at_answers(),
+                Pattern::Chase(chase) if self.allows("isolate") => self.chase(chase),
                 Pattern::Laggards if self.allows("isolate") => self.leave_followers_behind(),
                 Pattern::Deafness if self.allows("clog") => self.deafen(),
                 Pattern::Outage if self.allows("partition") => self.cut_for_long(),
@@ -39,84 +35,17 @@ impl Turnover<'_> {
                 _ => {}
             }
             self.disturb_links();
-            if self.is_mixture {
-                self.hold_messages();
-            }
+            self.hold_messages();
         }
         if self.has("crash", 45) {
             self.bounce();
         }
     }
 
-    /// Deposes each new leader after a short reign, and lets the one before it return just then. Had that returned
-    /// any sooner, its successor would have repaired its log before the next election.
-    fn chase(&mut self, deposition: Deposition, reign: u64) {
-        let deposed_after = DurationRange {
-            min_ns: reign / 2,
-            max_ns: reign,
-        };
-        // After a long reign it returns earlier, or it would hardly ever be part of the cluster.
-        let overlap = reign.min(self.time(60));
-        let returns_after = DurationRange {
-            min_ns: overlap * 4 / 5,
-            max_ns: overlap * 8 / 5,
-        };
-        let kind = self.draw_deposition(deposition);
-        add_after(self.scenario, at_cue(Cue::NewLeader, 100, LIMIT), deposed_after, kind);
-        let extras = FaultExtras {
-            is_around_observed: matches!(kind, FaultKind::Partition { .. }),
-            ..FaultExtras::default()
-        };
-        self.scenario.set_extras(self.scenario.faults.len() - 1, extras);
-        end_last(self.scenario, Cue::NewLeader.name(), returns_after);
-        // A leader that has outlasted its fault would otherwise stay for the rest of the run.
-        self.depose_now_and_then(returns_after);
-    }
-
-    fn cut_at_answers(&mut self) {
-        let cut = isolate(Target::Observed, around(self.time(250)), 0);
-        add(self.scenario, When::Reached(at_cue(Cue::Answered, 30, LIMIT)), cut);
-        // It stays away while its successor gets the first requests.
-        let returns_after = around(self.time(20));
-        end_last(self.scenario, Cue::NewLeader.name(), returns_after);
-    }
-
-    fn depose_now_and_then(&mut self, returns_after: DurationRange) {
-        let cut = isolate(Target::Leader, around(self.time(200)), 0);
-        self.repeat(600, cut);
-        end_last(self.scenario, Cue::NewLeader.name(), returns_after);
-    }
-
     /// Adds a fault whose mean period is this percentage of the failover.
     fn repeat(&mut self, period: u64, kind: FaultKind) {
         let when = When::Every(around(self.time(period)));
         add(self.scenario, when, kind);
-    }
-
-    /// Draws the fault that deposes a leader in this way. Without the class for that, the leader is isolated.
-    fn draw_deposition(&mut self, deposition: Deposition) -> FaultKind {
-        let target = Target::Observed;
-        let lasts = around(self.time(250));
-        let nodes = self.scenario.cluster.nodes.smallest();
-        match deposition {
-            Deposition::Minority if self.allows("partition") => FaultKind::Partition {
-                lasts,
-                // Equal halves would leave no majority to elect another.
-                split: if nodes % 2 == 1 { Split::Even } else { Split::Minority },
-                clients: false,
-            },
-            // It is one follower short of a majority, or it competes with its rivals for that one.
-            Deposition::Contested => isolate(target, lasts, self.draws.of(&[nodes / 2 - 1, nodes / 2])),
-            Deposition::Clogged if self.allows("clog") => clog(target, lasts, Side::Both),
-            Deposition::Muted if self.has("one-way", 25) => FaultKind::OneWay {
-                target,
-                direction: Direction::Out,
-                lasts,
-                clients: false,
-            },
-            Deposition::Muted if self.allows("clog") => clog(target, lasts, Side::Out),
-            _ => isolate(target, lasts, 0),
-        }
     }
 
     fn leave_followers_behind(&mut self) {
@@ -127,22 +56,24 @@ impl Turnover<'_> {
         };
         self.repeat(150, isolate(Target::Backup, lasts, 0));
         // What a follower has made of it shows only when it leads.
-        self.depose_now_and_then(around(self.time(50)));
+        self.repeat(600, isolate(Target::Leader, around(self.time(200)), 0));
+        let returns_after = around(self.time(50));
+        end_last(self.scenario, Cue::NewLeader.name(), returns_after);
     }
 
     /// The cut ends halfway through the fault phase. A sender that has doubled its wait all along can then try again
     /// before the deadlines of recovery begin.
     fn cut_for_long(&mut self) {
         let phase = self.scenario.time.chaos_ns;
-        let kind = FaultKind::Partition {
-            lasts: DurationRange {
-                min_ns: phase * 25 / 100,
-                max_ns: phase * 45 / 100,
-            },
-            split: Split::Random,
-            clients: false,
+        let lasts = DurationRange {
+            min_ns: phase * 25 / 100,
+            max_ns: phase * 45 / 100,
         };
-        add(self.scenario, When::At { ns: phase / 10 }, kind);
+        add(
+            self.scenario,
+            When::At { ns: phase / 10 },
+            partition(lasts, Split::Random),
+        );
     }
 
     fn deafen(&mut self) {
@@ -160,28 +91,23 @@ impl Turnover<'_> {
         } else {
             self.draws.of(&[Split::Random, Split::Even])
         };
-        let kind = FaultKind::Partition {
-            lasts: period,
-            split,
-            clients: false,
-        };
-        add(self.scenario, When::Every(period), kind);
+        add(self.scenario, When::Every(period), partition(period, split));
     }
 
     fn disturb_links(&mut self) {
         let delays: &[u64] = match self.theme.links {
-            Links::Clean => &[],
-            Links::Reordering => &[15, 25, 40],
-            Links::Lossy => &[50, 50, 150],
+            Links::Clean | Links::LateVotes => &[],
+            Links::Reordering => &[25, 40, 60],
+            Links::Lossy => &[50, 70, 150],
         };
         if !delays.is_empty() && self.allows("late-messages") {
             let is_lossy = matches!(self.theme.links, Links::Lossy);
-            self.scenario.network.reorder_ppm = if is_lossy { 20 } else { 50 } * PERCENT;
+            self.scenario.network.reorder_ppm = if is_lossy { 20 } else { 35 } * PERCENT;
             self.scenario.network.reorder_delay_ns = self.draw_time(delays);
         }
         self.scenario.network.reorder_delay_ns = self.scenario.network.reorder_delay_ns.min(DELAY_MAX);
         if matches!(self.theme.links, Links::Lossy) && self.allows("loss") {
-            self.scenario.network.loss_ppm = self.draws.of(&[5, 10]) * PERCENT;
+            self.scenario.network.loss_ppm = self.draws.of(&[3, 8]) * PERCENT;
         }
         if self.has("late-copies", 30) {
             self.scenario.network.duplicate_ppm = self.draws.of(&[10, 30]) * PERCENT;
@@ -191,14 +117,23 @@ impl Turnover<'_> {
 
     fn hold_messages(&mut self) {
         // The first answers that a leader is owed arrive once it has been replaced, or when it leads again.
-        if self.has("hold", 20) {
+        if self.is_mixture && self.has("hold", 20) {
             let hold = hold_incoming(self.draws.of(&[2, 6]), around(self.draw_time(&[200, 400])));
             let after = within(self.time(40));
             add_after(self.scenario, at_cue(Cue::NewLeader, 100, LIMIT), after, hold);
         }
-        // Most rare messages are those of an election. They arrive during a rival's campaign, or during the next one.
-        if self.has("hold", 40) {
-            let hold = hold_incoming(1, around(self.draw_time(&[30, 120, 300])));
+        // Most rare messages are those of an election.
+        if matches!(self.theme.links, Links::LateVotes) && self.allows("hold") {
+            let longest = if self.is_mixture {
+                self.draws.of(&[50, 150, 400])
+            } else {
+                150
+            };
+            let lasts = DurationRange {
+                min_ns: self.time(1),
+                max_ns: self.time(longest),
+            };
+            let hold = hold_incoming(1, lasts);
             add(
                 self.scenario,
                 When::Reached(at_cue(Cue::Incoming(Kinds::Rare), 30, LIMIT)),
@@ -228,35 +163,5 @@ impl Turnover<'_> {
             target
         };
         add(self.scenario, When::Every(period), crash.aimed(target));
-    }
-}
-
-fn isolate(target: Target, lasts: DurationRange, keeps: u32) -> FaultKind {
-    FaultKind::Isolate {
-        target,
-        lasts,
-        clients: false,
-        keeps,
-    }
-}
-
-fn clog(target: Target, lasts: DurationRange, side: Side) -> FaultKind {
-    FaultKind::Clog {
-        target,
-        side,
-        lasts,
-        clients: false,
-    }
-}
-
-fn hold_incoming(count: u32, lasts: DurationRange) -> FaultKind {
-    FaultKind::Hold {
-        target: Target::Observed,
-        side: Side::In,
-        message: None,
-        skip: 0,
-        count,
-        lasts,
-        reversed: false,
     }
 }

@@ -6,7 +6,9 @@
 //!
 //! All times are percentages of the system's *failover*, the time that it needs for a new leader.
 
+mod chase;
 mod faults;
+mod kinds;
 mod themes;
 
 use crate::spec::range::Choice;
@@ -144,6 +146,10 @@ impl Turnover<'_> {
             clients = clients.min(12);
             load.keys = load.keys.clamp(4, 12);
         }
+        if let Some(chains) = load.chains.filter(|_| self.can_chain()) {
+            load.keys = chains.keys;
+            self.chain_updates(chains.read_percent);
+        }
         let think = 2 * self.pace.failover * u64::from(clients) / load.operations_per_failover;
         // Otherwise most events of a slow system would be requests that it refuses for want of a leader.
         self.scenario.settings.extensions.strictness.retry_pause_ns = self.time(20);
@@ -164,6 +170,21 @@ impl Turnover<'_> {
         }
     }
 
+    fn can_chain(&self) -> bool {
+        self.scenario.workload.model == Model::Kv && self.scenario.workload.mix.cas > 0
+    }
+
+    /// Turns on `workload.chained`, and weights the kinds of operation that the scenario has.
+    fn chain_updates(&mut self, read_percent: u32) {
+        self.scenario.settings.extensions.strictness.is_chained = true;
+        let mix = &mut self.scenario.workload.mix;
+        mix.read = mix.read.min(1) * read_percent;
+        // Writes are only needed to begin the chains.
+        mix.write = mix.write.min(1);
+        mix.append = mix.append.min(1) * 15;
+        mix.cas = 100 - mix.read - mix.write - mix.append;
+    }
+
     fn draw_values(&mut self) {
         // A repeated value can hide a stale read. An empty one is most at risk in a snapshot.
         let is_in_theme = matches!(self.theme.pattern, Pattern::Laggards);
@@ -171,9 +192,10 @@ impl Turnover<'_> {
             return;
         }
         self.scenario.settings.extensions.strictness.edge_values_ppm = 20 * PERCENT;
+        let is_chained = self.scenario.strictness().is_chained;
         // Only a workload without compare-and-sets has empty values.
         let workload = &mut self.scenario.workload;
-        if workload.model == Model::Kv && workload.mix.write > 0 && self.draws.flag() {
+        if workload.model == Model::Kv && workload.mix.write > 0 && !is_chained && self.draws.flag() {
             workload.mix.cas = 0;
         }
     }

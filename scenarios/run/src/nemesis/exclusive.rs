@@ -1,0 +1,57 @@
+//! Faults that take turns (`exclusive = true`), of which one is in force at a time.
+//!
+//! Two partitions at once seldom leave a majority, and a cluster without one does nothing that could be wrong. So the
+//! start of an exclusive fault ends the one before. This module knows which is in force; `trigger` moves the actions.
+
+use super::until::end_of;
+use simulator::{FaultAction, Time};
+
+/// The exclusive faults of one run.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Exclusive {
+    /// The indexes of their `[[fault]]`s.
+    faults: Vec<usize>,
+    /// The fault that began last, and when. A fault may begin with several actions, which share that time.
+    latest: Option<(usize, Time)>,
+    /// The actions that have yet to end it.
+    ends: Vec<FaultAction>,
+}
+
+impl Exclusive {
+    pub(super) fn new(faults: Vec<usize>) -> Self {
+        Self {
+            faults,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn contains(&self, fault: usize) -> bool {
+        self.faults.contains(&fault)
+    }
+
+    /// Returns whether `fault`, if it began now, would take the place of one that is in force.
+    pub(super) fn is_taken(&self, fault: usize, now: Time) -> bool {
+        !self.ends.is_empty() && self.latest != Some((fault, now))
+    }
+
+    /// Records that an action of an exclusive fault was applied. Returns the actions that end the fault it displaces.
+    pub(super) fn note_applied(&mut self, now: Time, fault: usize, action: &FaultAction) -> Vec<FaultAction> {
+        let Some(end) = find_end(action) else {
+            self.ends.retain(|end| end != action);
+            return Vec::new();
+        };
+        let mut displaced = Vec::new();
+        if self.is_taken(fault, now) {
+            displaced = std::mem::take(&mut self.ends);
+        }
+        self.latest = Some((fault, now));
+        self.ends.push(end);
+        displaced
+    }
+}
+
+/// Returns the action that ends `action`, or `None` if that is itself an end.
+pub(super) fn find_end(action: &FaultAction) -> Option<FaultAction> {
+    // Only faults of links can be exclusive, and their ends depend on neither a node nor a time.
+    end_of(action, None, Time(0)).map(|(end, _)| end)
+}
