@@ -5,8 +5,9 @@
 //! - Package `net` is a network inside the process, and makes no call that a host could see. Its entry points are made
 //!   to announce themselves, and then work as before.
 //!
-//! Functions are found by their names, so a module without names stays as it is.
+//! Functions are found by their names, so a module without names lacks these edits. All functions get shorter `jumps`.
 
+use super::jumps;
 use crate::guest::SocketUse;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -146,11 +147,12 @@ impl<'a> Outline<'a> {
     }
 
     /// Returns the new body of function number `index`: one that returns at once, one that first announces its use of a
-    /// socket, or the same.
+    /// socket, or one that does the same as before.
     fn edit(&self, index: usize, body: &FunctionBody<'_>) -> Result<Vec<u8>, BinaryReaderError> {
         let name = self.names.get(&index).copied().unwrap_or_default();
         let start = body.get_binary_reader_for_operators()?.original_position() - body.range().start;
-        let (locals, instructions) = body.as_bytes().split_at(start);
+        let shortened = jumps::shorten(body)?;
+        let (locals, instructions) = shortened.split_at(start);
         if SIGNAL_WAITS.contains(&name) {
             return Ok([locals, &RETURN].concat());
         }
@@ -161,7 +163,7 @@ impl<'a> Outline<'a> {
             let call = [I32_CONST, *usage as u8, I32_CONST, 0, CALL];
             return Ok([locals, &call, &encode(announcer), &[DROP], instructions].concat());
         }
-        Ok(body.as_bytes().to_vec())
+        Ok(shortened)
     }
 }
 

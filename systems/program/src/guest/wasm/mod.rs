@@ -3,7 +3,7 @@
 //! The module's `_start` is a future. A call that has to wait leaves it pending, and the node polls it again at its
 //! next event, so no executor or thread is involved. The calls are our own (`calls`, `descriptors`), and reach nothing
 //! but the [`Port`] and the simulated disk. Work is counted in fuel, which is the same on every machine.
-//! `go` edits a module before it is compiled, and `stack` says where a guest has stopped.
+//! `go` and `jumps` edit a module before it is compiled, and `stack` says where a guest has stopped.
 
 mod calls;
 mod descriptor_table;
@@ -11,6 +11,7 @@ mod descriptors;
 mod errors;
 mod go;
 mod host;
+mod jumps;
 mod stack;
 
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
