@@ -15,6 +15,7 @@
 // - `records` is a file of checksummed records, and `timers` multiplexes a node's single timer. `logbook` reports log
 //   activity once for both properties and trace, and `decided` checks agreement for logs that are not Raft's.
 // - `encoding` turns values into bytes, for `records` and `kit`.
+// - `out_of_line` keeps long clones out of the crates of systems.
 // - `situations` is coverage beyond faults, with the landmarks that a search sees.
 // - `kit` has the parts of a driver for a consensus library, and its usual mistakes as planted bugs.
 pub mod decided;
@@ -22,6 +23,7 @@ mod encoding;
 pub mod kit;
 pub mod logbook;
 pub mod operation;
+mod out_of_line;
 pub mod prelude;
 pub mod records;
 pub mod situations;

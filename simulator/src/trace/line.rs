@@ -62,9 +62,20 @@ const BOUNDED_DEPTH_MAX: u32 = 32;
 /// The first key of a list or map of which only the last items are shown. Its value is the number of the others.
 pub(super) const HIDDEN: &str = "…";
 
+/// The fields of an event, of any type. A system's crate then compiles only this for each type, and not the whole line.
+pub(super) trait EventFields {
+    fn write_to(&self, writer: &mut LineWriter);
+}
+
+impl<F: Serialize> EventFields for F {
+    fn write_to(&self, writer: &mut LineWriter) {
+        writer.value(self);
+    }
+}
+
 impl LineWriter {
     /// Returns the event's line, without a terminator.
-    pub fn line(&mut self, head: &Head, fields: &impl Serialize) -> &str {
+    pub(super) fn line(&mut self, head: &Head, fields: &dyn EventFields) -> &str {
         self.reset();
         self.out.extend_from_slice(b"{\"seq\":");
         self.plain(&head.seq);
@@ -96,8 +107,8 @@ impl LineWriter {
         self.last_line()
     }
 
-    fn end_line(&mut self, fields: &impl Serialize) {
-        self.value(fields);
+    fn end_line(&mut self, fields: &dyn EventFields) {
+        fields.write_to(self);
         self.join(self.fields_at);
         self.out.push(b'}');
     }

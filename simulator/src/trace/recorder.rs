@@ -3,7 +3,7 @@
 //! If the receiver wants [remarks](super::remarks), the lines of a step are [held](super::held) until the next begins.
 
 use super::held::{HeldLines, RECORDS_MAX};
-use super::line::{Head, LineWriter};
+use super::line::{EventFields, Head, LineWriter};
 use super::states::ShownState;
 use super::{EventLine, Fields, LogLevel, LogRecord, TraceEvent, TraceSink, is_handled};
 use crate::id::{Endpoint, NodeId};
@@ -146,7 +146,7 @@ impl Recorder {
 
     /// Apart from `push`, which is compiled once for each place that records.
     #[inline(never)]
-    fn write_line<F: Serialize>(&mut self, head: Head, at: Option<Endpoint>, fields: &F) {
+    fn write_line(&mut self, head: Head, at: Option<Endpoint>, fields: &dyn EventFields) {
         if self.make_room() {
             let kind = head.kind;
             self.writer.line(&head, fields);

@@ -75,6 +75,7 @@ pub use screening::{Conformance, screen};
 pub use steady_warnings::find_steady_warnings;
 
 use crate::nemesis::{self, CueWatcher, LeaderGuess, Triggers};
+use crate::out_of_line::CloneOutOfLine;
 use crate::recovery::RecoveryProgress;
 use crate::run_plan::RunPlan;
 use crate::setup;
@@ -344,15 +345,15 @@ impl<S: System> Run<'_, S> {
             world: self.world.copied(&|process| self.system.copy(process))?,
             scenario: self.scenario,
             draw: self.draw,
-            properties: self.properties.clone(),
+            properties: self.properties.clone_out_of_line(),
             witnesses: Vec::new(),
             own_properties: self
                 .own_properties
                 .iter()
                 .map(|(name, own)| (*name, own.copied()))
                 .collect(),
-            watcher: self.watcher.clone(),
-            triggers: self.triggers.clone(),
+            watcher: self.watcher.clone_out_of_line(),
+            triggers: self.triggers.clone_out_of_line(),
             cues: self.cues.clone(),
             leader: self.leader.clone(),
             steady: self.steady.clone(),
@@ -377,6 +378,24 @@ impl<S: System> Run<'_, S> {
             broken_promises: self.broken_promises.clone(),
             statuses: self.statuses.clone(),
         })
+    }
+}
+
+impl CloneOutOfLine for Properties {
+    fn clone_out_of_line(&self) -> Self {
+        self.clone()
+    }
+}
+
+impl CloneOutOfLine for Watcher {
+    fn clone_out_of_line(&self) -> Self {
+        self.clone()
+    }
+}
+
+impl CloneOutOfLine for Triggers<'_> {
+    fn clone_out_of_line(&self) -> Self {
+        self.clone()
     }
 }
 

@@ -20,6 +20,7 @@ pub mod scripted;
 pub mod tasks;
 
 use crate::operation::Operation;
+use crate::out_of_line::CloneOutOfLine;
 use crate::system::own_client::{Outcome, OwnClient};
 use crate::system::{Answer, Attempt, RequestOf, ResponseOf, System};
 use client::{Client, ClientConfig};
@@ -60,7 +61,7 @@ impl<S: System> Hosted<S> {
 impl<S: System> Clone for Actor<S> {
     /// A system's own client is left out. Nor can its processes be copied, so such a world is never cloned.
     fn clone(&self) -> Self {
-        Self::new(self.system, self.kind.clone())
+        Self::new(self.system, self.kind.clone_out_of_line())
     }
 }
 
@@ -71,6 +72,12 @@ enum ActorKind {
     Operator(RandomOperator),
     /// An operator that issues one command at a fixed time.
     Scripted(Scripted),
+}
+
+impl CloneOutOfLine for ActorKind {
+    fn clone_out_of_line(&self) -> Self {
+        self.clone()
+    }
 }
 
 /// The context through which a client or operator talks to the nodes.
