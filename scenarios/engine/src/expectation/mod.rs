@@ -167,7 +167,15 @@ fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) 
             let warning = scenario::find_warnings(scenario)
                 .into_iter()
                 .find(|warning| warning.path.starts_with(&own));
-            let cause = warning.map_or_else(String::new, |warning| format!(" ({})", warning.what));
+            let cause = match warning {
+                Some(warning) => format!(" ({})", warning.what),
+                None if scenario.extras(number).is_exclusive => {
+                    " (it is `exclusive`, and another fault may always take its turn: give it another time or a \
+                     `when` of its own, or write `fires = \"off\"`)"
+                        .to_owned()
+                }
+                None => String::new(),
+            };
             let never = format!("{fault} (kind = \"{kind}\") to have an effect, and in {runs} runs it had none{cause}");
             (UNFIRED, format!("fault-{number}-{kind}"), never)
         }

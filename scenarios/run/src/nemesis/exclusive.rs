@@ -29,9 +29,13 @@ impl Exclusive {
         self.faults.contains(&fault)
     }
 
-    /// Returns whether `fault`, if it began now, would take the place of one that is in force.
-    pub(super) fn is_taken(&self, fault: usize, now: Time) -> bool {
-        !self.ends.is_empty() && self.latest != Some((fault, now))
+    /// Returns the actions that end the fault whose place `fault` would take if it began now.
+    pub(super) fn list_rival_ends(&self, fault: usize, now: Time) -> &[FaultAction] {
+        if self.latest == Some((fault, now)) {
+            &[]
+        } else {
+            &self.ends
+        }
     }
 
     /// Records that an action of an exclusive fault was applied. Returns the actions that end the fault it displaces.
@@ -41,7 +45,7 @@ impl Exclusive {
             return Vec::new();
         };
         let mut displaced = Vec::new();
-        if self.is_taken(fault, now) {
+        if self.latest != Some((fault, now)) {
             displaced = std::mem::take(&mut self.ends);
         }
         self.latest = Some((fault, now));

@@ -395,8 +395,12 @@ impl<'a> Triggers<'a> {
     /// Returns whether an action starts a timed exclusive fault during the turn of another. A triggered fault has a
     /// reason for its moment, and a timed one only fills the gaps.
     fn must_give_way(&self, pending: &PendingAction, now: Time) -> bool {
-        self.starts_exclusive(pending)
-            && self.is_timed(pending.fault)
-            && (self.exclusive.is_taken(pending.fault, now) || self.find_waiting_exclusive().is_some())
+        if !self.starts_exclusive(pending) || !self.is_timed(pending.fault) {
+            return false;
+        }
+        let ends = self.exclusive.list_rival_ends(pending.fault, now);
+        // A rival that ends at this very time is no obstacle, even if its end comes later in the queue.
+        let mut later = self.queue.iter().filter(|((at, _), _)| *at > now);
+        later.any(|(_, other)| ends.contains(&other.action)) || self.find_waiting_exclusive().is_some()
     }
 }

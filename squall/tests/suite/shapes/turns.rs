@@ -57,6 +57,31 @@ fn a_timed_fault_is_skipped_during_the_turn_of_another() {
 }
 
 #[test]
+fn a_fault_may_begin_as_another_ends_whatever_their_order_in_the_file() {
+    let first = "kind = 'isolate'; at = '1s'; for = '1s'; exclusive = true";
+    let second = "kind = 'clog'; at = '2s'; for = '1s'; exclusive = true";
+    for faults in [[first, second], [second, first]] {
+        let mut changes = list_changes(&faults);
+        changes.sort_unstable();
+        assert_eq!(
+            changes,
+            [(1_000, "isolate"), (2_000, "clog"), (2_000, "mend"), (3_000, "release")]
+        );
+    }
+}
+
+#[test]
+fn a_fault_that_never_gets_its_turn_is_reported_with_the_reason() {
+    let fault = "[[fault]]\nkind = 'isolate'\nat = '1s'\nfor = '1s'\nexclusive = true\nfires = '50%'\n";
+    let report = sweep(
+        write(Kind::Gossip, &format!("[time]\nchaos = '3s'\n{fault}{fault}")),
+        30,
+    );
+    assert_eq!(signatures(&report), ["fault-never-fired/fault-1-isolate"]);
+    assert!(report.groups[0].failure.message.contains("`exclusive`"));
+}
+
+#[test]
 fn a_cue_sets_off_one_fault_which_ends_the_one_before() {
     let changes = list_changes(&[
         "kind = 'clog'; target = 'n4'; at = '1s'; for = '7s'; exclusive = true",
