@@ -170,8 +170,8 @@ fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) 
             let cause = match warning {
                 Some(warning) => format!(" ({})", warning.what),
                 None if scenario.extras(number).is_exclusive => {
-                    " (it is `exclusive`, and another fault may always take its turn: give it another time or a \
-                     `when` of its own, or write `fires = \"off\"`)"
+                    " (it is `exclusive`, so it is dropped if another fault takes its turn, or if a further cue comes \
+                     before its `after` has passed; `fires = \"off\"` allows that)"
                         .to_owned()
                 }
                 None => String::new(),

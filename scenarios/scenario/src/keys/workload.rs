@@ -157,7 +157,7 @@ pub(super) fn declare_unusual_requests(keys: &mut Keys<'_>, scenario: &mut Scena
     .ratio(&mut strictness.edge_values_ppm, 0, 0..=WHOLE)?;
     keys.key(
         "chained",
-        "whether each write is a compare-and-set from the latest value that any client has seen, if `mix` has those",
+        "in `kv` with `cas`, whether clients update a key by swapping the latest value that any of them has seen",
     )
     .added_later()
     .flag(&mut strictness.is_chained, false)?;
