@@ -3,14 +3,22 @@
 use super::request::RunRequest;
 use super::{RunOptions, find_own_workload};
 use simulator::FaultAction;
-use squall_scenario::scenario::Scenario;
+use squall_scenario::scenario::{Model, Scenario};
 use squall_scenario::swarm::probe::{self, Prober};
 
 pub(super) fn install() {
     probe::install(Prober {
         list_isolations,
         clients_back_off: |scenario| find_own_workload(scenario).is_none(),
+        can_chain,
     });
+}
+
+fn can_chain(scenario: &Scenario) -> bool {
+    match find_own_workload(scenario) {
+        Some(workload) => workload.can_chain(),
+        None => scenario.workload.model == Model::Kv && scenario.workload.mix.cas > 0,
+    }
 }
 
 /// Runs seed 0 of the scenario `probe`, and returns the times at which it isolated a node, in nanoseconds. They are

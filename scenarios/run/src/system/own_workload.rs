@@ -25,6 +25,11 @@ pub trait OwnWorkload: Send + Sync {
     /// Returns whether the operations and replies are those of `workload.model`. The engine then checks the history.
     fn follows_model(&self) -> bool;
 
+    /// Returns whether the scripts draw compare-and-sets that `workload.chained` can chain.
+    fn can_chain(&self) -> bool {
+        false
+    }
+
     /// Returns the setting, as `key=value`, with which no operation of this kind is drawn.
     fn find_setting_without(&self, _kind: &str) -> Option<&'static str> {
         None

@@ -35,6 +35,8 @@ pub struct Prober {
     pub list_isolations: fn(&Scenario) -> Vec<u64>,
     /// Returns whether clients wait longer and longer for their last operations.
     pub clients_back_off: fn(&Scenario) -> bool,
+    /// Returns whether `workload.chained` would have an effect on the clients.
+    pub can_chain: fn(&Scenario) -> bool,
 }
 
 static PROBER: OnceLock<Prober> = OnceLock::new();
@@ -42,6 +44,11 @@ static PROBER: OnceLock<Prober> = OnceLock::new();
 /// Lets swarms make probes. The first call wins.
 pub fn install(prober: Prober) {
     PROBER.get_or_init(|| prober);
+}
+
+/// Returns whether `workload.chained` would have an effect. A system may bring a workload that ignores the mix.
+pub(super) fn can_chain(scenario: &Scenario) -> bool {
+    PROBER.get().is_some_and(|prober| (prober.can_chain)(scenario))
 }
 
 /// What a swarm must know of a system's timing.

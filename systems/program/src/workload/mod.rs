@@ -75,6 +75,10 @@ impl OwnWorkload for Workload {
         self.settings.service == Service::LinKv
     }
 
+    fn can_chain(&self) -> bool {
+        self.settings.service == Service::LinKv && self.settings.has_cas
+    }
+
     fn find_setting_without(&self, kind: &str) -> Option<&'static str> {
         match kind {
             "cas" => Some("system.cas=false"),

@@ -64,6 +64,13 @@ pub(super) struct Script {
     polled_node: u16,
 }
 
+/// The kinds of request of `lin-kv`.
+enum KvKind {
+    Read,
+    Write,
+    Cas,
+}
+
 impl Script {
     pub(super) fn new(workload: &Workload, client: ClientId, parameters: &Parameters) -> Self {
         let settings = &workload.settings;
@@ -156,19 +163,23 @@ impl Script {
     fn draw_kv_operation(&mut self, stream: &mut Stream) -> Operation {
         let key = self.draw_key(stream);
         let kind = match self.chained_reads {
-            Some(reads) if stream.chance(reads) => 0,
+            Some(reads) if stream.chance(reads) => KvKind::Read,
             // The engine's client fills in the value to expect.
-            Some(_) => 3,
+            Some(_) => KvKind::Cas,
             // A read is twice as likely as each other kind.
-            None => stream.below(if self.has_cas { 4 } else { 3 }),
+            None => match stream.below(if self.has_cas { 4 } else { 3 }) {
+                0 | 1 => KvKind::Read,
+                2 => KvKind::Write,
+                _ => KvKind::Cas,
+            },
         };
         match kind {
-            0 | 1 => Operation::Read { key },
-            2 => Operation::Write {
+            KvKind::Read => Operation::Read { key },
+            KvKind::Write => Operation::Write {
                 key,
                 value: self.draw_value(stream).to_string().into(),
             },
-            _ => Operation::Cas {
+            KvKind::Cas => Operation::Cas {
                 key,
                 from: self.seen.get(&key).map_or("0", String::as_str).into(),
                 to: self.draw_value(stream).to_string().into(),

@@ -16,11 +16,16 @@ fn answer_always(workload: &str, asked: &str, fields: &Value) -> Ran {
     lab.run_program(&format!("--program 'sh node.sh' --workload {workload}"))
 }
 
-/// Runs `lin-kv` on three nodes that pass each client's request on to a store.
-fn pass_on_to(store: &str) -> Ran {
-    let lab = write_node(&format!(
+/// Writes a node that passes each client's request on to a store.
+fn write_proxy(store: &str) -> Lab {
+    write_node(&format!(
         r#"read | write | cas) field src; echo "{{\"src\":$value,\"dest\":\"{store}\",${{line#*\"dest\":\"n?\",}}""#
-    ));
+    ))
+}
+
+/// Runs `lin-kv` on three of those.
+fn pass_on_to(store: &str) -> Ran {
+    let lab = write_proxy(store);
     lab.run_program("--program 'sh node.sh' --workload lin-kv --set cluster.nodes=3 --set workload.think=5ms")
 }
 
@@ -61,6 +66,32 @@ fn a_set_that_forgets_its_elements_is_found() {
 fn a_node_is_as_linearizable_as_the_store_that_it_passes_requests_to() {
     pass_on_to("lin-kv").passes();
     pass_on_to("lww-kv").exits(exit::SAFETY).says("linearizable");
+}
+
+#[test]
+fn a_chain_begins_with_a_write_even_if_the_mix_has_none() {
+    let lab = write_proxy("lin-kv");
+    let chained = "--set workload.chained=true --set workload.mix.read=1 --set workload.mix.cas=3";
+    lab.run_program(&format!("--program 'sh node.sh' --workload lin-kv {chained}"))
+        .passes();
+    let trace = lab.read_trace();
+    let invocations = trace.iter().filter(|event| event["kind"] == "invoke");
+    let operations: Vec<&Value> = invocations.map(|event| &event["operation"]).collect();
+    for kind in ["write", "cas"] {
+        assert!(operations.iter().any(|one| one["op"] == kind), "{operations:?}");
+    }
+}
+
+#[test]
+fn a_swarm_chains_updates_only_for_a_program_that_has_compare_and_sets() {
+    let lab = write_proxy("lin-kv");
+    let is_chained = |options: &str| {
+        let run = "run swarm --seed 1 --program 'sh node.sh' --workload lin-kv --set time.max_events=50";
+        lab.squall(&format!("{run} --trace trace.jsonl {options}"));
+        lab.read_trace()[0].to_string().contains("chained = true")
+    };
+    assert!(is_chained(""));
+    assert!(!is_chained("--set system.cas=false"));
 }
 
 #[test]

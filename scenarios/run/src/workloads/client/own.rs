@@ -7,6 +7,7 @@ use super::{ActorContext, Client, OperationRecord, operation_to_json};
 use crate::operation::{Operation, Reply};
 use crate::system::System;
 use crate::system::own_workload::OwnScript;
+use crate::workloads::chains::Chains;
 use serde_json::Value;
 use simulator::trace::events::Return;
 use simulator::{Duration, Topic};
@@ -38,6 +39,10 @@ impl Client {
     /// Makes the client follow `script`. It sends each operation once, so that attempt gets the whole timeout.
     pub(crate) fn follow(&mut self, script: Box<dyn OwnScript>) {
         self.config.attempt = self.config.timeout;
+        // A script has writes whatever `workload.mix` says, and its values need not be texts that can be empty.
+        if self.chains.is_some() {
+            self.chains = Some(Chains::new(true));
+        }
         self.own = Some(Box::new(OwnPart {
             script,
             must_pause: false,

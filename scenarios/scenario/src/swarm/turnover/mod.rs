@@ -18,7 +18,7 @@ use crate::swarm::classes::apply_classes;
 use crate::swarm::draws::{Draws, SwarmMask};
 use crate::swarm::editions;
 use crate::swarm::masks::{self, draw_own_settings};
-use crate::swarm::probe::SystemPace;
+use crate::swarm::probe::{self, SystemPace};
 use crate::swarm::scales::{Scales, within};
 use crate::syntax::units::SECOND;
 use themes::{Links, Pattern, Theme};
@@ -146,7 +146,7 @@ impl Turnover<'_> {
             clients = clients.min(12);
             load.keys = load.keys.clamp(4, 12);
         }
-        if let Some(chains) = load.chains.filter(|_| self.can_chain()) {
+        if let Some(chains) = load.chains.filter(|_| probe::can_chain(self.scenario)) {
             load.keys = chains.keys;
             self.chain_updates(chains.read_percent);
         }
@@ -168,10 +168,6 @@ impl Turnover<'_> {
         if self.is_in_theme_or_drawn(matches!(self.theme.links, Links::Lossy)) {
             self.scenario.settings.extensions.strictness.late_requests_ppm = self.draws.of(&[5, 20]) * PERCENT;
         }
-    }
-
-    fn can_chain(&self) -> bool {
-        self.scenario.workload.model == Model::Kv && self.scenario.workload.mix.cas > 0
     }
 
     /// Turns on `workload.chained`, and weights the kinds of operation that the scenario has.
