@@ -2,6 +2,7 @@
 
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, Value};
 use crate::models::ModelMismatch;
+use crate::sort;
 
 const SHAPES: &str =
     r#"an operation is a list of ["send", key, value], ["poll"], ["assign", keys], ["subscribe", keys] and ["crash"]"#;
@@ -65,7 +66,7 @@ impl<'h> Accesses<'h> {
             unrecorded: None,
         };
         let mut ids: Vec<_> = history.ids().collect();
-        ids.sort_by_key(|&id| history.call(id));
+        sort::by_key(&mut ids, |&id| history.call(id));
         for id in ids {
             let parsed = accesses.parse_operation(history, id);
             parsed.map_err(|what| ModelMismatch::new(history, id, "kafka", what))?;
@@ -228,7 +229,7 @@ fn parse_records(history: &History, answer: Atom) -> Option<Vec<Record>> {
             records.push(Record { key, offset, value });
         }
     }
-    records.sort_by_key(|record| record.key);
+    sort::by_any_key(&mut records, |record| record.key);
     records.shrink_to_fit();
     Some(records)
 }

@@ -11,6 +11,7 @@
 //! | `program` | the program's name, for the commands that it prints |
 //! | `quantity` | the grammar of durations and sizes |
 //! | `json_log` | the file format that journals, trials and ledgers share |
+//! | `zstd` | compressed streams |
 //!
 //! What only the stories and the command line need is behind the feature `cli`.
 
@@ -41,6 +42,8 @@ pub mod seed;
 pub mod shell;
 #[cfg(feature = "cli")]
 pub mod text;
+#[cfg(feature = "cli")]
+pub mod zstd;
 
 /// The tool's name and version, as written to traces.
 pub const TOOL: &str = concat!("squall ", env!("CARGO_PKG_VERSION"));

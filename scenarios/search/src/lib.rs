@@ -16,7 +16,7 @@
 //!
 //! | module | owns |
 //! |---|---|
-//! | `input`, `zstd` | opens every file that is read, unpacks it, and recognizes it by its content |
+//! | `input` | opens every file that is read, unpacks it, and recognizes it by its content |
 //! | `subject` | scenarios by name or path |
 //! | `shard`, `shard_folders` | how seeds are split, and how the shards' folders are merged |
 //! | `night`, `commit` | a campaign's night, its retries and bisection; what Git says of the code under test |
@@ -53,5 +53,3 @@ pub mod store;
 pub mod subject;
 #[cfg(feature = "cli")]
 pub mod workers;
-#[cfg(feature = "cli")]
-pub mod zstd;

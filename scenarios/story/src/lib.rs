@@ -18,6 +18,7 @@
 pub mod chronicle;
 pub mod explain;
 pub mod export;
+mod lookup;
 #[cfg(test)]
 mod tests;
 pub mod timeline;

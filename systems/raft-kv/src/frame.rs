@@ -3,11 +3,11 @@
 
 use super::config::Codec;
 use super::sound::sound;
+use checker::sort;
 use raft_core::wire::{Compression, Decoder, Encoder, Limits};
 use raft_core::{Body, Content, Message};
 use simulator::Stream;
 use std::cell::Cell;
-use std::collections::BTreeSet;
 
 /// The approximate size of a frame's header and fixed fields.
 const FIXED_BYTES: u64 = 32;
@@ -119,7 +119,7 @@ fn damage(frame: &mut Vec<u8>, stream: &mut Stream) {
     let bits = frame.len() as u64 * 8;
     // Make single-bit errors about as likely as multi-bit ones.
     let most = 1 << stream.below(u64::from(FLIPS_MAX.ilog2()) + 1);
-    let flips: BTreeSet<u64> = (0..stream.range(1, most)).map(|_| stream.below(bits)).collect();
+    let flips = sort::distinct((0..stream.range(1, most)).map(|_| stream.below(bits)));
     for bit in flips {
         frame[(bit / 8) as usize] ^= 1 << (bit % 8);
     }

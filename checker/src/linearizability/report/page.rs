@@ -4,8 +4,6 @@
 //! This module selects and limits the data. Styling and navigation are in `page.html`, which loads no external
 //! resources. Its axis counts calls and returns, or real time on request.
 
-use std::collections::BTreeMap;
-
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 use serde::Serialize;
@@ -161,8 +159,8 @@ fn cut(text: &str, most: usize) -> String {
 
 /// Returns the lane names and each client's lane. A client that starts after another has finished reuses its lane,
 /// because Jepsen renumbers a process after a lost response.
-fn lanes(history: &History, ids: &[OperationId]) -> (Vec<String>, BTreeMap<u32, u32>) {
-    let mut spans: BTreeMap<u32, (u64, u64)> = BTreeMap::new();
+fn lanes(history: &History, ids: &[OperationId]) -> (Vec<String>, HashMap<u32, u32, FxBuildHasher>) {
+    let mut spans: HashMap<u32, (u64, u64), FxBuildHasher> = HashMap::default();
     for &id in ids {
         let operation = history.operation(id);
         let span = spans.entry(operation.client).or_insert((operation.call, 0));
@@ -174,7 +172,7 @@ fn lanes(history: &History, ids: &[OperationId]) -> (Vec<String>, BTreeMap<u32, 
         .collect();
     sort::by(&mut clients, &Ord::cmp);
     let (mut free_from, mut names): (Vec<u64>, Vec<String>) = (Vec::new(), Vec::new());
-    let mut of_client = BTreeMap::new();
+    let mut of_client = HashMap::default();
     for (from, client, until) in clients {
         let lane = match free_from.iter().position(|&free| free < from) {
             Some(lane) => {

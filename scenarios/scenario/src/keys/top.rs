@@ -68,7 +68,7 @@ pub(crate) fn declare_about(keys: &mut Keys<'_>, field: &mut String) -> Result<(
     let Some((text, mark)) = key.text(Some(field), "\"What the scenario is for\"")? else {
         return Ok(());
     };
-    let folded = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let folded = squall_base::plain::fold(text);
     if folded.chars().count() > LONGEST {
         let what = format!("`about` is {} characters long", folded.chars().count());
         return Err(ReadError::unfit(

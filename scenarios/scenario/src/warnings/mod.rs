@@ -21,13 +21,15 @@ use simulator::DiskConfig;
 
 /// Returns the warnings that apply to any seed of a scenario, at most one for each key.
 pub fn find_warnings(scenario: &Scenario) -> Vec<Warning> {
-    let mut all = find_breach_warnings(scenario);
+    // Each variant is written and read again, so they are listed only once.
+    let variants: Vec<Scenario> = list_variants(scenario).collect();
+    let mut all = warn_of_breaches(scenario, &variants);
     all.extend(find_undrawn_classes(scenario));
-    for variant in list_variants(scenario) {
-        let limits = [check_disk_space(&variant), check_steps_back(&variant)];
-        let of_script = late::find_late(&variant)
+    for variant in &variants {
+        let limits = [check_disk_space(variant), check_steps_back(variant)];
+        let of_script = late::find_late(variant)
             .into_iter()
-            .chain(overlap::find_overlaps(&variant));
+            .chain(overlap::find_overlaps(variant));
         add_new(&mut all, of_script.chain(limits.into_iter().flatten()));
     }
     all
@@ -36,6 +38,11 @@ pub fn find_warnings(scenario: &Scenario) -> Vec<Warning> {
 /// Returns only the warnings about the system's assumptions. A scenario that expects a violation means to break them.
 #[doc(hidden)]
 pub fn find_breach_warnings(scenario: &Scenario) -> Vec<Warning> {
+    let variants: Vec<Scenario> = list_variants(scenario).collect();
+    warn_of_breaches(scenario, &variants)
+}
+
+fn warn_of_breaches(scenario: &Scenario, variants: &[Scenario]) -> Vec<Warning> {
     let mut all = Vec::new();
     let expects_failure = |variant: &Scenario| {
         matches!(
@@ -43,9 +50,9 @@ pub fn find_breach_warnings(scenario: &Scenario) -> Vec<Warning> {
             Verdict::SafetyViolation | Verdict::LivenessViolation
         )
     };
-    for variant in list_variants(scenario).filter(|variant| !expects_failure(variant)) {
-        let parameters = Parameters::new(&variant, 0);
-        let breaches = Assumptions::find(&variant, &parameters).find_breaches(&variant, &parameters);
+    for variant in variants.iter().filter(|variant| !expects_failure(variant)) {
+        let parameters = Parameters::new(variant, 0);
+        let breaches = Assumptions::find(variant, &parameters).find_breaches(variant, &parameters);
         add_new(&mut all, breaches.iter().map(|breach| breach.warning().clone()));
     }
     if scenario.swarm.is_some() && scenario.settings.extensions.is_swarm_unbounded && !expects_failure(scenario) {

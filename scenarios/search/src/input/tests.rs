@@ -1,6 +1,6 @@
 use super::*;
-use crate::zstd::compress;
 use flate2::write::GzEncoder;
+use squall_base::zstd::compress;
 use std::io::{self, Cursor, Write};
 
 /// A pipe that delivers a byte at a time.

@@ -2,9 +2,9 @@
 
 use super::foreign;
 use super::utf16::{ByteOrder, Utf16Reader};
-use crate::zstd;
 use flate2::bufread::MultiGzDecoder;
 use squall_base::file_error::FileError;
+use squall_base::zstd;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::Path;
 

@@ -1,9 +1,9 @@
 //! Output files that appear whole or not at all, compressed if their names end in `.zst`.
 
-use crate::zstd::Compressor;
 use squall_base::atomic_file::AtomicFile;
 use squall_base::file_error::FileError;
 use squall_base::notices::{Notices, attempt};
+use squall_base::zstd::Compressor;
 use squall_engine::capsule::Capsule;
 use std::io::{self, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};

@@ -5,12 +5,12 @@
 
 use super::basics::place;
 use super::texts::{Stream, TextId, Texts, TextsWriter};
+use crate::lookup::LookupMap;
 use serde_json::{Map, Value};
 use simulator::trace::events::TypedEvent;
 use simulator::trace::{LogRecord, OwnEvent, StateUpdate};
 use simulator::{Endpoint, Fields, TraceEvent};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
@@ -48,7 +48,7 @@ pub(crate) struct Label {
 }
 
 /// How an event is stored.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Shape {
     form: Form,
     /// If not, the event has neither a state update nor log records.
@@ -61,7 +61,7 @@ struct Shape {
 ///
 /// Squall begins each line with the same keys: `seq`, `t`, the place, `kind` and `cause`. This *head* need not be
 /// stored, because `write_head` can write it again.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Form {
     /// The rest of the line after the head and its comma. Of `{"seq":7,"t":0,"kind":"commit","index":3}`, that is
     /// `"index":3}`.
@@ -219,7 +219,7 @@ fn write_head(out: &mut String, seq: u64, t: u64, label: &str, cause: Option<u64
 struct Family {
     json: String,
     stream: Stream,
-    labels: BTreeMap<Shape, Arc<Label>>,
+    labels: LookupMap<Shape, Arc<Label>>,
 }
 
 /// An event's node and client.
@@ -228,7 +228,9 @@ type Place = (Option<u16>, Option<u16>);
 /// Packs events. Their fields cannot be read before [`finish`](Self::finish).
 #[derive(Default)]
 pub(super) struct Packer {
-    families: BTreeMap<String, BTreeMap<Place, Family>>,
+    families: LookupMap<String, LookupMap<Place, Family>>,
+    /// The place of each family.
+    places: Vec<Endpoint>,
     writer: TextsWriter,
     texts: Arc<OnceLock<Texts>>,
     /// A buffer for [`write_head`].
@@ -244,7 +246,10 @@ impl Packer {
             None => self.families.entry(event.kind.to_string()).or_default(),
         };
         let family = families.entry((event.node, event.client));
-        let family = family.or_insert_with(|| Family::new(event));
+        let family = family.or_insert_with(|| {
+            self.places.extend(place(event));
+            Family::new(event)
+        });
         // If the line begins just as `restore` would write it, only the rest needs to be stored.
         self.head.clear();
         write_head(&mut self.head, event.seq, event.t, &family.json, event.cause);
@@ -287,10 +292,9 @@ impl Packer {
     }
 
     /// Makes the fields of the events readable, and returns their places, with repetitions.
-    pub(super) fn finish(self) -> impl Iterator<Item = Endpoint> {
+    pub(super) fn finish(self) -> Vec<Endpoint> {
         self.texts.get_or_init(|| self.writer.finish());
-        let families = self.families.into_values().flat_map(BTreeMap::into_values);
-        families.filter_map(|family| family.labels.values().next()?.place)
+        self.places
     }
 }
 
@@ -304,7 +308,7 @@ impl Family {
                 "send" | "deliver" | "request" | "response" | "drop" => Stream::Messages,
                 _ => Stream::Others,
             },
-            labels: BTreeMap::new(),
+            labels: LookupMap::default(),
         }
     }
 }

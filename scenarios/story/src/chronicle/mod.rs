@@ -15,12 +15,13 @@ mod texts;
 
 pub(crate) use event::Event;
 
+use crate::lookup::LookupMap;
 use basics::Row;
+use checker::sort;
 use event::Packer;
 use simulator::trace::events::Violated;
 use simulator::trace::format::{Trace, TraceFooter, TraceHeader};
 use simulator::{ClientId, Endpoint, NodeId, TraceEvent};
-use std::collections::BTreeMap;
 
 /// The maximum number of nodes, and of clients, that get a lane just because the header declares them.
 const DECLARED_MAX: u16 = 256;
@@ -64,7 +65,7 @@ impl ChronicleBuilder {
         let nodes = (0..header.nodes.min(DECLARED_MAX)).map(|node| Endpoint::Node(NodeId(node)));
         let clients = (0..header.clients.min(DECLARED_MAX)).map(|client| Endpoint::Client(ClientId(client)));
         let mut lanes: Vec<Endpoint> = nodes.chain(clients).chain(packer.finish()).collect();
-        lanes.sort_by_key(|lane| rank_lane(*lane));
+        sort::by_any_key(&mut lanes, |lane| rank_lane(*lane));
         lanes.dedup();
         let rows_in_file = sort_by_time(&mut events);
         let mut chronicle = Chronicle {
@@ -105,8 +106,8 @@ fn sort_by_time(events: &mut [Event]) -> Vec<Row> {
         return Vec::new();
     }
     let mut positions: Vec<usize> = (0..events.len()).collect();
-    positions.sort_by_key(|position| key(&events[*position]));
-    events.sort_by_key(key);
+    sort::by_any_key(&mut positions, |position| key(&events[*position]));
+    sort::by_any_key(events, key);
     let mut rows = vec![0; events.len()];
     for (row, position) in positions.into_iter().enumerate() {
         rows[position] = row;
@@ -122,7 +123,7 @@ fn link_causes(events: &[Event]) -> Vec<u32> {
             .map(|row| measure_distance(row, find_cause_in_sorted(events, row)))
             .collect();
     }
-    let rows: BTreeMap<u64, Row> = events.iter().enumerate().map(|(row, event)| (event.seq, row)).collect();
+    let rows: LookupMap<u64, Row> = events.iter().enumerate().map(|(row, event)| (event.seq, row)).collect();
     let causes = events.iter().map(|event| rows.get(&event.cause()?).copied());
     causes
         .enumerate()

@@ -8,9 +8,10 @@ use super::novelty::{self, Trait};
 use super::past::Past;
 use super::selection::{Rank, Selection};
 use super::takeovers;
+use crate::lookup::LookupMap;
 use crate::timeline::Row;
 use checker::sort;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The most steps that are ranked before each origin, which bounds the time and memory that a long trace takes.
 const WINDOW: usize = 1_500;
@@ -53,7 +54,7 @@ pub(crate) fn select(past: Past<'_>, origins: &BTreeSet<Row>, selection: &mut Se
     sort::by_any_key(&mut nearest_first, |place| distances[*place]);
     // Between an acknowledged write and the read that misses it lies the step that lost it.
     let opening = origins.first().copied().filter(|_| origins.len() > 1).unwrap_or(0);
-    let mut seen: BTreeMap<u32, u32> = BTreeMap::new();
+    let mut seen: LookupMap<u32, u32> = LookupMap::default();
     for place in nearest_first {
         let root = roots[place];
         let mut rank = Rank::ROUTINE;
@@ -139,7 +140,7 @@ fn list_window(past: Past<'_>, origins: &BTreeSet<Row>) -> Vec<Row> {
 fn measure_distances(past: Past<'_>, origins: &BTreeSet<Row>, roots: &[Row], traits: &[Trait]) -> Vec<u32> {
     let timeline = past.scene.timeline;
     let mut distances = vec![0; roots.len()];
-    let mut by_message: BTreeMap<Row, u32> = origins.iter().map(|root| (*root, 0)).collect();
+    let mut by_message: LookupMap<Row, u32> = origins.iter().map(|root| (*root, 0)).collect();
     // The distance of the next earlier step of each lane. The services of Maelstrom share one more lane.
     let services = timeline.lanes.len();
     let mut by_lane = vec![OUTSIDE_DISTANCE; services + 1];

@@ -10,7 +10,6 @@ use checker::sort;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use simulator::trace::StateChange;
-use std::collections::BTreeSet;
 
 /// The most characters of a value in the description of a change.
 const VALUE_MAX: usize = 60;
@@ -228,7 +227,7 @@ fn compare(path: &str, before: Option<&Value>, after: Option<&Value>, depth: usi
             let is_known = |name: &&String| {
                 !is_partial || *name != values::HIDDEN && before.contains_key(*name) && after.contains_key(*name)
             };
-            let names: BTreeSet<_> = before.keys().chain(after.keys()).filter(is_known).collect();
+            let names = sort::distinct(before.keys().chain(after.keys()).filter(is_known));
             for name in names {
                 let path = extend_path(path, name);
                 compare(&path, before.get(name), after.get(name), depth - 1, found);

@@ -10,10 +10,11 @@ use crate::chronicle::{Chronicle, Event};
 use crate::timeline::state::life::Life;
 use crate::timeline::state::{DisplayStatus, NodeState, ReportedState, RoleName};
 use checker::sort;
+use litemap::LiteMap;
 use serde::Serialize;
 use simulator::NodeId;
 use simulator::trace::events::TracedRole;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The marks and their meanings.
 const MARKS: [(char, &str); 10] = [
@@ -123,7 +124,7 @@ fn choose_nodes(scene: &Scene<'_>, focus: Option<Row>, told: &[Row]) -> Vec<usiz
 /// The abbreviations for node statuses in cells.
 struct Letters {
     /// The system's own role names, each with its shortest unique prefix.
-    own: BTreeMap<RoleName, String>,
+    own: LiteMap<RoleName, String>,
 }
 
 /// The built-in statuses and their letters, in legend order.
@@ -141,7 +142,7 @@ const PAUSED: &str = "z";
 impl Letters {
     /// Abbreviates each of the system's own role names. That of a leading role is in capitals.
     fn of(scene: &Scene<'_>) -> Self {
-        let mut leads: BTreeMap<RoleName, bool> = BTreeMap::new();
+        let mut leads: LiteMap<RoleName, bool> = LiteMap::new();
         for own in scene.lives.iter().flat_map(Life::own_roles) {
             *leads.entry(own.word).or_default() |= own.primary;
         }
@@ -152,7 +153,7 @@ impl Letters {
                 reserved.push(letter);
             }
         }
-        let mut own = BTreeMap::new();
+        let mut own = LiteMap::new();
         for (&role, &is_leading) in &leads {
             let is_free = |prefix: &&str| {
                 let mut others = leads.keys().filter(|other| **other != role);
@@ -187,14 +188,14 @@ impl Letters {
 /// The symbols that the legend has to explain.
 #[derive(Default)]
 struct UsedSymbols {
-    /// Each abbreviation of a status, with its meaning.
-    statuses: BTreeSet<(String, String)>,
-    marks: BTreeSet<char>,
+    /// Each abbreviation of a status, with its meaning. Both lists have repetitions.
+    statuses: Vec<(String, String)>,
+    marks: Vec<char>,
 }
 
 /// Returns a two-line legend of the letters and marks in use.
 fn legend(tells: ReportedState, used: &UsedSymbols) -> Vec<String> {
-    let mut statuses: Vec<_> = used.statuses.iter().filter(|(_, about)| !about.is_empty()).collect();
+    let mut statuses = sort::distinct(used.statuses.iter().filter(|(_, about)| !about.is_empty()));
     // The built-in statuses come first, then the system's own, and a pause last.
     sort::by_any_key(&mut statuses, |(letter, _)| {
         let built_in = STATUSES.iter().position(|(_, other)| other == letter);
@@ -246,16 +247,16 @@ fn line(scene: &Scene<'_>, letters: &Letters, shown: &[usize], root: Row, used: 
     let last = rows.iter().rev().find(|row| timeline.events[**row].kind != "violation");
     let state = scene.state(node, last.copied().unwrap_or(root));
     let (letter, meaning) = letters.of_state(&state);
-    used.statuses.insert((letter.clone(), meaning));
+    used.statuses.push((letter.clone(), meaning));
     let number = match state.own {
         Some(own) if scene.tells.epochs => own.epoch.to_string(),
         None if scene.tells.roles => state.term.to_string(),
         _ => String::new(),
     };
     let events = rows.iter().map(|row| &timeline.events[*row]);
-    let mut marks: BTreeSet<char> = events.filter_map(|event| mark(event, scene.tells)).collect();
+    let mut marks = sort::distinct(events.filter_map(|event| mark(event, scene.tells)));
     if marks.is_empty() {
-        marks.insert('*');
+        marks.push('*');
     }
     used.marks.extend(&marks);
     let sentence = scene.steps.sentence(root);

@@ -2,6 +2,7 @@
 //! clauses of one sentence.
 
 use super::sentence::Sentence;
+use crate::lookup::LookupMap;
 use crate::timeline::seconds;
 use std::collections::BTreeMap;
 
@@ -97,7 +98,7 @@ fn fold_items(items: &[String], mask: Mask) -> Vec<String> {
     let mut folded = BTreeMap::new();
     for places in groups.into_values() {
         // For each text, its first place and its count.
-        let mut counts: BTreeMap<&String, (usize, usize)> = BTreeMap::new();
+        let mut counts: LookupMap<&String, (usize, usize)> = LookupMap::default();
         for &place in &places {
             counts.entry(&items[place]).or_insert((place, 0)).1 += 1;
         }
@@ -109,10 +110,14 @@ fn fold_items(items: &[String], mask: Mask) -> Vec<String> {
             folded.insert(*last, items[*last].clone());
             continue;
         }
-        folded.extend(counts.into_iter().map(|(item, (place, count))| match count {
-            1 => (place, item.clone()),
-            _ => (place, format!("{item} ({count} times)")),
-        }));
+        for &place in &places {
+            let item = &items[place];
+            match counts[item] {
+                (first, _) if first != place => {}
+                (_, 1) => _ = folded.insert(place, item.clone()),
+                (_, count) => _ = folded.insert(place, format!("{item} ({count} times)")),
+            }
+        }
     }
     folded.into_values().collect()
 }

@@ -8,11 +8,12 @@
 use super::changes::read_changes;
 use super::past::Past;
 use super::phrases::SERIALS;
+use crate::lookup::{LookupMap, LookupSet};
 use crate::timeline::Row;
+use checker::sort;
 use serde_json::Value;
 use squall_base::names::DISTURBANCE;
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The most levels of a message that are compared, and the most fields at each.
 const DEPTH_MAX: usize = 6;
@@ -40,7 +41,7 @@ pub(crate) fn find_rarest_traits(past: Past<'_>, roots: &[Row]) -> Vec<Trait> {
     }
     let mut rarest = Vec::new();
     for ids in of_steps {
-        let types = ids.iter().filter(|id| survey.types.contains(id));
+        let types = ids.iter().filter(|id| survey.types.contains(*id));
         let type_count = types.map(|id| counts[*id as usize]).min();
         let traits = ids.into_iter().map(|id| {
             let count = counts[id as usize];
@@ -60,12 +61,9 @@ pub(crate) fn summarize(past: Past<'_>, root: Row) -> String {
     format!("{} {:?}", name_event(past, root), list_effects(past, root))
 }
 
-fn list_effects(past: Past<'_>, root: Row) -> BTreeSet<String> {
-    let members = past.scene.steps.members(root);
-    members
-        .filter(|row| !is_incidental(past, *row))
-        .map(|row| name_event(past, row))
-        .collect()
+fn list_effects(past: Past<'_>, root: Row) -> Vec<String> {
+    let members = past.scene.steps.members(root).filter(|row| !is_incidental(past, *row));
+    sort::distinct(members.map(|row| name_event(past, row)))
 }
 
 /// Returns whether an event is the doing of the simulator, and says nothing of how its node behaves.
@@ -82,7 +80,7 @@ fn name_event(past: Past<'_>, row: Row) -> String {
 }
 
 /// Where an event happened, and the other end of its message. Both are lanes.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Link {
     lane: Option<usize>,
     peer: Option<usize>,
@@ -101,13 +99,13 @@ impl Link {
 #[derive(Default)]
 struct Survey {
     /// The last value of each field on each link.
-    latest: BTreeMap<(Link, String), Value>,
+    latest: LookupMap<(Link, String), Value>,
     /// The number of each trait.
-    ids: BTreeMap<String, u32>,
+    ids: LookupMap<String, u32>,
     /// The traits that say only that a step has a type of message between nodes.
-    types: BTreeSet<u32>,
-    /// The traits of the step that is being read.
-    traits: BTreeSet<u32>,
+    types: LookupSet<u32>,
+    /// The traits of the step that is being read, with repetitions.
+    traits: Vec<u32>,
 }
 
 impl Survey {
@@ -140,7 +138,7 @@ impl Survey {
         for record in past.scene.steps.list_telling_records(root) {
             self.note(&format!("log {}", keep_words(&record.text)));
         }
-        std::mem::take(&mut self.traits).into_iter().collect()
+        sort::distinct(self.traits.drain(..))
     }
 
     /// Compares a value, and each of its parts, with the last one at this `path` on the link.
@@ -183,7 +181,7 @@ impl Survey {
         let next = self.ids.len() as u32;
         // Digits in a path are the keys of a map, whose items are all of one sort.
         let id = self.ids.entry(name.replace(char::is_numeric, "")).or_insert(next);
-        self.traits.insert(*id);
+        self.traits.push(*id);
     }
 }
 

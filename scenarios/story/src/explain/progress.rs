@@ -3,15 +3,15 @@
 
 use super::past::{Evidence, Past};
 use super::phrases::{carried, is_message};
+use crate::lookup::LookupSet;
 use crate::timeline::Row;
-use std::collections::BTreeSet;
 
 /// Follows the oldest request that a running node has not answered since it arrived.
 pub(crate) fn unanswered(past: Past<'_>, nodes: impl IntoIterator<Item = usize>) -> Option<Evidence> {
     let mut pending = Vec::new();
     for node in nodes {
         // The walk goes back in time, so it meets an answer before its request. Both have the client's sequence number.
-        let mut answered = BTreeSet::new();
+        let mut answered = LookupSet::default();
         for row in past.since_start(node, &["request", "send"]) {
             let client = past.peer_of(row).filter(|peer| !past.nodes().contains(peer));
             let Some(id) = client.and_then(|client| Some((client, carried(past.event(row), "/sequence")?))) else {

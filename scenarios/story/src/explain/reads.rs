@@ -6,7 +6,7 @@ use super::past::{Evidence, Past};
 use super::phrases::{ROUND, carried, is_message, span};
 use super::steps::listed;
 use crate::timeline::Row;
-use std::collections::BTreeSet;
+use checker::sort;
 
 /// Returns the event that reported a node's current lease, and the lease's end by the node's own clock.
 pub(crate) fn lease(past: Past<'_>, node: usize) -> Option<(Row, u64)> {
@@ -70,7 +70,7 @@ pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
     let requests = sends().filter(|row| is_leader_message(past, *row));
     // A Raft library with other names for its messages shows no rounds, so a few types that it sent are named instead.
     let to_nodes = sends().filter(|row| !past.is_answer(*row));
-    let types: BTreeSet<String> = to_nodes.map(|row| past.name_kind(row)).collect();
+    let types = sort::distinct(to_nodes.map(|row| past.name_kind(row)));
     let others: Vec<String> = types.into_iter().take(3).collect();
     let sent = match requests.filter_map(|row| carried(past.event(row), ROUND)).max() {
         Some(round) => format!("heartbeat round {round}"),

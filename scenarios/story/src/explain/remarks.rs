@@ -12,7 +12,7 @@ use crate::timeline::state::life::Life;
 use crate::timeline::state::{ActiveMembers, RoleName};
 use crate::timeline::{faults, first_schema};
 use checker::sort;
-use std::collections::BTreeMap;
+use litemap::LiteMap;
 
 /// The most names of roles that are compared. A trace is untrusted, and may have any number.
 const WORDS_MAX: usize = 64;
@@ -79,7 +79,7 @@ fn configurations(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String
     };
     // The running nodes, grouped by their voters, outgoing voters and learners. The remark names the entry that a
     // configuration comes from, so one that comes from none (index 0) is left out.
-    let mut groups: BTreeMap<[Vec<u64>; 3], (&ActiveMembers, Vec<usize>)> = BTreeMap::new();
+    let mut groups: LiteMap<[Vec<u64>; 3], (&ActiveMembers, Vec<usize>)> = LiteMap::new();
     for (node, life) in scene.lives.iter().enumerate() {
         let is_up = scene.state(node, focus).is_up();
         if let Some(members) = life.members_at(focus).filter(|members| is_up && members.index > 0) {
@@ -93,7 +93,7 @@ fn configurations(scene: &Scene<'_>, focus: Row, name: &impl Fn(usize) -> String
     if groups.len() < 2 && !matters {
         return Vec::new();
     }
-    let told = groups.into_values().map(|(members, nodes)| {
+    let told = groups.into_iter().map(|(_, (members, nodes))| {
         let uses = if nodes.len() == 1 { "uses" } else { "use" };
         // Nodes may have the same members from different entries or snapshots.
         let index = |node: &usize| scene.lives[*node].members_at(focus).map(|members| members.index);

@@ -131,7 +131,7 @@ fn add_columns(path: &str, values: &[Option<&Value>], columns: &mut Vec<Ingredie
     // The whole state is always split into its fields, one of those only if it is long, and nothing below that.
     if known().all(is_struct) && (path.is_empty() || !path.contains('.') && known().any(is_long)) {
         let names = known().filter_map(|value| value.as_object()).flat_map(Map::keys);
-        for name in names.collect::<std::collections::BTreeSet<_>>() {
+        for name in sort::distinct(names) {
             let inner: Vec<Option<&Value>> = values.iter().map(|value| (*value)?.get(name)).collect();
             let dot = if path.is_empty() { "" } else { "." };
             add_columns(&format!("{path}{dot}{name}"), &inner, columns);

@@ -6,8 +6,9 @@ use super::phrases::{self, MATCH_INDEX, carried};
 use super::steps::{Steps, listed};
 use crate::timeline::Row;
 use crate::values::has_text;
+use litemap::LiteMap;
 use squall_base::ranges::ranged;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// How much a sentence says of the messages that its step sent to other nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -121,7 +122,7 @@ impl Steps<'_> {
     /// the story has one of that type at its receiver.
     fn choose_spelled(&self, root: Row, story: &StoryContext<'_>) -> BTreeSet<String> {
         const SHORT: usize = 60;
-        let mut by_type: BTreeMap<String, Vec<Row>> = BTreeMap::new();
+        let mut by_type: LiteMap<String, Vec<Row>> = LiteMap::new();
         for row in self.of_kind(root, "send") {
             by_type
                 .entry(phrases::name_type(&self.timeline.events[row]))
@@ -129,7 +130,7 @@ impl Steps<'_> {
                 .push(row);
         }
         let mut spelled = BTreeSet::new();
-        for sends in by_type.into_values() {
+        for sends in by_type.values() {
             let contents: Vec<String> = sends.iter().map(|row| self.describe_content(*row)).collect();
             if !sends.iter().any(|row| story.described.contains(row)) {
                 spelled.extend(contents.iter().max_by_key(|content| content.len()).cloned());

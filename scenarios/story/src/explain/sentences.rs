@@ -10,10 +10,12 @@ use super::sends::{Detail, StoryContext};
 use super::sentence::Sentence;
 use super::steps::{Steps, is_from_leader, listed};
 use crate::chronicle::Event;
+use crate::lookup::LookupMap;
 use crate::timeline::Row;
+use litemap::LiteMap;
 use simulator::trace::events::{Install, Recovered};
 use squall_base::text::{counted, grouped};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 impl Steps<'_> {
     /// Describes the effects of a step. Most of its messages are left to `describe_sends`.
@@ -227,18 +229,21 @@ impl Steps<'_> {
     /// Describes steps as sentences. A completed sync with no immediate effect is merged into the sentence of its
     /// write.
     pub(crate) fn sentences(&self, roots: &[Row]) -> Vec<Sentence> {
-        self.describe_all(roots, None).into_values().collect()
+        let sentences = self.describe_all(roots, None);
+        sentences.into_iter().map(|(_, sentence)| sentence).collect()
     }
 
     /// Describes steps, and returns each sentence under the root of its step.
-    pub(crate) fn describe_all(&self, roots: &[Row], story: Option<&StoryContext<'_>>) -> BTreeMap<Row, Sentence> {
-        let mut sentences = BTreeMap::new();
+    pub(crate) fn describe_all(&self, roots: &[Row], story: Option<&StoryContext<'_>>) -> LiteMap<Row, Sentence> {
+        let mut sentences = LiteMap::new();
         // For each step, the one in whose sentence it is told.
-        let mut told_in: BTreeMap<Row, Row> = BTreeMap::new();
-        let mut notes = BTreeMap::new();
+        let mut told_in: LookupMap<Row, Row> = LookupMap::default();
+        let mut notes: LiteMap<Row, String> = LiteMap::new();
         for &root in roots {
             if let Some(&writer) = self.find_writer(root).and_then(|writer| told_in.get(&writer)) {
-                notes.extend(self.describe_sync(writer, root).map(|note| (writer, note)));
+                if let Some(note) = self.describe_sync(writer, root) {
+                    notes.insert(writer, note);
+                }
                 told_in.insert(root, writer);
             } else {
                 told_in.insert(root, root);

@@ -8,11 +8,12 @@ use super::past::Past;
 use super::phrases;
 use super::selection::{Rank, Selection};
 use super::steps::listed;
+use crate::lookup::LookupMap;
 use crate::timeline::Row;
 use checker::sort;
 use squall_base::text::{counted, grouped};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The least number of times that a step must happen to count as repeating.
 const TIMES_LEAST: usize = 3;
@@ -50,7 +51,7 @@ pub(crate) fn select(past: Past<'_>, healed: Option<Row>, selection: &mut Select
     let mut kinds: Vec<_> = kinds.iter().collect();
     // Of the nodes that do the same, the last is told, so that the steps tend to belong to one round.
     sort::by_any_key(&mut kinds, |(_, steps)| Reverse(steps.last().copied()));
-    let mut told_alike: BTreeMap<&str, u32> = BTreeMap::new();
+    let mut told_alike: LookupMap<&str, u32> = LookupMap::default();
     for ((summary, ..), steps) in kinds {
         let last = steps[steps.len() - 1];
         if steps.len() < TIMES_LEAST || past.event(last).t < middle {
@@ -65,9 +66,7 @@ pub(crate) fn select(past: Past<'_>, healed: Option<Row>, selection: &mut Select
         selection.add(past, Rank::EVIDENCE.plus(*alike * SAME_GAP), [last]);
         *alike += 1;
         let latest = steps.iter().rev().take(COMPARED_MAX);
-        let triggers: BTreeSet<String> = latest
-            .map(|root| phrases::trigger(past.scene.timeline, *root, &[]))
-            .collect();
+        let triggers = sort::distinct(latest.map(|root| phrases::trigger(past.scene.timeline, *root, &[])));
         let variety = if triggers.len() > 1 {
             ", with varying messages"
         } else {
@@ -117,7 +116,7 @@ fn find_silent_nodes(past: Past<'_>, middle: u64, selection: &mut Selection) {
 /// Names the fields at the top of the nodes' state that used to change, and have not since the time `middle`.
 fn find_still_fields(past: Past<'_>, middle: u64, selection: &mut Selection) {
     // For each field, how often it changed and the last step that changed it.
-    let mut fields: BTreeMap<String, (usize, Row)> = BTreeMap::new();
+    let mut fields: LookupMap<String, (usize, Row)> = LookupMap::default();
     // The last step of which the trace lacks some changes.
     let mut incomplete = 0;
     for row in 0..=past.focus {
@@ -133,7 +132,7 @@ fn find_still_fields(past: Past<'_>, middle: u64, selection: &mut Selection) {
         }
     }
     fields.retain(|_, (count, last)| *count >= CHANGES_LEAST && *last >= incomplete && past.event(*last).t < middle);
-    let mut still = Vec::from_iter(fields);
+    let mut still = sort::distinct(fields.into_iter());
     // The field that used to change most often is the likeliest measure of progress.
     sort::by_any_key(&mut still, |(_, (count, _))| Reverse(*count));
     let Some((_, (_, last))) = still.first() else { return };

@@ -5,7 +5,8 @@
 
 use super::past::Past;
 use crate::timeline::Row;
-use std::collections::{BTreeMap, BTreeSet};
+use litemap::LiteMap;
+use std::collections::BTreeSet;
 
 /// What happens to one type of message.
 #[derive(Default)]
@@ -19,7 +20,7 @@ struct Traffic {
 
 /// Returns the takeovers among these steps, in order.
 pub(crate) fn find(past: Past<'_>, roots: &[Row]) -> Vec<Row> {
-    let mut by_type: BTreeMap<String, Traffic> = BTreeMap::new();
+    let mut by_type: LiteMap<String, Traffic> = LiteMap::new();
     for &root in roots {
         let Some(node) = past.node_of(root) else { continue };
         let sends = past
@@ -27,7 +28,7 @@ pub(crate) fn find(past: Past<'_>, roots: &[Row]) -> Vec<Row> {
             .steps
             .members(root)
             .filter(|row| past.event(*row).kind == "send" && !past.is_answer(*row));
-        let mut receivers: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
+        let mut receivers: LiteMap<String, BTreeSet<usize>> = LiteMap::new();
         for row in sends {
             receivers
                 .entry(past.name_kind(row))
@@ -49,7 +50,8 @@ pub(crate) fn find(past: Past<'_>, roots: &[Row]) -> Vec<Row> {
     }
     // If the sender changes all the time, the nodes gossip, and none leads.
     let steady = by_type
-        .into_values()
+        .into_iter()
+        .map(|(_, traffic)| traffic)
         .filter(|traffic| traffic.broadcasts >= 2 * traffic.takeovers.len());
     steady
         .max_by_key(|traffic| traffic.broadcasts)

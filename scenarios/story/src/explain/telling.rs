@@ -10,9 +10,11 @@ use super::selection::{Rank, Selection};
 use super::sends::StoryContext;
 use super::sentence::Sentence;
 use super::steps::listed;
+use crate::lookup::LookupMap;
 use crate::timeline::Row;
+use litemap::LiteMap;
 use squall_base::text::grouped;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The least number of repetitions that are worth a count.
 const REPEATS_LEAST: usize = 5;
@@ -24,9 +26,9 @@ pub(crate) struct Telling<'s> {
     /// The sends of which no copy arrives, and one was lost.
     lost: BTreeSet<Row>,
     /// For each step, the one before it at its node that has the same sender, trigger and reaction.
-    repetitions: BTreeMap<Row, Row>,
+    repetitions: LookupMap<Row, Row>,
     /// The syncs that do nothing but make a step's write durable, by that step.
-    syncs: BTreeMap<Row, Row>,
+    syncs: LookupMap<Row, Row>,
 }
 
 impl<'s> Telling<'s> {
@@ -34,7 +36,7 @@ impl<'s> Telling<'s> {
         let Past { scene, focus } = past;
         let mut lost = BTreeSet::new();
         let mut arrived = BTreeSet::new();
-        let mut syncs = BTreeMap::new();
+        let mut syncs = LookupMap::default();
         // A copy of a lost message may still arrive after the explained event.
         for row in 0..scene.timeline.events.len() {
             let cause = scene.timeline.cause(row);
@@ -48,8 +50,8 @@ impl<'s> Telling<'s> {
                 _ => {}
             }
         }
-        let mut latest = BTreeMap::new();
-        let mut repetitions = BTreeMap::new();
+        let mut latest = LookupMap::default();
+        let mut repetitions = LookupMap::default();
         // Only some of the idle steps are in the selection, so a count of them would be wrong.
         for &root in selection.ranks.keys().filter(|root| !is_idle(past, **root)) {
             let Some(lane) = past.node_of(root) else {
@@ -61,10 +63,13 @@ impl<'s> Telling<'s> {
                 repetitions.insert(root, before);
             }
         }
+        for send in &arrived {
+            lost.remove(send);
+        }
         Self {
             past,
             selection,
-            lost: &lost - &arrived,
+            lost,
             repetitions,
             syncs,
         }
@@ -108,11 +113,11 @@ impl<'s> Telling<'s> {
     }
 
     /// Joins the sentences of nodes that get the same broadcast and do the same with it.
-    fn join_twins(&self, sentences: BTreeMap<Row, Sentence>) -> BTreeMap<Row, Sentence> {
+    fn join_twins(&self, sentences: LiteMap<Row, Sentence>) -> LiteMap<Row, Sentence> {
         let scene = self.past.scene;
-        let mut joined: BTreeMap<Row, Sentence> = BTreeMap::new();
-        let mut firsts = BTreeMap::new();
-        let mut twins: BTreeMap<Row, Vec<String>> = BTreeMap::new();
+        let mut joined: LiteMap<Row, Sentence> = LiteMap::new();
+        let mut firsts = LookupMap::default();
+        let mut twins: LiteMap<Row, Vec<String>> = LiteMap::new();
         for (root, sentence) in sentences {
             let is_witness = self.selection.ranks.get(&root) <= Some(&Rank::WITNESS);
             if self.past.event(root).kind == "deliver"
@@ -142,7 +147,7 @@ impl<'s> Telling<'s> {
 
     /// Counts the steps like this one that were left out since the last that is told.
     fn count_repetitions(&self, root: Row, told: &BTreeSet<Row>) -> Option<String> {
-        let earlier = std::iter::successors(self.repetitions.get(&root), |later| self.repetitions.get(later));
+        let earlier = std::iter::successors(self.repetitions.get(&root), |later| self.repetitions.get(*later));
         let count = earlier.take_while(|earlier| !told.contains(earlier)).count();
         // Far from the witnesses of a long trace, steps are not in the selection, and so were not counted.
         let bound = if self.selection.has_gaps { "at least " } else { "" };

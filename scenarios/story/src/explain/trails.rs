@@ -7,8 +7,10 @@ use super::past::Past;
 use super::phrases;
 use super::selection::{Rank, Selection};
 use super::witnesses::{self, Witnesses};
+use crate::lookup::LookupSet;
 use crate::timeline::Row;
 use crate::values::has_text;
+use checker::sort;
 use serde_json::Value;
 use squall_base::ranges::ranged;
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,9 +47,8 @@ pub(crate) fn list_values(past: Past<'_>, witnesses: &Witnesses) -> Vec<String> 
         .rev()
         .filter(|one| one.call <= past.focus);
     let written = begun.take(SEARCHED_MAX).filter_map(|one| read_written(past, one.call));
-    let seen: BTreeSet<String> = written
-        .filter(|text| !values.contains(text) && contents.iter().any(|content| has_text(content, text)))
-        .collect();
+    let seen = written.filter(|text| !values.contains(text) && contents.iter().any(|content| has_text(content, text)));
+    let seen = sort::distinct(seen);
     // A read of a whole set has many values, and is wrong for the one that it lacks.
     if seen.len() < VALUES_MAX {
         values.extend(seen);
@@ -116,7 +117,7 @@ struct Trail {
 
 fn follow(past: Past<'_>, text: &str, nodes: &BTreeSet<usize>, selection: &Selection) -> Trail {
     let mut trail = Trail::default();
-    let mut holders = BTreeSet::new();
+    let mut holders = LookupSet::default();
     // Before it is written, a compare-and-set may expect the value by chance.
     let mut calls = past.scene.operations.list.iter().map(|one| one.call);
     let written = calls.find(|call| read_written(past, *call).as_deref() == Some(text));

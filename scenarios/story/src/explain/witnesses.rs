@@ -6,6 +6,7 @@
 use super::past::Past;
 use super::phrases;
 use crate::chronicle::Chronicle;
+use crate::lookup::LookupSet;
 use crate::timeline::Row;
 use crate::timeline::operations::{OperationStatus, RefusalRole, TracedOperation, is_refusal};
 use crate::values::has_text;
@@ -213,7 +214,7 @@ fn find_refused_write<'s>(past: Past<'s>, reader: &TracedOperation) -> Option<&'
     let has_swapped = reply["swapped"]["swapped"] == true;
     let seen = if has_swapped { &asked["from"] } else { &reply };
     let mut refused = Vec::new();
-    let mut accepted = BTreeSet::new();
+    let mut accepted = LookupSet::default();
     for write in past.scene.operations.list.iter().filter(|one| one.call < end) {
         let operation = past.event(write.call).fields.value("operation").unwrap_or_default();
         if let Some(value) = read_written(&operation).filter(|_| operation["key"] == asked["key"]) {

@@ -10,6 +10,7 @@ use crate::chronicle::Chronicle;
 use crate::timeline::{self, operations};
 use crate::values::operations::read_output;
 use checker::history::{Op, Output, Value};
+use litemap::LiteMap;
 use simulator::{Endpoint, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
@@ -33,9 +34,9 @@ pub struct EdnWriter<'w> {
     wanted: Option<&'w str>,
     keys: BTreeSet<String>,
     /// Each client's invocation in flight.
-    open: BTreeMap<Endpoint, TraceEvent>,
+    open: LiteMap<Endpoint, TraceEvent>,
     /// Each client's latest completion.
-    ends: BTreeMap<Endpoint, Rank>,
+    ends: LiteMap<Endpoint, Rank>,
     held: BTreeMap<Rank, String>,
     operations: u64,
     lines: u64,
@@ -61,8 +62,8 @@ impl<'w> EdnWriter<'w> {
             out,
             wanted,
             keys: BTreeSet::new(),
-            open: BTreeMap::new(),
-            ends: BTreeMap::new(),
+            open: LiteMap::new(),
+            ends: LiteMap::new(),
             held: BTreeMap::new(),
             operations: 0,
             lines: 0,
@@ -93,7 +94,7 @@ impl<'w> EdnWriter<'w> {
 
     /// Ends the history. After an error, what was written is of no use.
     pub fn finish(mut self) -> Result<(), ExportError> {
-        while let Some((client, call)) = self.open.pop_first() {
+        for (client, call) in std::mem::take(&mut self.open) {
             self.hold(client, &call, None);
         }
         while !self.held.is_empty() {

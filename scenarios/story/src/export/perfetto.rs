@@ -10,13 +10,13 @@
 //! In the trace, a *row* is the index of an event in time order, and a *lane* is the index of a node or a client.
 
 use crate::chronicle::Chronicle;
+use crate::lookup::LookupSet;
 use crate::timeline::operations::{self, OperationStatus};
 use crate::timeline::state::{self, NodeState, ReportedState};
 use crate::timeline::{Row, faults};
 use serde_json::{Map, Number, Value, json};
 use simulator::Endpoint;
 use simulator::trace::events::TypedEvent;
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 /// The duration of a message's slice, in nanoseconds.
@@ -221,7 +221,7 @@ impl EventWriter<'_> {
     /// Writes a short slice for each send, arrival and drop. Returns the start of each event's slice, by row.
     fn write_messages(&mut self) -> Vec<Option<u64>> {
         // For each lane, the end of its last slice, before which the next must not begin.
-        let mut free: BTreeMap<usize, u64> = BTreeMap::new();
+        let mut free = vec![0; self.chronicle.lanes.len()];
         let mut slices: Vec<Option<u64>> = vec![None; self.chronicle.events.len()];
         for (row, event) in self.chronicle.events.iter().enumerate() {
             let kind = &*event.kind;
@@ -231,8 +231,8 @@ impl EventWriter<'_> {
             if !matches!(kind, "send" | "deliver" | "request" | "response" | "drop") {
                 continue;
             }
-            let at = event.t.max(free.get(&lane).copied().unwrap_or(0));
-            free.insert(lane, at + SHORT);
+            let at = event.t.max(free[lane]);
+            free[lane] = at + SHORT;
             slices[row] = Some(at);
             let message_type = event.fields.text("type").unwrap_or("message".into());
             let name = if kind == "send" {
@@ -288,7 +288,7 @@ impl EventWriter<'_> {
 
     /// Writes a system's own events, changes of state and log records as instants, on a thread of their own.
     fn write_remarks(&mut self) {
-        let mut named = BTreeSet::new();
+        let mut named = LookupSet::default();
         for event in &self.chronicle.events {
             let Some(process) = event.place().map(process_id) else {
                 continue;

@@ -4,7 +4,7 @@
 //! no node or client have no clock and are omitted.
 
 use crate::chronicle::{Chronicle, Event, narrow};
-use std::collections::BTreeMap;
+use crate::lookup::LookupMap;
 use std::io::{self, Write};
 
 /// The regex that ShiViz applies to each line.
@@ -27,7 +27,7 @@ pub(crate) fn write(chronicle: &Chronicle, out: &mut dyn Write) -> io::Result<()
             last_effects[cause] = narrow(row);
         }
     }
-    let mut sent: BTreeMap<usize, VectorClock> = BTreeMap::new();
+    let mut sent: LookupMap<usize, VectorClock> = LookupMap::default();
     for (row, event) in chronicle.events.iter().enumerate() {
         let senders_clock = match chronicle.cause(row) {
             Some(cause) if last_effects[cause] == narrow(row) => sent.remove(&cause),

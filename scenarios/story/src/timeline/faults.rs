@@ -4,10 +4,10 @@
 
 use super::{Row, Timeline, place};
 use crate::chronicle::{Chronicle, Event};
+use crate::lookup::LookupMap;
 use serde_json::Value;
 use simulator::{Duration, Endpoint, HoldFilter, Impairment, Latency, TraceEvent};
 use squall_base::ranges::ranged;
-use std::collections::BTreeMap;
 
 /// The interval during which a fault is active.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,7 +37,7 @@ impl Band {
 }
 
 /// Identifies a lasting fault, so that the event that ends it can find it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum FaultKey {
     Crash { node: u16 },
     Pause { node: u16 },
@@ -95,13 +95,11 @@ pub fn bands(timeline: &Timeline<'_>) -> Vec<Band> {
 pub(crate) fn list_bands(chronicle: &Chronicle) -> Vec<Band> {
     let mut bands = Vec::new();
     // The indices of the bands that have not ended.
-    let mut open: BTreeMap<FaultKey, Vec<usize>> = BTreeMap::new();
+    let mut open: LookupMap<FaultKey, Vec<usize>> = LookupMap::default();
     for (row, event) in chronicle.events.iter().enumerate() {
         if event.kind == "heal" {
             // This ends all faults of the network. Nodes come back by events of their own.
-            let healed = open.extract_if(.., |key, _| {
-                !matches!(key, FaultKey::Crash { .. } | FaultKey::Pause { .. })
-            });
+            let healed = open.extract_if(|key, _| !matches!(key, FaultKey::Crash { .. } | FaultKey::Pause { .. }));
             for (_, indices) in healed {
                 end_bands(&mut bands, &indices, row, event.t);
             }

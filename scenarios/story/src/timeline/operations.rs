@@ -6,6 +6,7 @@
 
 use super::{Row, Timeline};
 use crate::chronicle::{Chronicle, Event};
+use crate::lookup::LookupMap;
 use crate::values::operations::{answered, asked, read_output};
 use checker::history::{self, History, Op, Output};
 use checker::sort;
@@ -13,7 +14,6 @@ use serde_json::Value;
 use simulator::TraceEvent;
 use simulator::trace::events::{HistoryChecked, HistoryVerdict};
 use squall_base::text::plural;
-use std::collections::BTreeMap;
 
 /// The status of an operation at the end of the trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -132,7 +132,7 @@ pub(crate) fn is_refusal(reply: &Value) -> bool {
 fn pair_calls_with_returns(chronicle: &Chronicle) -> Vec<TracedOperation> {
     let mut list: Vec<TracedOperation> = Vec::new();
     // For each client's lane, the index of its operation in flight.
-    let mut open: BTreeMap<usize, usize> = BTreeMap::new();
+    let mut open: LookupMap<usize, usize> = LookupMap::default();
     for (row, event) in chronicle.events.iter().enumerate() {
         let Some(lane) = chronicle.lane_of(event) else { continue };
         match &*event.kind {
@@ -219,7 +219,7 @@ fn add_verdict(chronicle: &Chronicle, found: &mut Operations) {
     };
     // The verdict names each operation by the sequence number of its call.
     let calls = found.list.iter().enumerate();
-    let places: BTreeMap<u64, usize> = calls
+    let places: LookupMap<u64, usize> = calls
         .map(|(index, operation)| (chronicle.events[operation.call].seq, index))
         .collect();
     // There is one linearization for each object.

@@ -6,10 +6,10 @@
 use super::contents::shortened;
 use crate::chronicle::basics::name_peer_field;
 use crate::chronicle::{Chronicle, narrow};
+use crate::lookup::LookupMap;
 use crate::timeline::{Row, seconds};
 use simulator::Fields;
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 /// The maximum size of an event's detail, in bytes.
 pub(super) const DETAIL_MAX: usize = 16 << 10;
@@ -123,7 +123,7 @@ fn format_field(kind: &str, name: &str, value: &str) -> String {
 struct Names {
     list: Vec<String>,
     /// The position of each name, by its whole text. `list` may have it shortened.
-    numbers: BTreeMap<String, u16>,
+    numbers: LookupMap<String, u16>,
 }
 
 impl Names {

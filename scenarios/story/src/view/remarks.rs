@@ -6,10 +6,10 @@
 
 use super::contents::Rows;
 use crate::chronicle::{Chronicle, Event};
+use crate::lookup::LookupMap;
 use serde::Serialize;
 use serde_json::{Value, json};
 use simulator::trace::{StateChange, StateUpdate, format_value};
-use std::collections::BTreeMap;
 
 /// The most characters of a scalar in a state.
 const SCALAR_MAX: usize = 300;
@@ -57,7 +57,7 @@ impl Followed {
 /// Returns one item for each event that the page keeps (`rows`): its remarks, or `None` if it has none. The other
 /// events are followed too, since they change the states.
 pub(crate) fn list_remarks(timeline: &Chronicle, rows: &Rows) -> impl Iterator<Item = Option<Remarks>> {
-    let mut nodes: BTreeMap<u16, Followed> = BTreeMap::new();
+    let mut nodes: LookupMap<u16, Followed> = LookupMap::default();
     let mut kept = rows.kept.iter().peekable();
     let of_kept_events = timeline.events.iter().enumerate().filter_map(move |(row, event)| {
         let mut node = event.node.map(|node| nodes.entry(node).or_default());

@@ -135,5 +135,8 @@ fn check_active(turn: &Turn<'_>) -> Verdict {
 
 #[cold]
 fn set(nodes: &[NodeId]) -> BTreeSet<NodeId> {
-    nodes.iter().copied().collect()
+    // To collect them would compile a sort as well.
+    let mut set = BTreeSet::new();
+    set.extend(nodes);
+    set
 }

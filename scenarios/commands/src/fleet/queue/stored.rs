@@ -2,11 +2,11 @@
 
 use crate::error::CliError;
 use crate::fleet::queue::database::Database;
+use squall_base::zstd::{self, Decompressor};
 use squall_search::store::header::Header;
 use squall_search::sweep::SweepState;
 use squall_search::sweep::journal::Record;
 use squall_search::sweep::merge::SweepPart;
-use squall_search::zstd::{self, Decompressor};
 use std::io::{self, Read as _};
 
 /// The maximum decompressed size of one shard's records, in bytes.

@@ -1,4 +1,6 @@
 //! Zstandard streams on top of `ruzstd`, which handles one frame at a time and needs no C compiler.
+//!
+//! Its compressor is generic, and so is compiled with this module. That is why this lies in a crate which is optimised.
 
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
