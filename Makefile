@@ -8,13 +8,15 @@ ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
 export MALLOC_CONF ?= thp:always,metadata_thp:always
 endif
 
-# Settings that you have exported for your own runs must not change the demo or the tests. These four are meant for them.
-FOR_TESTS = SQUALL_BINARY SQUALL_FREEZE SQUALL_PUBLIC PROPTEST_RNG_SEED
+# Settings that you have exported for your own runs must not change the demo or the tests. These five are meant for them.
+FOR_TESTS = SQUALL_BINARY SQUALL_FREEZE SQUALL_PUBLIC PROPTEST_RNG_SEED PROPTEST_RNG_ALGORITHM
 SETTINGS := $(filter-out $(FOR_TESTS),$(filter SQUALL_% PROPTEST_%,$(.VARIABLES)))
 WITHOUT_SETTINGS = $(if $(SETTINGS),env $(addprefix -u ,$(SETTINGS)))
 
 # No test fails by chance. `.ci/run --all` draws other cases each time.
 test test-queue test-programs test-tokio: export PROPTEST_RNG_SEED ?= 1
+# Unoptimised, the default generator takes a noticeable part of the property tests' time.
+test test-queue test-programs test-tokio: export PROPTEST_RNG_ALGORITHM = xs
 
 DAILY = demo|test|test-programs|test-tokio|lint|sweep|cluster|bench|package|ci
 DESCRIBED = grep -E '^[a-z-]+:.*\#\# ' $(MAKEFILE_LIST)

@@ -210,7 +210,7 @@ mod planted {
 
     /// Returns the first violation within `cases` runs.
     fn complaint(size: u64, cases: u32, configure: fn(&mut Config)) -> Option<String> {
-        let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
+        let rng = TestRng::from_seed(RngAlgorithm::XorShift, &[7; 16]);
         let mut runner = TestRunner::new_with_rng(ProptestConfig::default(), rng);
         let moves = prop::collection::vec(any::<Move>(), 500..900);
         (0..u64::from(cases)).find_map(|seed| {
