@@ -2,7 +2,8 @@
 //!
 //! This module tracks volatile writes, in-flight syncs and active disk faults. See `image` for the durable bytes,
 //! `fate` for the outcome of a write, `files` for a node's additional files, `decay` and `settled` for damage, and
-//! `cache` for what a [`DiskModel`] lets outlive a process. `kernel` schedules sync completions.
+//! `cache` for what a [`DiskModel`] lets outlive a process. `volatile` holds the data of the writes, and `kernel`
+//! schedules sync completions.
 //!
 //! A crash visits the volatile writes in order, and the `disk` stream decides whether each is kept, lost or torn. After
 //! the first lost or torn write all later ones are lost too, unless the disk reorders. A failed sync does the same to
@@ -24,6 +25,7 @@ mod image;
 mod model;
 mod settled;
 mod stray;
+mod volatile;
 
 use crate::latency::Latency;
 use crate::random::Stream;
@@ -47,6 +49,7 @@ use std::collections::VecDeque;
 use std::hint::cold_path;
 use std::ops::Range;
 use stray::Stray;
+use volatile::VolatileBytes;
 
 /// The sector size. A write tears either at a sector boundary or at an arbitrary byte, and a sector becomes unreadable
 /// as a whole.
@@ -157,10 +160,9 @@ pub(crate) struct DiskFull;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Disk {
     durable: Pages,
-    /// The volatile writes, oldest first. Their data is concatenated in `bytes`, starting at `consumed`.
+    /// The volatile writes, oldest first. Their data is in `bytes`.
     writes: VecDeque<VolatileWrite>,
-    bytes: Vec<u8>,
-    consumed: usize,
+    bytes: VolatileBytes,
     /// The total numbers of writes made and resolved. `writes` holds the difference.
     made: u64,
     resolved: u64,
@@ -189,7 +191,7 @@ impl Disk {
 
     /// Returns the disk's memory use in bytes, including shared pages.
     pub fn resident(&self) -> usize {
-        let volatile = self.bytes.capacity() + self.writes.capacity() * size_of::<VolatileWrite>();
+        let volatile = self.bytes.resident() + self.writes.capacity() * size_of::<VolatileWrite>();
         self.durable.resident() + self.phantoms.resident() + volatile
     }
 
@@ -225,7 +227,7 @@ impl Disk {
     /// Makes a volatile write. If there is no space for it, the next sync reports the error.
     pub fn write(&mut self, offset: u64, bytes: &[u8], seq: u64, now: Time, max_bytes: u64) -> Result<(), DiskFull> {
         let end = offset.checked_add(bytes.len() as u64).ok_or(DiskFull)?;
-        let volatile = (self.bytes.len() - self.consumed + bytes.len()) as u64;
+        let volatile = (self.bytes.len() + bytes.len()) as u64;
         if end.saturating_sub(self.durable.start()) > max_bytes || volatile > max_bytes {
             return Err(DiskFull);
         }
@@ -238,7 +240,7 @@ impl Disk {
             refused,
             promised: false,
         });
-        self.bytes.extend_from_slice(bytes);
+        self.bytes.push(bytes);
         self.made += 1;
         Ok(())
     }
@@ -271,10 +273,9 @@ impl Disk {
         // The gap between the end of the file and a write past it reads as zeros.
         out.resize(out.len().max(self.end().min(until).saturating_sub(offset) as usize), 0);
         self.phantoms.overlay(offset, &mut out);
-        let mut from = self.consumed;
+        let mut data = self.bytes.reader();
         for write in &self.writes {
-            let bytes = &self.bytes[from..from + write.len];
-            from += write.len;
+            let bytes = data.read(write.len);
             let (start, end) = (write.offset, write.offset + write.len as u64);
             if write.discards {
                 let given_up = write.offset.clamp(offset, offset + out.len() as u64) - offset;
@@ -402,7 +403,7 @@ impl Disk {
                 self.settling.add(bytes, now, config.settle_age, self.vouchers());
             }
         }
-        self.compact();
+        self.bytes.compact();
         (sync.done(None), landed)
     }
 
@@ -469,20 +470,22 @@ impl Disk {
                 Fate::Torn(kept) => Some(kept as usize),
             };
             self.broken_promises += u64::from(decided.promised && survives.unwrap_or(0) < write.len);
+            let kept = survives.unwrap_or(0);
+            decided.phantom = leaves_phantoms && kept < write.len && !write.refused;
+            let lost = decided
+                .phantom
+                .then(|| self.bytes.reader().read(write.len)[kept..].to_vec());
             self.resolve(&write, survives);
             if let Some(len @ 1..) = survives {
                 self.settling.survived(write.offset..write.offset + len as u64);
             }
-            let missing = write.len - survives.unwrap_or(0);
-            if leaves_phantoms && missing > 0 && !write.refused {
-                let bytes = &self.bytes[self.consumed - missing..self.consumed];
-                self.phantoms.insert(write.range().end - missing as u64, bytes);
-                decided.phantom = true;
+            if let Some(lost) = lost {
+                self.phantoms.insert(write.offset + kept as u64, &lost);
             }
             outcome(decided);
         }
         self.restart_vouching();
-        self.compact();
+        self.bytes.compact();
     }
 
     /// Lets only writes from now on vouch for recent data, since the process no longer knows what it knew.
@@ -514,8 +517,6 @@ impl Disk {
 
     /// Applies the first `survives` bytes of the oldest volatile write to the image. `None` means the write is lost.
     fn resolve(&mut self, write: &VolatileWrite, survives: Option<usize>) {
-        let source = self.consumed;
-        self.consumed += write.len;
         self.resolved += 1;
         self.discards_resolved += u64::from(write.discards);
         if let (Some(stray), Some(len)) = (&mut self.stray, survives) {
@@ -527,20 +528,15 @@ impl Disk {
         }
         match survives {
             Some(_) if write.discards => self.durable.discard(write.offset),
-            Some(survives) => self.durable.write(write.offset, &self.bytes[source..source + survives]),
+            Some(len) => match self.bytes.oldest_block(write.len) {
+                Some(block) if len == write.len => self.durable.write_block(write.offset, block),
+                _ => self
+                    .durable
+                    .write(write.offset, &self.bytes.reader().read(write.len)[..len]),
+            },
             None => {}
         }
-    }
-
-    /// Reclaims consumed bytes, at amortized constant cost per byte.
-    fn compact(&mut self) {
-        if self.consumed == self.bytes.len() {
-            self.bytes.clear();
-            self.consumed = 0;
-        } else if self.consumed > self.bytes.len() / 2 {
-            self.bytes.drain(..self.consumed);
-            self.consumed = 0;
-        }
+        self.bytes.pop_oldest(write.len);
     }
 
     /// Clears all active faults, and returns the number of stalled syncs.

@@ -127,8 +127,8 @@ impl Disk {
     pub fn kill(&mut self) {
         // A write that found no space never reached the cache, and a real process would have stopped writing there.
         let accepted = self.writes.iter().take_while(|write| !write.refused).count();
-        for write in self.writes.drain(accepted..) {
-            self.bytes.truncate(self.bytes.len() - write.len);
+        for write in self.writes.drain(accepted..).rev() {
+            self.bytes.pop_newest(write.len);
             self.made -= 1;
             self.discards_made -= u64::from(write.discards);
         }
@@ -146,7 +146,7 @@ impl Disk {
     pub fn inherit(&mut self) -> u64 {
         self.inherited = self.made;
         self.phantoms.parts.iter_mut().for_each(|part| part.is_inherited = true);
-        (self.bytes.len() - self.consumed + self.phantoms.resident()) as u64
+        (self.bytes.len() + self.phantoms.resident()) as u64
     }
 
     /// Iterates over the volatile writes of earlier processes.
@@ -162,15 +162,16 @@ impl Disk {
         for part in &self.phantoms.parts {
             cached.write(part.offset, &part.bytes);
         }
-        let mut from = self.consumed;
+        let mut data = self.bytes.reader();
         for write in &self.writes {
+            let bytes = data.read(write.len);
             for view in [&mut cached, &mut synced] {
-                match write.discards {
-                    true => view.discard(write.offset),
-                    false => view.write(write.offset, &self.bytes[from..from + write.len]),
+                if write.discards {
+                    view.discard(write.offset);
+                } else {
+                    view.write(write.offset, bytes);
                 }
             }
-            from += write.len;
         }
         BootViews {
             cached,
@@ -197,7 +198,7 @@ impl Disk {
             }
         }
         self.restart_vouching();
-        self.compact();
+        self.bytes.compact();
         count as u64
     }
 

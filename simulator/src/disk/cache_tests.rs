@@ -74,9 +74,20 @@ impl Reference {
     }
 }
 
-fn acts() -> impl Strategy<Value = Vec<Act>> {
+fn small_write() -> impl Strategy<Value = Act> {
+    (0..200_u64, prop::collection::vec(1..=255_u8, 1..60)).prop_map(|(at, bytes)| Act::Write(at, bytes))
+}
+
+/// Writes on both sides of the size from which they have a block of their own. No two pages of one are equal.
+fn write_of_pages() -> impl Strategy<Value = Act> {
+    let pattern: Vec<u8> = (1..=251).cycle().take(21_000).collect();
+    let len = prop_oneof![1..60_usize, 8_190..8_195_usize, 8_195..20_000_usize];
+    (0..60_000_u64, len, 0..251_usize).prop_map(move |(at, len, skip)| Act::Write(at, pattern[skip..][..len].to_vec()))
+}
+
+fn acts(write: impl Strategy<Value = Act>) -> impl Strategy<Value = Vec<Act>> {
     let act = prop_oneof![
-        8 => (0..200_u64, prop::collection::vec(1..=255_u8, 1..60)).prop_map(|(at, bytes)| Act::Write(at, bytes)),
+        8 => write,
         1 => (0..50_u64).prop_map(Act::Discard),
         2 => Just(Act::Sync),
         3 => any::<bool>().prop_map(|leaves_phantoms| Act::FailedSync { leaves_phantoms }),
@@ -150,7 +161,9 @@ fn perform(act: Act, disk: &mut Disk, reference: &mut Reference, stream: &mut St
 
 proptest! {
     #[test]
-    fn reads_and_the_disk_agree_with_the_reference_after_every_act(seed: u64, acts in acts(), from in 0..250_usize) {
+    fn reads_and_the_disk_agree_with_the_reference_after_every_act(
+        seed: u64, acts in acts(small_write()), from in 0..250_usize,
+    ) {
         let (mut disk, mut reference) = (Disk::default(), Reference::default());
         let mut stream = Stream::new(seed, "disk", 0);
         for act in acts {
@@ -161,6 +174,27 @@ proptest! {
             prop_assert_eq!(disk.read(from as u64, 30), shown.iter().copied().skip(from).take(30).collect::<Vec<_>>());
             prop_assert_eq!(disk.end(), shown.len() as u64);
             prop_assert_eq!(disk.broken_promises(), 0);
+        }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn pages_that_share_a_large_write_agree_with_the_reference_and_leave_a_clone_alone(
+        seed: u64, acts in acts(write_of_pages()),
+    ) {
+        let mut disk = Disk::default();
+        let mut reference = Reference::default();
+        let mut stream = Stream::new(seed, "disk", 0);
+        for act in acts {
+            let clone = disk.clone();
+            let before = clone.read(0, usize::MAX);
+            perform(act, &mut disk, &mut reference, &mut stream);
+            prop_assert!(disk.image().read(0, usize::MAX) == reference.disk);
+            prop_assert!(disk.read(0, usize::MAX) == reference.overlay(&reference.clean));
+            prop_assert!(clone.read(0, usize::MAX) == before);
         }
     }
 }

@@ -9,12 +9,47 @@ use std::ops::Range;
 use std::sync::Arc;
 
 /// The page size, which is the granularity of sharing.
-const PAGE_BYTES: usize = 4096;
+pub(super) const PAGE_BYTES: usize = 4096;
+
+/// The [`PAGE_BYTES`] of `block` from `start` on. The pages of one large write share its block.
+#[derive(Clone, Debug)]
+struct Page {
+    block: Arc<[u8]>,
+    start: usize,
+}
+
+impl Page {
+    fn zeroed() -> Self {
+        Self {
+            block: Arc::new([0; PAGE_BYTES]),
+            start: 0,
+        }
+    }
+
+    fn copy_of(bytes: &[u8]) -> Self {
+        Self {
+            block: bytes.into(),
+            start: 0,
+        }
+    }
+
+    fn bytes(&self) -> &[u8] {
+        &self.block[self.start..][..PAGE_BYTES]
+    }
+
+    /// Copies the page first if it shares its block, with other pages or with another image.
+    fn bytes_mut(&mut self) -> &mut [u8] {
+        if self.block.len() > PAGE_BYTES {
+            *self = Self::copy_of(self.bytes());
+        }
+        Arc::make_mut(&mut self.block)
+    }
+}
 
 /// The durable bytes of one disk.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Pages {
-    pages: BTreeMap<u64, Arc<[u8; PAGE_BYTES]>>,
+    pages: BTreeMap<u64, Page>,
     /// The end of the discarded prefix.
     start: u64,
     len: u64,
@@ -53,15 +88,41 @@ impl Pages {
         each_part(offset, bytes.len(), |number, place, source| {
             let part = &bytes[source];
             // A whole page need not be zeroed or unshared first.
-            match (part.len() == PAGE_BYTES).then(|| Arc::<[u8]>::from(part).try_into()) {
-                Some(Ok(page)) => _ = self.pages.insert(number, page),
-                _ => self.change(number, |page| page[place].copy_from_slice(part)),
+            if part.len() == PAGE_BYTES {
+                self.pages.insert(number, Page::copy_of(part));
+            } else {
+                self.change(number, |page| page[place].copy_from_slice(part));
             }
         });
-        self.start = self.start.min(offset);
-        self.len = self.len.max(offset + bytes.len() as u64);
+        self.note_written(offset..offset + bytes.len() as u64);
+    }
+
+    /// Like [`write`](Self::write), but an append shares its whole pages with `block`.
+    #[inline(never)]
+    pub fn write_block(&mut self, offset: u64, block: &Arc<[u8]>) {
+        // One page keeps a whole block alive. Appends do not overlap, so their blocks are no larger than the file.
+        if offset < self.len {
+            return self.write(offset, block);
+        }
+        each_part(offset, block.len(), |number, place, source| {
+            if source.len() == PAGE_BYTES {
+                let page = Page {
+                    block: Arc::clone(block),
+                    start: source.start,
+                };
+                self.pages.insert(number, page);
+            } else {
+                self.change(number, |page| page[place].copy_from_slice(&block[source]));
+            }
+        });
+        self.note_written(offset..offset + block.len() as u64);
+    }
+
+    fn note_written(&mut self, bytes: Range<u64>) {
+        self.start = self.start.min(bytes.start);
+        self.len = self.len.max(bytes.end);
         if !self.unreadable.is_empty() {
-            let touched = sectors(offset..offset + bytes.len() as u64);
+            let touched = sectors(bytes);
             self.unreadable.retain(|sector| !touched.contains(sector));
         }
     }
@@ -75,7 +136,7 @@ impl Pages {
         let page = end / PAGE_BYTES as u64;
         self.pages = self.pages.split_off(&page);
         if let Some(page) = self.pages.get_mut(&page) {
-            Arc::make_mut(page)[..(end % PAGE_BYTES as u64) as usize].fill(0);
+            page.bytes_mut()[..(end % PAGE_BYTES as u64) as usize].fill(0);
         }
         self.unreadable.retain(|sector| (sector + 1) * SECTOR_BYTES > end);
         self.start = end;
@@ -102,7 +163,7 @@ impl Pages {
     fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         let mut out = Vec::with_capacity(len);
         each_part(offset, len, |number, place, target| match self.pages.get(&number) {
-            Some(page) => out.extend_from_slice(&page[place]),
+            Some(page) => out.extend_from_slice(&page.bytes()[place]),
             None => out.resize(target.end, 0),
         });
         out
@@ -112,8 +173,10 @@ impl Pages {
     fn agrees_with(&self, other: &Self, range: Range<u64>) -> bool {
         let mut agrees = true;
         each_part(range.start, (range.end - range.start) as usize, |number, place, _| {
-            agrees &= match (self.pages.get(&number), other.pages.get(&number)) {
-                (Some(own), Some(its)) => Arc::ptr_eq(own, its) || own[place.clone()] == its[place],
+            let own = self.pages.get(&number).map(Page::bytes);
+            let its = other.pages.get(&number).map(Page::bytes);
+            agrees &= match (own, its) {
+                (Some(own), Some(its)) => std::ptr::eq(own, its) || own[place.clone()] == its[place],
                 // A page that was never written reads as zeros.
                 (Some(page), None) | (None, Some(page)) => page[place].iter().all(|byte| *byte == 0),
                 (None, None) => true,
@@ -124,13 +187,13 @@ impl Pages {
 
     /// Calls `act` with a page, which is created or unshared if necessary.
     #[inline(always)]
-    fn change(&mut self, number: u64, act: impl FnOnce(&mut [u8; PAGE_BYTES])) {
+    fn change(&mut self, number: u64, act: impl FnOnce(&mut [u8])) {
         // Most writes append, and the last page needs no search.
         let page = match self.pages.last_entry() {
             Some(last) if *last.key() == number => last.into_mut(),
-            _ => self.pages.entry(number).or_insert_with(|| Arc::new([0; PAGE_BYTES])),
+            _ => self.pages.entry(number).or_insert_with(Page::zeroed),
         };
-        act(Arc::make_mut(page));
+        act(page.bytes_mut());
     }
 }
 

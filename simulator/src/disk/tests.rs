@@ -141,7 +141,7 @@ proptest! {
             is_legal |= image == found;
         }
         prop_assert!(is_legal);
-        prop_assert!(disk.writes.is_empty() && disk.syncs.is_empty() && disk.bytes.is_empty());
+        prop_assert!(disk.writes.is_empty() && disk.syncs.is_empty() && disk.bytes.len() == 0);
         let broken = outcomes.iter().position(|outcome| outcome.fate != Fate::Kept).unwrap_or(outcomes.len());
         prop_assert!(outcomes.iter().skip(broken + 1).all(|outcome| outcome.fate == Fate::Lost));
         if let Some(WriteOutcome { len, fate: Fate::Torn(kept), .. }) = outcomes.get(broken) {
@@ -310,7 +310,7 @@ fn bytes_of_old_writes_are_given_back() {
             disk.complete(&DiskConfig::default(), &mut Stream::new(0, "disk", 0), Time(0));
         }
     }
-    assert!(disk.bytes.len() <= 1_000, "{}", disk.bytes.len());
+    assert!(disk.bytes.resident() <= 1_000, "{}", disk.bytes.resident());
 }
 
 /// No file format can cope with damage to the last write, even if that write was misdirected.
