@@ -2,6 +2,7 @@
 
 use crate::io::Output;
 use alloc::vec::Vec;
+use core::mem::ManuallyDrop;
 
 /// A queue of outputs. It is a `Vec`, so that a driver can take all of them by swapping in its own.
 #[derive(Clone, Debug, Default)]
@@ -22,7 +23,19 @@ impl Outbox {
 
     #[inline(always)]
     pub(crate) fn push(&mut self, output: Output) {
-        self.outputs.push(output);
+        // A plain `push` builds the output on the stack, to drop it if growing panics, and then copies it. With nothing
+        // to drop, and room that the compiler can see, the output is built in its place.
+        let output = ManuallyDrop::new(output);
+        while self.outputs.len() == self.outputs.capacity() {
+            self.grow();
+        }
+        self.outputs.push(ManuallyDrop::into_inner(output));
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn grow(&mut self) {
+        self.outputs.reserve(1);
     }
 
     /// Takes the oldest output.
@@ -41,6 +54,7 @@ impl Outbox {
     #[inline(always)]
     pub(crate) fn take_all(&mut self, outputs: &mut Vec<Output>) {
         if self.fetched > 0 || !outputs.is_empty() {
+            core::hint::cold_path();
             self.remove_placeholders();
             outputs.clear();
         }

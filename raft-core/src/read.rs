@@ -187,6 +187,15 @@ impl Leader {
 
     /// Confirms the reads whose round a quorum has answered by now.
     pub(crate) fn confirm_rounds(&mut self, server: &mut Server) {
+        // Half of the replies to a round come after its quorum, and need no count.
+        if self.rounds.is_awaiting_quorum() {
+            self.count_answers_to_rounds(server);
+        }
+        server.answer_reads();
+        self.start_round_if_due(server);
+    }
+
+    fn count_answers_to_rounds(&mut self, server: &mut Server) {
         let round = mutate!(server, ReadQuorumMinusOne,
             self.reached_by_quorum(server, server.stamp.round, |peer| peer.round) => self.round_of_too_few(server));
         let (confirmed, index) = mutate!(server, LeaseFromAckTime,
@@ -200,8 +209,6 @@ impl Leader {
                 }
             }
         }
-        server.answer_reads();
-        self.start_round_if_due(server);
     }
 
     /// Returns the end of the lease (section 6.4.1). It is measured from the *start* of the latest round that a quorum

@@ -48,6 +48,11 @@ impl Rounds {
         self.confirming.is_empty() && !self.waiting.is_empty()
     }
 
+    /// Returns whether a round or a read still lacks the answers of a quorum.
+    pub(crate) fn is_awaiting_quorum(&self) -> bool {
+        !self.begun.is_empty() || !self.confirming.is_empty()
+    }
+
     /// Starts a round. From now on, every request from the leader carries its number.
     pub(crate) fn begin(&mut self, round: u64, now: Time) {
         if self.begun.len() == Self::MAX_BEGUN {

@@ -2,7 +2,7 @@
 //! and read back as the default. A set of more than [`Configuration::MAX_VOTERS`] voters is rejected here, because the
 //! core relies on that limit. The core decides whether a message otherwise makes sense.
 
-use super::direct::Direct;
+use super::direct::{self, Direct};
 use super::error::WireError;
 use super::frame::Kind;
 use super::scan::{self, Shape};
@@ -34,6 +34,10 @@ pub trait Coded: Sized {
     fn items(&self) -> usize;
     /// Returns the value as one that `direct.rs` writes, if it is one.
     fn to_direct(&self) -> Option<Direct<'_>> {
+        None
+    }
+    /// Returns the value in `body`, if it is one that `direct.rs` reads.
+    fn from_direct(_body: &[u8], _max_items: usize) -> Option<Self> {
         None
     }
 }
@@ -74,6 +78,10 @@ impl Coded for Message {
 
     fn to_direct(&self) -> Option<Direct<'_>> {
         Direct::new(self)
+    }
+
+    fn from_direct(body: &[u8], max_items: usize) -> Option<Self> {
+        direct::decode(body, max_items)
     }
 }
 

@@ -185,6 +185,9 @@ impl Frame {
             Method::None => self.bytes.slice(HEADER_BYTES..),
             method => compression::decompress(method, &self.bytes[HEADER_BYTES..], limits.body_bytes_bound())?,
         };
+        if let Some(value) = T::from_direct(&body, limits.max_items) {
+            return Ok(value);
+        }
         scan::check(&body, T::shape(), limits.max_items)?;
         let schema = <T as Coded>::Schema::decode(body).map_err(|_| WireError::Malformed {
             body_at: 0,
