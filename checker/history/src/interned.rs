@@ -64,9 +64,10 @@ impl Interned {
         }
     }
 
-    /// Makes room for `count` more texts, so that the index need not hash all earlier ones again as it grows.
-    pub(super) fn reserve_texts(&mut self, count: usize) {
+    /// Makes room for `count` more texts of `bytes` in all, so that earlier ones are not hashed or copied again.
+    pub(super) fn reserve_texts(&mut self, count: usize, bytes: usize) {
         let Texts { buffer, ends, index } = &mut self.texts;
+        buffer.reserve(bytes);
         index.reserve(count, |&id| hash(&buffer[span(ends, id)]));
     }
 

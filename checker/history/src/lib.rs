@@ -94,11 +94,11 @@ impl Default for History {
 }
 
 impl History {
-    /// Makes room for this many more operations, each with a text of its own.
+    /// Makes room for this many more operations, each with a text of its own, and for the bytes of those texts.
     #[doc(hidden)]
-    pub fn reserve(&mut self, operations: usize) {
+    pub fn reserve(&mut self, operations: usize, text_bytes: usize) {
         self.records.reserve(operations);
-        self.values.reserve_texts(operations);
+        self.values.reserve_texts(operations, text_bytes);
     }
 
     /// Creates an empty history.

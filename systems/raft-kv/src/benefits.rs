@@ -150,7 +150,27 @@ impl Benefits {
 
     /// Reports the situations that arose when the core handled an input and emitted `outputs`. `before` is its previous
     /// role.
-    pub(super) fn handled(&mut self, raft: &Raft, outputs: &[Output], before: Role, mut report: impl FnMut(Sometimes)) {
+    #[inline(always)]
+    pub(super) fn handled(&mut self, raft: &Raft, outputs: &[Output], before: Role, report: impl FnMut(Sometimes)) {
+        let has_news = self.told_to_campaign
+            || self.told_to_take_over.is_some()
+            || self.asked.is_some()
+            || self.was_quiet != raft.is_quiet()
+            || self.start != raft.log().start().index;
+        // Without news, only an output can show a situation.
+        if has_news || !outputs.is_empty() {
+            self.look_for_situations(raft, outputs, before, report);
+        }
+    }
+
+    #[inline(never)]
+    fn look_for_situations(
+        &mut self,
+        raft: &Raft,
+        outputs: &[Output],
+        before: Role,
+        mut report: impl FnMut(Sometimes),
+    ) {
         let (role, term) = (raft.role(), raft.term());
         let mut report_if = |holds: bool, sometimes| {
             if holds {
@@ -174,23 +194,30 @@ impl Benefits {
             report_if(!raft.is_quiet(), WOKEN);
         }
         let asked = self.asked.take();
-        let reads = outputs.iter().filter_map(|output| match output {
-            Output::Answer(answer) if matches!(answer.outcome, Outcome::Readable { .. }) => Some(answer.id),
-            _ => None,
-        });
-        let as_follower = !self.has_read_as_follower && role != Role::Leader && reads.clone().next().is_some();
-        report_if(first(&mut self.has_read_as_follower, as_follower), FOLLOWER_READ);
-        let by_lease = asked.is_some()
-            && role == Role::Leader
-            && raft.lease_until().is_some()
-            && raft.configuration().1.voters.len() > 1
-            && reads.clone().any(|id| Some(id) == asked);
-        report_if(first(&mut self.has_read_by_lease, by_lease), READ_BY_LEASE);
-        if !self.has_filled_window && role == Role::Leader {
+        let mut has_sent = false;
+        for output in outputs {
+            match output {
+                Output::Answer(answer) if matches!(answer.outcome, Outcome::Readable { .. }) => {
+                    let is_leader = role == Role::Leader;
+                    report_if(first(&mut self.has_read_as_follower, !is_leader), FOLLOWER_READ);
+                    // Without a lease, only a single voter can answer a read in the turn in which it is asked.
+                    let by_lease = is_leader
+                        && asked == Some(answer.id)
+                        && raft.lease_until().is_some()
+                        && raft.configuration().1.voters.len() > 1;
+                    report_if(first(&mut self.has_read_by_lease, by_lease), READ_BY_LEASE);
+                }
+                Output::Send(_) | Output::Persist(_) => has_sent = true,
+                _ => {}
+            }
+        }
+        // A window fills only by a message, which may wait for a write.
+        if has_sent && !self.has_filled_window && role == Role::Leader {
             let is_full = |peer: &Progress| peer.in_flight().0 >= raft.config().max_inflight;
             let is_filled = raft.peers().iter().any(is_full);
             report_if(first(&mut self.has_filled_window, is_filled), WINDOW_FILLED);
         }
+
         let start = std::mem::replace(&mut self.start, raft.log().start().index);
         if self.start > start {
             cold_path();

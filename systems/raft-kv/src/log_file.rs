@@ -33,7 +33,7 @@ pub(super) mod record;
 use super::bugs::{Mutation, ServiceBug, mutate};
 pub(super) use prefix::Prefix;
 use raft_core::{Content, DurableState, Entry, Log, Persist, Snapshot};
-use record::{DecodedRecord, FileBytes, Header, Metadata, Record, RecordContent};
+use record::{Body, BorrowedEntries, DecodedRecord, FileBytes, Header, Metadata, Record, RecordContent};
 use simulator::DiskImage;
 use std::ops::Range;
 use std::sync::Arc;
@@ -127,14 +127,14 @@ impl LogFile {
         metadata.last = metadata.last.max(persist.start.map_or(0, |start| start.index));
         metadata.last = persist.entries.last().map_or(metadata.last, |entry| entry.index);
         self.position.metadata = metadata;
-        let offset = self.put(&Record::of(persist, metadata), false);
+        let offset = self.put(&Body::of(persist, metadata), false);
         self.data_end = self.position.end;
         Some((offset, &self.buffer))
     }
 
     /// Encodes a record with only the metadata and the durable offset, and returns its offset and bytes.
     pub fn vouch(&mut self) -> (u64, &[u8]) {
-        let offset = self.put(&Record::empty(self.position.metadata), false);
+        let offset = self.put(&Body::empty(self.position.metadata), false);
         (offset, &self.buffer)
     }
 
@@ -153,7 +153,11 @@ impl LogFile {
         if !self.is_large() || (self.position.end - self.start) / REWRITE_FACTOR < left {
             return None;
         }
-        let offset = self.put(&Record::whole(snapshot, log, self.position.metadata), true);
+        let entries: Vec<Entry> = log.from(log.start().index + 1).cloned().collect();
+        let offset = self.put(
+            &Body::whole(snapshot, log.start(), &entries, self.position.metadata),
+            true,
+        );
         self.data_end = self.position.end;
         Some((offset, &self.buffer))
     }
@@ -177,7 +181,7 @@ impl LogFile {
     }
 
     /// Appends a record and returns its offset. Its bytes are left in `buffer`.
-    fn put(&mut self, record: &Record<'_>, whole: bool) -> u64 {
+    fn put(&mut self, record: &Body<BorrowedEntries<'_>>, whole: bool) -> u64 {
         let header = Header {
             offset: self.position.end,
             follows: self.position.follows,

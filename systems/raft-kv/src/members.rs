@@ -57,6 +57,64 @@ struct Member {
     reported: Option<PeerProgress>,
 }
 
+/// What the reports on all members after one input have in common.
+struct Turn<'a> {
+    raft: &'a Raft,
+    clock: u64,
+    /// The group was quiet before the input, and is not any more.
+    woke: bool,
+    refusal: Option<Refusal>,
+}
+
+impl Member {
+    /// Reports what is overdue or new about this member, whose progress is `peer`.
+    #[inline(never)]
+    fn report(&mut self, peer: &Progress, turn: &Turn<'_>, tell: &mut impl FnMut(Observation<'static>)) {
+        let Turn { raft, clock, .. } = *turn;
+        let member = node_index(peer.id);
+        let silence = clock - self.sent;
+        if silence > raft.config().heartbeat_interval && !raft.is_quiet() {
+            cold_path();
+            let answered = self.answered.map(|at| clock - at);
+            tell(Observation::MemberSilent {
+                member,
+                silence,
+                answered,
+            });
+        }
+        let progress = PeerProgress::of(peer);
+        let is_new_session = self
+            .reported
+            .is_some_and(|reported| reported.acquaintance != progress.acquaintance);
+        // The member had nothing to answer until now.
+        if turn.woke || is_new_session {
+            cold_path();
+            self.heard = clock;
+        }
+        let unheard = clock - self.heard;
+        if unheard > raft.config().election_timeout_max && !raft.is_quiet() {
+            tell(Observation::MemberUnheard { member, unheard, clock });
+        }
+        if let Some(refusal) = turn.refusal
+            && refusal.from == peer.id
+            && refusal.acquaintance == progress.acquaintance
+        {
+            cold_path();
+            tell(Observation::MemberRefused {
+                member,
+                acquaintance: progress.acquaintance,
+                prev_index: refusal.prev_index,
+                match_index: progress.match_index,
+                next_index: progress.next_index,
+            });
+        }
+        if self.reported.is_none_or(|reported| progress.is_news_after(&reported)) {
+            tell(observation(peer.id, progress));
+        }
+        self.reported = Some(progress);
+    }
+}
+
 /// The fields of a leader's [`Progress`] that the checkers see.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct PeerProgress {
@@ -132,57 +190,29 @@ impl Members {
             };
         }
         let woke = std::mem::replace(&mut self.quiet, raft.is_quiet()) && !raft.is_quiet();
-        let interval = raft.config().heartbeat_interval;
         let peers = raft.peers();
-        if !self
-            .known
-            .iter()
-            .map(|member| member.id)
-            .eq(peers.iter().map(|peer| peer.id))
-        {
+        if peers.len() != self.known.len() {
             self.follow(peers, clock);
         }
-        for (peer, member) in peers.iter().zip(&mut self.known) {
-            let silence = clock - member.sent;
-            if silence > interval && !raft.is_quiet() {
-                cold_path();
-                tell(Observation::MemberSilent {
-                    member: node_index(peer.id),
-                    silence,
-                    answered: member.answered.map(|at| clock - at),
-                });
+        let turn = Turn {
+            raft,
+            clock,
+            woke,
+            refusal,
+        };
+        let is_ordinary = !woke && refusal.is_none();
+        // Most inputs concern one member at most, so all that the others cost is this comparison.
+        let sent_since = clock.saturating_sub(raft.config().heartbeat_interval);
+        let heard_since = clock.saturating_sub(raft.config().election_timeout_max);
+        for (place, peer) in peers.iter().enumerate() {
+            if self.known[place].id != peer.id {
+                self.follow(peers, clock);
             }
-            let progress = PeerProgress::of(peer);
-            // The member had nothing to answer until now.
-            if woke
-                || member
-                    .reported
-                    .is_some_and(|reported| reported.acquaintance != progress.acquaintance)
-            {
-                cold_path();
-                member.heard = clock;
+            let member = &mut self.known[place];
+            let is_timely = member.sent >= sent_since && member.heard >= heard_since;
+            if !(is_ordinary && is_timely && member.reported == Some(PeerProgress::of(peer))) {
+                member.report(peer, &turn, &mut tell);
             }
-            let unheard = clock - member.heard;
-            if unheard > raft.config().election_timeout_max && !raft.is_quiet() {
-                let member = node_index(peer.id);
-                tell(Observation::MemberUnheard { member, unheard, clock });
-            }
-            let refusal =
-                refusal.filter(|refusal| (refusal.from, refusal.acquaintance) == (peer.id, progress.acquaintance));
-            if let Some(Refusal { prev_index, .. }) = refusal {
-                cold_path();
-                tell(Observation::MemberRefused {
-                    member: node_index(peer.id),
-                    acquaintance: progress.acquaintance,
-                    prev_index,
-                    match_index: progress.match_index,
-                    next_index: progress.next_index,
-                });
-            }
-            if member.reported.is_none_or(|reported| progress.is_news_after(&reported)) {
-                tell(observation(peer.id, progress));
-            }
-            member.reported = Some(progress);
         }
         let (commit, last_index) = (raft.commit_index(), raft.log().last_index());
         if commit != self.accounted && commit == last_index && raft.status().applied == commit {

@@ -351,6 +351,10 @@ impl KvNode {
             self.report_turn(&outputs, ctx);
             let mut applied = None;
             let is_late = !self.backlog.is_empty() || ctx.work_takes_time();
+            // Many inputs have no output, such as most replies and the report of what was applied.
+            if outputs.is_empty() && !is_late && !snapshot_due {
+                break;
+            }
             for output in outputs.drain(..) {
                 match output {
                     Output::Send(message) => self.send(message, ctx),
@@ -397,7 +401,9 @@ impl KvNode {
             }
         }
         self.outputs = outputs;
-        self.replies.clear();
+        if !self.replies.is_empty() {
+            self.replies.clear();
+        }
         // The planted bug delays writes of entries that are in the core's log, so a new file would have them twice.
         let is_rewrite_due = mutate!(self.mutant.bug, LeaderSendsBeforePersist,
             self.storage.is_rewrite_due() => self.mutant_is_rewrite_due(ctx));
@@ -443,8 +449,11 @@ impl KvNode {
     }
 
     fn set_timer(&self, ctx: &mut Ctx<'_>) {
-        let core = self.raft.next_deadline().map(local);
-        ctx.set_timer(core.into_iter().chain(self.storage.wakes()).min());
+        let earliest = match (self.raft.next_deadline().map(local), self.storage.wakes()) {
+            (Some(core), Some(storage)) => Some(core.min(storage)),
+            (core, storage) => core.or(storage),
+        };
+        ctx.set_timer(earliest);
     }
 
     fn send(&mut self, message: Message, ctx: &mut Ctx<'_>) {

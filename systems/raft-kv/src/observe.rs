@@ -10,7 +10,7 @@ use super::members::{Members, node_index};
 use super::store::{Applied, Command, code};
 use super::tracker::Transition;
 use checker::properties::{EntryMark, Fact, Observation, Role};
-use marks::{RecentMarks, mark};
+use marks::mark;
 use raft_core::{
     Body, Configuration, Content, DurableState, Entry, EntryId, HardState, Message, Output, Persist, Raft, Refusal,
     RequestId, Snapshot, Term,
@@ -37,7 +37,6 @@ pub struct Observer {
     clock: u64,
     members: Members,
     benefits: Benefits,
-    marks: RecentMarks,
     /// The transfer request that the node has not answered yet.
     transfer: Option<RequestId>,
     /// The proposal or change that the core is about to handle.
@@ -117,7 +116,6 @@ impl Observer {
             clock: 0,
             members: Members::default(),
             benefits: Benefits::default(),
-            marks: RecentMarks::default(),
             transfer: None,
             proposal: None,
             promise: None,
@@ -303,10 +301,11 @@ impl Observer {
             if !is_over {
                 self.benefits.received(message);
             }
-            let heard = heard(message, raft, self.clock);
-            self.notes.extend(heard.map(Note::Plain));
-            if let Some(Observation::LeaderHeard { term, .. }) = heard {
-                self.promised(term);
+            if let Some(heard) = heard(message, raft, self.clock) {
+                self.note(heard);
+                if let Observation::LeaderHeard { term, .. } = heard {
+                    self.promised(term);
+                }
             }
             self.members.received(message, raft, self.clock);
         }
@@ -345,7 +344,7 @@ impl Observer {
         }
     }
 
-    #[inline(never)]
+    #[inline(always)]
     fn note_benefits(&mut self, raft: &Raft, outputs: &[Output], role_before: raft_core::Role) {
         self.benefits.handled(raft, outputs, role_before, |sometimes| {
             cold_path();
@@ -468,8 +467,7 @@ impl Observer {
             self.note(Observation::Truncated { from });
         }
         for entry in &persist.entries {
-            let mark = self.marks.mark(entry);
-            self.note(Observation::Appended(mark));
+            self.note(Observation::Appended(mark(entry)));
             self.configuration_in(entry);
         }
     }
@@ -533,15 +531,14 @@ impl Observer {
             (None, None) => {}
         }
         for entry in &persist.entries {
-            let mark = self.marks.mark(entry);
-            self.note(Observation::DurableAppended(mark));
+            self.note(Observation::DurableAppended(mark(entry)));
         }
     }
 
     /// The state machine has applied an entry.
     pub(super) fn applied(&mut self, entry: &Entry, state_hash: u64) {
         if self.on {
-            let entry = self.marks.mark(entry);
+            let entry = mark(entry);
             self.note(Observation::Applied { entry, state_hash });
         }
     }

@@ -123,12 +123,11 @@ impl Storage {
         if self.pending_discard.is_some() {
             return self.held.push(persist);
         }
-        let write = Write::new(Some(persist));
         if self.last_error.is_some() {
-            return self.writes.push_back(write);
+            return self.writes.push_back(Write::new(Some(persist)));
         }
         self.wakes = None;
-        self.put(write, ctx);
+        self.put(Some(persist), ctx);
         self.sync(ctx);
     }
 
@@ -144,7 +143,7 @@ impl Storage {
 
     /// Adds a record that vouches for those before it.
     fn vouch(&mut self, ctx: &mut Ctx<'_>) {
-        self.put(Write::new(None), ctx);
+        self.put(None, ctx);
         self.sync(ctx);
     }
 
@@ -168,10 +167,7 @@ impl Storage {
         self.contract.rewrote((offset, bytes));
         ctx.trace("rewrite", || json!({ "bytes": bytes.len() }));
         self.wakes = None;
-        self.queue(Write {
-            whole: Some(offset),
-            ..Write::new(None)
-        });
+        self.queue(None, Some(offset));
         self.sync(ctx);
     }
 
@@ -189,14 +185,15 @@ impl Storage {
         self.contract.discarded(offset);
         if !self.held.is_empty() {
             for persist in std::mem::take(&mut self.held) {
-                self.put(Write::new(Some(persist)), ctx);
+                self.put(Some(persist), ctx);
             }
             self.sync(ctx);
         }
     }
 
-    fn put(&mut self, write: Write, ctx: &mut Ctx<'_>) {
-        let record = match &write.persist {
+    /// Appends the record of a write or, without one, a record that only vouches.
+    fn put(&mut self, persist: Option<Persist>, ctx: &mut Ctx<'_>) {
+        let record = match &persist {
             Some(persist) => {
                 self.last_id = persist.id;
                 self.compacted |= persist.start.is_some() || persist.snapshot.is_some();
@@ -207,20 +204,21 @@ impl Storage {
         if let Some((offset, bytes)) = record {
             ctx.write(offset, bytes);
         }
-        self.contract.appended(write.persist.as_ref(), record, || ctx.now());
-        self.queue(write);
+        self.contract.appended(persist.as_ref(), record, || ctx.now());
+        self.queue(persist, None);
     }
 
     /// Tracks a write whose record has just been appended to the file.
     #[inline(always)]
-    fn queue(&mut self, write: Write) {
+    fn queue(&mut self, persist: Option<Persist>, whole: Option<u64>) {
         let position = self.file.position();
         self.records += 1;
         let record = self.records;
         self.writes.push_back(Write {
             record,
+            persist,
+            whole,
             position,
-            ..write
         });
     }
 
@@ -298,7 +296,7 @@ impl Storage {
                 self.file.rewind();
                 for write in std::mem::take(&mut self.writes) {
                     self.compacted |= write.whole.is_some();
-                    self.put(Write::new(write.persist), ctx);
+                    self.put(write.persist, ctx);
                 }
                 self.sync(ctx);
             }

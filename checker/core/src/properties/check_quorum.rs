@@ -71,6 +71,14 @@ impl CheckQuorum {
             state.unheard.push(member);
         }
         let configuration = ghost.configurations.get(under);
+        // A leader reports each silent member after every event. Fewer than half of the voters cannot cost it its
+        // quorum, and counting them one by one would take cubic time in a large cluster.
+        if configuration
+            .voter_sets()
+            .all(|voters| 2 * state.unheard.len() < voters.len())
+        {
+            return Ok(());
+        }
         let heard = |voter: u32| voter == step.node || !state.unheard.contains(&voter);
         if clock < state.since.saturating_add(timing.heartbeat_interval) || configuration.decides(heard) {
             return Ok(());

@@ -110,11 +110,15 @@ impl States {
         members: MemberMasks,
         mut reached: impl FnMut(Situation, Option<usize>),
     ) {
+        // All conditions of leaders are about partitions, so none counts unless a link is cut.
+        let may_hold = links.any_cut() && views.iter().any(NodeView::leads);
         for (holders, situation) in self.of_leaders.iter_mut().zip(OF_LEADERS) {
-            let held_before = *holders;
-            // All of these conditions are about partitions, so none counts unless a link is cut.
+            let held_before = std::mem::take(holders);
+            if !may_hold {
+                continue;
+            }
             *holders = select_nodes(views.len(), |node| {
-                views[node].leads() && links.any_cut() && holds_for_leader(situation, node, views, links)
+                views[node].leads() && holds_for_leader(situation, node, views, links)
             });
             let begun = *holders & !held_before;
             for node in (0..views.len()).filter(|node| begun & bit(*node) != 0) {

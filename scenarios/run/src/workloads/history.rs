@@ -110,7 +110,8 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
     recorded.retain(|operation| !operation.is_refused());
     sort::by_any_key(&mut recorded, |operation| (operation.call, operation.process));
     let mut history = History::new();
-    history.reserve(recorded.len());
+    let text_bytes = recorded.iter().map(|record| count_new_bytes(&record.operation)).sum();
+    history.reserve(recorded.len(), text_bytes);
     history.set_clock(Clock::Nanoseconds);
     let mut placed = Vec::with_capacity(recorded.len());
     // If the nodes have reported no log indexes and the clients use an event log, the offsets in its answers still
@@ -135,6 +136,16 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
         history,
         order,
         events: events.collect(),
+    }
+}
+
+/// Returns the length of the text that an operation writes.
+fn count_new_bytes(operation: &Operation) -> usize {
+    match operation {
+        Operation::Write { value, .. } | Operation::Append { value, .. } | Operation::Cas { to: value, .. } => {
+            value.len()
+        }
+        _ => 0,
     }
 }
 

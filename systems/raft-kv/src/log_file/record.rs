@@ -3,7 +3,7 @@
 //! This module defines the layout and checksum, and scans for records at unknown offsets. The parent module decides how
 //! records are chained.
 
-use raft_core::{Configuration, Content, Entry, EntryId, HardState, Index, Log, Persist, Snapshot};
+use raft_core::{Configuration, Content, Entry, EntryId, HardState, Index, Persist, Snapshot};
 use serde::{Deserialize, Serialize, Serializer};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -71,18 +71,29 @@ impl<'a> FileBytes<'a> {
     }
 }
 
-/// The body of a record.
+/// The body of a record. One that is read has its entries in a list, and one that is written borrows them.
 #[derive(Serialize)]
 #[cfg_attr(test, derive(Deserialize, Debug, PartialEq))]
-pub struct Record<'a> {
+pub struct Body<Entries> {
     pub metadata: Metadata,
     pub snapshot: Option<Arc<Snapshot>>,
     pub truncate: Option<Index>,
     pub start: Option<EntryId>,
     /// Index of the first of `entries`; 0 if there are none.
     pub first: Index,
-    #[serde(borrow)]
-    pub entries: Vec<RecordEntry<'a>>,
+    pub entries: Entries,
+}
+
+/// A body with its entries in a list.
+pub type Record<'a> = Body<Vec<RecordEntry<'a>>>;
+
+/// Encoded as a list of [`RecordEntry`], without building one.
+pub struct BorrowedEntries<'a>(&'a [Entry]);
+
+impl Serialize for BorrowedEntries<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.0.iter().map(RecordEntry::of))
+    }
 }
 
 #[derive(Serialize)]
@@ -115,7 +126,7 @@ pub struct DecodedRecord<'a> {
     pub length: u64,
 }
 
-impl<'a> Record<'a> {
+impl<'a> Body<BorrowedEntries<'a>> {
     /// Creates a record that holds only metadata.
     pub fn empty(metadata: Metadata) -> Self {
         Self {
@@ -124,7 +135,7 @@ impl<'a> Record<'a> {
             truncate: None,
             start: None,
             first: 0,
-            entries: Vec::new(),
+            entries: BorrowedEntries(&[]),
         }
     }
 
@@ -136,18 +147,17 @@ impl<'a> Record<'a> {
             truncate: persist.truncate,
             start: persist.start,
             first: persist.entries.first().map_or(0, |entry| entry.index),
-            entries: persist.entries.iter().map(RecordEntry::of).collect(),
+            entries: BorrowedEntries(&persist.entries),
         }
     }
 
-    /// Creates a checkpoint record with the entire state.
-    pub fn whole(snapshot: Option<&Snapshot>, log: &'a Log, metadata: Metadata) -> Self {
-        let first = log.start().index + 1;
+    /// Creates a checkpoint record with the entire state: a log of `entries` that follow `start`.
+    pub fn whole(snapshot: Option<&Snapshot>, start: EntryId, entries: &'a [Entry], metadata: Metadata) -> Self {
         Self {
             snapshot: snapshot.cloned().map(Arc::new),
-            start: Some(log.start()),
-            first,
-            entries: log.from(first).map(RecordEntry::of).collect(),
+            start: Some(start),
+            first: start.index + 1,
+            entries: BorrowedEntries(entries),
             ..Self::empty(metadata)
         }
     }

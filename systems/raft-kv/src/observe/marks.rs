@@ -1,55 +1,64 @@
 //! Reduces a log entry to what the checkers see of it: its index, its term and a digest of its content.
 
 use checker::properties::EntryMark;
-use raft_core::{Content, Entry};
+use raft_core::{Configuration, Content, Entry};
+use std::cell::RefCell;
 use std::sync::Arc;
 use twox_hash::XxHash3_64;
 
 /// The number of commands whose digests are kept.
-const RECENT: usize = 16;
+const RECENT: usize = 64;
 /// Shorter commands are hashed in less time than it takes to keep them.
 const LONG_BYTES: usize = 240;
 
-/// The digests of a node's latest long commands. Each is needed three times: when it is appended, durable and applied.
-#[derive(Clone, Debug, Default)]
-pub(super) struct RecentMarks {
-    /// By index modulo [`RECENT`]. While a command is kept here, no other can have its address.
-    digests: [Option<(Arc<[u8]>, u64)>; RECENT],
+/// A long command and its digest. While it is kept, no other command can have its address.
+struct Hashed {
+    command: Arc<[u8]>,
+    digest: u64,
 }
 
-impl RecentMarks {
-    /// Returns the same as [`mark`].
-    #[inline(never)]
-    pub(super) fn mark(&mut self, entry: &Entry) -> EntryMark {
-        let command = match &entry.content {
-            Content::Command(command) if command.len() > LONG_BYTES => command,
-            _ => return mark(entry),
-        };
-        let slot = &mut self.digests[entry.index as usize % RECENT];
-        slot.take_if(|(kept, _)| !Arc::ptr_eq(kept, command));
-        let (_, digest) = slot.get_or_insert_with(|| (Arc::clone(command), mark(entry).digest));
-        EntryMark {
-            index: entry.index,
-            term: entry.term,
-            digest: *digest,
-        }
-    }
+thread_local! {
+    /// The latest long commands, by their index modulo [`RECENT`]. The nodes of a run share a command's bytes, and each
+    /// needs the digest three times: when the entry is appended, durable and applied.
+    static HASHED: RefCell<[Option<Hashed>; RECENT]> = const { RefCell::new([const { None }; RECENT]) };
 }
 
+#[inline(never)]
+fn hash_long(index: u64, command: &Arc<[u8]>) -> u64 {
+    HASHED.with_borrow_mut(|recent| {
+        let slot = &mut recent[index as usize % RECENT];
+        slot.take_if(|kept| !Arc::ptr_eq(&kept.command, command));
+        let hashed = slot.get_or_insert_with(|| Hashed {
+            command: Arc::clone(command),
+            digest: XxHash3_64::oneshot(command),
+        });
+        hashed.digest
+    })
+}
+
+#[inline(always)]
 pub(super) fn mark(entry: &Entry) -> EntryMark {
-    let digest = match &entry.content {
-        Content::Noop => 0,
-        Content::Command(bytes) => XxHash3_64::oneshot(bytes),
-        Content::Configuration(configuration) => {
-            let bytes = postcard::to_allocvec(configuration).expect("a configuration can be encoded");
-            XxHash3_64::oneshot_with_seed(2, &bytes)
-        }
-    };
     EntryMark {
         index: entry.index,
         term: entry.term,
-        digest,
+        digest: hash_content(entry),
     }
+}
+
+#[inline(never)]
+fn hash_content(entry: &Entry) -> u64 {
+    match &entry.content {
+        Content::Noop => 0,
+        Content::Command(bytes) if bytes.len() > LONG_BYTES => hash_long(entry.index, bytes),
+        Content::Command(bytes) => XxHash3_64::oneshot(bytes),
+        Content::Configuration(configuration) => hash_configuration(configuration),
+    }
+}
+
+#[cold]
+fn hash_configuration(configuration: &Configuration) -> u64 {
+    let bytes = postcard::to_allocvec(configuration).expect("a configuration can be encoded");
+    XxHash3_64::oneshot_with_seed(2, &bytes)
 }
 
 #[cfg(test)]
@@ -58,7 +67,6 @@ mod tests {
 
     #[test]
     fn another_command_at_the_same_index_has_its_own_digest() {
-        let mut recent = RecentMarks::default();
         for byte in [1, 2] {
             let content = Content::Command(vec![byte; 2 * LONG_BYTES].into());
             let entry = Entry {
@@ -66,7 +74,8 @@ mod tests {
                 term: 1,
                 content,
             };
-            assert_eq!([recent.mark(&entry), recent.mark(&entry)], [mark(&entry); 2]);
+            let expected = XxHash3_64::oneshot(&[byte; 2 * LONG_BYTES]);
+            assert_eq!([mark(&entry).digest, mark(&entry).digest], [expected; 2]);
         }
     }
 }
