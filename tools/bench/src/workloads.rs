@@ -33,6 +33,10 @@ pub enum Workload {
     Swarm,
     /// The generic scenarios on `abd-register`
     Register,
+    /// The scenario `storm` on `abd-register` with five nodes
+    Register5,
+    /// The same with 25 nodes
+    Register25,
     /// Crashes without snapshots, for ten simulated seconds times the scale
     Restarts,
     /// Every built-in scenario
@@ -83,6 +87,8 @@ impl Workload {
                 let all: Result<Vec<_>, _> = info.scenarios.iter().map(parse).collect();
                 seeds(&all.expect("valid scenarios"), scale.div_ceil(4))
             }
+            Self::Register5 => seeds(&[register_storm("5")], 2 * scale),
+            Self::Register25 => seeds(&[register_storm("25")], scale),
             Self::Restarts => {
                 let chaos = format!("{}s", 10 * scale);
                 let settings = [
@@ -132,6 +138,14 @@ fn builtin(name: &str, settings: &[(&str, &str)]) -> Scenario {
 
 fn storm() -> Scenario {
     builtin("storm", &[("cluster.nodes", "5"), ("time.chaos", "30s")])
+}
+
+/// A replica's work for one message hardly depends on the size of the cluster, so this shows whether Squall's does.
+fn register_storm(nodes: &str) -> Scenario {
+    let info = abd_register::info();
+    let storm = info.scenario("storm").expect("a built-in scenario");
+    let settings = [("cluster.nodes".to_owned(), nodes.to_owned())];
+    scenario::parse(storm.name, storm.text, &settings, &info.known).expect("a valid scenario")
 }
 
 /// Runs the seeds below `count`. As in a sweep, every twentieth has the conformance checks.
