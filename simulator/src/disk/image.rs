@@ -398,7 +398,9 @@ mod tests {
         let mut two = one.clone();
         let shared = |one: &Pages, two: &Pages| {
             let pairs = one.pages.values().zip(two.pages.values());
-            pairs.filter(|(one, two)| Arc::ptr_eq(one, two)).count()
+            pairs
+                .filter(|(one, two)| std::ptr::eq(one.bytes(), two.bytes()))
+                .count()
         };
         assert_eq!((shared(&one, &two), one.pages.len()), (4, 4));
         two.write(0, &[1]);

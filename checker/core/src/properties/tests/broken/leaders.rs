@@ -111,6 +111,19 @@ fn deaf(feed: &mut Feed, members: &[u32], unheard: u64, clock: u64) -> Result<()
 }
 
 #[test]
+fn check_quorum_deaf_to_exactly_half_of_the_voters() {
+    let mut feed = Feed::new(4);
+    feed.elect(0, 1, &[0, 1, 2]);
+    let mut feed = timed(feed);
+    deaf(&mut feed, &[1], 350, 1_000).unwrap();
+    deaf(&mut feed, &[1], 400, 1_050).unwrap();
+    assert_eq!(
+        deaf(&mut feed, &[1, 2], 400, 1_051),
+        Err("check-quorum/deaf-leader".to_owned())
+    );
+}
+
+#[test]
 fn check_quorum_deaf_leader() {
     let deaf_leader = Err("check-quorum/deaf-leader".to_owned());
     let mut feed = timed_led();
