@@ -4,7 +4,7 @@ use super::{BINARY, Called, environment, folder};
 
 #[test]
 fn the_demo_ends_with_a_shrunk_failure_and_its_story_on_one_screen() {
-    const SCREEN_LINES: usize = 40;
+    const SCREEN_LINES: usize = 30;
     let folder = folder("demo");
     let mut demo = environment::command(concat!(env!("CARGO_MANIFEST_DIR"), "/../tools/demo"));
     let called = Called::from(demo.arg(BINARY).current_dir(&folder).output().unwrap());
@@ -17,7 +17,7 @@ fn the_demo_ends_with_a_shrunk_failure_and_its_story_on_one_screen() {
         "\nshrunk ",
         "the network is cut",
         // The cause of the stale read is a second leader.
-        "term 2 with votes from",
+        "2 nodes lead",
     ];
     let unwrapped = screen.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(unwrapped.contains("violates read-freshness"), "{screen}");
