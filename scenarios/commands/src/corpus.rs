@@ -275,7 +275,11 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
     } else {
         (BAD, "FAIL")
     };
-    let capsules = counted(lines.len() as u64, "capsule");
+    let mut capsules = counted(lines.len() as u64, "capsule");
+    let missed = cases.iter().filter(|case| case.failed.is_some()).count();
+    if missed > 0 {
+        let _ = write!(capsules, ", of which {missed} did not end as expected");
+    }
     let suite = Suite {
         name: program::named("squall corpus verify"),
         verdict: format!("{word} {capsules}"),

@@ -105,6 +105,7 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
     let document = ExplainResult {
         explanation: &explanation,
         reported: &reported,
+        stale: chronicle.stale.as_deref(),
     };
     output::result(global, &document, || {
         let columns = render_columns(&explanation.columns, args.legend, layout());
@@ -193,6 +194,9 @@ struct ExplainResult<'e> {
     explanation: &'e Explanation,
     #[serde(flatten)]
     reported: &'e Reported,
+    /// A warning that the run is not the one that the capsule recorded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stale: Option<&'e str>,
 }
 
 /// The JSON output of `squall explain --why`.

@@ -3,6 +3,7 @@
 use crate::error::{CliError, Done};
 use crate::shared::args;
 use crate::shared::chronicle::read_chronicle;
+use crate::shared::original::keep_original;
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::{Args, ValueEnum};
@@ -81,6 +82,7 @@ pub(crate) fn export(args: &ExportArgs, global: &Global) -> Done {
             "--key chooses a history, which only `--to edn` writes: leave it out".to_owned(),
         ));
     }
+    keep_original(&args.trace, &[args.output.as_deref()], global)?;
     if matches!(format, Format::Jsonl | Format::Csv | Format::Edn) {
         return line_by_line(args, format, global);
     }

@@ -4,6 +4,7 @@ use crate::error::{CliError, Done};
 use crate::shared::args::{self, Changes};
 use crate::shared::breakpoint::Breakpoint;
 use crate::shared::one_run::{self, Outputs};
+use crate::shared::original::keep_original;
 use crate::shared::publish::publish;
 use crate::terminal::options::Global;
 use crate::terminal::output::{layout, notice};
@@ -98,6 +99,7 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
             args.what
         )));
     };
+    let original = keep_original(input.path(), &args.outputs.paths(), global)?;
     if files::is_capsule(&input) {
         reject_overrides(args, "a capsule")?;
         return replay_capsule(&files::parse_capsule(input)?, &args.what, args, global);
@@ -124,7 +126,7 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
         first_difference: if same {
             None
         } else {
-            find_difference(path, &subject, report.seed)?
+            find_difference(&original, &subject, report.seed)?
         },
     });
     let suite = result.suite(program::named("squall replay"), &subject);

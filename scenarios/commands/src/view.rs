@@ -4,6 +4,7 @@ use crate::error::{CliError, Done};
 use crate::parse;
 use crate::shared::args;
 use crate::shared::chronicle::read_chronicle;
+use crate::shared::original::keep_original;
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::Args;
@@ -62,6 +63,9 @@ pub(crate) fn view(args: &ViewArgs, global: &Global) -> Done {
         None => None,
     };
     let output = args.output.clone().unwrap_or_else(|| beside(&args.trace));
+    for input in std::iter::once(&args.trace).chain(&args.compare) {
+        keep_original(input, &[Some(&output)], global)?;
+    }
     let draft = (output != Path::new("-")).then(|| Draft::create(&output)).transpose()?;
     if draft.is_none() && args.open {
         return Err(CliError::Usage("--open needs a file: leave out `-o -`".to_owned()));

@@ -3,7 +3,7 @@
 use crate::error::{CliError, Done};
 use crate::shared::saving::{SaveReply, SaveRequest};
 use crate::terminal::options::Global;
-use crate::terminal::output::{layout, notice};
+use crate::terminal::output::notice;
 use crate::terminal::progress::ShrinkDisplay;
 use crate::terminal::shutdown::exit_now;
 use crate::terminal::signals::{self, interruption};
@@ -124,7 +124,7 @@ fn keep(global: &Global) -> Done {
     let mut subjects = order.header.subjects_to_run(global.system())?;
     let mut subject = subjects.remove(0);
     subject.isolated = order.limits;
-    let written = artifacts::write_failure(&order.out, &subject, &order.group, order.seed, layout(), global)?;
+    let written = artifacts::write_failure(&order.out, &subject, &order.group, order.seed, global)?;
     say(&SaveReply::Artefacts(written.folder.clone()))?;
     let mut smallest = None;
     if let Some((time, jobs)) = order.shrink {
@@ -139,7 +139,7 @@ fn keep(global: &Global) -> Done {
             say(&SaveReply::Shrunk(shrunk))?;
         }
     }
-    artifacts::show_smaller(&written, smallest.as_deref(), layout(), global);
+    artifacts::show_smaller(&written, smallest.as_deref(), global);
     Ok(exit::PASSED)
 }
 

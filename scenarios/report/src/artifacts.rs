@@ -93,7 +93,6 @@ pub fn write_failure(
     subject: &Subject,
     group: &Group,
     seed: u64,
-    layout: Layout,
     notices: &dyn Notices,
 ) -> Result<FailureArtifacts, FileError> {
     let path = folder_of(out, &group.failure.signature);
@@ -127,7 +126,7 @@ pub fn write_failure(
     let is_long = length.is_some_and(|length| !length.is_within(SHOWN_MAX));
     // Write each file independently: if the disk has no room for one, the others may still fit.
     let result = RunResult::new(subject, &report);
-    let mut text = summary(subject, group, seed, &result, &path.join("trace.jsonl.zst"), layout);
+    let mut text = summary(subject, group, seed, &result, &path.join("trace.jsonl.zst"));
     text += &describe_story(&path.join("trace.jsonl.zst"));
     attempt(notices, || {
         draft("summary.md")?.write(|out| out.write_all(text.as_bytes()))
@@ -158,7 +157,6 @@ pub fn write_failure(
                     &written.folder,
                     &TracePart::whole(trace),
                     Some(FILES_OF_ORIGINAL),
-                    layout,
                     notices,
                 );
             }
@@ -170,13 +168,13 @@ pub fn write_failure(
 
 /// Replaces the story and page of the full run with those of the shrunk capsule, and adds its history. Without one, a
 /// long run gets those of its last part.
-pub fn show_smaller(written: &FailureArtifacts, smallest: Option<&Path>, layout: Layout, notices: &dyn Notices) {
+pub fn show_smaller(written: &FailureArtifacts, smallest: Option<&Path>, notices: &dyn Notices) {
     if let Some(capsule) = smallest
         && let Ok(part) = notices::catch_panic(|| trace_capsule(capsule))
     {
         // A signal may end this process at any point, so the history comes before the story that names it.
         attempt(notices, || write_shrunk_history(capsule));
-        write_story(&written.folder, &part, Some(FILES_OF_SHRUNK), layout, notices);
+        write_story(&written.folder, &part, Some(FILES_OF_SHRUNK), notices);
         return;
     }
     let read_long = || {
@@ -186,7 +184,7 @@ pub fn show_smaller(written: &FailureArtifacts, smallest: Option<&Path>, layout:
         })
     };
     if let Some(part) = read_long() {
-        write_story(&written.folder, &part, Some(FILES_OF_ORIGINAL), layout, notices);
+        write_story(&written.folder, &part, Some(FILES_OF_ORIGINAL), notices);
     }
 }
 
@@ -217,7 +215,7 @@ pub fn explain_capsule(capsule: &Path) -> String {
         // Capsules are committed, and what is made from them is not.
         Draft::create(&stories.join(".gitignore"))?.write(|out| out.write_all(b"*\n"))
     });
-    let story = write_story(&folder, &part, None, Layout::PLAIN, &warnings).unwrap_or_default();
+    let story = write_story(&folder, &part, None, &warnings).unwrap_or_default();
     // The file goes on with each node's last events and their legend, which would fill the screen.
     let story = story.split("\nThe last events of each node").next().unwrap_or_default();
     let mut text = format!("\n{story}\n{}", warnings.0.take());
@@ -242,17 +240,11 @@ impl Notices for Warnings {
 }
 
 /// Writes the story and the page of a trace, and returns the story.
-fn write_story(
-    folder: &Path,
-    part: &TracePart,
-    files: Option<&str>,
-    layout: Layout,
-    notices: &dyn Notices,
-) -> Option<String> {
+fn write_story(folder: &Path, part: &TracePart, files: Option<&str>, notices: &dyn Notices) -> Option<String> {
     let draft = |name: &str| Draft::create(&folder.join(name));
     let mut story = None;
     attempt(notices, || {
-        let text = story.insert(describe_gap(part, layout) + &explanation::plain_text(&part.trace, files, layout));
+        let text = story.insert(describe_gap(part) + &explanation::plain_text(&part.trace, files, Layout::PLAIN));
         draft(STORY)?.write(|out| out.write_all(text.as_bytes()))
     });
     attempt(notices, || {
@@ -263,7 +255,7 @@ fn write_story(
 }
 
 /// Returns the paragraph that tells the reader of a story what it was not made from, if anything.
-fn describe_gap(part: &TracePart, layout: Layout) -> String {
+fn describe_gap(part: &TracePart) -> String {
     let Some(first) = part.whole_from else {
         return String::new();
     };
@@ -273,10 +265,10 @@ fn describe_gap(part: &TracePart, layout: Layout) -> String {
         grouped(part.trace.footer.events),
         program::name()
     );
-    wrapped(&text, layout.width).join("\n") + "\n\n"
+    wrapped(&text, Layout::PLAIN.width).join("\n") + "\n\n"
 }
 
-fn summary(subject: &Subject, group: &Group, seed: u64, result: &RunResult, trace: &Path, layout: Layout) -> String {
+fn summary(subject: &Subject, group: &Group, seed: u64, result: &RunResult, trace: &Path) -> String {
     let failure = &group.failure;
     let again = match &result.failure {
         Some(again) if again.signature == failure.signature => "The traced rerun ended in the same way.",
@@ -294,7 +286,7 @@ fn summary(subject: &Subject, group: &Group, seed: u64, result: &RunResult, trac
         seed = format_seed(seed),
         replay = result.replay,
         of_trace = format_command("replay", &trace.display().to_string()),
-        text = strip_str(&result.text(false, layout)),
+        text = strip_str(&result.text(false, Layout::PLAIN)),
     )
 }
 

@@ -209,11 +209,12 @@ impl RunResult {
         };
         let mut cases = vec![case(self.failure.as_ref().map(failed))];
         if let Some(comparison) = self.comparison.as_ref().filter(|comparison| !comparison.same) {
-            let differs = comparison
-                .first_difference
-                .as_deref()
-                .unwrap_or("no recorded event differs");
-            let message = format!("the digest is not the recorded one: {differs}");
+            let message = format!(
+                "the digest is not the recorded one. The trace has the verdict {}, and this run {}. {}",
+                comparison.recorded_verdict,
+                self.ended().map_or("pass", |failure| &failure.signature),
+                comparison.describe_difference()
+            );
             let failure = Failure::new(FailureKind::NonDeterminism, "deterministic", "digest", message);
             cases.push(case(Some(failed(&failure))));
         }
@@ -344,9 +345,14 @@ impl ReplayComparison {
             ),
             12,
         );
-        text + &indented(
-            self.first_difference.as_deref().unwrap_or("no recorded event differs"),
-            12,
+        text + &indented(&self.describe_difference(), 12)
+    }
+
+    /// One replay cannot tell a changed program from one that is not deterministic, so this names both.
+    fn describe_difference(&self) -> String {
+        format!(
+            "The code has changed since it was recorded, or is not deterministic.\nThe trace, and then this run: {}",
+            self.first_difference.as_deref().unwrap_or("no recorded event differs")
         )
     }
 }

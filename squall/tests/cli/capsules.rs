@@ -184,7 +184,7 @@ fn a_folder_of_capsules_is_added_to_verified_and_pruned() {
     assert!(
         annotated
             .out
-            .contains("::notice title=squall corpus verify::FAIL 4 capsules"),
+            .contains("::notice title=squall corpus verify::FAIL 4 capsules, of which 1 did not end as expected"),
         "{}",
         annotated.out
     );

@@ -101,6 +101,28 @@ fn a_stored_trace_still_tells_its_failure_and_replays_as_another_run() {
 }
 
 #[test]
+fn results_that_are_read_without_the_terminal_also_say_that_a_failure_is_gone() {
+    let capsule = &stored("failed.capsule.json.gz");
+    let stale = "promise-broken, and this run passes";
+    let explained = squall(&["explain", capsule, "--format", "json"]).json();
+    assert!(explained["stale"].as_str().unwrap().contains(stale));
+    assert!(squall(&["view", capsule, "-o", "-"]).out.contains(stale));
+    let replayed = squall(&["replay", &stored("failed.jsonl.zst"), "--format", "junit"]);
+    assert_says(
+        &replayed,
+        103,
+        &format!("the verdict {BROKEN_PROMISE}, and this run pass"),
+    );
+}
+
+#[test]
+fn the_story_of_an_early_vote_tells_how_the_voter_came_to_its_term() {
+    let explained = squall(&["explain", &stored("failed.jsonl.zst"), "--format", "json"]).json();
+    let story = explained["story"].to_string();
+    assert!(story.contains("becomes follower in term 4"), "{story}");
+}
+
+#[test]
 fn a_stored_pass_is_stale_only_if_a_node_voted_early() {
     let passed = &stored("passed.capsule.json.gz");
     assert_says(&squall(&["replay", passed]), 0, "the capsule says pass; stale");

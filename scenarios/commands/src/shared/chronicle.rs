@@ -39,8 +39,10 @@ fn run_capsule(input: Input, path: &Path, notices: &dyn Notices) -> Result<Chron
     let bounded = std::mem::take(&mut *shared.lock().unwrap_or_else(PoisonError::into_inner));
     let header = rerun::capsule_header(&capsule, &path.display().to_string());
     let footer = report.trace_footer();
-    rerun::warn_if_stale(path, &capsule, &footer, notices);
-    Ok(bounded.into_builder(path)?.finish(header, footer))
+    let stale = rerun::warn_if_stale(path, &capsule, &footer, notices);
+    let mut chronicle = bounded.into_builder(path)?.finish(header, footer);
+    chronicle.stale = stale;
+    Ok(chronicle)
 }
 
 /// A builder that takes no more events once the trace is longer than [`Length::HELD`].

@@ -5,5 +5,6 @@ pub(crate) mod breakpoint;
 pub(crate) mod chronicle;
 pub(crate) mod cut_run;
 pub(crate) mod one_run;
+pub(crate) mod original;
 pub(crate) mod publish;
 pub(crate) mod saving;

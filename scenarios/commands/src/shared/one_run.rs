@@ -25,7 +25,7 @@ use squall_search::store::recording::Recording;
 use squall_search::store::rerun::{capsule_header, capsule_of, trace_header};
 use squall_search::subject::Subject;
 use squall_search::workers;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The output files of a run.
 #[derive(Args, Clone, Debug, Default)]
@@ -47,6 +47,18 @@ pub(crate) struct Outputs {
 }
 
 impl Outputs {
+    /// Returns the files that the outputs replace.
+    pub(crate) fn paths(&self) -> [Option<&Path>; 5] {
+        let [junit, markdown] = self.reports.paths();
+        [
+            self.trace.as_deref(),
+            self.history.as_deref(),
+            self.capsule.as_deref(),
+            junit,
+            markdown,
+        ]
+    }
+
     fn choose_sink(&self, subject: &Subject, trace: Option<&Recording>) -> Option<Box<dyn TraceSink>> {
         let stopping = self.breakpoint.as_ref().map(|it| it.sink(&subject.scenario));
         stopping.or_else(|| trace.map(Recording::sink))

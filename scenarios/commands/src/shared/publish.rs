@@ -34,6 +34,11 @@ pub(crate) struct Reports {
 }
 
 impl Reports {
+    /// Returns the files that the reports replace.
+    pub(crate) fn paths(&self) -> [Option<&Path>; 2] {
+        [self.junit.as_deref(), self.markdown.as_deref()]
+    }
+
     /// Opens the files up front, so that a bad path is reported before anything runs.
     pub(crate) fn drafts(&self, global: &Global) -> Drafts {
         Drafts {

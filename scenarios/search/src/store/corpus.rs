@@ -102,14 +102,16 @@ fn read_and_verify(path: &Path, expect_pass: bool) -> Result<Capsule, LoadError>
         Expectation::Fail => comparison.outcome == Outcome::Reproduced,
     };
     if !ends_as_expected {
-        return Err(FileError::BadFile {
-            path: path.to_owned(),
-            what: format!(
-                "it does not end as expected ({}), so it cannot be added: recreate it, or see --expect-pass",
-                failed_as.unwrap_or("pass")
-            ),
-        }
-        .into());
+        let expected = match capsule.outcome.verdict {
+            Expectation::Pass => "pass".to_owned(),
+            Expectation::Fail => format!("fail as {}", capsule.signature().unwrap_or("recorded")),
+        };
+        let now = match failed_as {
+            None => "it passes now. If the bug is mended, add it with --expect-pass".to_owned(),
+            Some(signature) => format!("it fails as {signature}. Mend that failure, or record a capsule of it"),
+        };
+        let what = format!("it does not end as expected, so it is not added: it should {expected}, but {now}");
+        return Err(FileError::bad(path, what).into());
     }
     Ok(capsule)
 }

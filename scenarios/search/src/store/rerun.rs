@@ -81,7 +81,9 @@ pub fn open_run(path: &Path) -> Result<Input, FileError> {
 
 /// Warns if the run that ended with `footer` is not the one that the capsule at `path` has recorded. A capsule holds no
 /// events, so whoever asks for them gets those of today's code, and could take them for the recorded ones.
-pub fn warn_if_stale(path: &Path, capsule: &Capsule, footer: &TraceFooter, notices: &dyn Notices) {
+///
+/// Returns the warning, for results that are read without the terminal.
+pub fn warn_if_stale(path: &Path, capsule: &Capsule, footer: &TraceFooter, notices: &dyn Notices) -> Option<String> {
     let expected_failure = match capsule.outcome.verdict {
         Expectation::Fail => capsule.signature(),
         Expectation::Pass => None,
@@ -91,7 +93,7 @@ pub fn warn_if_stale(path: &Path, capsule: &Capsule, footer: &TraceFooter, notic
     // A changed check can give the same events another verdict.
     let has_same_verdict = passes == expected_failure.is_none();
     if has_same_events && has_same_verdict {
-        return;
+        return None;
     }
     let says = expected_failure.unwrap_or("pass");
     let ends = if passes {
@@ -99,11 +101,12 @@ pub fn warn_if_stale(path: &Path, capsule: &Capsule, footer: &TraceFooter, notic
     } else {
         format!("fails as {}", footer.verdict)
     };
-    notices.warn(&format_args!(
-        "{} is stale: this build gives another run than the recorded one, and that is the run you get here. The \
-         capsule says {says}, and this run {ends}",
-        path.display()
-    ));
+    let warning = format!(
+        "is stale: this build gives another run than the recorded one, and that is the run you get here. The capsule \
+         says {says}, and this run {ends}"
+    );
+    notices.warn(&format_args!("{} {warning}", path.display()));
+    Some(format!("The capsule {warning}."))
 }
 
 /// Loads a trace file, or runs a capsule to get its trace.

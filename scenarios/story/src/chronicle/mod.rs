@@ -33,6 +33,9 @@ pub struct Chronicle {
     pub header: TraceHeader,
     /// The run's result, which may be a placeholder.
     pub footer: TraceFooter,
+    /// A warning that these events are not the ones that their capsule recorded.
+    #[doc(hidden)]
+    pub stale: Option<String>,
     /// The events, sorted by time and then by sequence number.
     pub(crate) events: Vec<Event>,
     /// Nodes first, then clients, each ascending.
@@ -71,6 +74,7 @@ impl ChronicleBuilder {
         let mut chronicle = Chronicle {
             header,
             footer,
+            stale: None,
             cause_distances: link_causes(&events),
             events,
             lanes,

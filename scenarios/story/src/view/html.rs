@@ -74,10 +74,14 @@ impl Frame {
             .take(COUNTS_MAX)
             .map(|(name, count)| json!([short(name), count]))
             .collect();
+        let message = match (&contents.timeline.stale, contents.message()) {
+            (Some(stale), Some(message)) => Some(format!("{stale} {message}")),
+            (stale, message) => message.or_else(|| stale.clone()),
+        };
         let head = json!({
             "verdict": verdict,
             "signature": short(cut_short.as_ref().unwrap_or(&footer.verdict)),
-            "message": contents.message().map(|text| shortened(text, TEXT_MAX)),
+            "message": message.map(|text| shortened(text, TEXT_MAX)),
             "scenario": short(&header.scenario),
             "seed": short(&header.seed),
             "digest": short(&footer.digest),
