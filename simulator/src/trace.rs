@@ -33,11 +33,13 @@
 // Events are written here. What reads them is in `simulator-trace`, which a development profile can leave unoptimised.
 mod held;
 mod line;
+mod object;
 mod recorder;
 mod states;
 
 #[doc(hidden)]
 pub use held::HeldLines;
+pub(crate) use object::object;
 pub(crate) use recorder::Recorder;
 #[doc(inline)]
 pub use simulator_trace::{

@@ -26,11 +26,10 @@ use crate::pulse::Pulse;
 use crate::queue::Due;
 use crate::step::{Halt, SkipReason, Step, StepKind};
 use crate::time::Time;
-use crate::trace::{Recorder, TraceSink};
+use crate::trace::{Recorder, TraceSink, object};
 use faults::Shift;
 use litemap::LiteMap;
 use serde::Serialize;
-use serde_json::json;
 use std::sync::Arc;
 
 /// More events than this at a single instant indicate a livelock.
@@ -441,12 +440,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             .digester
             .entry(Entry::Timer, kernel.now.0, kernel.ticket, node.0, NO_ENDPOINT);
         let local = kernel.local_now(node);
-        let seq = self.begin(
-            Some(node.into()),
-            "timer",
-            (cause > 0).then_some(cause),
-            || json!({ "local": local }),
-        );
+        let seq = self.begin(Some(node.into()), "timer", (cause > 0).then_some(cause), || {
+            object(&[("local", &local)])
+        });
         self.with_process(node, P::on_timer);
         Some(self.step_at(seq, Some(node), StepKind::Timer))
     }
@@ -458,7 +454,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             .digester
             .entry(Entry::Worked, now, ticket, node.0, NO_ENDPOINT)
             .u64(token);
-        let seq = self.begin(Some(node.into()), "worked", Some(cause), || json!({ "token": token }));
+        let seq = self.begin(Some(node.into()), "worked", Some(cause), || {
+            object(&[("token", &token)])
+        });
         self.with_process(node, |process, ctx| process.on_worked(token, ctx));
         self.step_at(seq, Some(node), StepKind::Worked)
     }

@@ -11,7 +11,8 @@ use crate::id::NodeId;
 use crate::process::Payload;
 use crate::random::{Ratio, Stream};
 use crate::time::Time;
-use serde_json::{Value, json};
+use crate::trace::object;
+use serde_json::Value;
 
 /// Why a process ends, as far as its page cache is concerned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +101,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let counts = state.each_file(|disk| disk.count_volatile());
         let writes: u64 = counts.iter().map(|(_, count)| count).sum();
         let names = state.files.count_changes();
-        let fields = json!({ "writes": writes, "names": names });
+        let fields = object(&[("writes", &writes), ("names", &names)]);
         self.note_cache(node, "squall:cache-kept", cause, fields);
     }
 
@@ -111,7 +112,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let bytes: u64 = state.each_file(Disk::inherit).iter().map(|(_, bytes)| bytes).sum();
         if bytes > 0 {
             state.count(DiskEffect::RestartedFromCache);
-            self.note_cache(node, "squall:cache-found", cause, json!({ "bytes": bytes }));
+            self.note_cache(node, "squall:cache-found", cause, object(&[("bytes", &bytes)]));
         }
     }
 
@@ -125,7 +126,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let lies = now < state.disk.faults.lie_until || state.is_lied_to(Inode::MAIN, now, true);
         let writes = state.disk.sync_inherited(lies);
         let (dropped, _) = state.disk.drop_phantoms();
-        let fields = json!({ "writes": writes, "bytes": dropped });
+        let fields = object(&[("writes", &writes), ("bytes", &dropped)]);
         let sync = self.note_cache(node, "squall:boot-sync", self.current, fields);
         if lies {
             self.note_lie(node, sync, writes);
@@ -139,7 +140,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             return;
         }
         if let (bytes @ 1.., _) = state.open(file, self.current).1.drop_phantoms() {
-            let fields = of_file(file, json!({ "bytes": bytes }));
+            let fields = of_file(file, object(&[("bytes", &bytes)]));
             self.note_cache(node, "squall:phantoms-gone", self.current, fields);
         }
     }
@@ -158,7 +159,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                     node,
                     "squall:phantoms-gone",
                     cause,
-                    of_file(name, json!({ "bytes": bytes })),
+                    of_file(name, object(&[("bytes", &bytes)])),
                 );
             }
         }

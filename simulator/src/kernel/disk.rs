@@ -14,6 +14,7 @@ use crate::process::Payload;
 use crate::random::Stream;
 use crate::step::Halt;
 use crate::time::Duration;
+use crate::trace::object;
 use serde_json::{Value, json};
 use std::hint::cold_path;
 
@@ -23,7 +24,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let Some(bytes) = self.made(node, bytes) else { return };
         let len = bytes.len();
         let seq = self.note(Some(node.into()), "write", || {
-            of_file(file, json!({ "offset": offset, "len": len }))
+            of_file(file, object(&[("offset", &offset), ("len", &len)]))
         });
         self.name_file(node, file);
         let mut stamp = self
@@ -49,7 +50,9 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         if self.is_cut(node) {
             return;
         }
-        let seq = self.note(Some(node.into()), "discard", || of_file(file, json!({ "before": end })));
+        let seq = self.note(Some(node.into()), "discard", || {
+            of_file(file, object(&[("before", &end)]))
+        });
         self.name_file(node, file);
         let mut stamp = self
             .digester
@@ -74,7 +77,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         if self.is_cut(node) {
             return true;
         }
-        let seq = self.note(Some(node.into()), "rename", || json!({ "from": from, "to": to }));
+        let seq = self.note(Some(node.into()), "rename", || object(&[("from", &from), ("to", &to)]));
         let mut stamp = self
             .digester
             .entry(Entry::Rename, self.now.0, self.ticket, node.0, NO_ENDPOINT);
@@ -127,7 +130,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             return;
         }
         let seq = self.note(Some(node.into()), "sync-start", || {
-            of_file(file, json!({ "token": token }))
+            of_file(file, object(&[("token", &token)]))
         });
         let (file, _) = self.nodes[node.index()].open(file, seq);
         self.start_sync(node, file, token, seq);
@@ -137,7 +140,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         if self.is_cut(node) {
             return;
         }
-        let fields = || json!({ "token": token, "directory": true });
+        let fields = || object(&[("token", &token), ("directory", &true)]);
         let seq = self.note(Some(node.into()), "sync-start", fields);
         let state = &mut self.nodes[node.index()];
         state.files.open_directory(state.disk.faults);
@@ -249,7 +252,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             DiskError::Io => FaultClass::SyncError,
             DiskError::NoSpace => FaultClass::DiskFull,
         });
-        let fields = || json!({ "token": sync.token, "error": error });
+        let fields = || object(&[("token", &sync.token), ("error", &error)]);
         let cause = self.note_caused(Some(node.into()), "sync-fails", Some(sync.seq), fields);
         for outcome in outcomes {
             self.decided((node, file), cause, outcome);
@@ -257,21 +260,17 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let writes = outcomes.iter().filter(|outcome| outcome.phantom).count();
         if writes > 0 {
             self.nodes[node.index()].count(DiskEffect::PhantomWrite);
-            let fields = of_file(file.unwrap_or(FileId::MAIN), json!({ "writes": writes }));
+            let fields = of_file(file.unwrap_or(FileId::MAIN), object(&[("writes", &writes)]));
             self.note_cache(node, "squall:phantoms", cause, fields);
         }
     }
 
     pub(super) fn note_lie(&mut self, node: NodeId, sync: u64, promised: u64) {
         let seq = self.next_seq();
-        self.trace.record(
-            seq,
-            self.now,
-            Some(node.into()),
-            "sync-lies",
-            Some(sync),
-            || json!({ "writes": promised }),
-        );
+        self.trace
+            .record(seq, self.now, Some(node.into()), "sync-lies", Some(sync), || {
+                object(&[("writes", &promised)])
+            });
     }
 
     /// Records damage to durable data in the digest and the trace.
@@ -283,7 +282,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             .entry(Entry::Damage, self.now.0, self.ticket, node.0, NO_ENDPOINT);
         stamp.str(kind);
         stamp.u64(place);
-        self.note(Some(node.into()), kind, || of_file(file, json!({ "offset": place })));
+        self.note(Some(node.into()), kind, || of_file(file, object(&[("offset", &place)])));
     }
 
     /// Decides which of a node's volatile writes survive a power cut, whose trace number is `crash`.
@@ -321,7 +320,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 self.nodes[node.index()].count(DiskEffect::NameLost);
             }
             let cause = Some(crash);
-            self.note_caused(Some(node.into()), "renames-lost", cause, || json!({ "count": lost }));
+            self.note_caused(Some(node.into()), "renames-lost", cause, || object(&[("count", &lost)]));
         }
         for (name, file) in files.named().collect::<Vec<_>>() {
             stream.about(Topic::Fate, node);
@@ -368,7 +367,12 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 let (offset, len, write) = (outcome.offset, outcome.len, outcome.seq);
                 of_file(
                     file,
-                    json!({ "offset": offset, "len": len, "survived": survived, "write": write }),
+                    object(&[
+                        ("offset", &offset),
+                        ("len", &len),
+                        ("survived", &survived),
+                        ("write", &write),
+                    ]),
                 )
             });
     }

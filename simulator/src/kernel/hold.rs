@@ -12,8 +12,8 @@ use crate::id::Endpoint;
 use crate::network::CutId;
 use crate::process::Payload;
 use crate::step::Halt;
+use crate::trace::object;
 use litemap::LiteMap;
-use serde_json::json;
 use std::collections::BTreeSet;
 
 /// With at least this many other holds on a link, an ending hold hands its messages directly to the next one instead of
@@ -253,14 +253,9 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         holds.taken += 1;
         holds.held += 1;
         hold.waiting.entry(link).or_default().push((holds.taken, in_flight));
-        self.trace.record(
-            seq,
-            self.now,
-            Some(to),
-            "hold",
-            Some(cause),
-            || json!({ "from": from, "to": to, "type": kind, "id": id }),
-        );
+        self.trace.record(seq, self.now, Some(to), "hold", Some(cause), || {
+            object(&[("from", &from), ("to", &to), ("type", &kind), ("id", &id)])
+        });
         let held = self.holds.held;
         if !self.queue.has_room_for(held) && self.halt.is_none() {
             self.halt = Some(Halt::QueueFull {

@@ -9,7 +9,7 @@ use crate::event::{Event, InFlightMessage, Message};
 use crate::network::MessageTag;
 use crate::process::Payload;
 use crate::random::Stream;
-use serde_json::json;
+use crate::trace::object;
 
 /// A new message replaces an old one with probability 1 in this number.
 const REPLACED_OF: u64 = 8;
@@ -76,14 +76,10 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             let (delay, _) = self.network.config.latency.without_tail().draw(&mut self.memory.stream);
             let (from, to) = in_flight.message.ends();
             let seq = self.next_seq();
-            self.trace.record(
-                seq,
-                self.now,
-                Some(from),
-                "replay",
-                Some(in_flight.cause),
-                || json!({ "from": from, "to": to }),
-            );
+            self.trace
+                .record(seq, self.now, Some(from), "replay", Some(in_flight.cause), || {
+                    object(&[("from", &from), ("to", &to)])
+                });
             self.schedule(self.now + delay, Event::Message(in_flight));
         }
     }

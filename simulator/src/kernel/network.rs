@@ -10,7 +10,7 @@ use crate::network::{DropReason, MessageTag, Sent};
 use crate::process::Payload;
 use crate::step::Departure;
 use crate::time::{Duration, Time};
-use serde_json::json;
+use crate::trace::object;
 use std::hint::cold_path;
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
@@ -132,12 +132,9 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
         if let Some((at, mut copy)) = copy {
             let (from, to) = copy.message.ends();
-            self.note_caused(
-                Some(from),
-                "duplicate",
-                Some(copy.cause),
-                || json!({"from": from, "to": to}),
-            );
+            self.note_caused(Some(from), "duplicate", Some(copy.cause), || {
+                object(&[("from", &from), ("to", &to)])
+            });
             copy.tag = MessageTag::Copy;
             self.schedule(at, Event::Message(copy));
         }

@@ -7,7 +7,7 @@ use crate::exposure::FaultClass;
 use crate::id::NodeId;
 use crate::process::Payload;
 use crate::time::Duration;
-use serde_json::json;
+use crate::trace::object;
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     /// Starts a piece of work, which finishes after all earlier ones.
@@ -15,7 +15,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         if self.fired_crash.is_some() {
             return;
         }
-        let cause = self.note(Some(node.into()), "work", || json!({ "token": token }));
+        let cause = self.note(Some(node.into()), "work", || object(&[("token", &token)]));
         self.work_stream.about(Topic::OwnWork, node);
         let (takes, _) = self.work.draw(&mut self.work_stream);
         if takes > Duration::ZERO {

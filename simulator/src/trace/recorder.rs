@@ -133,22 +133,29 @@ impl Recorder {
         cause: Option<u64>,
         fields: impl FnOnce() -> F,
     ) {
-        let head = Head {
-            seq,
-            t: now.0,
-            node: at.and_then(Endpoint::node).map(|node| node.0),
-            client: at.and_then(Endpoint::client).map(|client| client.0),
-            kind,
-            cause,
-        };
-        self.write_line(head, at, &fields());
+        self.write_line(seq, now, at, kind, cause, &fields());
     }
 
     /// Apart from `push`, which is compiled once for each place that records.
     #[inline(never)]
-    fn write_line(&mut self, head: Head, at: Option<Endpoint>, fields: &dyn EventFields) {
+    fn write_line(
+        &mut self,
+        seq: u64,
+        now: Time,
+        at: Option<Endpoint>,
+        kind: &'static str,
+        cause: Option<u64>,
+        fields: &dyn EventFields,
+    ) {
         if self.make_room() {
-            let kind = head.kind;
+            let head = Head {
+                seq,
+                t: now.0,
+                node: at.and_then(Endpoint::node).map(|node| node.0),
+                client: at.and_then(Endpoint::client).map(|client| client.0),
+                kind,
+                cause,
+            };
             self.writer.line(&head, fields);
             self.pass_on(head);
             self.attach_early(at, kind);

@@ -9,7 +9,7 @@ use crate::event::NO_ENDPOINT;
 use crate::exposure::FaultClass;
 use crate::id::NodeId;
 use crate::process::{Context, Process};
-use serde_json::json;
+use crate::trace::object;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// Starts the process of a node from its disk.
@@ -32,7 +32,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             .digester
             .entry(Entry::Boot, now, ticket, node.0, NO_ENDPOINT)
             .u64(bytes);
-        let seq = self.begin(Some(node.into()), kind, cause, || json!({ "bytes": bytes }));
+        let seq = self.begin(Some(node.into()), kind, cause, || object(&[("bytes", &bytes)]));
         if self.kernel.disk_model.has_cache() {
             self.kernel.inherit_cache(node, seq);
         }

@@ -22,7 +22,8 @@ use crate::network::{CutId, CutKind};
 use crate::process::Process;
 use crate::step::{SkipReason, Step, StepKind};
 use crate::time::Time;
-use serde_json::{Value, json};
+use crate::trace::object;
+use serde_json::Value;
 
 /// The faults of one instant that are events in this run and not in its replay, or the other way round.
 #[derive(Clone, Copy, Debug, Default)]
@@ -159,7 +160,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             }
             (FaultAction::Mend { id }, _) => {
                 self.kernel.network.mend(*id);
-                self.record(None, "mend", StepKind::Mended { id: *id }, || json!({ "id": id }))
+                self.record(None, "mend", StepKind::Mended { id: *id }, || object(&[("id", &id)]))
             }
             (
                 FaultAction::Hold {
@@ -186,7 +187,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             ) => self.hold_around(*id, node, (*one_way, *with_clients), chosen, action),
             (FaultAction::Release { id }, _) => {
                 self.kernel.release(*id);
-                self.record(None, "release", StepKind::Released { id: *id }, || json!({ "id": id }))
+                self.record(None, "release", StepKind::Released { id: *id }, || {
+                    object(&[("id", &id)])
+                })
             }
             (
                 FaultAction::Impair {
@@ -215,7 +218,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             ) => self.impair_around(*id, node, (*one_way, *with_clients), *by, action),
             (FaultAction::Restore { id }, _) => {
                 self.kernel.restore(Some(*id));
-                self.record(None, "restore", StepKind::Restored { id: *id }, || json!({ "id": id }))
+                self.record(None, "restore", StepKind::Restored { id: *id }, || {
+                    object(&[("id", &id)])
+                })
             }
             (FaultAction::Replay { count }, _) => {
                 let step = self.record(None, "replay-old", StepKind::NetworkChanged, || describe(action));
@@ -425,7 +430,7 @@ fn drawn_cut(id: CutId, node: NodeId, others: &[Endpoint], one_way: OneWay) -> F
 
 /// Returns the trace fields of an action that was skipped.
 fn describe_skipped(action: &FaultAction, reason: SkipReason) -> Value {
-    json!({ "reason": reason.name(), "action": action })
+    object(&[("reason", &reason.name()), ("action", &action)])
 }
 
 /// Converts an action to trace fields, renaming `kind` to `action`.

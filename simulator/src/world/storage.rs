@@ -11,7 +11,7 @@ use crate::kernel::Ending;
 use crate::process::Process;
 use crate::step::{Step, StepKind};
 use crate::time::Duration;
-use serde_json::json;
+use crate::trace::object;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// Handles a sync that is due. A stalled disk delays it, but a paused process does not.
@@ -83,11 +83,11 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             state.files.all_mut().for_each(|(_, disk)| disk.notified());
         }
         let Some(error) = error else {
-            let seq = self.begin(Some(node.into()), "sync", Some(cause), || json!({ "token": token }));
+            let seq = self.begin(Some(node.into()), "sync", Some(cause), || object(&[("token", &token)]));
             self.with_process(node, |process, ctx| process.on_sync(token, ctx));
             return self.step_at(seq, Some(node), StepKind::Synced { token });
         };
-        let fields = || json!({ "token": token, "error": error });
+        let fields = || object(&[("token", &token), ("error", &error)]);
         let seq = self.begin(Some(node.into()), "sync-failed", Some(cause), fields);
         self.with_process(node, |process, ctx| process.on_sync_failed(token, error, ctx));
         self.step_at(seq, Some(node), StepKind::SyncFailed { token, error })
@@ -98,12 +98,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let state = &self.kernel.nodes[node.index()];
         (state.incarnation == incarnation && state.up).then(|| {
             self.fold(Entry::Exit, Some(node));
-            self.stop(
-                node,
-                Ending::Exit,
-                Some(restart_after),
-                || json!({ "restart_after": restart_after }),
-            )
+            self.stop(node, Ending::Exit, Some(restart_after), || {
+                object(&[("restart_after", &restart_after)])
+            })
         })
     }
 }

@@ -23,6 +23,7 @@ use crate::network::{CutId, Impairment};
 use crate::random::{Ratio, Stream};
 use crate::time::{Duration, LocalTime};
 use crate::trace::TraceEvent;
+use serde_json::json;
 
 const fn ms(count: u64) -> Duration {
     Duration::from_millis(count)

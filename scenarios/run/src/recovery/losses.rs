@@ -133,7 +133,7 @@ impl<'a, S: System> LossChooser<'a, S> {
         for id in world.clients() {
             let actor = world.client(id);
             if let Some(operator) = actor.operator() {
-                asked.extend(operator.asked().cloned());
+                operator.add_asked_to(&mut asked);
             }
             if let Some(operator) = actor.scripted() {
                 scripted.push(operator.operation().clone());

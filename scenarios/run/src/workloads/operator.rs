@@ -72,6 +72,17 @@ impl RandomOperator {
         }
     }
 
+    /// Not generic, so that no system's crate compiles these trees.
+    fn note_asked(&mut self, voters: &[u16], learners: &[u16]) {
+        self.ever_members.extend(voters.iter().chain(learners));
+        self.asked.insert(voters.to_vec());
+    }
+
+    /// Adds the sets of voters that this operator has requested to `all`.
+    pub(crate) fn add_asked_to(&self, all: &mut BTreeSet<Vec<u16>>) {
+        all.extend(self.asked().cloned());
+    }
+
     /// Returns every voter set that the operator has requested.
     pub fn asked(&self) -> impl Iterator<Item = &Vec<u16>> {
         self.asked.iter()
@@ -117,8 +128,7 @@ impl RandomOperator {
             && let Some(operation) = self.next(ctx)
         {
             if let Operation::Change { voters, learners } = &operation {
-                self.ever_members.extend(voters.iter().chain(learners));
-                self.asked.insert(voters.clone());
+                self.note_asked(voters, learners);
             }
             self.issued.push(operation.clone());
             self.was_obeyed = false;

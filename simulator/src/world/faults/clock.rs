@@ -11,8 +11,8 @@ use crate::id::NodeId;
 use crate::process::Process;
 use crate::step::{Step, StepKind};
 use crate::time::{Duration, Time};
+use crate::trace::object;
 use crate::world::World;
-use serde_json::json;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
     pub(super) fn step_clock(&mut self, node: NodeId, by: i64, action: &FaultAction) -> Step {
@@ -74,7 +74,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     fn return_to_drift(&mut self, node: NodeId, ppm: i32) -> Step {
         self.kernel.change_clock(node, |clock, now| clock.set_drift(now, ppm));
-        let fields = || json!({ "action": "clock-drift", "ppm": ppm });
+        let fields = || object(&[("action", &"clock-drift"), ("ppm", &ppm)]);
         self.record(Some(node), "clock", StepKind::ClockChanged, fields)
     }
 
@@ -114,7 +114,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         if self.local_now(node) != before {
             self.kernel.exposure.add(FaultClass::ClockLeap);
         }
-        let fields = || json!({ "action": "clock-thaw", "leap": leap });
+        let fields = || object(&[("action", &"clock-thaw"), ("leap", &leap)]);
         self.record(Some(node), "clock", StepKind::ClockChanged, fields)
     }
 }

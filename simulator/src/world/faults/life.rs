@@ -11,8 +11,8 @@ use crate::kernel::{ArmedCrash, CrashLoop, Ending, FiredCrash};
 use crate::process::Process;
 use crate::step::{Step, StepKind};
 use crate::time::Duration;
+use crate::trace::object;
 use crate::world::World;
-use serde_json::json;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
     pub(super) fn crash_at_disk(
@@ -36,7 +36,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     pub(in crate::world) fn cut_power(&mut self, FiredCrash { node, restart_after }: FiredCrash) -> Step {
         self.kernel.exposure.add(FaultClass::Crash);
         self.fold(Entry::PowerCut, Some(node));
-        let fields = || json!({ "action": "crash-at-disk", "restart_after": restart_after });
+        let fields = || object(&[("action", &"crash-at-disk"), ("restart_after", &restart_after)]);
         let step = self.stop(node, Ending::Crash, restart_after, fields);
         self.kernel.current = 0;
         step
@@ -75,7 +75,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.fold(Entry::LoopCrash, Some(node));
         self.kernel.exposure.add(FaultClass::CrashLoop);
         self.kernel.exposure.add(FaultClass::Crash);
-        let fields = || json!({ "action": "crash-loop", "left": left });
+        let fields = || object(&[("action", &"crash-loop"), ("left", &left)]);
         Some(self.stop(node, Ending::Crash, Some(crash_loop.down), fields))
     }
 
