@@ -1,6 +1,7 @@
 //! `squall corpus`: a directory of saved capsules that are replayed whenever the code changes.
 
 use crate::error::{CliError, Done};
+use crate::shared::original::keep_original;
 use crate::shared::publish::{Reports, publish};
 use crate::terminal::options::Global;
 use crate::terminal::output;
@@ -246,6 +247,7 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
     }
     let (mut lines, mut cases, mut code) = (Vec::new(), Vec::new(), exit::PASSED);
     for entry in &entries {
+        keep_original(&entry.path, &reports.paths(), global)?;
         let (comparison, report) = compare(&entry.capsule, RunOptions::default());
         let ended = report.failure.as_ref();
         let expected = ExpectedOutcome::from(entry.capsule.outcome.verdict);

@@ -4,6 +4,7 @@ use crate::error::{CliError, Done};
 use crate::parse;
 use crate::shared::args::{Changes, processors};
 use crate::shared::cut_run::WatchedRun;
+use crate::shared::original::keep_original;
 use crate::shared::publish::Reports;
 use crate::terminal::options::Global;
 use crate::terminal::output;
@@ -71,6 +72,10 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
     // On a signal, keep the smallest capsule found so far.
     let interrupted = interruption();
     let capsule = load_capsule(args, global)?;
+    // A capsule may be shrunk in place, since the result has the same failure.
+    let over_scenario = args.seed.map(|_| args.output.as_path());
+    let outputs = [over_scenario, args.toml.as_deref(), args.rust_test.as_deref()];
+    keep_original(args.what.as_ref(), &outputs, global)?;
     // An old file stays as it is until there is something better to put in its place.
     let draft = (args.output != Path::new("-"))
         .then(|| Draft::create(&args.output))

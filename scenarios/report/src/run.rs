@@ -210,7 +210,7 @@ impl RunResult {
         let mut cases = vec![case(self.failure.as_ref().map(failed))];
         if let Some(comparison) = self.comparison.as_ref().filter(|comparison| !comparison.same) {
             let message = format!(
-                "the digest is not the recorded one. The trace has the verdict {}, and this run {}. {}",
+                "the digest is not the recorded one. The verdict was {}, and is now {}. {}",
                 comparison.recorded_verdict,
                 self.ended().map_or("pass", |failure| &failure.signature),
                 comparison.describe_difference()
@@ -223,6 +223,12 @@ impl RunResult {
             .failure
             .as_ref()
             .map_or_else(String::new, |failure| format!("  {failure}"));
+        // Without this, a run that passes but differs from its trace would seem to fail.
+        let verdict = if !passed && self.failure.is_none() {
+            "  passes, but is not the recorded run".to_owned()
+        } else {
+            verdict
+        };
         let word = if passed { "PASS" } else { "FAIL" };
         Suite {
             name,

@@ -87,6 +87,17 @@ fn a_corpus_fails_for_a_failure_that_is_gone() {
     fs::write(corpus.join("failed.capsule.json"), text).unwrap();
     let verified = squall(&["corpus", "verify", corpus.to_str().unwrap()]);
     assert_says(&verified, 97, "fail passes, stale");
+
+    // The changelog's steps.
+    let corpus = corpus.to_str().unwrap();
+    let capsule = format!("{corpus}/failed.capsule.json");
+    assert_says(
+        &squall(&["corpus", "add", &capsule, "--expect-pass", "--dir", corpus]),
+        0,
+        "added",
+    );
+    assert_says(&squall(&["corpus", "prune", corpus]), 0, "its failure is gone");
+    assert_says(&squall(&["corpus", "verify", corpus]), 0, "PASS 1 capsule");
 }
 
 #[test]
@@ -108,11 +119,7 @@ fn results_that_are_read_without_the_terminal_also_say_that_a_failure_is_gone() 
     assert!(explained["stale"].as_str().unwrap().contains(stale));
     assert!(squall(&["view", capsule, "-o", "-"]).out.contains(stale));
     let replayed = squall(&["replay", &stored("failed.jsonl.zst"), "--format", "junit"]);
-    assert_says(
-        &replayed,
-        103,
-        &format!("the verdict {BROKEN_PROMISE}, and this run pass"),
-    );
+    assert_says(&replayed, 103, &format!("was {BROKEN_PROMISE}, and is now pass"));
 }
 
 #[test]

@@ -36,3 +36,19 @@ fn an_input_is_kept_however_the_output_spells_its_path() {
         assert!(fs::read(format!("{input}.orig")).unwrap() == contents);
     }
 }
+
+#[test]
+fn a_scenario_is_kept_too() {
+    let text = raft_kv::find("leader-isolation").unwrap().text;
+    let commands: [&[&str]; 3] = [
+        &["run", "--seed", "1", "--history"],
+        &["sweep", "--seeds", "0..1", "--markdown"],
+        &["shrink", "--seed", "1", "--bug", "L2", "--attempts", "1", "-o"],
+    ];
+    for command in commands {
+        let scenario = file("original-scenario", "mine.toml", text);
+        let called = squall(&[command, &[&scenario, &scenario]].concat());
+        assert!(called.err.contains("mine.toml.orig"), "{called:?}");
+        assert_eq!(fs::read_to_string(format!("{scenario}.orig")).unwrap(), text);
+    }
+}

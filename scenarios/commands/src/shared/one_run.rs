@@ -3,6 +3,7 @@
 use crate::error::{CliError, Done};
 use crate::shared::breakpoint::Breakpoint;
 use crate::shared::cut_run::{WatchedRun, to_failure};
+use crate::shared::original::keep_scenario;
 use crate::shared::publish::{Reports, publish};
 use crate::terminal::options::{Global, OutputFormat};
 use crate::terminal::output::{self, layout, notice};
@@ -47,15 +48,16 @@ pub(crate) struct Outputs {
 }
 
 impl Outputs {
-    /// Returns the files that the outputs replace.
-    pub(crate) fn paths(&self) -> [Option<&Path>; 5] {
-        let [junit, markdown] = self.reports.paths();
+    /// Returns the files that the outputs change.
+    pub(crate) fn paths(&self) -> [Option<&Path>; 6] {
+        let [junit, markdown, step_summary] = self.reports.paths();
         [
             self.trace.as_deref(),
             self.history.as_deref(),
             self.capsule.as_deref(),
             junit,
             markdown,
+            step_summary,
         ]
     }
 
@@ -78,6 +80,7 @@ pub(crate) fn run_seed(subject: &Subject, seed: u64, outputs: &Outputs, global: 
     );
     // An override may not fit what this seed draws.
     swarm::check_overrides(&subject.scenario, seed)?;
+    keep_scenario(subject, &outputs.paths(), global)?;
     let drafts = outputs.reports.drafts(global);
     let (run, theirs) = (name_run(subject, seed, outputs), subject.clone());
     let harm = match subject.isolated {

@@ -5,6 +5,7 @@
 
 use squall_base::file_error::FileError;
 use squall_base::notices::Notices;
+use squall_search::subject::Subject;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -34,6 +35,18 @@ pub(crate) fn keep_original(
         copy.display()
     ));
     Ok(copy)
+}
+
+/// Like [`keep_original`], for a scenario if it is a file.
+pub(crate) fn keep_scenario(
+    subject: &Subject,
+    outputs: &[Option<&Path>],
+    notices: &dyn Notices,
+) -> Result<(), FileError> {
+    if let Some(file) = subject.file() {
+        keep_original(file.as_ref(), outputs, notices)?;
+    }
+    Ok(())
 }
 
 /// An output replaces the file that its path leads to. It leaves other hard links alone, so paths are enough.

@@ -34,9 +34,13 @@ pub(crate) struct Reports {
 }
 
 impl Reports {
-    /// Returns the files that the reports replace.
-    pub(crate) fn paths(&self) -> [Option<&Path>; 2] {
-        [self.junit.as_deref(), self.markdown.as_deref()]
+    /// Returns the files that the reports change.
+    pub(crate) fn paths(&self) -> [Option<&Path>; 3] {
+        [
+            self.junit.as_deref(),
+            self.markdown.as_deref(),
+            self.step_summary.as_deref(),
+        ]
     }
 
     /// Opens the files up front, so that a bad path is reported before anything runs.

@@ -6,6 +6,7 @@ use crate::error::{CliError, Done};
 use crate::parse;
 use crate::shared::args::processors;
 use crate::shared::args::{AutoShrinkArgs, Changes, IsolateArgs};
+use crate::shared::original::keep_scenario;
 use crate::shared::publish::{Drafts, Reports, announce, publish_sweep};
 use crate::shared::saving::Saver;
 use crate::terminal::options::Global;
@@ -139,6 +140,7 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
 
     for subject in &subjects {
         output::print_warnings(global, subject);
+        keep_scenario(subject, &args.reports.paths(), global)?;
     }
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let drafts = args.reports.drafts(global);
