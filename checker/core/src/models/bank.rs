@@ -432,6 +432,7 @@ impl Sequential for Bank {
         }
     }
 
+    #[inline]
     fn remark(
         &self,
         history: &History,

@@ -144,6 +144,7 @@ impl Sequential for Lock {
         format!("{held}, latest token used {used}")
     }
 
+    #[inline]
     fn remark(
         &self,
         history: &History,

@@ -93,6 +93,7 @@ pub trait Model {
     /// Describes in one sentence an obvious error in the response of `operation` that no order explains, such as a
     /// change in a bank's total. `called` yields the operations invoked on the key so far, as they were known at that
     /// point. Returns `None` if there is nothing to add.
+    // Only an explanation calls this. The built-in models mark it `#[inline]`, so that this crate need not optimise it.
     fn remark(
         &self,
         history: &History,

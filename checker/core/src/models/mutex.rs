@@ -50,6 +50,7 @@ impl Sequential for Mutex {
         if *is_held { "held" } else { "free" }.to_owned()
     }
 
+    #[inline]
     fn remark(
         &self,
         history: &History,

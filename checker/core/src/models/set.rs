@@ -100,6 +100,7 @@ impl Sequential for Set {
         super::shown(history, state.iter().copied())
     }
 
+    #[inline]
     fn remark(
         &self,
         history: &History,

@@ -56,6 +56,7 @@ impl Sequential for UniqueIds {
         output.is_none()
     }
 
+    #[inline]
     fn remark(
         &self,
         history: &History,

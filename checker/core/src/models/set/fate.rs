@@ -28,6 +28,7 @@ struct Later {
 }
 
 /// Sorts `missing` (ascending), the elements that `read` should have listed.
+#[inline]
 pub(super) fn sort_missing(history: &History, read: &Operation, missing: &[Atom]) -> Fates {
     let mut fates = Fates::default();
     if missing.is_empty() {

@@ -23,6 +23,7 @@ const ELEMENTS_NAMED_MAX: usize = 5;
 
 /// Explains what is wrong with the response of `operation`, if individual elements show it. See
 /// [`Model::remark`](crate::models::Model::remark) for `called`.
+#[inline]
 pub(super) fn remark(
     history: &History,
     operation: &Operation,
@@ -141,6 +142,7 @@ pub(super) fn remark(
 }
 
 /// Returns the element that `operation` observed, and whether it was present.
+#[inline]
 fn shown(operation: &Operation) -> Option<(Atom, bool)> {
     match (operation.op, operation.output) {
         (Op::Contains { value, .. } | Op::Remove { value, .. }, Some(Output::Done(is_in))) => Some((value, is_in)),
@@ -150,6 +152,7 @@ fn shown(operation: &Operation) -> Option<(Atom, bool)> {
 }
 
 /// Like [`remark`], for a single-element operation that contradicts the last change made before it began.
+#[inline]
 fn of_element(history: &History, operation: &Operation, called: &mut dyn Iterator<Item = Operation>) -> Option<String> {
     let (element, is_in) = shown(operation)?;
     let (mut made, mut undone): (Vec<Operation>, Vec<Operation>) = (Vec::new(), Vec::new());
