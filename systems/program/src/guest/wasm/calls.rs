@@ -2,12 +2,9 @@
 //! and waiting are carried out here.
 
 use super::errors::{Failed, INVALID, NOT_SUPPORTED};
-use super::host::{Arguments, Host, NAP, State};
+use super::host::{Arguments, Host, NAP, read_number};
 use super::{descriptors, go};
 use crate::guest::Ending;
-use wasmtime::{Error, FuncType, Linker, Val, ValType};
-
-const MODULE: &str = "wasi_snapshot_preview1";
 
 /// WASI's number for the real-time clock. All other clocks read as the monotonic one.
 const WALL_CLOCK: u64 = 0;
@@ -21,56 +18,6 @@ const SUBSCRIPTIONS_MAX: u64 = 1_024;
 /// A deadline that has always passed.
 const ALREADY_DUE: u64 = 0;
 
-/// Each function with its parameters: `i` has 32 bits and `I` 64. All but `proc_exit` return an error number.
-const FUNCTIONS: [(&str, &str); 46] = [
-    ("args_get", "ii"),
-    ("args_sizes_get", "ii"),
-    ("clock_res_get", "ii"),
-    ("clock_time_get", "iIi"),
-    ("environ_get", "ii"),
-    ("environ_sizes_get", "ii"),
-    ("fd_advise", "iIIi"),
-    ("fd_allocate", "iII"),
-    ("fd_close", "i"),
-    ("fd_datasync", "i"),
-    ("fd_fdstat_get", "ii"),
-    ("fd_fdstat_set_flags", "ii"),
-    ("fd_fdstat_set_rights", "iII"),
-    ("fd_filestat_get", "ii"),
-    ("fd_filestat_set_size", "iI"),
-    ("fd_filestat_set_times", "iIIi"),
-    ("fd_pread", "iiiIi"),
-    ("fd_prestat_dir_name", "iii"),
-    ("fd_prestat_get", "ii"),
-    ("fd_pwrite", "iiiIi"),
-    ("fd_read", "iiii"),
-    ("fd_readdir", "iiiIi"),
-    ("fd_renumber", "ii"),
-    ("fd_seek", "iIii"),
-    ("fd_sync", "i"),
-    ("fd_tell", "ii"),
-    ("fd_write", "iiii"),
-    ("path_create_directory", "iii"),
-    ("path_filestat_get", "iiiii"),
-    ("path_filestat_set_times", "iiiiIIi"),
-    ("path_link", "iiiiiii"),
-    ("path_open", "iiiiiIIii"),
-    ("path_readlink", "iiiiii"),
-    ("path_remove_directory", "iii"),
-    ("path_rename", "iiiiii"),
-    ("path_symlink", "iiiii"),
-    ("path_unlink_file", "iii"),
-    ("poll_oneoff", "iiii"),
-    ("proc_exit", "i"),
-    ("proc_raise", "i"),
-    ("random_get", "ii"),
-    ("sched_yield", ""),
-    ("sock_accept", "iii"),
-    ("sock_recv", "iiiiii"),
-    ("sock_send", "iiiii"),
-    ("sock_shutdown", "ii"),
-];
-
 /// A guest that yields this often within an event waits for something by spinning, so a millisecond passes.
 const YIELDS_MAX: u32 = 100;
 
@@ -78,59 +25,20 @@ const SPINS_IN_RUNTIME: &str = "spins in Go's runtime, as it does for WASI after
     `pprof.StartCPUProfile`. The first works if the module keeps its names, so build it without `-ldflags=-s`. Leave \
     out the second";
 
-pub(super) fn has(module: &str, name: &str) -> bool {
-    module == MODULE && FUNCTIONS.iter().any(|(known, _)| *known == name)
+/// Does `clock_time_get`.
+pub(super) fn tell_time(host: &mut Host<'_>, clock: u64, result_at: u64) -> Result<(), Failed> {
+    let clocks = host.read_clocks();
+    let time = if clock == WALL_CLOCK {
+        clocks.wall
+    } else {
+        clocks.monotonic
+    };
+    host.put(result_at, &time.to_le_bytes())
 }
 
-/// Links every function of WASI to [`call`], and turns its result into an error number or the guest's end.
-pub(super) fn define(linker: &mut Linker<State>) -> Result<(), Error> {
-    for (name, parameters) in FUNCTIONS {
-        let parameters = parameters
-            .chars()
-            .map(|it| if it == 'I' { ValType::I64 } else { ValType::I32 });
-        let kind = FuncType::new(
-            linker.engine(),
-            parameters,
-            (name != "proc_exit").then_some(ValType::I32),
-        );
-        linker.func_new_async(MODULE, name, kind, move |caller, given, results| {
-            let mut arguments = Arguments::default();
-            for (argument, value) in arguments.iter_mut().zip(given) {
-                *argument = match value.i32() {
-                    Some(narrow) => u64::from(narrow as u32),
-                    None => value.unwrap_i64() as u64,
-                };
-            }
-            Box::new(async move {
-                let mut host = Host(caller);
-                let result = call(&mut host, name, arguments).await;
-                // Each call costs fuel, the guest's allowance of work. Running out ends it whatever the result.
-                let errno = match (result, host.settle_fuel()) {
-                    (Err(Failed::Ended(error)), _) | (_, Err(Failed::Ended(error))) => return Err(error),
-                    (Err(Failed::Errno(errno)), _) => errno,
-                    (Ok(()), _) => 0,
-                };
-                results.fill(Val::I32(errno.into()));
-                Ok(())
-            })
-        })?;
-    }
-    Ok(())
-}
-
-/// Carries out the WASI function `name`. Results go to addresses in the guest's memory that are among the arguments.
-async fn call(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
+/// Carries out any other WASI function. Results go to addresses in the guest's memory that are among the arguments.
+pub(super) async fn call(host: &mut Host<'_>, name: &str, arguments: Arguments) -> Result<(), Failed> {
     match name {
-        "clock_time_get" => {
-            let [clock, _precision, result, ..] = arguments;
-            let clocks = host.read_clocks();
-            let time = if clock == WALL_CLOCK {
-                clocks.wall
-            } else {
-                clocks.monotonic
-            };
-            host.put(result, &time.to_le_bytes())
-        }
         "poll_oneoff" => poll(host, arguments).await,
         "clock_res_get" => {
             let [_clock, result, ..] = arguments;
@@ -216,10 +124,12 @@ fn read_subscriptions(host: &mut Host<'_>, start: u64, count: u64) -> Result<Vec
     let mut subscriptions = Vec::new();
     // A subscription has 48 bytes: user data, its kind, a clock or a descriptor, and for a clock a time and flags.
     for at in (0..count).map(|number| start + 48 * number) {
-        let kind = host.get(at + 8, 1)?;
-        let subject = host.get(at + 16, 4)?;
-        let time = host.get(at + 24, 8)?;
-        let is_absolute = host.get(at + 40, 2)? & 1 == 1;
+        let bytes = host.bytes(at, 48)?;
+        let user_data = read_number(&bytes[..8]);
+        let kind = read_number(&bytes[8..9]);
+        let subject = read_number(&bytes[16..20]);
+        let time = read_number(&bytes[24..32]);
+        let is_absolute = bytes[40] & 1 == 1;
         let awaited = match (kind, subject) {
             (ON_CLOCK, clock) => {
                 let reading = if clock == WALL_CLOCK { now.wall } else { now.monotonic };
@@ -240,7 +150,7 @@ fn read_subscriptions(host: &mut Host<'_>, start: u64, count: u64) -> Result<Vec
             _ => Awaited::Nothing,
         };
         subscriptions.push(Subscription {
-            user_data: host.get(at, 8)?,
+            user_data,
             kind: kind as u8,
             awaited,
         });

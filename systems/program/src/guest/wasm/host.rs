@@ -189,8 +189,7 @@ impl Host<'_> {
 
     /// Reads an unsigned number of `len` bytes.
     pub(super) fn get(&mut self, at: u64, len: u64) -> Result<u64, Failed> {
-        let bytes = self.bytes(at, len)?.iter().rev();
-        Ok(bytes.fold(0, |number, byte| number << 8 | u64::from(*byte)))
+        Ok(read_number(self.bytes(at, len)?))
     }
 
     pub(super) fn get_path(&mut self, at: u64, len: u64) -> Result<String, Failed> {
@@ -230,4 +229,12 @@ impl Host<'_> {
         })
         .await;
     }
+}
+
+/// Reads an unsigned number of up to eight bytes, the lowest first.
+pub(super) fn read_number(bytes: &[u8]) -> u64 {
+    bytes
+        .iter()
+        .rev()
+        .fold(0, |number, byte| number << 8 | u64::from(*byte))
 }

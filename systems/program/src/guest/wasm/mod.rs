@@ -12,6 +12,7 @@ mod errors;
 mod go;
 mod host;
 mod jumps;
+mod linking;
 mod stack;
 
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
@@ -90,7 +91,7 @@ impl Module {
         let module = wasmtime::Module::new(engine, adapted.as_deref().unwrap_or(bytes));
         let module =
             module.map_err(|error| unfit(format!("the module cannot be compiled ({})", error.root_cause())))?;
-        if let Some(import) = module.imports().find(|it| !calls::has(it.module(), it.name())) {
+        if let Some(import) = module.imports().find(|it| !linking::has(it.module(), it.name())) {
             let name: String = format!("{}.{}", import.module(), import.name())
                 .chars()
                 .take(100)
@@ -111,7 +112,7 @@ impl Module {
             ));
         }
         let mut linker = Linker::new(engine);
-        let linked = calls::define(&mut linker).and_then(|()| linker.instantiate_pre(&module));
+        let linked = linking::define(&mut linker).and_then(|()| linker.instantiate_pre(&module));
         Ok(Self {
             linked: linked.map_err(|error| unfit(format!("{error:#}")))?,
             // By convention, the first argument is the program's name.
