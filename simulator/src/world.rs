@@ -475,6 +475,27 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         Some(self.step_at(seq, None, StepKind::ClientTimer { client }))
     }
 
+    /// Calls `wake` for a client, as an event like its timer's but without a place in the queue.
+    #[doc(hidden)]
+    pub fn wake_client(&mut self, client: ClientId, wake: fn(&mut C, &mut ClientContext<'_, C>)) -> Step {
+        const NO_TICKET: u64 = u64::MAX;
+        let now = self.kernel.now;
+        self.enter(now, NO_TICKET);
+        let kernel = &mut self.kernel;
+        kernel
+            .digester
+            .entry(Entry::ClientTimer, now.0, NO_TICKET, client.0, NO_ENDPOINT);
+        let seq = self.begin(Some(client.into()), "timer", None, || ());
+        wake(
+            &mut self.clients[client.index()],
+            &mut ClientContext::new(&mut self.kernel, client),
+        );
+        self.kernel.current = 0;
+        self.kernel.trace.end_event();
+        self.steps += 1;
+        self.step_at(seq, None, StepKind::ClientTimer { client })
+    }
+
     // --- shared by events and faults ---
 
     /// Numbers and records an event, and makes it the current one.

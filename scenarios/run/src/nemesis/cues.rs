@@ -101,6 +101,11 @@ impl CueWatcher {
         self.signal(Cue::Answered, node, None);
     }
 
+    /// Notes that a node seems to have begun an election.
+    pub(crate) fn note_candidate(&mut self, node: NodeId) {
+        self.signal(Cue::Candidate, node, None);
+    }
+
     /// Notes the restart of a node whose disk has lost durable data `losses` times in all.
     pub(crate) fn note_restart(&mut self, node: NodeId, losses: u64) {
         self.signal(Cue::Restarted, node, None);

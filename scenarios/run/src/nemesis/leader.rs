@@ -14,6 +14,7 @@ const ROUNDS_OF_A_LEADER: u32 = 4;
 #[derive(Clone, Debug)]
 pub(crate) struct LeaderGuess {
     leader: Option<NodeId>,
+    candidate: Option<NodeId>,
     /// The number of peers that make a majority together with a node.
     quorum: usize,
     nodes: Vec<Talk>,
@@ -50,6 +51,7 @@ impl LeaderGuess {
     pub(crate) fn new(voters: u16, nodes: u16) -> Self {
         Self {
             leader: None,
+            candidate: None,
             quorum: usize::from(voters / 2),
             nodes: vec![Talk::default(); nodes.into()],
             has_reports: false,
@@ -69,15 +71,23 @@ impl LeaderGuess {
         } else if self.has_reports || step.kind == StepKind::Crashed {
             // This node is known not to lead: it would have reported so, or it is down.
             self.leader.take_if(|leader| *leader == node);
-            self.nodes[node.index()].campaign = None;
-        } else {
-            if let StepKind::Delivered { from } = step.kind
-                && !traffic.is_arrival_from_transport
-            {
-                self.note_arrival(step.time, from, node);
-            }
-            self.note_sending(step.time, node, &traffic.recipients);
         }
+        if step.kind == StepKind::Crashed {
+            self.nodes[node.index()].campaign = None;
+            return;
+        }
+        // Nobody reports that it is a candidate, so the traffic matters even where there are reports.
+        if let StepKind::Delivered { from } = step.kind
+            && !traffic.is_arrival_from_transport
+        {
+            self.note_arrival(step.time, from, node);
+        }
+        self.note_sending(step.time, node, &traffic.recipients);
+    }
+
+    /// Returns the node that has begun an election since the last call, if one has.
+    pub(crate) fn take_candidate(&mut self) -> Option<NodeId> {
+        self.candidate.take()
     }
 
     /// Counts a message as an answer to the last broadcast of `to`.
@@ -127,12 +137,17 @@ impl LeaderGuess {
             if is_prompt && !campaign.has_won || campaign.rounds >= ROUNDS_OF_A_LEADER {
                 campaign.has_won = true;
                 campaign.rounds = 0;
-                self.leader = Some(node);
+                if !self.has_reports {
+                    self.leader = Some(node);
+                }
             }
         }
         let silence = now.0 - talk.quiet_since.0;
         // No leader is silent for so long, so this is a new election.
-        campaign.has_won &= silence < campaign.patience / 2;
+        if silence >= campaign.patience / 2 {
+            campaign.has_won = false;
+            self.candidate = Some(node).filter(|node| self.leader != Some(*node));
+        }
         campaign.answered.clear();
         campaign.patience = campaign.patience.max(silence);
         talk.quiet_since = now;

@@ -226,7 +226,7 @@ impl<'a> Triggers<'a> {
 
     /// Ends and starts the faults that wait for `awaited`. `message` is the kind of message that it is about, if any.
     fn react(&mut self, now: Time, awaited: Awaited, node: Option<u32>, message: Option<&'static str>) {
-        self.end_until(now, awaited);
+        self.end_until(now, awaited, node);
         let mut has_exclusive_fired = false;
         for number in 0..self.armed.len() {
             let armed = &mut self.armed[number];
@@ -277,7 +277,7 @@ impl<'a> Triggers<'a> {
         waiting.map(|(key, _)| *key)
     }
 
-    fn starts_exclusive(&self, pending: &PendingAction) -> bool {
+    pub(crate) fn starts_exclusive(&self, pending: &PendingAction) -> bool {
         pending.origin.is_some() && self.exclusive.contains(pending.fault)
     }
 
@@ -318,6 +318,7 @@ impl<'a> Triggers<'a> {
         self.active.extend(end.map(|(end, over)| ActiveFault {
             fault,
             until,
+            only_on: node.filter(|_| self.planner.extras[fault].is_until_on_target),
             end,
             over,
         }));
@@ -342,10 +343,10 @@ impl<'a> Triggers<'a> {
     }
 
     /// Ends the active faults that last until `awaited`: now, or after a random delay if they have a `linger`.
-    fn end_until(&mut self, now: Time, awaited: Awaited) {
+    fn end_until(&mut self, now: Time, awaited: Awaited, node: Option<u32>) {
         // Forget the faults that have already expired on their own.
         self.active.retain(|active| active.over.is_none_or(|over| over > now));
-        let ended = self.active.extract_if(.., |active| active.until == awaited);
+        let ended = self.active.extract_if(.., |active| active.is_ended_by(awaited, node));
         for ActiveFault { fault, end, over, .. } in ended {
             let mut at = now;
             if let Some(linger) = self.planner.extras[fault].linger {

@@ -40,10 +40,19 @@ pub(super) struct ActiveFault {
     /// The index of its `[[fault]]` in the scenario.
     pub fault: usize,
     pub until: Awaited,
+    /// With `until_on_target`, the node on which that must be observed.
+    pub only_on: Option<NodeId>,
     /// The action that ends the fault.
     pub end: FaultAction,
     /// When the fault expires on its own, or `None` if the plan ends it.
     pub over: Option<Time>,
+}
+
+impl ActiveFault {
+    /// Returns whether the fault has waited for this occurrence, which was `observed` on a node or on none.
+    pub(super) fn is_ended_by(&self, awaited: Awaited, observed: Option<u32>) -> bool {
+        self.until == awaited && self.only_on.is_none_or(|node| observed == Some(node.0.into()))
+    }
 }
 
 /// Returns the action that ends `action` and the time at which the fault expires on its own, or `None` for a fault that

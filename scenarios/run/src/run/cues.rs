@@ -2,8 +2,10 @@
 //! a restart. Each occurrence, called a sign, goes to `triggers`, which holds the waiting faults.
 
 use super::Run;
+use crate::nemesis::LeaderGuess;
 use crate::system::System;
 use simulator::{NodeId, Process, Step, StepKind};
+use squall_scenario::scenario::Cue;
 
 impl<S: System> Run<'_, S> {
     #[inline(always)]
@@ -32,6 +34,9 @@ impl<S: System> Run<'_, S> {
             leads |= guess.leader() == step.node;
         }
         let Some(cues) = &mut self.cues else { return };
+        if let Some(candidate) = self.leader.as_mut().and_then(LeaderGuess::take_candidate) {
+            cues.note_candidate(candidate);
+        }
         // A hold is a fault that keeps messages back. The first message that it catches is a cue.
         cues.find_catches(|id| self.world.is_effective(id));
         match (step.kind, step.node) {
@@ -54,6 +59,12 @@ impl<S: System> Run<'_, S> {
         }
         for sign in cues.take() {
             self.triggers.take_sign(step.time, sign);
+            if let (Some(aim), Cue::NewLeader) = (&mut self.aim, sign.cue) {
+                aim.note_new_leader(step.time, sign.node);
+            }
+        }
+        if self.aim.as_ref().is_some_and(|aim| aim.has_prompts()) {
+            self.schedule_calls();
         }
     }
 }

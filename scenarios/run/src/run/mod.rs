@@ -10,7 +10,8 @@
 // - `watch` feeds each step to the checkers, `node_report` receives the nodes' reports, and `judgement` checks the
 //   history.
 // - `fork` is a paused run that can continue in many ways, and `branch` makes a run leave its seed at given moments.
-// - `cues` times faults by any system's messages and roles, and `pace` measures a system for a swarm.
+// - `cues` times faults by any system's messages and roles, and `aimed` times requests by them. `pace` measures a
+//   system for a swarm.
 // - `activity` counts what a run has exercised, and `deviation` lists the scripted events that did not happen.
 // - `growth`, `refusals`, `steady` and `spinning` check bounded logs, final refusals, service and commands without
 //   faults, and runaway timers.
@@ -18,6 +19,7 @@
 
 #[doc(hidden)]
 pub mod activity;
+mod aimed;
 mod allowance;
 mod assumed;
 mod branch;
@@ -86,6 +88,7 @@ use crate::system::{Judge, NodeStatus, PlantedBug, System};
 use crate::verdict::Failure;
 use crate::watchdog::WatchedRun;
 use crate::workloads::WorldOf;
+use crate::workloads::aim::Aim;
 use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use allowance::Allowance;
@@ -250,6 +253,9 @@ struct Run<'a, S: System> {
     cues: Option<CueWatcher>,
     /// Present if the leader is inferred. There are `cues` then too.
     leader: Option<LeaderGuess>,
+    /// Present if the seed aims requests at leaders. There are `cues` then too.
+    aim: Option<Box<Aim>>,
+    next_call: aimed::NextCall,
     /// Present while the system is held to its steadiness.
     steady: Option<Box<steady::SteadyWatch>>,
     /// How fast each node's timer fires.
@@ -356,6 +362,8 @@ impl<S: System> Run<'_, S> {
             triggers: self.triggers.clone_out_of_line(),
             cues: self.cues.clone(),
             leader: self.leader.clone(),
+            aim: self.aim.clone(),
+            next_call: self.next_call,
             steady: self.steady.clone(),
             spins: self.spins.clone(),
             run_plan: self.run_plan,

@@ -208,12 +208,13 @@ impl<S: System> Run<'_, S> {
     /// The world fires the faults with a fixed time by itself. A *triggered* fault waits for something to happen, such
     /// as an election. It is then queued in `self.triggers` with its time, and this loop has to fire it.
     pub(super) fn run_fault_phase(&mut self) -> Checked {
+        self.schedule_calls();
         loop {
             let next_fault_or_end = match self.triggers.next() {
                 Some(next_fault) => next_fault.min(self.faults_end),
                 None => self.faults_end,
             };
-            let until = self.limit_to_pause(next_fault_or_end);
+            let until = self.limit_to_pause(next_fault_or_end.min(self.next_call.at));
             // The step is borrowed because copying it slows this loop down.
             if let Some(step) = &self.world.step_until(until) {
                 self.check_step(step)?;
@@ -225,6 +226,11 @@ impl<S: System> Run<'_, S> {
             if self.world.halted().is_some() {
                 // The recovery phase reports the halt.
                 return Ok(());
+            }
+            // An aimed client begins its operation after all other events of that instant.
+            if self.next_call.at <= until {
+                self.make_call()?;
+                continue;
             }
 
             // All events up to `until` have run, and the clock stands there. If a fault is due at the very time of the
@@ -245,7 +251,7 @@ impl<S: System> Run<'_, S> {
     /// A fault can wait for a *cue*, which is a single event such as a message of some kind, or for a *situation*,
     /// which is a state of the cluster such as a split vote.
     #[inline(always)]
-    fn fire_faults_after(&mut self, step: &Step) -> Checked {
+    pub(super) fn fire_faults_after(&mut self, step: &Step) -> Checked {
         self.look_for_cues(step);
         // This test only saves the call, which has nothing to do after most steps.
         if self.watcher.has_new_situations() || self.triggers.next().is_some_and(|at| at <= step.time) {
@@ -292,6 +298,9 @@ impl<S: System> Run<'_, S> {
         let was_applied = !matches!(step.kind, StepKind::Skipped { .. });
         if was_applied {
             self.triggers.applied(now, fault, &pending.action, step.node);
+            if let Some(aim) = self.aim.as_mut().filter(|_| self.triggers.starts_exclusive(pending)) {
+                aim.note_cut(now);
+            }
         }
         // The report says which of the scenario's faults had an effect, and which were skipped.
         if let (Some(effects), Some(origin)) = (&mut self.fault_effects, pending.origin) {

@@ -1,5 +1,6 @@
 //! Sets up a run: the world, the fault plan, and the checks that the scenario asks for.
 
+use super::aimed::NextCall;
 use super::allowance::Allowance;
 use super::spinning::Spin;
 use super::steady::SteadyWatch;
@@ -9,6 +10,7 @@ use crate::setup::{self, WorldInputs};
 use crate::situations::{Situation, Watcher};
 use crate::system::hooks::HostHooks;
 use crate::system::{Cluster, PlantedBug, System};
+use crate::workloads::aim::Aim;
 use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use checker::properties::{PROPERTIES, Properties, Timing};
@@ -66,10 +68,13 @@ pub(super) fn prepare<'a, S: System>(
         // A replay has no faults that wait, but must still fire some between two events of one instant.
         Some(run_plan) => Triggers::given(scenario, draw, run_plan.afterwards()),
     };
-    // The leader is guessed only so that faults can target it. A replay's plan already names each fault's node.
-    let infers_leader = scenario.strictness().infers_leader && run_plan.is_none();
-    // Cues are events, such as a restart, that faults wait for. The guess is updated only while some cue is wanted.
+    // Cues are events, such as a restart, that faults wait for.
     let mut wanted = triggers.list_cues();
+    // The leader is guessed only to aim faults and requests. A replay's plan already has their nodes and times.
+    let aims_requests = scenario.strictness().is_aimed() && run_plan.is_none();
+    let needs_guess = scenario.strictness().infers_leader || aims_requests || wanted.contains(&Cue::Candidate);
+    let infers_leader = needs_guess && run_plan.is_none();
+    // The guess is updated only while some cue is wanted.
     if infers_leader {
         wanted.push(Cue::NewLeader);
     }
@@ -101,6 +106,8 @@ pub(super) fn prepare<'a, S: System>(
         triggers,
         cues,
         leader: infers_leader.then(|| LeaderGuess::new(draw.nodes, draw.all_nodes())),
+        aim: aims_requests.then(|| Box::new(Aim::new(scenario, seed))),
+        next_call: NextCall::NEVER,
         steady: SteadyWatch::new(system, &cluster),
         spins: vec![Spin::default(); draw.all_nodes().into()],
         run_plan,

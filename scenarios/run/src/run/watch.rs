@@ -133,7 +133,8 @@ impl<S: System> Run<'_, S> {
         }
         if let StepKind::Response { client, .. } | StepKind::ClientTimer { client } = step.kind {
             self.check_reply(client, step)?;
-            if self.scenario.strictness().is_chained {
+            let strictness = self.scenario.strictness();
+            if strictness.is_chained || strictness.is_aimed() {
                 self.share_results(client);
             }
             // A sweep checks the history only at the end of a run.
@@ -222,7 +223,7 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Shows all clients the new results of one, so that their next updates can build on them.
+    /// Shows all clients the new results of one, so that their next operations can build on them.
     #[inline(never)]
     fn share_results(&mut self, from: ClientId) {
         while let Some(record) = self.world.client_mut(from).client_mut().and_then(Client::take_news) {
@@ -231,7 +232,11 @@ impl<S: System> Run<'_, S> {
                     client.learn(&record);
                 }
             }
+            if let Some(aim) = &mut self.aim {
+                aim.note_end(&record);
+            }
         }
+        self.schedule_calls();
     }
 
     /// Feeds a client's new invocations and responses to the online check.

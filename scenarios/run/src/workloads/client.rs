@@ -8,6 +8,7 @@
 //! A run begins with the *fault phase*, in which faults are injected. Then each client enters the *serve phase*, which
 //! shows that the cluster serves again: it reads and changes its part of the keys, and never gives up.
 
+mod aimed;
 mod own;
 
 pub use crate::operation::record::OperationRecord;
@@ -64,6 +65,8 @@ pub struct Client {
     edge_values: EdgeValues,
     /// Present with `workload.chained`.
     chains: Option<Chains>,
+    /// Present with `workload.aimed`.
+    aimed: Option<aimed::AimedPart>,
     /// How many operations of `history` the other clients have been shown.
     shared: usize,
     /// The node to send requests to.
@@ -146,6 +149,9 @@ impl Client {
         self.process = self.session;
         self.round_robin = ctx.id().0 % ctx.nodes().len() as u16;
         self.node = NodeId(self.round_robin);
+        if let Some(aimed) = &mut self.aimed {
+            aimed.home = self.node;
+        }
         self.pause(ctx);
     }
 
@@ -225,6 +231,7 @@ impl Client {
             retry_pause: Duration::ZERO,
             edge_values: EdgeValues::default(),
             chains: None,
+            aimed: None,
             shared: 0,
             node: NodeId(0),
             round_robin: 0,
@@ -249,6 +256,7 @@ impl Client {
         self.late_requests = Ratio::from_ppm(scenario.strictness().late_requests_ppm);
         // The deadlines of recovery allow a quarter of the timeout for each attempt.
         self.retry_pause = Duration(scenario.strictness().retry_pause_ns.min(self.config.timeout.0 / 4));
+        self.aimed = scenario.strictness().is_aimed().then_some(aimed::AimedPart::NEW);
         self.edge_values = EdgeValues::new(scenario);
         if scenario.strictness().is_chained {
             self.chains = Some(Chains::new(scenario.workload.mix.write > 0));
@@ -357,6 +365,9 @@ impl Client {
         }
         if self.started >= self.config.operations {
             return None;
+        }
+        if let Some(read) = self.take_prompted_read() {
+            return Some(read);
         }
         if let Some(own) = &mut self.own {
             let operation = own.script.draw(ctx.stream());
@@ -647,6 +658,11 @@ impl Client {
         if ctx.now() < self.config.faults_end {
             think = self.think(ctx);
             self.pauses.push(think);
+            if let Some(aimed) = &mut self.aimed {
+                // The run ends this pause, unless the faults end first.
+                aimed.due = Some(ctx.now() + think);
+                return ctx.set_timer(Some(self.config.faults_end));
+            }
         }
         let wake = ctx.now() + think;
         ctx.set_timer(Some(wake));

@@ -7,6 +7,7 @@
 //! builds the checker's input, with the log order or that of an event log's `offsets`. `online` stops a run at the
 //! first impossible response, and `boxed_model` lets most models share one copy of it.
 
+pub(crate) mod aim;
 mod boxed_model;
 mod chains;
 pub mod client;
@@ -271,6 +272,15 @@ impl<S: System> Actor<S> {
             cold_path();
             ctx.set_timer(own.deadline());
         }
+    }
+
+    /// Begins the next operation of an aimed client.
+    pub(crate) fn end_pause(&mut self, ctx: &mut ClientContext<'_, Self>) {
+        self.act(ctx, |kind, ctx| {
+            if let ActorKind::Client(client) = kind {
+                client.end_pause(ctx);
+            }
+        });
     }
 
     /// Creates a client.

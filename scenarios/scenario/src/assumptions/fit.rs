@@ -31,6 +31,9 @@ impl SystemShape {
         if !self.has_clients() {
             fitted.retain_faults(|_, fault| !matches!(fault.kind, FaultKind::CutClients { .. }));
         }
+        if let Some(timeout) = self.own_timeout_ns {
+            slow_down_clients(&mut fitted, timeout);
+        }
         if fitted == given {
             return Some(text);
         }
@@ -65,6 +68,20 @@ impl SystemShape {
             operator.min_voters = operator.min_voters.min(cluster.nodes.smallest());
         }
     }
+}
+
+/// Gives a system with a long election timeout as many requests for each timeout as the scenario was written for. With
+/// more, a run would spend most of its work on a cluster in which nothing changes.
+fn slow_down_clients(scenario: &mut Scenario, timeout_ns: u64) {
+    // The fault phase stays as long as it is, and must still have enough requests.
+    const FACTOR_MAX: u64 = 8;
+    // A swarm paces its own clients, and where nothing goes wrong there is nothing to test but busy ones.
+    if scenario.swarm.is_some() || scenario.name == "calm" || scenario.strictness().is_steady {
+        return;
+    }
+    let factor = (timeout_ns / scenario.cluster.election.max_ns).clamp(1, FACTOR_MAX);
+    scenario.workload.think.min_ns *= factor;
+    scenario.workload.think.max_ns *= factor;
 }
 
 /// Removes all that ends a process, and the settings that matter only then.

@@ -24,6 +24,8 @@ pub struct SystemShape {
     is_volatile: bool,
     is_clientless: bool,
     needs_unique_values: bool,
+    /// The longest election timeout of a Tokio service that has declared its own, in nanoseconds.
+    pub(super) own_timeout_ns: Option<u64>,
 }
 
 /// How many sizes are read. A range such as `3..` has no end.
@@ -69,6 +71,14 @@ impl SystemShape {
     #[must_use]
     pub fn unique_values(mut self) -> Self {
         self.needs_unique_values = true;
+        self
+    }
+
+    /// Slows the clients of the built-in scenarios down to suit this election timeout.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn paced_by(mut self, timeout: simulator::Duration) -> Self {
+        self.own_timeout_ns = Some(timeout.0);
         self
     }
 

@@ -55,6 +55,7 @@ pub(crate) fn fault_in_files(kind: &FaultKind) -> Vec<&'static str> {
         "limit",
         "fires",
         "until",
+        "until_on_target",
         "linger",
         "stream",
     ];

@@ -162,6 +162,12 @@ pub(super) fn declare_unusual_requests(keys: &mut Keys<'_>, scenario: &mut Scena
     .added_later()
     .flag(&mut strictness.is_chained, false)?;
     keys.key(
+        "aimed",
+        "unless 0s, each client keeps to one node, and a new or deposed leader gets more requests within this time",
+    )
+    .added_later()
+    .duration(&mut strictness.aimed_ns, 0, 0..=MINUTE)?;
+    keys.key(
         "retry_pause",
         "the longest pause before a client retries without a redirect, from 20ms to a quarter of `timeout`",
     )

@@ -26,6 +26,8 @@ pub enum Cue {
     NewEpoch,
     /// `leader:answered`: a primary sends a response to a client.
     Answered,
+    /// `leader:candidate`: a node that does not lead addresses its peers after a long silence.
+    Candidate,
 }
 
 /// The messages that a cue is about.
@@ -44,13 +46,14 @@ const SENT: &str = "sent:";
 const INCOMING: &str = "incoming:";
 
 /// The cues that are not about kinds of messages.
-const PLAIN: [(&str, Cue); 6] = [
+const PLAIN: [(&str, Cue); 7] = [
     ("message:held", Cue::Held),
     ("node:restarted", Cue::Restarted),
     ("node:damaged", Cue::Damaged),
     ("leader:new", Cue::NewLeader),
     ("epoch:new", Cue::NewEpoch),
     ("leader:answered", Cue::Answered),
+    ("leader:candidate", Cue::Candidate),
 ];
 
 impl Cue {

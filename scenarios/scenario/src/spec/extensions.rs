@@ -40,6 +40,8 @@ pub struct FaultExtras {
     pub max_down: Option<u32>,
     /// `linger`: how long the fault goes on after its `until`. By default it ends at once.
     pub linger: Option<DurationRange>,
+    /// `until_on_target`: its `until` counts only on the node that the fault has hit.
+    pub is_until_on_target: bool,
     /// `file` of `disk-lie` and `disk-rot`. By default a lie hits all files, and rot any one.
     pub file: Option<FileId>,
     /// `region` of `disk-lie` and `disk-rot`.
@@ -68,8 +70,18 @@ pub struct Strictness {
     pub edge_values_ppm: u32,
     /// `workload.chained`: updates are compare-and-sets from the latest value that any client has seen.
     pub is_chained: bool,
+    /// `workload.aimed`: the time within which requests follow a change of leader, or 0 if they do not.
+    pub aimed_ns: u64,
     /// `workload.retry_pause`: how long a client may wait before it tries again, if longer than usual.
     pub retry_pause_ns: u64,
     /// `network.infer_leader`: while no node has reported that it leads, faults find the leader by its messages.
     pub infers_leader: bool,
+}
+
+impl Strictness {
+    /// Returns whether requests are aimed at leaders.
+    #[inline]
+    pub fn is_aimed(&self) -> bool {
+        self.aimed_ns > 0
+    }
 }

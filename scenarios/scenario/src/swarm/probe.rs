@@ -56,6 +56,8 @@ pub(super) fn can_chain(scenario: &Scenario) -> bool {
 pub(super) struct SystemPace {
     /// The usual time from the loss of a leader to the next one, in nanoseconds.
     pub failover: u64,
+    /// Whether the probe has seen leaders come and go. If not, `failover` is only assumed.
+    pub has_leaders: bool,
     /// If not, a short `workload.timeout` could keep a slow but correct system from ever serving them.
     pub clients_back_off: bool,
 }
@@ -64,6 +66,7 @@ pub(super) struct SystemPace {
 pub(super) fn assume(scenario: &Scenario) -> SystemPace {
     SystemPace {
         failover: (Scales::of(scenario).timeout * 3 / 2).clamp(FAILOVER_MIN, FAILOVER_MAX),
+        has_leaders: false,
         clients_back_off: PROBER.get().is_some_and(|prober| (prober.clients_back_off)(scenario)),
     }
 }
@@ -80,6 +83,7 @@ pub(super) fn measure(scenario: &Scenario) -> SystemPace {
     let mut pace = assume(scenario);
     if let Some(failover) = LENGTHS.into_iter().find_map(|length| observe(scenario, length)) {
         pace.failover = round_up(failover);
+        pace.has_leaders = true;
     }
     let mut measured = MEASURED.lock().unwrap_or_else(PoisonError::into_inner);
     if measured.len() < REMEMBERED_MAX {

@@ -86,7 +86,10 @@ impl System for Simulated {
     }
 
     fn shape(&self) -> SystemShape {
-        let shape = self.service.shape();
+        let mut shape = self.service.shape();
+        if let Some(timeout) = self.service.election_timeout() {
+            shape = shape.paced_by(*timeout.end());
+        }
         if self.service.is_single() && !shape.declares_sizes() {
             return shape.nodes([1]);
         }

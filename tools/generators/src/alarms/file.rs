@@ -183,9 +183,10 @@ impl Writer<'_> {
                 continue;
             };
             let (percent, value) = rules::find(key).unwrap_or_else(|| panic!("no rule covers the key `{}`", key.path));
-            // Only a fault with `until` may linger.
-            let lingers = name == "linger" && part.text.contains("\nuntil = ") && self.is(50);
-            if !with.contains(&name) && !lingers && (!self.is(percent) || name.starts_with("mix.") && !has_mix) {
+            // Only a fault with `until` may have these.
+            let refines_until =
+                matches!(name, "linger" | "until_on_target") && part.text.contains("\nuntil = ") && self.is(50);
+            if !with.contains(&name) && !refines_until && (!self.is(percent) || name.starts_with("mix.") && !has_mix) {
                 continue;
             }
             let mut written = self.write_value(key, value);

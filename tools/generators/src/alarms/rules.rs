@@ -151,6 +151,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("workload.retry_pause", 10, Amount(10, 500, "ms")),
     ("workload.late_requests", 20, Amount(1, 20, "%")),
     ("workload.edge_values", 20, Amount(1, 30, "%")),
+    ("workload.aimed", 15, Span(0, 200 * MS)),
     ("workload.chained", 20, OfSchema),
 
     ("operator.every", 90, Span(50 * MS, SECOND)),
@@ -209,6 +210,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("fault.*.until", 15, Value::Situation),
     ("fault.*.around_observed", 0, OfSchema),
     ("fault.*.exclusive", 30, OfSchema),
+    ("fault.*.until_on_target", 0, OfSchema),
     ("fault.*.linger", 0, Span(0, 500 * MS)),
     ("fault.*.target", 60, Value::Target),
     ("fault.*.clients", 40, OfSchema),

@@ -55,13 +55,19 @@ pub(super) fn declare_extras(
         )
         .optional_durations(&mut extras.linger, 0..=HOUR)?;
     }
-    if keys.is_given("linger") && !keys.is_given("until") {
-        let path = keys.section.path("linger");
-        return Err(ReadError::unfit(
-            keys.section.mark_of(&["linger"]),
-            format!("`{path}` belongs to `until`, which is not given"),
-            "write `until` with a situation, or leave `linger` out",
-        ));
+    if kind.may_end_early() && kind.target().is_some() {
+        keys.key(
+            "until_on_target",
+            "whether `until` counts only if it is observed on the node that the fault has hit",
+        )
+        .added_later()
+        .flag(&mut extras.is_until_on_target, false)?;
+    }
+    if keys.is_given("linger") {
+        require_until(keys, "linger")?;
+    }
+    if keys.is_given("until_on_target") && extras.is_until_on_target {
+        require_until(keys, "until_on_target")?;
     }
     if matches!(kind, FaultKind::Disk(DiskKind::Lie { .. })) {
         keys.key("file", "the only file whose syncs lie; 0 is the main file")
@@ -92,6 +98,19 @@ pub(super) fn declare_extras(
     .default_in_words("the fault's position, from 0")
     .optional_count(&mut extras.stream, 1, 0..=9_999)?;
     Ok(())
+}
+
+/// Refuses a key that refines `until` if the fault has none.
+fn require_until(keys: &Keys<'_>, key: &'static str) -> Result<()> {
+    if keys.is_given("until") {
+        return Ok(());
+    }
+    let path = keys.section.path(key);
+    Err(ReadError::unfit(
+        keys.section.mark_of(&[key]),
+        format!("`{path}` belongs to `until`, which is not given"),
+        format!("write `until` with a situation, or leave `{key}` out"),
+    ))
 }
 
 /// Declares the `target` of a fault that destroys data.

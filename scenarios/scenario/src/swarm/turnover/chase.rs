@@ -27,8 +27,12 @@ pub(super) struct Chase {
     reigns: &'static [Reign],
     /// The chance that a leader falls earlier, at the moment at which it answers a client.
     at_answer_percent: u32,
+    /// How much later than that answer it may fall. Meanwhile, messages that are under way still arrive.
+    after_answer: u64,
     /// About how long a fault lasts if no other takes its place.
     lasts: u64,
+    /// The chance that a fault ends soon after the next election, and not only when the next fault begins.
+    early_return_percent: u32,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -61,47 +65,95 @@ enum Deposition {
     Shuffled,
 }
 
-/// Many leaders fall before their first messages have arrived, or before the answers have.
+/// A leader falls either before its first messages have arrived, or as it answers a client.
 pub(super) const HASTY: Chase = Chase {
-    depositions: &[Minority, Minority, Clogged, Clogged, Contested],
-    reigns: &[reign(0, 0, 3), reign(1, 8, 1), reign(8, 30, 2), reign(30, 60, 3)],
-    at_answer_percent: 35,
-    lasts: 200,
+    depositions: &[Minority],
+    reigns: &[reign(0, 0, 2), reign(1, 30, 2), reign(30, 80, 5)],
+    at_answer_percent: 70,
+    after_answer: 0,
+    lasts: 300,
+    early_return_percent: 20,
+};
+/// The same, but some leaders keep a follower that their rivals can reach too.
+pub(super) const CONTESTED: Chase = Chase {
+    depositions: &[Minority, Minority, Contested],
+    ..HASTY
+};
+/// Most winners are not heard of until another has won.
+pub(super) const UNHEARD: Chase = Chase {
+    depositions: &[Clogged],
+    reigns: &[reign(0, 0, 3), reign(30, 80, 2)],
+    ..HASTY
 };
 /// Each leader has time to get requests, and to copy them to the followers that it keeps.
 pub(super) const MINORITIES: Chase = Chase {
-    depositions: &[Minority],
-    reigns: &[reign(8, 30, 3), reign(30, 80, 2)],
-    at_answer_percent: 40,
-    lasts: 250,
+    reigns: &[reign(8, 30, 2), reign(30, 80, 3)],
+    after_answer: 1,
+    early_return_percent: 50,
+    ..HASTY
 };
-/// A former leader is often back before its successor falls, and is partly repaired.
+/// The same, and a former leader's tail is being repaired when its successor falls.
+pub(super) const REPAIRS: Chase = Chase {
+    after_answer: 0,
+    early_return_percent: 100,
+    ..MINORITIES
+};
+/// A former leader is soon back, so that a leader has followers of whom some know more than others.
 pub(super) const PATIENT: Chase = Chase {
-    depositions: &[Minority, Minority, Clogged, Clogged, Contested],
-    reigns: &[reign(8, 30, 1), reign(30, 140, 2)],
+    reigns: &[reign(8, 30, 2), reign(30, 80, 2), reign(80, 200, 3)],
+    at_answer_percent: 30,
+    after_answer: 5,
+    lasts: 110,
+    ..HASTY
+};
+/// What a deposed leader has sent and missed arrives in a later reign.
+pub(super) const CLOGGED: Chase = Chase {
+    depositions: &[Clogged],
     at_answer_percent: 40,
-    lasts: 120,
+    after_answer: 0,
+    lasts: 300,
+    ..PATIENT
+};
+/// A leader answers many clients before it falls, at first while its predecessor is still away.
+pub(super) const SETTLED: Chase = Chase {
+    reigns: &[reign(30, 80, 1), reign(80, 200, 3)],
+    at_answer_percent: 5,
+    ..REPAIRS
 };
 pub(super) const TANGLED: Chase = Chase {
     depositions: &[Minority, Contested, Ring, Ring, Shuffled],
-    reigns: &[reign(0, 0, 1), reign(8, 25, 3), reign(25, 35, 5)],
-    at_answer_percent: 10,
-    lasts: 150,
+    reigns: &[reign(0, 0, 1), reign(8, 30, 3), reign(30, 80, 3)],
+    at_answer_percent: 40,
+    lasts: 200,
+    ..HASTY
 };
 pub(super) const ONE_SIDED: Chase = Chase {
     depositions: &[Minority, Muted, Muted, Deaf, Deaf],
     reigns: &[reign(8, 30, 1), reign(30, 50, 2), reign(50, 80, 2)],
     at_answer_percent: 25,
-    lasts: 300,
+    ..HASTY
 };
 pub(super) const LONG_REIGNS: Chase = Chase {
     depositions: &[Clogged],
     reigns: &[reign(100, 400, 1)],
     at_answer_percent: 0,
     lasts: 200,
+    ..HASTY
 };
 
-pub(super) const ALL: [Chase; 6] = [HASTY, MINORITIES, PATIENT, TANGLED, ONE_SIDED, LONG_REIGNS];
+pub(super) const ALL: [Chase; 11] = [
+    HASTY,
+    CONTESTED,
+    UNHEARD,
+    MINORITIES,
+    REPAIRS,
+    PATIENT,
+    CLOGGED,
+    SETTLED,
+    TANGLED,
+    ONE_SIDED,
+    LONG_REIGNS,
+];
 
 impl Turnover<'_> {
     pub(super) fn chase(&mut self, chase: Chase) {
@@ -116,23 +168,24 @@ impl Turnover<'_> {
             };
             let kind = self.draw_deposition(chase, Target::Observed);
             add_after(self.scenario, trigger, after, kind);
-            self.finish_last_deposition();
+            self.finish_last_deposition(chase);
         }
         if chase.at_answer_percent > 0 {
-            let when = When::Reached(at_cue(Cue::Answered, chase.at_answer_percent, LIMIT));
+            let trigger = at_cue(Cue::Answered, chase.at_answer_percent, LIMIT);
+            let after = within(self.time(chase.after_answer));
             let kind = self.draw_deposition(chase, Target::Observed);
-            add(self.scenario, when, kind);
-            self.finish_last_deposition();
+            add_after(self.scenario, trigger, after, kind);
+            self.finish_last_deposition(chase);
         }
         // A leader that has outlasted its fault gives no further cue, and would stay for the rest of the run.
         let when = When::Every(around(self.time(50)));
         let kind = self.draw_deposition(chase, Target::Leader);
         add(self.scenario, when, kind);
-        self.finish_last_deposition();
+        self.finish_last_deposition(chase);
     }
 
     /// Sets the further keys of the fault that was added last.
-    fn finish_last_deposition(&mut self) {
+    fn finish_last_deposition(&mut self, chase: Chase) {
         let last = self.scenario.faults.len() - 1;
         let extras = FaultExtras {
             is_exclusive: true,
@@ -147,7 +200,7 @@ impl Turnover<'_> {
         };
         self.scenario.set_extras(last, extras);
         // Some former leaders return early, so that their repair is under way when their successor falls.
-        if self.draws.chance(20 * PERCENT) {
+        if self.draws.chance(chase.early_return_percent * PERCENT) {
             let returns_after = within(self.time(50));
             end_last(self.scenario, Cue::NewLeader.name(), returns_after);
         }

@@ -1,6 +1,6 @@
 //! The faults of a seed with a high turnover of leaders. Each is drawn only if the swarm may draw its class.
 
-use super::kinds::{LIMIT, clog, hold_incoming, isolate, partition};
+use super::kinds::{LIMIT, clog, hold, isolate, partition};
 use super::themes::{Links, Pattern, Size};
 use super::{PERCENT, Turnover};
 use crate::spec::cue::{Cue, Kinds};
@@ -96,8 +96,8 @@ impl Turnover<'_> {
 
     fn disturb_links(&mut self) {
         let delays: &[u64] = match self.theme.links {
-            Links::Clean | Links::LateVotes => &[],
-            Links::Reordering => &[25, 40, 60],
+            Links::Clean | Links::LateVotes | Links::Held(_) => &[],
+            Links::Reordering => &[20, 30, 50],
             Links::Lossy => &[50, 70, 150],
         };
         if !delays.is_empty() && self.allows("late-messages") {
@@ -116,28 +116,21 @@ impl Turnover<'_> {
     }
 
     fn hold_messages(&mut self) {
-        // The first answers that a leader is owed arrive once it has been replaced, or when it leads again.
-        if self.is_mixture && self.has("hold", 20) {
-            let hold = hold_incoming(self.draws.of(&[2, 6]), around(self.draw_time(&[200, 400])));
-            let after = within(self.time(40));
-            add_after(self.scenario, at_cue(Cue::NewLeader, 100, LIMIT), after, hold);
+        if let Links::Held(stale) = self.theme.links
+            && self.allows("hold")
+        {
+            self.hold_until_stale(stale);
         }
         // Most rare messages are those of an election.
         if matches!(self.theme.links, Links::LateVotes) && self.allows("hold") {
-            let longest = if self.is_mixture {
-                self.draws.of(&[50, 150, 400])
-            } else {
-                150
-            };
             let lasts = DurationRange {
                 min_ns: self.time(1),
-                max_ns: self.time(longest),
+                max_ns: self.draw_time(&[50, 150, 400]),
             };
-            let hold = hold_incoming(1, lasts);
             add(
                 self.scenario,
                 When::Reached(at_cue(Cue::Incoming(Kinds::Rare), 30, LIMIT)),
-                hold,
+                hold(Side::In, 1, lasts),
             );
         }
     }

@@ -33,10 +33,10 @@ pub(super) fn clog(target: Target, lasts: DurationRange, side: Side) -> FaultKin
     }
 }
 
-pub(super) fn hold_incoming(count: u32, lasts: DurationRange) -> FaultKind {
+pub(super) fn hold(side: Side, count: u32, lasts: DurationRange) -> FaultKind {
     FaultKind::Hold {
         target: Target::Observed,
-        side: Side::In,
+        side,
         message: None,
         skip: 0,
         count,

@@ -2,31 +2,30 @@
 //!
 //! Most bugs of a replication protocol need two to four changes of leader in a row, each with some work left half
 //! done. Independent faults seldom give that, and a busy workload overwrites the damage before a client reads it. So
-//! these seeds have a pattern of `faults` that deposes leaders, few other faults, and clients to match (`themes`).
+//! these seeds have a pattern of `faults` that deposes leaders, few other faults, and `clients` to match (`themes`).
 //!
 //! All times are percentages of the system's *failover*, the time that it needs for a new leader.
 
 mod chase;
+mod clients;
 mod faults;
 mod kinds;
+mod stale;
 mod themes;
 
 use crate::spec::range::Choice;
 use crate::spec::scenario::Scenario;
-use crate::spec::sections::{Model, PermanentLoss, Swarm};
+use crate::spec::sections::{PermanentLoss, Swarm};
 use crate::swarm::classes::apply_classes;
 use crate::swarm::draws::{Draws, SwarmMask};
 use crate::swarm::editions;
 use crate::swarm::masks::{self, draw_own_settings};
-use crate::swarm::probe::{self, SystemPace};
-use crate::swarm::scales::{Scales, within};
+use crate::swarm::probe::SystemPace;
+use crate::swarm::scales::Scales;
 use crate::syntax::units::SECOND;
-use themes::{Links, Pattern, Theme};
+use themes::{Pattern, Theme};
 
 const PERCENT: u32 = 10_000;
-
-/// The longest `workload.think` that a file may have, in nanoseconds.
-const THINK_MAX: u64 = 60_000_000_000;
 
 /// The classes that go well with changes of leader, each with the percentage of seeds that have it.
 const COMPANIONS: [(&str, u32); 4] = [
@@ -52,7 +51,7 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
     let theme = own_theme.unwrap_or_else(|| Theme::draw_mixture(&mut draws));
     if matches!(theme.pattern, Pattern::Outage) {
         // Limits on retries and on the age of data are seconds, however quickly a system elects.
-        pace.failover = pace.failover.max(SECOND);
+        pace.failover = pace.failover.max(draws.of(&[1, 1, 1, 3]) * SECOND);
     }
     let mut classes = allowed.clone();
     classes.retain(|class| {
@@ -66,7 +65,8 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
     scenario.workload = given.workload.clone();
     // A follower that never catches up does visible harm only once another is gone for good. A file that lists its
     // classes has not asked for that.
-    let loses_nodes = matches!(theme.pattern, Pattern::Laggards) && swarm.classes.is_none();
+    let loses_nodes =
+        swarm.classes.is_none() && (matches!(theme.pattern, Pattern::Laggards) || draws.chance(20 * PERCENT));
     scenario.recovery.lasting = match given.recovery.lasting {
         PermanentLoss::None if loses_nodes => PermanentLoss::Cut,
         lasting => lasting,
@@ -120,79 +120,5 @@ impl Turnover<'_> {
     fn draw_time(&mut self, percentages: &[u64]) -> u64 {
         let percentage = self.draws.of(percentages);
         self.time(percentage)
-    }
-
-    /// Returns whether this seed has something that belongs to one theme, and to a quarter of the mixtures.
-    fn is_in_theme_or_drawn(&mut self, is_in_theme: bool) -> bool {
-        if self.is_mixture {
-            self.draws.chance(25 * PERCENT)
-        } else {
-            is_in_theme
-        }
-    }
-
-    fn draw_clients(&mut self) {
-        let mut load = self.theme.load;
-        // A patient client is still there when a later leader decides its request. An impatient one retries.
-        let timeout = self.draw_time(if self.is_mixture {
-            &[50, 100, 400, 400, 400]
-        } else {
-            &[400]
-        });
-        // Many of them wait at any time, and each leader should still get requests.
-        let mut clients = self.draws.of(if self.is_mixture { &[6, 12, 12] } else { &[24] });
-        // So many open operations on a key are known to be quick to check only for this model.
-        if self.scenario.workload.model != Model::Kv {
-            clients = clients.min(12);
-            load.keys = load.keys.clamp(4, 12);
-        }
-        if let Some(chains) = load.chains.filter(|_| probe::can_chain(self.scenario)) {
-            load.keys = chains.keys;
-            self.chain_updates(chains.read_percent);
-        }
-        let think = 2 * self.pace.failover * u64::from(clients) / load.operations_per_failover;
-        // Otherwise most events of a slow system would be requests that it refuses for want of a leader.
-        self.scenario.settings.extensions.strictness.retry_pause_ns = self.time(20);
-
-        let workload = &mut self.scenario.workload;
-        workload.clients = Choice::one(clients);
-        workload.keys = Choice::one(load.keys);
-        // A client that stays with a deposed leader gives it entries that no other node has.
-        workload.sticky = Choice::one(self.is_mixture && self.draws.flag());
-        workload.think = within(think.min(THINK_MAX));
-        workload.timeout_ns = if self.pace.clients_back_off {
-            timeout
-        } else {
-            timeout.max(workload.timeout_ns)
-        };
-        if self.is_in_theme_or_drawn(matches!(self.theme.links, Links::Lossy)) {
-            self.scenario.settings.extensions.strictness.late_requests_ppm = self.draws.of(&[5, 20]) * PERCENT;
-        }
-    }
-
-    /// Turns on `workload.chained`, and weights the kinds of operation that the scenario has.
-    fn chain_updates(&mut self, read_percent: u32) {
-        self.scenario.settings.extensions.strictness.is_chained = true;
-        let mix = &mut self.scenario.workload.mix;
-        mix.read = mix.read.min(1) * read_percent;
-        // Writes are only needed to begin the chains.
-        mix.write = mix.write.min(1);
-        mix.append = mix.append.min(1) * 15;
-        mix.cas = 100 - mix.read - mix.write - mix.append;
-    }
-
-    fn draw_values(&mut self) {
-        // A repeated value can hide a stale read. An empty one is most at risk in a snapshot.
-        let is_in_theme = matches!(self.theme.pattern, Pattern::Laggards);
-        if !self.is_in_theme_or_drawn(is_in_theme) || self.scenario.system_shape().needs_unique_values() {
-            return;
-        }
-        self.scenario.settings.extensions.strictness.edge_values_ppm = 20 * PERCENT;
-        let is_chained = self.scenario.strictness().is_chained;
-        // Only a workload without compare-and-sets has empty values.
-        let workload = &mut self.scenario.workload;
-        if workload.model == Model::Kv && workload.mix.write > 0 && !is_chained && self.draws.flag() {
-            workload.mix.cas = 0;
-        }
     }
 }

@@ -8,6 +8,7 @@
 //! All times are percentages of the failover.
 
 use super::chase::{self, Chase};
+use super::stale::{self, Stale};
 use crate::spec::range::Choice;
 use crate::swarm::draws::Draws;
 
@@ -75,6 +76,8 @@ pub(super) enum Links {
     Lossy,
     /// Those of an election arrive during a rival's campaign, or during the next one.
     LateVotes,
+    /// A few wait for the moment at which they can be mistaken for newer ones.
+    Held(Stale),
 }
 
 /// What the clients do.
@@ -84,6 +87,9 @@ pub(super) struct Load {
     pub keys: u32,
     /// If present, the updates form chains wherever the system has compare-and-sets.
     pub chains: Option<Chains>,
+    /// Whether requests are aimed at the leaders, if the system has any. Far fewer are then needed.
+    pub is_aimed: bool,
+    /// The rate of requests that are not aimed.
     pub operations_per_failover: u64,
     /// The length of the fault phase. Runs with more operations are shorter, so that all cost about the same.
     pub failovers: u64,
@@ -101,10 +107,26 @@ const SPARSE: Load = Load {
     keys: 12,
     chains: Some(Chains {
         keys: 2,
-        read_percent: 20,
+        read_percent: 10,
     }),
+    is_aimed: false,
     operations_per_failover: 18,
+    failovers: 16,
+};
+/// The same in a longer run, which costs no more.
+const AIMED: Load = Load {
+    is_aimed: true,
     failovers: 24,
+    ..SPARSE
+};
+/// Nearly every read follows a recent write.
+const CONTENDED: Load = Load {
+    keys: 2,
+    chains: Some(Chains {
+        keys: 1,
+        read_percent: 30,
+    }),
+    ..AIMED
 };
 /// Little traffic could repair by chance what the protocol does not.
 const QUIET: Load = Load {
@@ -113,76 +135,65 @@ const QUIET: Load = Load {
     failovers: 20,
     ..SPARSE
 };
-/// Several writes are under way at once, and even a short reign gets some.
-const BUSY: Load = Load {
-    keys: 12,
-    chains: Some(Chains {
-        keys: 4,
-        read_percent: 10,
-    }),
-    operations_per_failover: 32,
-    failovers: 18,
-};
-/// The same with plain writes, whose values may be empty. A log grows long enough for snapshots.
+/// Several plain writes are under way at once, and their values may be empty. A log grows long enough for snapshots.
 const OVERWRITING: Load = Load {
     chains: None,
+    operations_per_failover: 32,
     failovers: 14,
-    ..BUSY
+    ..SPARSE
 };
-/// Nearly every read follows a recent write.
-const CONTENDED: Load = Load {
-    keys: 2,
-    chains: Some(Chains {
-        keys: 1,
-        read_percent: 40,
-    }),
-    operations_per_failover: 20,
-    failovers: 20,
-};
-/// The same with plain writes, which do harm if they take effect twice.
+/// Plain writes to few keys, which do harm if they take effect twice.
 const REPEATING: Load = Load {
+    keys: 2,
     chains: None,
+    is_aimed: false,
+    operations_per_failover: 20,
     failovers: 12,
-    ..CONTENDED
 };
 
-/// The themes that find the most come first, since a slow system may not get through them all.
-const THEMES: [Theme; 13] = {
-    use Links::{Clean, LateVotes, Lossy, Reordering};
-    use Pattern::{Chase, Churn, Deafness, Laggards, Outage};
+/// A slow system may not get through them all, so the first few find the most, and differ the most.
+const THEMES: [Theme; 16] = {
+    use Links::{Clean, Held, Lossy, Reordering};
+    use Pattern::{Chase, Churn, Laggards, Outage};
     use Size::{Any, Even, Largest, Smallest};
     [
-        // A client knows that its write is committed, and the next leader does not.
-        Theme::new(Smallest, Chase(chase::HASTY), Reordering, CONTENDED),
-        // A leader leaves a tail on a minority, and comes back after its successor has done the same.
-        Theme::new(Largest, Chase(chase::MINORITIES), Clean, BUSY),
         // A follower gets its entries out of order, and then has to lead.
-        Theme::new(Smallest, Chase(chase::PATIENT), Lossy, SPARSE),
-        // Winners fall before all have heard of them, and rivals stand in the same election.
-        Theme::new(Smallest, Chase(chase::HASTY), LateVotes, SPARSE),
-        // Several candidates reach different voters.
-        Theme::new(Largest, Chase(chase::TANGLED), Clean, SPARSE),
-        // A leader goes on in one direction only, and what it has missed arrives in a later reign.
-        Theme::new(Smallest, Chase(chase::ONE_SIDED), Reordering, SPARSE),
-        // The old leader still answers reads while the new one writes.
-        Theme::new(Largest, Chase(chase::MINORITIES), Clean, CONTENDED),
-        // Two halves may each take themselves for a majority.
-        Theme::new(Even, Churn, Clean, REPEATING),
+        Theme::new(Smallest, Chase(chase::PATIENT), Reordering, AIMED),
+        // A leader leaves a tail on a minority, and comes back after its successor has done the same.
+        Theme::new(Largest, Chase(chase::MINORITIES), Clean, AIMED),
+        // A candidate gets votes that were cast before it fell behind.
+        Theme::new(Smallest, Chase(chase::HASTY), Held(stale::VOTES), AIMED),
         // Requests are repeated and answers are late, mostly under one leader.
         Theme::new(Any, Chase(chase::LONG_REIGNS), Lossy, REPEATING),
-        // Leaders copy the entries of former ones, and fall before they commit their own.
-        Theme::new(Largest, Chase(chase::MINORITIES), LateVotes, BUSY),
+        // A client knows that its write is committed, and the next leader does not.
+        Theme::new(Smallest, Chase(chase::CONTESTED), Held(stale::VOTES), AIMED),
+        // One follower answers twice before the others have answered once.
+        Theme::new(Largest, Chase(chase::REPAIRS), Reordering, AIMED),
+        // The old leader still answers reads while the new one writes.
+        Theme::new(Smallest, Chase(chase::SETTLED), Lossy, CONTENDED),
         // A follower needs a snapshot or a long repair, and leads later.
         Theme::new(Any, Laggards, Clean, OVERWRITING),
-        // Votes arrive several elections late.
-        Theme::new(Any, Deafness, Clean, SPARSE),
+        // A follower's last message from its leader is an old one.
+        Theme::new(Smallest, Chase(chase::MINORITIES), Held(stale::ENTRIES), AIMED),
+        // A deposed leader is heard again, and gets the answers that it was owed.
+        Theme::new(Smallest, Chase(chase::CLOGGED), Reordering, CONTENDED),
+        // Two halves may each take themselves for a majority.
+        Theme::new(Even, Churn, Clean, REPEATING),
+        // Rivals stand in the same election, and both may think that they have won.
+        Theme::new(Smallest, Chase(chase::UNHEARD), Held(stale::CAMPAIGNS), AIMED),
+        // A leader is told of copies that have been overwritten since.
+        Theme::new(Largest, Chase(chase::REPAIRS), Held(stale::ACKNOWLEDGEMENTS), AIMED),
+        // A leader goes on in one direction only, while clients ask its followers too.
+        Theme::new(Smallest, Chase(chase::ONE_SIDED), Reordering, SPARSE),
+        // Several candidates reach different voters.
+        Theme::new(Largest, Chase(chase::TANGLED), Clean, CONTENDED),
         // Retries run out, peers are given up for dead, and what they have missed is discarded.
         Theme::new(Any, Outage, Clean, QUIET),
     ]
 };
 
-/// The number of seeds without a theme that follow each turn through the themes.
-const MIXTURES: usize = 3;
+/// The number of seeds without a theme at the end of each round.
+const MIXTURES: usize = 5;
 
 impl Theme {
     const fn new(size: Size, pattern: Pattern, links: Links, load: Load) -> Self {
@@ -196,20 +207,25 @@ impl Theme {
 
     /// Returns the theme of a seed, or `None` if it is one of the mixtures.
     pub(super) fn of_seed(seed: u64) -> Option<Self> {
-        let place = seed % (THEMES.len() + MIXTURES) as u64;
-        THEMES.get(place as usize).copied()
+        // A round has the aimed themes twice. Their bugs need several rare steps, and the others' mostly show at once.
+        let aimed = THEMES.into_iter().filter(|theme| theme.load.is_aimed);
+        let round: Vec<Self> = THEMES.into_iter().chain(aimed).collect();
+        let place = seed % (round.len() + MIXTURES) as u64;
+        round.get(place as usize).copied()
     }
 
     /// Draws each part by itself, for the bugs that no theme foresees.
     pub(super) fn draw_mixture(draws: &mut Draws) -> Self {
         let chase = Pattern::Chase(draws.of(&chase::ALL));
+        let held = Links::Held(draws.of(&stale::ALL));
         Self {
             size: Size::Any,
-            pattern: draws.of(&[chase, chase, chase, Pattern::Churn]),
-            links: draws.of(&[Links::Clean, Links::LateVotes, Links::Reordering, Links::Lossy]),
+            pattern: draws.of(&[chase, chase, chase, chase, Pattern::Churn, Pattern::Deafness]),
+            links: draws.of(&[Links::Clean, Links::LateVotes, Links::Reordering, Links::Lossy, held]),
             load: Load {
                 keys: draws.of(&[4, 8, 12]),
                 chains: draws.of(&[None, SPARSE.chains]),
+                is_aimed: draws.of(&[true, false, false]),
                 operations_per_failover: draws.of(&[5, 12, 12, 12, 40]),
                 failovers: 20,
             },

@@ -124,7 +124,8 @@ pub trait Service: Send + Sync + RefUnwindSafe + 'static {
     }
 
     /// Returns how long a follower waits for its leader before it seeks another, if that is not `cluster.election`.
-    /// The swarm's faults then last long enough to depose a leader, and recovery leaves time for an election.
+    /// The swarm's faults then last long enough to depose a leader, and recovery leaves time for an election. If it is
+    /// long, the clients of the other built-in scenarios pause longer too.
     fn election_timeout(&self) -> Option<RangeInclusive<Duration>> {
         None
     }
@@ -225,6 +226,7 @@ any_service! {
     fn models() -> &'static [Model];
     fn is_single() -> bool;
     fn shape() -> SystemShape;
+    fn election_timeout() -> Option<RangeInclusive<Duration>>;
     fn keeps_clients() -> bool;
     fn is_supervised() -> bool;
     fn is_idempotent(operation: &Operation) -> bool;
