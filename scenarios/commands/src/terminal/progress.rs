@@ -201,9 +201,16 @@ fn so_far(progress: &SweepProgress, with_runs: bool) -> String {
     } else {
         String::new()
     };
-    let millis = progress.elapsed.as_millis().max(1);
-    let rate = u128::from(progress.done) * 1_000 / millis;
-    format!("{runs}{}/s  {} failed", grouped(rate), grouped(progress.failed))
+    format!("{runs}{}/s  {} failed", format_rate(progress), grouped(progress.failed))
+}
+
+/// Formats the runs a second. A slow system makes less than one, which must not look like none.
+fn format_rate(progress: &SweepProgress) -> String {
+    let hundredths = u128::from(progress.done) * 100_000 / progress.elapsed.as_millis().max(1);
+    match hundredths {
+        1..100 => format!("0.{hundredths:02}"),
+        _ => grouped(hundredths / 100),
+    }
 }
 
 /// The seconds that a sweep has to go.
@@ -232,7 +239,6 @@ fn remaining(progress: &SweepProgress, limit: Option<Duration>, is_waiting: bool
 }
 
 fn line(progress: &SweepProgress) -> String {
-    let seconds = progress.elapsed.as_secs().max(1);
     let total = progress
         .total
         .map_or_else(String::new, |total| format!(" of {}", grouped(total)));
@@ -240,7 +246,7 @@ fn line(progress: &SweepProgress) -> String {
         "{} s: {}{total} runs, {} runs/s, {} failed",
         progress.elapsed.as_secs(),
         grouped(progress.done),
-        grouped(progress.done / seconds),
+        format_rate(progress),
         grouped(progress.failed)
     )
 }
@@ -330,6 +336,19 @@ impl ShrinkObserver for ShrinkDisplay<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_rate_below_one_has_decimals() {
+        let rates = [0, 1, 16, 30_000].map(|done| {
+            format_rate(&SweepProgress {
+                done,
+                total: None,
+                failed: 0,
+                elapsed: Duration::from_secs(20),
+            })
+        });
+        assert_eq!(rates, ["0", "0.05", "0.80", "1,500"]);
+    }
 
     #[test]
     fn the_nearer_limit_gives_the_remaining_time() {

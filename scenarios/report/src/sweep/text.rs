@@ -156,7 +156,13 @@ impl SweepResult {
         let situations = format!("of {} reached", reached.0.len());
         let mut text = layout.label("ran", &ran);
         if due > 0 {
-            text += &layout.label("faults", &coverage_summary(fired, &of));
+            let mut items = coverage_summary(fired, &of);
+            let idle = fired
+                .0
+                .iter()
+                .filter(|(name, runs)| *runs == 0 && self.due.contains(name));
+            items.extend(name_idle_classes(&idle.map(|(name, _)| *name).collect::<Vec<_>>()));
+            text += &layout.label("faults", &items);
         }
         for (label, items) in self.describe_account() {
             text += &layout.label(label, &items);
@@ -386,6 +392,16 @@ fn coverage_summary(runs: &Counts, of: &str) -> Vec<String> {
         words.push(format!("rarest: {name}, in {}", counted(*runs, "run")));
     }
     words
+}
+
+/// Names the first few fault classes that were due and never fired, if there are any.
+fn name_idle_classes(names: &[&str]) -> Option<String> {
+    const SHOWN: usize = 3;
+    match names.len() {
+        0 => None,
+        1..=SHOWN => Some(format!("never: {}", names.join(", "))),
+        all => Some(format!("never: {} and {} more", names[..SHOWN].join(", "), all - SHOWN)),
+    }
 }
 
 fn counted_as(count: u64, one: &str, many: &str) -> String {

@@ -143,13 +143,16 @@ impl Node {
     /// Adds the errors and exceptions of all nodes to a run's failure. A node survives those, so no verdict names them.
     pub(crate) fn explain_errors(&self, failure: &mut Failure) {
         // A failure of that property already shows the node's standard error.
-        if failure.property != PROGRAM {
-            failure.details += &self
-                .config
-                .shared()
-                .ledger
-                .take_remarks(failure.signature.ends_with("not-served"));
+        if failure.property == PROGRAM {
+            return;
         }
+        let is_unserved = failure.signature.ends_with("not-served");
+        let remarks = self.config.shared().ledger.take_remarks(is_unserved);
+        let is_line_open = !failure.details.is_empty() && !failure.details.ends_with('\n');
+        if is_line_open && !remarks.is_empty() {
+            failure.details.push('\n');
+        }
+        failure.details += &remarks;
     }
 
     /// Adds this node's use of sockets to a run's failure, and returns whether there was any to add.
