@@ -8,7 +8,8 @@ use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{Assumptions, Scenario};
 
 const VOLATILE: &str = "A node has restarted, and no node has anything on its disk. If the system is not meant to \
-                        survive that, return `SystemShape::default().volatile()` from its `shape`.";
+                        survive that, return `SystemShape::default().volatile()` from its `shape`. If it needs \
+                        a majority that has kept its state, return `recovers_from_peers()` instead.";
 
 /// Lets swarms and warnings, which know a system only by name, ask for its assumptions.
 pub(super) fn register<S: System>(system: &'static S) {
@@ -66,6 +67,7 @@ impl<S: System> Run<'_, S> {
     fn may_be_volatile(&self) -> bool {
         let exposure = self.world.exposure();
         self.scenario.is_generic()
+            && !self.system.shape().is_diskless()
             && exposure.count(FaultClass::Restart) > 0
             && self.world.nodes().all(|node| self.world.count_stored_bytes(node) == 0)
             && exposure.count(FaultClass::LostWrite) + exposure.count(FaultClass::Wipe) == 0

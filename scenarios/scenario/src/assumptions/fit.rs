@@ -6,6 +6,7 @@ use crate::spec::fault::FaultKind;
 use crate::spec::known::KnownNames;
 use crate::spec::range::Choice;
 use crate::spec::scenario::Scenario;
+use crate::spec::sections::PermanentLoss;
 use crate::text::derived::reread;
 use crate::text::parse::parse;
 use simulator::DiskModel;
@@ -25,8 +26,13 @@ impl SystemShape {
         };
         let mut fitted = given.clone();
         self.fit_sizes(&mut fitted);
-        if self.is_volatile() {
-            remove_restarts(&mut fitted);
+        if self.is_diskless() {
+            // Every cluster has n0, and in many it leads first.
+            self.limit_restarts(&mut fitted, 0, 0);
+            remove_disk_faults(&mut fitted);
+        }
+        if self.needs_peers() {
+            fitted.recovery.lasting = PermanentLoss::None;
         }
         if !self.has_clients() {
             fitted.retain_faults(|_, fault| !matches!(fault.kind, FaultKind::CutClients { .. }));
@@ -84,9 +90,8 @@ fn slow_down_clients(scenario: &mut Scenario, timeout_ns: u64) {
     scenario.workload.think.max_ns *= factor;
 }
 
-/// Removes all that ends a process, and the settings that matter only then.
-fn remove_restarts(scenario: &mut Scenario) {
-    scenario.retain_faults(|_, fault| !fault.kind.restarts_nodes() && !matches!(fault.kind, FaultKind::Disk(_)));
+/// Removes the settings that matter only to a system that recovers from its disks.
+fn remove_disk_faults(scenario: &mut Scenario) {
     scenario.disk.error_ppm = 0;
     scenario.disk.torn_ppm = 0;
     scenario.disk.reorder_ppm = 0;

@@ -6,6 +6,7 @@
 
 pub(crate) mod breach;
 mod fit;
+mod restarts;
 pub(crate) mod shape;
 
 use crate::parameters::Parameters;

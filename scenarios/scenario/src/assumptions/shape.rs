@@ -22,6 +22,7 @@ pub struct SystemShape {
     /// Never empty. `None` if the system has not said.
     sizes: Option<BTreeSet<u32>>,
     is_volatile: bool,
+    recovers_from_peers: bool,
     is_clientless: bool,
     needs_unique_values: bool,
     /// The longest election timeout of a Tokio service that has declared its own, in nanoseconds.
@@ -50,12 +51,20 @@ impl SystemShape {
     }
 
     /// Declares that a node keeps its state only in memory, and that the system promises nothing once one has
-    /// restarted. No built-in scenario then restarts a node. A system that has no files and does survive restarts
-    /// need not declare anything.
+    /// restarted. No built-in scenario then restarts a node.
     #[must_use]
     pub fn volatile(mut self) -> Self {
         self.is_volatile = true;
         self
+    }
+
+    /// Declares that a node keeps its state only in memory, and gets it back from a majority of its peers after a
+    /// restart, as in Viewstamped Replication. A built-in scenario then restarts only one node, and loses none for
+    /// good. Unless [`nodes`](Self::nodes) says otherwise, a cluster has at least three.
+    #[must_use]
+    pub fn recovers_from_peers(mut self) -> Self {
+        self.recovers_from_peers = true;
+        if self.declares_sizes() { self } else { self.nodes(3..) }
     }
 
     /// Declares that the system has no clients. No operation is then drawn in any scenario, and the verdict rests on
@@ -98,6 +107,17 @@ impl SystemShape {
     #[doc(hidden)]
     pub fn is_volatile(&self) -> bool {
         self.is_volatile
+    }
+
+    /// Returns whether the system has said that a restart costs a node its state.
+    #[doc(hidden)]
+    pub fn is_diskless(&self) -> bool {
+        self.is_volatile || self.recovers_from_peers
+    }
+
+    /// Returns whether a node that has restarted may need all of its peers.
+    pub(crate) fn needs_peers(&self) -> bool {
+        self.recovers_from_peers
     }
 
     /// Returns whether operations are drawn.

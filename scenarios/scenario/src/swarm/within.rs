@@ -73,6 +73,15 @@ pub(super) fn withdraw_idle_triggers(drawn: &mut Scenario) {
 
 /// Takes back as much of `drawn` as breaks an assumption. `given` is the scenario that it was drawn from.
 pub(super) fn cut_back(drawn: &mut Scenario, given: &Scenario, seed: u64) {
+    let shape = drawn.system_shape();
+    if shape.is_diskless() {
+        let victim = seed % u64::from(drawn.cluster.nodes.smallest());
+        shape.limit_restarts(drawn, given.faults.len(), victim as u32);
+        drawn.disk.error_ppm = given.disk.error_ppm;
+    }
+    if shape.needs_peers() {
+        drawn.recovery.lasting = given.recovery.lasting;
+    }
     let is_drawn = |index: &usize| *index >= given.faults.len();
     let mut breaches = find_breaches(drawn, seed);
     while let Some(index) = breaches.iter().filter_map(|breach| breach.fault).find(is_drawn) {

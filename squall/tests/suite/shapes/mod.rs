@@ -1,5 +1,6 @@
 //! A pass is earned, and a failure is the system's fault: sweeps of small systems that are not like Raft.
 
+mod restarts;
 mod systems;
 mod turnover;
 mod turns;

@@ -18,6 +18,8 @@ pub(super) enum Kind {
     Gossip,
     /// The same, every half a minute.
     SlowGossip,
+    /// `Gossip`, which claims to need its peers after a restart.
+    Recovers,
     /// `Gossip` with a bug: a peer that was silent for four seconds is ignored for good.
     GivesUp,
     /// The nodes choose a leader after two seconds of silence, and report no roles.
@@ -91,7 +93,9 @@ impl Node {
 
     fn wait(&self, ctx: &mut Context<'_, Self>) {
         let pause = match self.kind {
-            Kind::Quorum | Kind::Undeclared | Kind::Gossip | Kind::GivesUp => Duration::from_millis(300),
+            Kind::Quorum | Kind::Undeclared | Kind::Gossip | Kind::Recovers | Kind::GivesUp => {
+                Duration::from_millis(300)
+            }
             Kind::SlowGossip => SLOW,
             Kind::Elects if self.leads => Duration::from_millis(200),
             Kind::Elects => Duration::from_millis(2_000 + 300 * u64::from(ctx.id().0)),
@@ -192,6 +196,7 @@ impl System for Kind {
             Self::Single => any.volatile().nodes([1]),
             Self::Quorum => any.volatile().nodes([3, 5]),
             Self::Gossip | Self::SlowGossip | Self::Elects => any.without_clients(),
+            Self::Recovers => any.without_clients().recovers_from_peers(),
             Self::GivesUp => any.without_clients().volatile(),
             _ => any.volatile(),
         }

@@ -1,0 +1,28 @@
+//! Keeps the restarts of a built-in or drawn scenario within what a system without files survives.
+
+use crate::assumptions::shape::SystemShape;
+use crate::spec::fault::FaultKind;
+use crate::spec::scenario::Scenario;
+use crate::spec::target::Target;
+
+impl SystemShape {
+    /// Takes out or redirects the faults from number `first` on. If one node may restart, it is `victim`.
+    pub(crate) fn limit_restarts(&self, scenario: &mut Scenario, first: usize, victim: u32) {
+        scenario.retain_faults(|index, fault| index < first || self.can_take(&fault.kind));
+        for fault in scenario.faults.iter_mut().skip(first) {
+            // Squall cannot see when a node has its state back, so a second one could always be one too many.
+            if fault.kind.restarts_nodes() {
+                fault.kind = fault.kind.aimed(Target::Node(victim));
+            }
+        }
+    }
+
+    fn can_take(&self, kind: &FaultKind) -> bool {
+        if kind.restarts_nodes() {
+            // A fault without a target, such as a loss of power, hits several nodes.
+            return !self.is_volatile() && kind.target().is_some();
+        }
+        // A node may well restart by itself when its disk fails.
+        !matches!(kind, FaultKind::Disk(_))
+    }
+}
