@@ -227,6 +227,4 @@ pub struct Traffic {
     pub recipients: Vec<NodeId>,
     /// Whether the step delivered a message that the sender's transport had sent on its own.
     pub is_arrival_from_transport: bool,
-    /// Whether the node itself has sent a response to a client.
-    pub has_responded: bool,
 }

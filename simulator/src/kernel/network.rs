@@ -42,10 +42,6 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             to.index() < self.clients.len(),
             "process: {from} responds to {to}, which does not exist"
         );
-        if let Some(traffic) = &mut self.traffic {
-            cold_path();
-            traffic.has_responded |= !response.is_from_transport();
-        }
         self.transmit_with_client(Message::Response { from, to, response }, Duration::ZERO);
     }
 

@@ -134,6 +134,7 @@ fn a_misspelt_cue_and_a_stray_linger_are_refused() {
         ("when = \"sent:timeout-no\"", "sent:timeout-now"),
         ("at = \"1s\"\nuntil = \"leader:now\"", "leader:new"),
         ("at = \"1s\"\nlinger = \"1s\"", "write `until`"),
+        ("at = \"1s\"\nuntil_on_target = true", "leave `until_on_target` out"),
     ] {
         let text =
             format!("schema = \"squall-scenario/1\"\nname = \"a\"\n[[fault]]\nkind = \"pause\"\nfor = \"1s\"\n{keys}");
@@ -143,14 +144,53 @@ fn a_misspelt_cue_and_a_stray_linger_are_refused() {
 }
 
 #[test]
-fn only_the_answers_of_a_leader_are_a_cue() {
+fn only_a_leader_s_answer_to_a_successful_update_is_a_cue() {
     let led = trace("paxos", &[&mark("leader:answered")]);
-    let mut responses = list(&led, "send");
-    responses.retain(|event| read_text(event, "to").starts_with('c'));
     let cues = list_times(&led, "leader:answered");
     assert!(cues.len() > 10, "{cues:?}");
-    assert!(cues.iter().all(|cue| responses.iter().any(|sent| sent.t == *cue)));
+    let mut updates = list(&led, "return");
+    updates.retain(|event| {
+        let reply = event.fields["reply"].to_string();
+        reply.contains("done") || reply.contains("true")
+    });
+    let times: Vec<u64> = updates.iter().map(|event| event.t).collect();
+    assert_eq!(cues, times[..cues.len()]);
 
     let leaderless = trace("abd-register", &[&mark("leader:answered")]);
     assert!(list_times(&leaderless, "leader:answered").is_empty());
+}
+
+#[test]
+fn a_candidate_is_seen_just_before_each_new_leader_and_not_while_one_leads() {
+    let events = trace("paxos", &[LEADER_CRASH, &mark("leader:candidate"), &mark("leader:new")]);
+    let candidates = list_times(&events, "leader:candidate");
+    let leaders = list_times(&events, "leader:new");
+    assert_eq!(leaders.len(), 2);
+    let precedes = |candidate: u64, leader: u64| (candidate..candidate + 50 * MILLISECOND).contains(&leader);
+    for leader in &leaders {
+        assert!(
+            candidates.iter().any(|it| precedes(*it, *leader)),
+            "{candidates:?} {leaders:?}"
+        );
+    }
+    for candidate in &candidates {
+        assert!(
+            leaders.iter().any(|it| precedes(*candidate, *it)),
+            "{candidates:?} {leaders:?}"
+        );
+    }
+}
+
+#[test]
+fn a_fault_can_wait_for_a_cue_on_its_own_target() {
+    let crash = |node, at| format!("kind = 'crash'\ntarget = '{node}'\nat = '{at}'\nfor = '100ms'");
+    let ends = [false, true].map(|is_on_target| {
+        let cut = format!(
+            "kind = 'isolate'\ntarget = 'n1'\nat = '100ms'\nfor = '1800ms'\nuntil = 'node:restarted'\n\
+             until_on_target = {is_on_target}"
+        );
+        let events = trace("paxos", &[&cut, &crash("n0", "500ms"), &crash("n1", "1s")]);
+        list(&events, "mend")[0].t / MILLISECOND
+    });
+    assert_eq!(ends, [600, 1_100]);
 }

@@ -1,6 +1,7 @@
 //! Integration tests of the scenarios, the service and the repository's rules. They share one binary, because each
 //! additional binary would link everything again.
 
+mod aimed;
 mod architecture;
 mod assumptions;
 mod catalogue;

@@ -96,9 +96,11 @@ impl CueWatcher {
         }
     }
 
-    /// Notes that a leader has responded to a client.
+    /// Notes that a client has learnt from `node` that its update has succeeded.
     pub(crate) fn note_answer(&mut self, node: NodeId) {
-        self.signal(Cue::Answered, node, None);
+        if self.leads[node.index()] {
+            self.signal(Cue::Answered, node, None);
+        }
     }
 
     /// Notes that a node seems to have begun an election.

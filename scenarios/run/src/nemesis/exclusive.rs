@@ -15,6 +15,8 @@ pub(super) struct Exclusive {
     latest: Option<(usize, Time)>,
     /// The actions that have yet to end it.
     ends: Vec<FaultAction>,
+    /// The fault that was triggered last, and the node on which its cue was observed.
+    triggered: Option<(usize, u32)>,
 }
 
 impl Exclusive {
@@ -27,6 +29,17 @@ impl Exclusive {
 
     pub(super) fn contains(&self, fault: usize) -> bool {
         self.faults.contains(&fault)
+    }
+
+    pub(super) fn note_triggered(&mut self, fault: usize, observed: Option<u32>) {
+        self.triggered = observed.map(|node| (fault, node));
+    }
+
+    /// Returns whether `fault` is in force because of an earlier cue on the same node. To begin it again would use up
+    /// its limit, and a partition with other sides would let the node back in.
+    pub(super) fn is_repeat(&self, fault: usize, observed: Option<u32>) -> bool {
+        let is_in_force = !self.ends.is_empty() && self.latest.is_some_and(|(latest, _)| latest == fault);
+        is_in_force && observed.is_some_and(|node| self.triggered == Some((fault, node)))
     }
 
     /// Returns the actions that end the fault whose place `fault` would take if it began now.

@@ -1,8 +1,8 @@
 //! Guesses the leader of a system that reports no roles, from who sends to whom.
 //!
 //! A follower answers one node at a time. A candidate addresses all, and so does a leader, but only a leader does so
-//! again soon after a majority has answered. The guess only aims faults: no verdict depends on it, and a wrong one
-//! merely gives another legal run.
+//! again soon after a majority has answered. The guess only aims faults and requests: no verdict depends on it, and a
+//! wrong one merely gives another legal run.
 
 use simulator::{NodeId, Step, StepKind, Time, Traffic};
 

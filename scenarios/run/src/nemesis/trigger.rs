@@ -234,6 +234,9 @@ impl<'a> Triggers<'a> {
             if armed.awaited != awaited || is_exclusive && has_exclusive_fired {
                 continue;
             }
+            if self.exclusive.is_repeat(armed.fault, node) {
+                continue;
+            }
             let probability = Ratio::from_ppm(armed.trigger.probability_ppm);
             let fired = armed.fired.entry(message).or_insert(0);
             if *fired >= armed.trigger.limit || !armed.stream.chance(probability) {
@@ -261,6 +264,7 @@ impl<'a> Triggers<'a> {
             let fault = armed.fault;
             if is_exclusive {
                 has_exclusive_fired = true;
+                self.exclusive.note_triggered(fault, node);
                 // A fault that still waits for its delay was aimed at a state of affairs that is over.
                 while let Some(key) = self.find_waiting_exclusive() {
                     self.cancel(key);

@@ -50,9 +50,12 @@ impl<S: System> Run<'_, S> {
             // it does not use gives 0, so the larger of the two is the term.
             let epoch = self.statuses[node.index()].map_or(0, |status| status.epoch);
             cues.note_standing(node, leads, epoch.max(self.watcher.term_of(node.index())));
-            if leads && traffic.has_responded {
-                cues.note_answer(node);
-            }
+        }
+        if let StepKind::Response { from, client } = step.kind
+            && let Some(client) = self.world.client(client).client()
+            && client.has_updated_since(step.seq)
+        {
+            cues.note_answer(from);
         }
         for departure in self.world.take_departures() {
             cues.note_departure(departure);

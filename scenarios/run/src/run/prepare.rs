@@ -78,7 +78,7 @@ pub(super) fn prepare<'a, S: System>(
     if infers_leader {
         wanted.push(Cue::NewLeader);
     }
-    world.watch_traffic(infers_leader || wanted.contains(&Cue::Answered));
+    world.watch_traffic(infers_leader);
     let cues = CueWatcher::new(wanted, draw.all_nodes());
     world.watch_departures(cues.is_some());
     let never = scenario.expect.never.iter();

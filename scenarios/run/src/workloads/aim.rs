@@ -38,7 +38,7 @@ const AT_DEPOSED_LEADER: Burst = Burst {
 const READ_AT_NEW_LEADER_PERCENT: u64 = 25;
 const READ_AT_FORMER_LEADER_PERCENT: u64 = 30;
 /// Each reign draws one of these as the chance that a result is followed by another request.
-const FOLLOW_UP_PERCENTS: [u64; 4] = [0, 30, 70, 90];
+const FOLLOW_UP_PERCENTS: [u64; 4] = [0, 30, 60, 85];
 
 /// Asks any client of `node` to begin an operation.
 #[derive(Clone, Copy, Debug)]

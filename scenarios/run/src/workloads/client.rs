@@ -200,6 +200,9 @@ impl Client {
         if current.give_up.is_some_and(|give_up| ctx.now() >= give_up) {
             return self.end_as_unknown(ctx);
         }
+        if self.gives_up_early(current) {
+            return self.end_as_unknown(ctx);
+        }
         if !current.unanswered {
             // The short wait after a failed attempt is over, and `retry_soon` has chosen the node.
             return self.send_attempt(ctx);
@@ -292,6 +295,17 @@ impl Client {
     /// Returns the completed and abandoned operations, in order.
     pub fn recorded(&self) -> &[OperationRecord] {
         &self.history
+    }
+
+    /// Returns whether an operation that may have changed something has had its result after this event.
+    pub(crate) fn has_updated_since(&self, event: u64) -> bool {
+        let Some(last) = self.history.last().filter(|last| last.end > Some(event)) else {
+            return false;
+        };
+        match (&last.operation, &last.returned) {
+            (Operation::Read { .. }, _) | (_, None | Some((_, Reply::Swapped { swapped: false }))) => false,
+            _ => !last.is_refused(),
+        }
     }
 
     /// Returns the operation in flight, if any.

@@ -5,7 +5,8 @@
 //!
 //! `script` generates operations, with one file for each kind of model, and `client` sends them to nodes. `history`
 //! builds the checker's input, with the log order or that of an event log's `offsets`. `online` stops a run at the
-//! first impossible response, and `boxed_model` lets most models share one copy of it.
+//! first impossible response, and `boxed_model` lets most models share one copy of it. `chains` and `aim` guide the
+//! clients' choice of values, moments and nodes.
 
 pub(crate) mod aim;
 mod boxed_model;

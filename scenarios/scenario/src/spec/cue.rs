@@ -24,7 +24,7 @@ pub enum Cue {
     NewLeader,
     /// `epoch:new`: a node enters a higher term, ballot or view than any node has had.
     NewEpoch,
-    /// `leader:answered`: a primary sends a response to a client.
+    /// `leader:answered`: a client learns from a primary that its update has succeeded. The primary is observed.
     Answered,
     /// `leader:candidate`: a node that does not lead addresses its peers after a long silence.
     Candidate,

@@ -106,6 +106,17 @@ fn a_fault_that_waits_for_its_delay_holds_off_timed_ones_and_gives_way_to_a_late
 }
 
 #[test]
+fn a_fault_in_force_ignores_its_cue_on_the_same_node() {
+    // n0 goes on sending heartbeats, and its clog would otherwise begin anew at each.
+    let changes = list_changes(&[
+        "kind = 'clog'; side = 'out'; target = 'observed'; when = 'sent:any'; limit = 2; for = '1s'; exclusive = true",
+    ]);
+    // The second clog is that of n1, whose timeout is 300 ms longer.
+    let clogs: Vec<u64> = changes.iter().filter(|it| it.1 == "clog").map(|it| it.0).collect();
+    assert_eq!(clogs, [2_000, 2_300]);
+}
+
+#[test]
 fn only_faults_of_links_take_turns() {
     let text = format!("{HEAD}[[fault]]\nkind = 'crash'\nat = '1s'\nfor = '1s'\nexclusive = true");
     let error = parse("mine", &text, &[], &register(Kind::Gossip).known).unwrap_err();

@@ -19,7 +19,7 @@ enum Kind {
     Diskless,
     /// One server keeps registers in memory.
     Cache,
-    /// n2 does that for a cluster.
+    /// n2 does that for a cluster, and claims a long election timeout.
     OnThird,
     /// The nodes learn of each other every half a minute, and have no clients.
     SlowGossip,
@@ -87,6 +87,10 @@ impl Service for Kind {
             Self::OnThird => any.volatile().nodes(3..),
             Self::SlowGossip => any.without_clients(),
         }
+    }
+
+    fn election_timeout(&self) -> Option<std::ops::RangeInclusive<Duration>> {
+        (*self == Self::OnThird).then(|| Duration::from_millis(600)..=Duration::from_millis(1_200))
     }
 
     fn is_idempotent(&self, operation: &Operation) -> bool {
@@ -232,4 +236,15 @@ fn a_script_that_hangs_before_its_assertion_is_no_pass() {
         Vec::from_iter(sweep(&[nodes(&[], "", script::<1>)], 3)),
         ["not-exercised/script"]
     );
+}
+
+#[test]
+fn a_long_election_timeout_slows_the_clients_down_where_there_are_faults() {
+    let think = |kind: Kind, name: &str| {
+        let info = squall_tokio::sim::register(kind).info();
+        let scenario = scenario::parse(name, info.scenario(name).unwrap().text, &[], &info.known).unwrap();
+        scenario.workload.think.max_ns
+    };
+    let factors = ["partitions", "calm", "swarm"].map(|name| think(Kind::OnThird, name) / think(Kind::Diskless, name));
+    assert_eq!(factors, [4, 1, 1]);
 }

@@ -4,7 +4,7 @@
 //! A stored run needs nothing new for that. The home follows from the client's ID, and the pause is recorded as it was
 //! really taken.
 
-use super::{ActorContext, Client};
+use super::{ActorContext, Client, InFlight};
 use crate::operation::{Key, Operation};
 use crate::system::System;
 use crate::workloads::aim::Prompt;
@@ -56,6 +56,18 @@ impl Client {
             self.node = aimed.home;
         }
         self.next_operation(ctx);
+    }
+
+    /// Returns whether an operation is given up instead of being tried again. An aimed read was meant for one node at
+    /// one moment, and its retries would be most of a run's requests. Those of an update may still show a bug.
+    #[inline]
+    pub(super) fn gives_up_early(&self, current: &InFlight) -> bool {
+        // A read that has had no answer may yet get a stale one, so the client waits for that as usual.
+        let has_failed = !current.unanswered;
+        self.aimed.is_some()
+            && has_failed
+            && !self.is_in_serve_phase()
+            && matches!(current.operation, Operation::Read { .. })
     }
 
     /// Uses up the prompt, and returns the read that it asks for, if any.

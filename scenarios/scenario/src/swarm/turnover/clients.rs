@@ -36,7 +36,7 @@ impl Turnover<'_> {
             clients = CLIENTS;
             // These few reach the followers, and any leader that the guess has missed.
             load.operations_per_failover = 1;
-            self.scenario.settings.extensions.strictness.aimed_ns = self.draw_time(&[15, 30, 30]);
+            self.aim_requests();
         } else if self.scenario.workload.model != Model::Kv {
             // So many open operations on a key are known to be quick to check only for that model.
             clients = clients.min(12);
@@ -73,6 +73,17 @@ impl Turnover<'_> {
         // The clients of other models act in sequences, such as taking a lock and releasing it.
         let is_store = matches!(self.scenario.workload.model, Model::Kv | Model::Register);
         self.pace.has_leaders && has_enough_clients && is_store
+    }
+
+    /// Turns on `workload.aimed`.
+    fn aim_requests(&mut self) {
+        self.scenario.settings.extensions.strictness.aimed_ns = self.draw_time(&[15, 30, 30]);
+        // A leader that falls as it answers must do so before its followers have heard of the commit.
+        let latency = &mut self.scenario.network.client_latency;
+        latency.max_ns = latency.min_ns;
+        // The aim adds the reads that matter most.
+        let mix = &mut self.scenario.workload.mix;
+        mix.read = mix.read.div_ceil(3);
     }
 
     /// Turns on `workload.chained`, and weights the kinds of operation that the scenario has.
