@@ -38,6 +38,8 @@ struct Talk {
 struct Campaign {
     /// Its longest wait before one of them, in nanoseconds. That is about its election timeout.
     patience: u64,
+    /// Its wait before the last one.
+    last_wait: u64,
     /// The peers that it has heard from since the last one.
     answered: Vec<NodeId>,
     /// When those became a majority.
@@ -132,7 +134,8 @@ impl LeaderGuess {
         if let Some(majority_at) = campaign.majority_at.take() {
             campaign.rounds += 1;
             // Refusals are answers too. But a refused candidate waits for another timeout before it tries again.
-            let is_prompt = now.0 - majority_at.0 <= campaign.patience / 6;
+            // The longest wait is no measure of that: a node on TCP sends nothing for as long as it is cut off.
+            let is_prompt = now.0 - majority_at.0 <= campaign.last_wait / 8;
             // A former leader that returns is refused too, and may send a little more before it steps down.
             if is_prompt && !campaign.has_won || campaign.rounds >= ROUNDS_OF_A_LEADER {
                 campaign.has_won = true;
@@ -149,6 +152,7 @@ impl LeaderGuess {
             self.candidate = Some(node).filter(|node| self.leader != Some(*node));
         }
         campaign.answered.clear();
+        campaign.last_wait = silence;
         campaign.patience = campaign.patience.max(silence);
         talk.quiet_since = now;
     }
@@ -208,6 +212,16 @@ mod tests {
         }
         broadcast(&mut guess, 1_500, 0);
         assert_eq!(guess.leader(), Some(NodeId(0)));
+    }
+
+    #[test]
+    fn a_long_absence_does_not_make_later_retries_look_prompt() {
+        let mut guess = LeaderGuess::new(5, 5);
+        broadcast(&mut guess, 9_000, 0);
+        broadcast(&mut guess, 9_300, 0);
+        answer(&mut guess, 9_305, &[1, 2], 0);
+        broadcast(&mut guess, 9_600, 0);
+        assert_eq!(guess.leader(), None);
     }
 
     #[test]
