@@ -4,11 +4,14 @@
 //! again soon after a majority has answered. The guess only aims faults and requests: no verdict depends on it, and a
 //! wrong one merely gives another legal run.
 
-use simulator::{NodeId, Step, StepKind, Time, Traffic};
+use simulator::{Duration, NodeId, Step, StepKind, Time, Traffic};
 
 /// After so many answered broadcasts, a node leads however slowly they have come. A candidate is seldom
 /// refused that often.
 const ROUNDS_OF_A_LEADER: u32 = 4;
+
+/// A node that addresses all peers sooner than this after the leader has spoken is only passing its word on.
+const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(35);
 
 /// The guess so far in one run.
 #[derive(Clone, Debug)]
@@ -149,7 +152,9 @@ impl LeaderGuess {
         // No leader is silent for so long, so this is a new election.
         if silence >= campaign.patience / 2 {
             campaign.has_won = false;
-            self.candidate = Some(node).filter(|node| self.leader != Some(*node));
+            if silence >= ELECTION_TIMEOUT_MIN.0 && self.leader != Some(node) {
+                self.candidate = Some(node);
+            }
         }
         campaign.answered.clear();
         campaign.last_wait = silence;
@@ -222,6 +227,17 @@ mod tests {
         answer(&mut guess, 9_305, &[1, 2], 0);
         broadcast(&mut guess, 9_600, 0);
         assert_eq!(guess.leader(), None);
+    }
+
+    #[test]
+    fn a_follower_that_passes_the_leader_s_word_on_is_no_candidate() {
+        let mut guess = LeaderGuess::new(5, 5);
+        guess.leader = Some(NodeId(0));
+        guess.note_arrival(Time(900_000_000), NodeId(0), NodeId(1));
+        broadcast(&mut guess, 905_000_000, 1);
+        assert_eq!(guess.take_candidate(), None);
+        broadcast(&mut guess, 1_200_000_000, 1);
+        assert_eq!(guess.take_candidate(), Some(NodeId(1)));
     }
 
     #[test]

@@ -11,6 +11,7 @@ pub(super) fn install() {
         list_isolations,
         clients_back_off: |scenario| find_own_workload(scenario).is_none(),
         can_chain,
+        follows_model: |scenario| find_own_workload(scenario).is_none_or(|workload| workload.follows_model()),
     });
 }
 

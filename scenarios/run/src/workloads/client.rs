@@ -483,7 +483,12 @@ impl Client {
         }
         cold_path();
         // Long enough that the client may give up, and complete a few more operations, before the request arrives.
-        let (_, think_max) = self.config.think;
+        // An aimed client's pauses are long, but seldom taken in full.
+        let think_max = if self.aimed.is_some() {
+            Duration::ZERO
+        } else {
+            self.config.think.1
+        };
         let longest = Duration(2 * (self.config.timeout.0 + think_max.0));
         // Like any other fault, the stall ends with the fault phase.
         let left = Duration(self.config.faults_end.0 - ctx.now().0);

@@ -37,6 +37,8 @@ pub struct Prober {
     pub clients_back_off: fn(&Scenario) -> bool,
     /// Returns whether `workload.chained` would have an effect on the clients.
     pub can_chain: fn(&Scenario) -> bool,
+    /// Returns whether the operations are those of `workload.model`.
+    pub follows_model: fn(&Scenario) -> bool,
 }
 
 static PROBER: OnceLock<Prober> = OnceLock::new();
@@ -49,6 +51,11 @@ pub fn install(prober: Prober) {
 /// Returns whether `workload.chained` would have an effect. A system may bring a workload that ignores the mix.
 pub(super) fn can_chain(scenario: &Scenario) -> bool {
     PROBER.get().is_some_and(|prober| (prober.can_chain)(scenario))
+}
+
+/// Returns whether the operations are those of `workload.model`, and not of a workload that the system brings.
+pub(super) fn follows_model(scenario: &Scenario) -> bool {
+    PROBER.get().is_some_and(|prober| (prober.follows_model)(scenario))
 }
 
 /// What a swarm must know of a system's timing.

@@ -33,13 +33,13 @@ impl Client {
         self.aimed.as_ref()?.due.filter(|due| *due < self.config.faults_end)
     }
 
-    /// Moves the end of the pause to the time of `prompt`. Returns `false` if this client cannot take it.
+    /// Brings the end of the pause forward to the time of `prompt`. Returns `false` if this client cannot take it.
     pub(crate) fn accept(&mut self, prompt: Prompt) -> bool {
         let (Some(aimed), Some(pause)) = (&mut self.aimed, self.pauses.last_mut()) else {
             return false;
         };
         let Some(due) = aimed.due else { return false };
-        if aimed.home != prompt.node || aimed.prompt.is_some() {
+        if aimed.home != prompt.node || aimed.prompt.is_some() || due < prompt.at {
             return false;
         }
         let began = due.0 - pause.0;

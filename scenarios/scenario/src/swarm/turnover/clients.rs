@@ -72,7 +72,7 @@ impl Turnover<'_> {
         let has_enough_clients = (2..=CLIENTS / 3).contains(&self.scenario.cluster.nodes.smallest());
         // The clients of other models act in sequences, such as taking a lock and releasing it.
         let is_store = matches!(self.scenario.workload.model, Model::Kv | Model::Register);
-        self.pace.has_leaders && has_enough_clients && is_store
+        self.pace.has_leaders && has_enough_clients && is_store && probe::follows_model(self.scenario)
     }
 
     /// Turns on `workload.aimed`.
