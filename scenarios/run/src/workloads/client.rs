@@ -66,7 +66,7 @@ pub struct Client {
     /// Present with `workload.chained`.
     chains: Option<Chains>,
     /// Present with `workload.aimed`.
-    aimed: Option<aimed::AimedPart>,
+    aimed: Option<Box<aimed::AimedPart>>,
     /// How many operations of `history` the other clients have been shown.
     shared: usize,
     /// The node to send requests to.
@@ -259,7 +259,10 @@ impl Client {
         self.late_requests = Ratio::from_ppm(scenario.strictness().late_requests_ppm);
         // The deadlines of recovery allow a quarter of the timeout for each attempt.
         self.retry_pause = Duration(scenario.strictness().retry_pause_ns.min(self.config.timeout.0 / 4));
-        self.aimed = scenario.strictness().is_aimed().then_some(aimed::AimedPart::NEW);
+        self.aimed = scenario
+            .strictness()
+            .is_aimed()
+            .then(|| Box::new(aimed::AimedPart::NEW));
         self.edge_values = EdgeValues::new(scenario);
         if scenario.strictness().is_chained {
             self.chains = Some(Chains::new(scenario.workload.mix.write > 0));
