@@ -151,7 +151,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("workload.retry_pause", 10, Amount(10, 500, "ms")),
     ("workload.late_requests", 20, Amount(1, 20, "%")),
     ("workload.edge_values", 20, Amount(1, 30, "%")),
-    ("workload.aimed", 15, Span(0, 200 * MS)),
+    ("workload.aimed", 15, Amount(1, 200, "ms")),
     ("workload.chained", 20, OfSchema),
 
     ("operator.every", 90, Span(50 * MS, SECOND)),

@@ -14,7 +14,7 @@ mine.toml:7:1: `drift` does not belong to a fault of kind "crash"
   |
 7 | drift = "1%"
   | ^^^^^
-  = it belongs to clock-drift; the keys of "crash" are kind, at, every, for, target, max_down
+  = it belongs to clock-drift; the keys of "crash" are kind, at, every, for, target, max_down, until_on_target
 "#,
     );
     says(
