@@ -68,7 +68,7 @@ fn a_partition_without_an_observed_node_or_a_smaller_group_is_refused() {
 #[test]
 fn one_turn_through_the_themes_has_a_long_outage() {
     let swarm = load(Kind::GivesUp, "swarm", &[("swarm.turnover", "100%")]);
-    assert_eq!(signatures(&sweep(swarm, 16)), ["recovers/converge-lonely"]);
+    assert_eq!(signatures(&sweep(swarm, 18)), ["recovers/converge-lonely"]);
 }
 
 #[test]

@@ -1,8 +1,9 @@
 //! The clients of a seed with a high turnover of leaders, and the values that they write.
 
-use super::themes::{Links, Pattern};
+use super::themes::{Links, Pattern, Requests};
 use super::{PERCENT, Turnover};
 use crate::spec::range::Choice;
+use crate::spec::scenario::Scenario;
 use crate::spec::sections::Model;
 use crate::swarm::probe;
 use crate::swarm::scales::within;
@@ -12,6 +13,12 @@ const THINK_MAX: u64 = 60_000_000_000;
 
 /// Many clients wait at any time, and each leader should still get requests.
 const CLIENTS: u32 = 24;
+
+/// Returns whether operations are independent reads and updates of keys. The clients of other workloads act in
+/// sequences, such as taking a lock and releasing it.
+pub(super) fn is_store(scenario: &Scenario) -> bool {
+    matches!(scenario.workload.model, Model::Kv | Model::Register) && probe::follows_model(scenario)
+}
 
 impl Turnover<'_> {
     /// Returns whether this seed has something that belongs to one theme, and to a quarter of the mixtures.
@@ -29,14 +36,18 @@ impl Turnover<'_> {
         let timeout = self.draw_time(if self.is_mixture {
             &[50, 100, 400, 400, 400]
         } else {
-            &[400]
+            &[400, 400, 800]
         });
         let mut clients = self.draws.of(if self.is_mixture { &[6, 12, 12] } else { &[CLIENTS] });
-        if load.is_aimed && self.can_aim() {
+        // An aimed client keeps to one node, and a burst needs several.
+        let has_enough_clients = (2..=CLIENTS / 3).contains(&self.scenario.cluster.nodes.smallest());
+        if load.requests != Requests::Plain && self.can_aim && has_enough_clients {
             clients = CLIENTS;
-            // These few reach the followers, and any leader that the guess has missed.
-            load.operations_per_failover = 1;
             self.aim_requests();
+            if load.requests == Requests::Aimed {
+                // These few reach the followers, and any leader that the guess has missed.
+                load.operations_per_failover = 1;
+            }
         } else if self.scenario.workload.model != Model::Kv {
             // So many open operations on a key are known to be quick to check only for that model.
             clients = clients.min(12);
@@ -66,15 +77,6 @@ impl Turnover<'_> {
         }
     }
 
-    /// Returns whether the system has leaders to aim at, and a workload that suits short bursts.
-    fn can_aim(&self) -> bool {
-        // Each client keeps to one node, and a burst needs several.
-        let has_enough_clients = (2..=CLIENTS / 3).contains(&self.scenario.cluster.nodes.smallest());
-        // The clients of other models act in sequences, such as taking a lock and releasing it.
-        let is_store = matches!(self.scenario.workload.model, Model::Kv | Model::Register);
-        self.pace.has_leaders && has_enough_clients && is_store && probe::follows_model(self.scenario)
-    }
-
     /// Turns on `workload.aimed`.
     fn aim_requests(&mut self) {
         self.scenario.settings.extensions.strictness.aimed_ns = self.draw_time(&[15, 30, 30]);
@@ -99,8 +101,11 @@ impl Turnover<'_> {
 
     pub(super) fn draw_values(&mut self) {
         // A repeated value can hide a stale read. An empty one is most at risk in a snapshot.
-        let is_in_theme = matches!(self.theme.pattern, Pattern::Laggards);
-        if !self.is_in_theme_or_drawn(is_in_theme) || self.scenario.system_shape().needs_unique_values() {
+        let is_in_theme = matches!(self.theme.pattern, Pattern::Laggards) && self.theme.load.chains.is_none();
+        // With repeated values, the many open operations of aimed clients could take long to check.
+        let must_be_unique =
+            self.scenario.system_shape().needs_unique_values() || self.scenario.strictness().is_aimed();
+        if !self.is_in_theme_or_drawn(is_in_theme) || must_be_unique {
             return;
         }
         self.scenario.settings.extensions.strictness.edge_values_ppm = 20 * PERCENT;

@@ -46,13 +46,11 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
         .map(|(_, class)| class.name)
         .collect();
     let mut draws = Draws::new(seed, "swarm-turnover", 1);
+    let can_aim = pace.has_leaders && clients::is_store(scenario);
     // A single node has no leader to change, so the themes would only narrow what it gets.
-    let own_theme = Theme::of_seed(seed).filter(|_| given.cluster.nodes.largest() > 1);
+    let own_theme = Theme::of_seed(seed, can_aim, &mut draws).filter(|_| given.cluster.nodes.largest() > 1);
     let theme = own_theme.unwrap_or_else(|| Theme::draw_mixture(&mut draws));
-    if matches!(theme.pattern, Pattern::Outage) {
-        // Limits on retries and on the age of data are seconds, however quickly a system elects.
-        pace.failover = pace.failover.max(draws.of(&[1, 1, 1, 3]) * SECOND);
-    }
+    pace.failover = pace.failover.max(theme.seconds_min * SECOND);
     let mut classes = allowed.clone();
     classes.retain(|class| {
         let companion = COMPANIONS.iter().find(|(name, _)| name == class);
@@ -91,6 +89,7 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
         pace,
         allowed,
         theme,
+        can_aim,
         is_mixture: own_theme.is_none(),
     };
     turnover.draw_clients();
@@ -106,6 +105,8 @@ struct Turnover<'a> {
     /// The classes that the swarm may draw.
     allowed: Vec<&'static str>,
     theme: Theme,
+    /// Whether the system has leaders to aim requests at, and a workload that suits that.
+    can_aim: bool,
     /// Whether the parts of the theme were drawn one by one. More of the details are then drawn too.
     is_mixture: bool,
 }

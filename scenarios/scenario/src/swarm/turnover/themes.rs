@@ -18,6 +18,9 @@ pub(super) struct Theme {
     pub pattern: Pattern,
     pub links: Links,
     pub load: Load,
+    /// The least time that counts as a failover, in seconds. Limits on calls, on retries and on the age of data are
+    /// seconds, however quickly a system elects.
+    pub seconds_min: u64,
 }
 
 /// Which of the scenario's sizes the cluster has.
@@ -87,12 +90,21 @@ pub(super) struct Load {
     pub keys: u32,
     /// If present, the updates form chains wherever the system has compare-and-sets.
     pub chains: Option<Chains>,
-    /// Whether requests are aimed at the leaders, if the system has any. Far fewer are then needed.
-    pub is_aimed: bool,
-    /// The rate of requests that are not aimed.
+    pub requests: Requests,
     pub operations_per_failover: u64,
     /// The length of the fault phase. Runs with more operations are shorter, so that all cost about the same.
     pub failovers: u64,
+}
+
+/// Where and when clients send their requests. A system without leaders gets only `Plain` ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Requests {
+    /// At the load's rate, and mostly to the node that has last served the client.
+    Plain,
+    /// To leaders, at critical moments. Hardly any others are needed, whatever the load's rate.
+    Aimed,
+    /// The same, and at the load's rate to all nodes alike. Plain clients soon stop asking followers.
+    Everywhere,
 }
 
 /// The clients under `workload.chained`. Nothing is overwritten, so a few keys are enough.
@@ -109,13 +121,13 @@ const SPARSE: Load = Load {
         keys: 2,
         read_percent: 10,
     }),
-    is_aimed: false,
+    requests: Requests::Plain,
     operations_per_failover: 18,
     failovers: 16,
 };
 /// The same in a longer run, which costs no more.
 const AIMED: Load = Load {
-    is_aimed: true,
+    requests: Requests::Aimed,
     failovers: 24,
     ..SPARSE
 };
@@ -142,17 +154,25 @@ const OVERWRITING: Load = Load {
     failovers: 14,
     ..SPARSE
 };
+/// So many writes that a short absence is enough to need a snapshot, and reads at the node that gets it.
+const CROWDED: Load = Load {
+    keys: 6,
+    requests: Requests::Everywhere,
+    operations_per_failover: 120,
+    failovers: 8,
+    ..SPARSE
+};
 /// Plain writes to few keys, which do harm if they take effect twice.
 const REPEATING: Load = Load {
     keys: 2,
     chains: None,
-    is_aimed: false,
+    requests: Requests::Plain,
     operations_per_failover: 20,
     failovers: 12,
 };
 
 /// A slow system may not get through them all, so the first few find the most, and differ the most.
-const THEMES: [Theme; 16] = {
+const THEMES: [Theme; 18] = {
     use Links::{Clean, Held, Lossy, Reordering};
     use Pattern::{Chase, Churn, Laggards, Outage};
     use Size::{Any, Even, Largest, Smallest};
@@ -164,7 +184,7 @@ const THEMES: [Theme; 16] = {
         // A candidate gets votes that were cast before it fell behind.
         Theme::new(Smallest, Chase(chase::HASTY), Held(stale::VOTES), AIMED),
         // Requests are repeated and answers are late, mostly under one leader.
-        Theme::new(Any, Chase(chase::LONG_REIGNS), Lossy, REPEATING),
+        Theme::new(Any, Chase(chase::LONG_REIGNS), Lossy, REPEATING).slowed_to(1),
         // A client knows that its write is committed, and the next leader does not.
         Theme::new(Smallest, Chase(chase::CONTESTED), Held(stale::VOTES), AIMED),
         // One follower answers twice before the others have answered once.
@@ -177,6 +197,8 @@ const THEMES: [Theme; 16] = {
         Theme::new(Smallest, Chase(chase::MINORITIES), Held(stale::ENTRIES), AIMED),
         // A deposed leader is heard again, and gets the answers that it was owed.
         Theme::new(Smallest, Chase(chase::CLOGGED), Reordering, CONTENDED),
+        // A follower is asked while it catches up, or gets a snapshot that it no longer needs.
+        Theme::new(Smallest, Laggards, Lossy, CROWDED),
         // Two halves may each take themselves for a majority.
         Theme::new(Even, Churn, Clean, REPEATING),
         // Rivals stand in the same election, and both may think that they have won.
@@ -185,15 +207,17 @@ const THEMES: [Theme; 16] = {
         Theme::new(Largest, Chase(chase::REPAIRS), Held(stale::ACKNOWLEDGEMENTS), AIMED),
         // A leader goes on in one direction only, while clients ask its followers too.
         Theme::new(Smallest, Chase(chase::ONE_SIDED), Reordering, SPARSE),
+        // A node sends a request again by itself, to a later leader, and its client is still waiting.
+        Theme::new(Smallest, Chase(chase::CONTESTED), Lossy, SPARSE).slowed_to(1),
         // Several candidates reach different voters.
         Theme::new(Largest, Chase(chase::TANGLED), Clean, CONTENDED),
         // Retries run out, peers are given up for dead, and what they have missed is discarded.
-        Theme::new(Any, Outage, Clean, QUIET),
+        Theme::new(Any, Outage, Clean, QUIET).slowed_to(1),
     ]
 };
 
 /// The number of seeds without a theme at the end of each round.
-const MIXTURES: usize = 5;
+const MIXTURES: usize = 3;
 
 impl Theme {
     const fn new(size: Size, pattern: Pattern, links: Links, load: Load) -> Self {
@@ -202,16 +226,30 @@ impl Theme {
             pattern,
             links,
             load,
+            seconds_min: 0,
         }
     }
 
+    const fn slowed_to(self, seconds_min: u64) -> Self {
+        Self { seconds_min, ..self }
+    }
+
     /// Returns the theme of a seed, or `None` if it is one of the mixtures.
-    pub(super) fn of_seed(seed: u64) -> Option<Self> {
+    pub(super) fn of_seed(seed: u64, can_aim: bool, draws: &mut Draws) -> Option<Self> {
         // A round has the aimed themes twice. Their bugs need several rare steps, and the others' mostly show at once.
-        let aimed = THEMES.into_iter().filter(|theme| theme.load.is_aimed);
+        let aimed = THEMES
+            .into_iter()
+            .filter(|theme| theme.load.requests == Requests::Aimed);
         let round: Vec<Self> = THEMES.into_iter().chain(aimed).collect();
-        let place = seed % (round.len() + MIXTURES) as u64;
-        round.get(place as usize).copied()
+        let place = (seed % (round.len() + MIXTURES) as u64) as usize;
+        let theme = *round.get(place)?;
+        // A system that gossips has little to fear from a second chase, and more from time.
+        if place >= THEMES.len() && !can_aim {
+            let size = draws.of(&[Size::Any, Size::Largest]);
+            let pattern = draws.of(&[Pattern::Outage, Pattern::Outage, Pattern::Churn, Pattern::Laggards]);
+            return Some(Self::new(size, pattern, Links::Clean, QUIET).slowed_to(draws.of(&[1, 3])));
+        }
+        Some(theme)
     }
 
     /// Draws each part by itself, for the bugs that no theme foresees.
@@ -225,10 +263,11 @@ impl Theme {
             load: Load {
                 keys: draws.of(&[4, 8, 12]),
                 chains: draws.of(&[None, SPARSE.chains]),
-                is_aimed: draws.of(&[true, false, false]),
+                requests: draws.of(&[Requests::Plain, Requests::Plain, Requests::Aimed, Requests::Everywhere]),
                 operations_per_failover: draws.of(&[5, 12, 12, 12, 40]),
                 failovers: 20,
             },
+            seconds_min: draws.of(&[0, 0, 0, 1]),
         }
     }
 }
