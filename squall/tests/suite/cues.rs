@@ -133,6 +133,7 @@ fn a_misspelt_cue_and_a_stray_linger_are_refused() {
     for (keys, remedy) in [
         ("when = \"sent:timeout-no\"", "sent:timeout-now"),
         ("at = \"1s\"\nuntil = \"leader:now\"", "leader:new"),
+        ("when = \"candidate\"", "leader:candidate"),
         ("at = \"1s\"\nlinger = \"1s\"", "write `until`"),
         ("at = \"1s\"\nuntil_on_target = true", "leave `until_on_target` out"),
     ] {

@@ -163,7 +163,7 @@ pub(super) fn declare_unusual_requests(keys: &mut Keys<'_>, scenario: &mut Scena
     .flag(&mut strictness.is_chained, false)?;
     keys.key(
         "aimed",
-        "unless 0s, each client keeps to one node, and a new or deposed leader gets more requests within this time",
+        "unless 0s, a leader gets extra requests within this time of being elected or cut off",
     )
     .added_later()
     .duration(&mut strictness.aimed_ns, 0, 0..=MINUTE)?;

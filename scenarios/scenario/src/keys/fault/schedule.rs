@@ -162,7 +162,8 @@ pub(super) fn declare_until(keys: &mut Keys<'_>, fault: &mut Fault, known: &Know
 fn find_awaited(mark: SourceMark, path: &str, word: &str, known: &KnownNames) -> Result<&'static str> {
     let mut names = known.situations.to_vec();
     // Cues have a colon, so a misspelt one is compared with the cues and not with the situations.
-    if word.contains(':') && !names.contains(&word) {
+    let lacks_prefix = || Cue::list(known).any(|cue| cue.name().split_once(':').is_some_and(|(_, end)| end == word));
+    if !names.contains(&word) && (word.contains(':') || lacks_prefix()) {
         names = Cue::list(known).map(Cue::name).collect();
     }
     let found = names.iter().copied().find(|name| *name == word);

@@ -69,11 +69,9 @@ impl Turnover<'_> {
             min_ns: phase * 25 / 100,
             max_ns: phase * 45 / 100,
         };
-        add(
-            self.scenario,
-            When::At { ns: phase / 10 },
-            partition(lasts, Split::Random),
-        );
+        // A node that is alone keeps looking for its peers, whereas two halves may each be content.
+        let split = self.draws.of(&[Split::Even, Split::Even, Split::Random]);
+        add(self.scenario, When::At { ns: phase / 10 }, partition(lasts, split));
     }
 
     fn deafen(&mut self) {

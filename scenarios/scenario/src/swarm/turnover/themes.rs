@@ -197,8 +197,8 @@ const THEMES: [Theme; 18] = {
         Theme::new(Smallest, Chase(chase::MINORITIES), Held(stale::ENTRIES), AIMED),
         // A deposed leader is heard again, and gets the answers that it was owed.
         Theme::new(Smallest, Chase(chase::CLOGGED), Reordering, CONTENDED),
-        // A follower is asked while it catches up, or gets a snapshot that it no longer needs.
-        Theme::new(Smallest, Laggards, Lossy, CROWDED),
+        // A follower is asked while it catches up. Bad links would leave too few writes for that.
+        Theme::new(Smallest, Laggards, Clean, CROWDED),
         // Two halves may each take themselves for a majority.
         Theme::new(Even, Churn, Clean, REPEATING),
         // Rivals stand in the same election, and both may think that they have won.
