@@ -24,7 +24,7 @@ mine.toml:7:1: the 1st [[fault]] has no key `form`
   |
 7 | form = "1s"
   | ^^^^
-  = did you mean `for`? the keys here are kind, at, every, for, target, max_down
+  = did you mean `for`? the keys here are kind, at, every, for, target, max_down, until_on_target
 "#,
     );
 }
