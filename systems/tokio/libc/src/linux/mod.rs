@@ -32,7 +32,8 @@ mod time;
 pub use fork::{Child, fix_addresses, fork};
 pub use random::set_hash_keys;
 
-use crate::{Escape, Kernel}; use crate::thread::inside;
+use crate::thread::inside;
+use crate::{Escape, Kernel};
 use libc::{c_char, c_int, c_long, c_void};
 use std::borrow::Cow;
 use std::ffi::CStr;

@@ -1,7 +1,8 @@
 //! Clocks, sleeps and waits.
 
 use super::fail;
-use crate::{Clock, Kernel, Waited}; use crate::futex::Futex;
+use crate::futex::Futex;
+use crate::{Clock, Kernel, Waited};
 use libc::{c_int, c_uint, c_void, clockid_t, time_t, timespec, timeval};
 use std::cell::Cell;
 use std::sync::atomic::AtomicU32;
