@@ -1,35 +1,43 @@
 //! ChaCha8, read a block at a time, so that a draw is a comparison and a load that can be inlined anywhere.
 
 use super::Ratio;
-use rand_chacha::ChaCha8Rng;
-use rand_core::{Rng, SeedableRng};
+use rand_chacha::ChaCha8Core;
+use rand_core::SeedableRng;
+use rand_core::block::Generator as _;
 
 const WORDS: usize = 32;
 
 /// Yields the same numbers as `ChaCha8Rng::next_u64`.
 #[derive(Clone, Debug)]
 pub(crate) struct Generator {
-    block: [[u8; 8]; WORDS],
+    /// The halves of the words, the lower first.
+    block: [u32; 2 * WORDS],
     next: usize,
-    chacha: ChaCha8Rng,
+    chacha: ChaCha8Core,
 }
 
 impl Generator {
     pub fn new(key: [u8; 32]) -> Self {
         Self {
-            block: [[0; 8]; WORDS],
+            block: [0; 2 * WORDS],
             next: WORDS,
-            chacha: ChaCha8Rng::from_seed(key),
+            chacha: ChaCha8Core::from_seed(key),
         }
     }
 
     #[inline(always)]
     pub fn next_u64(&mut self) -> u64 {
-        let Some(word) = self.block.get(self.next) else {
+        let next = self.next;
+        if next >= WORDS {
             return self.first_of_next_block();
-        };
-        self.next += 1;
-        u64::from_le_bytes(*word)
+        }
+        self.next = next + 1;
+        self.word(next)
+    }
+
+    #[inline(always)]
+    fn word(&self, index: usize) -> u64 {
+        u64::from(self.block[2 * index]) | u64::from(self.block[2 * index + 1]) << 32
     }
 
     /// See [`Stream::below`](super::Stream::below).
@@ -71,8 +79,24 @@ impl Generator {
     #[cold]
     #[inline(never)]
     fn first_of_next_block(&mut self) -> u64 {
-        self.chacha.fill_bytes(self.block.as_flattened_mut());
+        self.chacha.generate(&mut self.block);
         self.next = 1;
-        u64::from_le_bytes(self.block[0])
+        self.word(0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rand_chacha::ChaCha8Rng;
+    use rand_core::Rng;
+
+    #[test]
+    fn the_numbers_are_those_of_the_library_across_blocks() {
+        let mut ours = Generator::new([7; 32]);
+        let mut library = ChaCha8Rng::from_seed([7; 32]);
+        for _ in 0..3 * WORDS {
+            assert_eq!(ours.next_u64(), library.next_u64());
+        }
     }
 }
