@@ -44,7 +44,10 @@ impl Outbox {
         let output = core::mem::replace(self.outputs.get_mut(self.fetched)?, PLACEHOLDER);
         self.fetched += 1;
         if self.fetched == self.outputs.len() {
-            self.outputs.clear();
+            // Only placeholders are left. `clear` would look at each for something to drop.
+            while let Some(placeholder) = self.outputs.pop() {
+                core::mem::forget(placeholder);
+            }
             self.fetched = 0;
         }
         Some(output)

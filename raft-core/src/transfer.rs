@@ -54,6 +54,9 @@ impl Leader {
     /// Tells `follower` to campaign if it is the transfer target and has the whole log. From then on it may win an
     /// election at any time, despite the promises that a lease relies on.
     pub(crate) fn hand_over_if_ready(&mut self, server: &mut Server, follower: NodeId) {
+        if self.transfer.is_none() {
+            return;
+        }
         let last_index = server.storage.log().last_index();
         let has_all = self.peer(follower).is_some_and(|peer| peer.vouched_for() == last_index);
         let has_all = mutate!(server, TransferToLaggard, has_all => true);

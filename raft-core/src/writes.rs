@@ -103,7 +103,12 @@ impl Writes {
 
     /// Holds `message` back until everything that is in memory now is durable.
     pub(crate) fn send_after(&mut self, message: Message) {
-        self.then.push(message);
+        // Most writes hold back one message, and `push` would make room for four.
+        if self.then.is_empty() {
+            self.then = alloc::vec![message];
+        } else {
+            self.then.push(message);
+        }
     }
 
     /// See `state_hash`. In-flight writes are identified by relative position, as is `awaited`, which is in flight or
@@ -155,7 +160,11 @@ impl Writes {
         self.last_id = self.next_id();
         let hard_state = core::mem::take(&mut self.hard_state_changed).then_some(hard_state);
         self.hard_states_in_flight += usize::from(hard_state.is_some());
-        let entries = log.from(self.written + 1).cloned().collect();
+        let unwritten = log.from(self.written + 1);
+        let mut entries = Vec::with_capacity(unwritten.len());
+        for entry in unwritten {
+            entries.push(entry.clone());
+        }
         self.written = last_index;
         self.in_flight.push_back(InFlight {
             id: self.last_id,

@@ -57,7 +57,11 @@ impl Sink for Length {
 
     #[inline(always)]
     fn put_head(&mut self, _: u8, value: u64) {
-        self.0 += 1 + prost::encoding::encoded_len_varint(value);
+        self.0 += if value < 0x80 {
+            2
+        } else {
+            1 + prost::encoding::encoded_len_varint(value)
+        };
     }
 
     #[inline(always)]
@@ -76,6 +80,10 @@ impl Sink for Vec<u8> {
 
     #[inline(always)]
     fn put_head(&mut self, key: u8, mut value: u64) {
+        // Most numbers take one byte, and then the field needs only one test for room.
+        if value < 0x80 {
+            return self.extend_from_slice(&[key, value as u8]);
+        }
         self.push(key);
         while value >= 0x80 {
             self.push(value as u8 | 0x80);
