@@ -5,6 +5,7 @@ use crate::spec::range::Choice;
 use crate::spec::scenario::Scenario;
 use serde::Serialize;
 use simulator::Stream;
+use std::borrow::Cow;
 
 /// The values that a seed drew from the scenario's choices.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
@@ -65,6 +66,24 @@ impl Parameters {
         workload.operations = Choice::one(self.operations);
         workload.value_bytes = Choice::one(self.value_bytes);
         workload.sticky = Choice::one(self.sticky);
+    }
+
+    /// Like [`fix`](Self::fix), but returns a copy, or the scenario itself if it has these values already.
+    #[doc(hidden)]
+    pub fn to_fixed<'a>(&self, scenario: &'a Scenario) -> Cow<'a, Scenario> {
+        let Scenario { cluster, workload, .. } = scenario;
+        let is_fixed = cluster.nodes.options() == [u32::from(self.nodes)]
+            && cluster.spares.options() == [u32::from(self.spares)]
+            && workload.clients.options() == [u32::from(self.clients)]
+            && workload.keys.options() == [u32::from(self.keys)]
+            && workload.operations.options() == [self.operations]
+            && workload.value_bytes.options() == [self.value_bytes]
+            && workload.sticky.options() == [self.sticky];
+        let mut fixed = Cow::Borrowed(scenario);
+        if !is_fixed {
+            self.fix(fixed.to_mut());
+        }
+        fixed
     }
 
     /// Returns the total number of nodes, including spares.

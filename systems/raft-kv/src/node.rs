@@ -24,6 +24,7 @@ use squall::operation::{Operation, Reply};
 use squall::situations::ServiceSignal;
 use std::collections::VecDeque;
 use std::hint::cold_path;
+use std::sync::Arc;
 
 /// The token of the work of taking a snapshot. The backlog numbers its work from 1.
 const SNAPSHOT_WORK: u64 = 0;
@@ -43,6 +44,8 @@ pub struct KvNode {
     pub(super) replies: Vec<(u64, Option<Reply>)>,
     /// A reusable buffer for the core's outputs.
     outputs: Vec<Output>,
+    /// Stands in for a command that will be refused. All threads would share the count of `Arc::default()`.
+    empty_payload: Arc<[u8]>,
     pub(super) observer: Observer,
     pub(super) contract: Contract,
     pub(super) mutant: Mutant,
@@ -125,6 +128,7 @@ impl Process for KvNode {
             next_request,
             replies: Vec::new(),
             outputs: Vec::new(),
+            empty_payload: [].into(),
             observer,
             follower_reads: config.follower_reads,
             codec,
@@ -288,7 +292,11 @@ impl KvNode {
     fn input_of(&self, id: RequestId, request: &Request) -> Option<Input> {
         if let Some(command) = Command::of(request) {
             // Any node but the leader refuses a proposal without reading it, so a long command is not copied for that.
-            let payload = if self.is_primary() { command.encode() } else { [].into() };
+            let payload = if self.is_primary() {
+                command.encode()
+            } else {
+                Arc::clone(&self.empty_payload)
+            };
             return Some(Input::Propose { id, payload });
         }
         let ids = |list: &[u16]| list.iter().map(|id| NodeId(u64::from(*id))).collect();

@@ -6,13 +6,14 @@ mod tests;
 
 use super::limits;
 use super::node::KvNode;
-use raft_core::{Configuration, EntryId, Role, Status};
+use raft_core::{Configuration, EntryId, Role};
 use simulator::{Duration, NodeId};
 use squall::operation::Operation;
 use squall::recovery::keeps_majority;
 use squall::scenario::{Flip, log};
 use squall::system::{Cluster, Obstacle, Survivors};
 use std::collections::BTreeSet;
+use std::fmt;
 
 /// Returns the time that the most lagging members need to catch up, on top of the scenario's recovery time: one
 /// worst-case round trip and write for each window of missing entries. Assumes that upgrades may have left settings
@@ -57,12 +58,17 @@ pub fn leader<'w>(survivors: &Survivors<'w, KvNode>) -> Option<(NodeId, &'w KvNo
 
 /// Returns why the members have not all converged on the leader's state, or `None` if they have.
 pub fn obstacle(survivors: &Survivors<'_, KvNode>) -> Option<Obstacle> {
-    let (place, sentence) = unlike_leader(survivors)?;
+    let (place, sentence) = unlike_leader(survivors, fmt::format)?;
     Some(Obstacle {
         place,
         sentence,
         is_late: LATE.contains(&place),
     })
+}
+
+/// Returns whether there is no [`obstacle`], without putting one into words.
+pub(super) fn has_converged(survivors: &Survivors<'_, KvNode>) -> bool {
+    unlike_leader(survivors, |_| String::new()).is_none()
 }
 
 /// Obstacles that keep no client waiting.
@@ -74,64 +80,53 @@ const ANSWERED_WITHIN: u64 = 10;
 /// An obstacle to recovery: a short name and a sentence.
 type NamedObstacle = (&'static str, String);
 
-fn unlike_leader(survivors: &Survivors<'_, KvNode>) -> Option<NamedObstacle> {
+/// Writes the sentence of an obstacle, or leaves it out.
+type Describe = fn(fmt::Arguments<'_>) -> String;
+
+fn unlike_leader(survivors: &Survivors<'_, KvNode>, describe: Describe) -> Option<NamedObstacle> {
     let Some((leader, of_leader)) = leader(survivors) else {
-        return Some(("no-leader", "no node leads".to_owned()));
+        return Some(("no-leader", describe(format_args!("no node leads"))));
     };
     let want = of_leader.raft().status();
     if want.commit < want.last_index {
-        let message = format!(
+        let message = format_args!(
             "{leader} leads and has committed {} of {} entries",
             want.commit, want.last_index
         );
-        return Some(("uncommitted-tail", message));
+        return Some(("uncommitted-tail", describe(message)));
     }
     if want.joint {
-        return Some((
-            "joint",
-            format!("{leader} leads and has not left the joint configuration"),
-        ));
+        let message = format_args!("{leader} leads and has not left the joint configuration");
+        return Some(("joint", describe(message)));
     }
     let members = of_leader.raft().configuration().1;
-    let is_member = |node: &NodeId| members.contains(raft_core::NodeId(node.0.into()));
-    survivors
-        .each()
-        .filter(|(node, _)| is_member(node))
-        .find_map(|(node, process)| {
-            let Some(process) = process else {
-                return Some(("node-down", format!("{node} is down")));
-            };
-            let differs = || {
-                let message =
-                    || format!("{node} and leader {leader} have applied the same entries but differ in state");
-                (process.store().hash() != of_leader.store().hash()).then(|| ("state-differs", message()))
-            };
-            unlike(node, &process.raft().status(), leader, &want)
-                .or_else(differs)
-                .or_else(|| silent(node, process))
-        })
-}
-
-/// Checks for a request that a member has neither answered nor abandoned. Former members are exempt, since they may
-/// never learn the outcome.
-fn silent(node: NodeId, process: &KvNode) -> Option<NamedObstacle> {
-    let waits = process.longest_wait();
-    let is_long = waits > ANSWERED_WITHIN * process.raft().config().election_timeout_max;
-    is_long.then(|| {
-        let message = format!("{node} has not answered a request for at least {}", Duration(waits));
-        ("request-unanswered", message)
-    })
-}
-
-fn unlike(node: NodeId, have: &Status, leader: NodeId, want: &Status) -> Option<NamedObstacle> {
-    let same = (have.term, have.last_index, have.applied) == (want.term, want.last_index, want.applied);
-    (!same).then(|| {
-        let message = format!(
-            "{node} has applied {1} of {2} entries in term {0}, and the leader {leader} {4} of {5} in term {3}",
-            have.term, have.applied, have.last_index, want.term, want.applied, want.last_index
-        );
-        ("not-converged", message)
-    })
+    for (node, process) in survivors.each() {
+        // A former member may never learn what became of the log, or of its clients' requests.
+        if !members.contains(raft_core::NodeId(node.0.into())) {
+            continue;
+        }
+        let Some(process) = process else {
+            return Some(("node-down", describe(format_args!("{node} is down"))));
+        };
+        let have = process.raft().status();
+        if (have.term, have.last_index, have.applied) != (want.term, want.last_index, want.applied) {
+            let message = format_args!(
+                "{node} has applied {} of {} entries in term {}, and the leader {leader} {} of {} in term {}",
+                have.applied, have.last_index, have.term, want.applied, want.last_index, want.term
+            );
+            return Some(("not-converged", describe(message)));
+        }
+        if process.store().hash() != of_leader.store().hash() {
+            let message = format_args!("{node} and leader {leader} have applied the same entries but differ in state");
+            return Some(("state-differs", describe(message)));
+        }
+        let waited = Duration(process.longest_wait());
+        if waited.0 > ANSWERED_WITHIN * process.raft().config().election_timeout_max {
+            let message = format_args!("{node} has not answered a request for at least {waited}");
+            return Some(("request-unanswered", describe(message)));
+        }
+    }
+    None
 }
 
 /// The state of a surviving node that matters for elections.

@@ -109,7 +109,7 @@ impl std::error::Error for BadSnapshot {}
 /// The replicated state. Equal histories of commands give equal stores and equal hashes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Store {
-    values: BTreeMap<Key, Value>,
+    values: BTreeMap<Key, HashedValue>,
     objects: BTreeMap<Key, Object>,
     sessions: Sessions<Reply>,
     /// If sessions expire: the number of each client's latest command. It outlives the session and its reply, so that
@@ -125,6 +125,16 @@ pub struct Store {
     /// `NondeterministicApply` does.
     #[serde(skip)]
     pub(super) mutant_clock: u64,
+}
+
+/// A value with its part of the store's hash, so that replacing it need not read it again.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(transparent)]
+struct HashedValue {
+    value: Value,
+    /// `None` in a value from a snapshot.
+    #[serde(skip)]
+    hash: Option<u64>,
 }
 
 /// The result of applying a command.
@@ -265,9 +275,14 @@ impl Store {
     }
 
     fn set(&mut self, key: Key, value: Value) {
-        self.hash ^= hash_value(key, &value);
-        if let Some(earlier) = self.values.insert(key, value) {
-            self.hash ^= hash_value(key, &earlier);
+        let hash = hash_value(key, &value);
+        self.hash ^= hash;
+        let hashed = HashedValue {
+            value,
+            hash: Some(hash),
+        };
+        if let Some(earlier) = self.values.insert(key, hashed) {
+            self.hash ^= earlier.hash.unwrap_or_else(|| hash_value(key, &earlier.value));
         }
     }
 
@@ -292,12 +307,15 @@ impl Store {
 
     /// The value of a key; empty if it has none.
     pub fn get(&self, key: Key) -> Value {
-        self.values.get(&key).cloned().unwrap_or_default()
+        self.values
+            .get(&key)
+            .map(|hashed| hashed.value.clone())
+            .unwrap_or_default()
     }
 
     /// Borrows the value of a key, which is empty if it has none.
     fn peek(&self, key: Key) -> &str {
-        self.values.get(&key).map_or("", |value| value)
+        self.values.get(&key).map_or("", |hashed| &hashed.value)
     }
 
     /// Encodes the whole store, including sessions, for a snapshot.
@@ -337,7 +355,7 @@ impl Store {
         let values = self
             .values
             .iter()
-            .map(|(key, value)| (format!("k{key}"), format!("{value:?}")));
+            .map(|(key, HashedValue { value, .. })| (format!("k{key}"), format!("{value:?}")));
         let json = |object: &Object| serde_json::to_string(object).unwrap_or_default();
         let objects = self
             .objects
@@ -383,7 +401,7 @@ impl Store {
     pub(super) fn hashed_values(&self) -> impl Iterator<Item = (Key, &Value, u64)> {
         self.values
             .iter()
-            .map(|(key, value)| (*key, value, hash_value(*key, value)))
+            .map(|(key, HashedValue { value, .. })| (*key, value, hash_value(*key, value)))
     }
 
     /// Returns the latest reply and the hash of each session.
@@ -490,6 +508,17 @@ mod tests {
         );
         assert_eq!(apply(&mut store, &request(2, 1, append("b"))), Some(Reply::Done));
         assert_eq!((&*store.get(1), store.hash()), ("ab", hash));
+    }
+
+    #[test]
+    fn a_replaced_value_leaves_the_hash_even_if_it_came_from_a_snapshot() {
+        let mut store = Store::new(None);
+        apply(&mut store, &request(1, 1, append("a")));
+        let restored = Store::decode(&store.encode()).unwrap();
+        for mut store in [store, restored] {
+            apply(&mut store, &request(1, 2, append("b")));
+            assert_eq!(store.hash(), store.rehash());
+        }
     }
 
     #[test]

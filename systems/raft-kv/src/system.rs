@@ -291,6 +291,10 @@ impl System for RaftKv {
         recovery::obstacle(survivors)
     }
 
+    fn is_free_of_obstacles(&self, survivors: &Survivors<'_, KvNode>) -> bool {
+        recovery::has_converged(survivors)
+    }
+
     fn progress(&self, process: &KvNode) -> NodeProgress {
         let status = process.raft().status();
         NodeProgress {

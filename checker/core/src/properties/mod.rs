@@ -395,6 +395,7 @@ impl Properties {
     /// # Errors
     ///
     /// See [`observe`](Self::observe).
+    #[inline]
     pub fn event_over(&mut self) -> PropertyResult {
         if let Some(violation) = &self.violation {
             cold_path();

@@ -1,7 +1,9 @@
 //! A screened run ends as the full run of its seed does, unless only a skipped conformance check would fail.
 
+use squall_engine::parameters::Parameters;
 use squall_engine::run::{Conformance, RunOptions, RunReport, guarded, screen};
 use squall_engine::scenario::{self, Scenario};
+use std::borrow::Cow;
 
 fn builtin(name: &str, settings: &[(&str, &str)]) -> Scenario {
     let settings: Vec<_> = settings
@@ -33,6 +35,30 @@ fn a_passing_run_has_the_same_report() {
         let skipped = screen(&scenario, seed, options, Conformance::Skipped);
         assert_eq!((skipped.digest, skipped.failure), (full.digest, None));
         assert_eq!((&checked.resolved, &skipped.resolved), (&full.resolved, &full.resolved));
+    }
+}
+
+#[test]
+fn a_scenario_is_copied_only_if_a_draw_changes_it() {
+    let mut single = builtin("storm", &[]);
+    let draw = Parameters::new(&single, 1);
+    draw.fix(&mut single);
+    assert!(matches!(draw.to_fixed(&single), Cow::Borrowed(_)));
+    let changes: [fn(&mut Parameters); 7] = [
+        |draw| draw.nodes += 1,
+        |draw| draw.spares += 1,
+        |draw| draw.clients += 1,
+        |draw| draw.keys += 1,
+        |draw| draw.operations += 1,
+        |draw| draw.value_bytes += 1,
+        |draw| draw.sticky = !draw.sticky,
+    ];
+    for change in changes {
+        let mut other = draw;
+        change(&mut other);
+        let mut expected = single.clone();
+        other.fix(&mut expected);
+        assert_eq!(*other.to_fixed(&single), expected);
     }
 }
 

@@ -222,7 +222,7 @@ impl RecoveryProgress {
             return false;
         }
         let obstacle_free = self.note(Milestone::Elect, now, || system.is_led(survivors))
-            && self.note_now(Milestone::Converge, now, || system.obstacle(survivors).is_none());
+            && self.note_now(Milestone::Converge, now, || system.is_free_of_obstacles(survivors));
         obstacle_free && served
     }
 

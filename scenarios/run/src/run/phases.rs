@@ -13,8 +13,7 @@ use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use simulator::pulse::Stage;
 use simulator::{NodeId, Process, Step, StepKind, Target, Time};
-use squall_scenario::parameters::Parameters;
-use squall_scenario::scenario::{PermanentLoss, Scenario};
+use squall_scenario::scenario::PermanentLoss;
 use std::collections::BTreeSet;
 
 /// Tells `fire_due_faults` that no event is left at this instant, so that no fault waits for one.
@@ -153,7 +152,7 @@ impl<S: System> Run<'_, S> {
         let mut retired = self.world.nodes().filter(|node| self.world.is_retired(*node));
         // A scenario may list several cluster sizes. The deadlines must depend only on the one that was drawn, because
         // a replay of this run knows no other.
-        let sized = copy_with_draw(self.scenario, &self.draw);
+        let sized = self.draw.to_fixed(self.scenario);
         self.phase = Phase::Recovery(Box::new(Recovering {
             faults_applied,
             progress: RecoveryProgress::new(self.system, &sized, self.faults_end, extra_time, &self.world),
@@ -351,13 +350,6 @@ impl<S: System> Run<'_, S> {
     pub(super) fn begin_long_work(&self) {
         self.world.pulse().enter(Stage::Concluding);
     }
-}
-
-/// Not generic, so that no system's crate compiles the clone of a scenario.
-fn copy_with_draw(scenario: &Scenario, draw: &Parameters) -> Scenario {
-    let mut sized = scenario.clone();
-    draw.fix(&mut sized);
-    sized
 }
 
 /// Returns whether a step could advance recovery. Nodes converge through messages, syncs and applied entries; clients

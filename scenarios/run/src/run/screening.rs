@@ -53,15 +53,20 @@ fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Co
     if !saves_work || is_meant_to_fail {
         return None;
     }
-    let mut lean = Scenario::clone(&resolved);
-    lean.expect.online = false;
-    lean.expect.properties.retain(|property| !is_skipped(property));
+    let is_drawn_by_swarm = matches!(resolved, Cow::Owned(_));
+    let kept = expect.properties.iter().filter(|property| !is_skipped(property));
+    let kept = kept.cloned().collect();
+    let mut lean = resolved.into_owned();
+    let all_properties = std::mem::replace(&mut lean.expect.properties, kept);
+    let was_online = std::mem::replace(&mut lean.expect.online, false);
     let mut request = RunRequest::new(&lean, seed, options);
     request.source = Source::ResolvedSeed;
     let mut report = request.execute();
     // If the seed drew its own scenario from a `[swarm]`, the report has that one, with all its checks.
-    if let Cow::Owned(drawn_by_swarm) = resolved {
-        report.resolved = Some(Box::new(drawn_by_swarm));
+    if is_drawn_by_swarm {
+        lean.expect.properties = all_properties;
+        lean.expect.online = was_online;
+        report.resolved = Some(Box::new(lean));
     }
     Some(report)
 }

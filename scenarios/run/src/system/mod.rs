@@ -290,6 +290,13 @@ pub trait System: Sized + Send + Sync + 'static {
         None
     }
 
+    /// Returns whether there is no [`obstacle`](Self::obstacle). This is asked after most events of a recovery, so a
+    /// system may answer it without writing a sentence.
+    #[doc(hidden)]
+    fn is_free_of_obstacles(&self, survivors: &Survivors<'_, Self::Process>) -> bool {
+        self.obstacle(survivors).is_none()
+    }
+
     /// Returns a node's replication progress. As long as it grows on some node, the cluster counts as still recovering.
     /// By default, only served client operations count as progress.
     fn progress(&self, process: &Self::Process) -> NodeProgress {

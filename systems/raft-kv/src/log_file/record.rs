@@ -13,6 +13,8 @@ use std::sync::Arc;
 const BODY_BYTES_MAX: usize = 64 << 20;
 /// `magic | length | checksum | chain | epoch: u32 LE each | offset | follows | durable: u64 LE each`.
 const HEADER_BYTES: usize = 44;
+/// Most records are shorter than this, apart from their snapshot.
+const USUAL_BYTES: usize = 512;
 /// The checksum covers everything after it.
 const CHECKED_FROM: usize = 12;
 /// A larger epoch in an unverified header is garbage, and would leave too few epochs for the future.
@@ -165,6 +167,9 @@ impl<'a> Body<BorrowedEntries<'a>> {
     /// Encodes the record into `buffer`, replacing its contents, and returns the checksum.
     pub fn encode(&self, header: &Header, buffer: &mut Vec<u8>) -> u32 {
         buffer.clear();
+        // A buffer that grew just for the snapshot would be copied whole to add the fields after it.
+        let snapshot_bytes = self.snapshot.as_ref().map_or(0, |snapshot| snapshot.data.len());
+        buffer.reserve(snapshot_bytes + USUAL_BYTES);
         buffer.resize(HEADER_BYTES, 0);
         let mut bytes = std::mem::take(buffer);
         squall::kit::encode_into(self, &mut bytes);
