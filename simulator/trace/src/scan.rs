@@ -1,6 +1,9 @@
 //! Scans text that is known to be valid JSON, without parsing it into values.
 //!
 //! The scanner finds fields of an object and abbreviates lines. It returns an error on unexpected input.
+//!
+//! A story scans each line many times, and a user's profile leaves this crate unoptimised. So the loops over bytes use
+//! indexes: an iterator would cost several calls for each byte.
 
 /// The maximum length in bytes of a string that abbreviation leaves intact.
 const TEXT_MAX: usize = 256;
@@ -105,64 +108,69 @@ pub(super) fn is_tree_small(text: &str) -> bool {
 }
 
 fn expect(bytes: &[u8], at: usize, byte: u8) -> Result<(), Unclear> {
-    if bytes.get(at) == Some(&byte) {
+    if at < bytes.len() && bytes[at] == byte {
         Ok(())
     } else {
         Err(Unclear)
     }
 }
 
-fn space_end(bytes: &[u8], at: usize) -> usize {
-    let is_space = |byte: &&u8| byte.is_ascii_whitespace();
-    at + bytes[at.min(bytes.len())..].iter().take_while(is_space).count()
+fn space_end(bytes: &[u8], mut at: usize) -> usize {
+    while at < bytes.len() && bytes[at].is_ascii_whitespace() {
+        at += 1;
+    }
+    at
 }
 
 /// Returns the offset just past the string whose opening quote is at `at`.
 fn string_end(bytes: &[u8], at: usize) -> At {
+    // Most strings end before this, sooner than a search could begin.
+    let search_from = at + 16;
     let mut next = at + 1;
-    loop {
-        match bytes.get(next).ok_or(Unclear)? {
+    while next < bytes.len() {
+        match bytes[next] {
             b'"' => return Ok(next + 1),
             b'\\' => next += 2,
-            _ => next += 1,
+            _ if next < search_from => next += 1,
+            _ => next += memchr::memchr2(b'"', b'\\', &bytes[next..]).ok_or(Unclear)?,
         }
     }
+    Err(Unclear)
 }
 
 /// Returns the offset just past the value that begins at `at`.
 fn value_end(bytes: &[u8], at: usize) -> At {
     let mut depth = 0_usize;
     let mut next = at;
-    loop {
-        match bytes.get(next).ok_or(Unclear)? {
+    while next < bytes.len() {
+        match bytes[next] {
             b'"' => next = string_end(bytes, next)?,
             b'{' | b'[' => {
                 depth += 1;
                 next += 1;
-                continue;
             }
             b'}' | b']' if depth > 0 => {
                 depth -= 1;
                 next += 1;
             }
-            b',' | b':' if depth > 0 => {
-                next += 1;
-                continue;
-            }
+            b',' | b':' if depth > 0 => next += 1,
+            b',' | b'}' | b']' => return Err(Unclear),
             byte if byte.is_ascii_whitespace() => next += 1,
-            _ => {
-                let is_scalar = |byte: &&u8| !matches!(byte, b',' | b'}' | b']' | b' ' | b'\n' | b'\r' | b'\t');
-                let length = bytes[next..].iter().take_while(is_scalar).count();
-                if length == 0 {
-                    return Err(Unclear);
-                }
-                next += length;
-            }
+            _ => next = scalar_end(bytes, next),
         }
         if depth == 0 {
             return Ok(next);
         }
     }
+    Err(Unclear)
+}
+
+/// Returns the offset just past the number or word that begins at `at`.
+fn scalar_end(bytes: &[u8], mut at: usize) -> usize {
+    while at < bytes.len() && !matches!(bytes[at], b',' | b'}' | b']' | b' ' | b'\n' | b'\r' | b'\t') {
+        at += 1;
+    }
+    at
 }
 
 /// Returns `line` with its `message` abbreviated: long strings and long lists of scalars are reduced to a prefix and a

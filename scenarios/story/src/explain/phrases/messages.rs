@@ -182,13 +182,20 @@ fn open_envelope(message: &Value) -> Option<(String, Value)> {
 pub(crate) fn name_type(event: &Event) -> String {
     let fields = event.fields.unpack();
     // Parsing is slow, and without a capital a message has no variant.
-    let has_capital = fields
-        .line()
-        .is_none_or(|line| line.bytes().any(|byte| byte.is_ascii_uppercase()));
+    let has_capital = fields.line().is_none_or(|line| has_capital(line.as_bytes()));
     match has_capital.then(|| open_envelope(&fields.value("message")?)).flatten() {
         Some((variant, _)) => plain(&variant),
         None => plain(&fields.text("type").unwrap_or_default()),
     }
+}
+
+/// A user's profile leaves this crate unoptimised, and an iterator would then cost several calls for each byte.
+fn has_capital(line: &[u8]) -> bool {
+    let mut at = 0;
+    while at < line.len() && !line[at].is_ascii_uppercase() {
+        at += 1;
+    }
+    at < line.len()
 }
 
 /// Lists the fields of a Raft message that matter to the failure.
