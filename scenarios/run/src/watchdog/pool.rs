@@ -9,9 +9,9 @@ use squall_base::{deadlines, threads};
 use std::any::Any;
 use std::marker::PhantomData;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::sync::{Arc, Mutex};
-use std::thread::JoinHandle;
+use std::thread::{JoinHandle, Thread};
 use std::time::Duration;
 
 /// The interval between looks at the threads and at the interruption flag.
@@ -100,25 +100,45 @@ enum Message {
 #[inline(never)]
 fn open_channel() -> (Outbox, Inbox) {
     let (sender, receiver) = sync_channel(BACKLOG);
-    (Outbox(sender), Inbox(receiver))
+    let caller = std::thread::current();
+    (Outbox { sender, caller }, Inbox(receiver))
 }
 
 #[derive(Clone)]
-struct Outbox(SyncSender<Message>);
+struct Outbox {
+    sender: SyncSender<Message>,
+    /// The thread that has started the pool. It parks instead of waiting on the channel, so a sender can let it sleep.
+    caller: Thread,
+}
 
 impl Outbox {
     #[inline(never)]
     fn send(&self, message: Message) {
-        let _ = self.0.send(message);
+        self.send_quietly(message);
+        self.caller.unpark();
+    }
+
+    #[inline(never)]
+    fn send_quietly(&self, message: Message) {
+        if let Err(TrySendError::Full(message)) = self.sender.try_send(message) {
+            // Only the caller can make room.
+            self.caller.unpark();
+            let _ = self.sender.send(message);
+        }
     }
 }
 
 struct Inbox(Receiver<Message>);
 
 impl Inbox {
+    /// Returns the next message. If there is none, waits for at most `patience`.
     #[inline(never)]
     fn receive(&self, patience: Duration) -> Option<Message> {
-        self.0.recv_timeout(patience).ok()
+        if let Ok(message) = self.0.try_recv() {
+            return Some(message);
+        }
+        std::thread::park_timeout(patience);
+        self.0.try_recv().ok()
     }
 }
 
@@ -174,6 +194,13 @@ impl<J, T: Send + 'static> Worker<J, T> {
     /// Sends a result to the pool's caller, if it still listens.
     pub fn send(&self, result: T) {
         self.sender.send(Message::Done(Box::new(result)));
+    }
+
+    /// Like [`send`](Self::send), but the caller sees the result only when it next wakes, within a moment. Waking it
+    /// for each result would add much to the cost of short jobs.
+    #[doc(hidden)]
+    pub fn send_quietly(&self, result: T) {
+        self.sender.send_quietly(Message::Done(Box::new(result)));
     }
 }
 

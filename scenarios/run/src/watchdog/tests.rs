@@ -73,3 +73,17 @@ fn a_panic_of_the_work_reaches_the_caller() {
     let panic = std::panic::catch_unwind(|| watch::<()>(PoolOptions::new(&NEVER), work, |_| {})).unwrap_err();
     assert_eq!(panic.downcast_ref(), Some(&7_u8));
 }
+
+#[test]
+fn quiet_results_all_arrive_in_order_even_beyond_the_backlog() {
+    let pool = WorkerPool::<(), u32>::start(PoolOptions::new(&NEVER), |worker| {
+        for number in 0..50_000 {
+            worker.send_quietly(number);
+        }
+    });
+    let results = pool.filter_map(|event| match event {
+        PoolEvent::Done(number) => Some(number),
+        _ => None,
+    });
+    assert!(results.eq(0..50_000));
+}

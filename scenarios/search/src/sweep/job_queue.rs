@@ -81,7 +81,12 @@ impl JobQueue {
             let Some(outcome) = outcome else { return };
             let scenario = self.jobs.schedule.look_up(index).scenario;
             self.spent_us[scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);
-            worker.send((index, outcome));
+            // A failure must be reported at once, since the next run may take the process down.
+            if outcome.failure.is_some() {
+                worker.send((index, outcome));
+            } else {
+                worker.send_quietly((index, outcome));
+            }
         }
     }
 
