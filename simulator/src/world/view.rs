@@ -72,6 +72,12 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.network.effective().contains(&id) || self.kernel.holds.effective().contains(&id)
     }
 
+    /// Returns a count that grows whenever [`is_effective`](Self::is_effective) comes to hold for one more fault.
+    #[doc(hidden)]
+    pub fn count_effective(&self) -> usize {
+        self.kernel.network.effective().len() + self.kernel.holds.effective().len()
+    }
+
     /// Returns the number of queued events.
     pub fn queued(&self) -> usize {
         self.kernel.queue.len()

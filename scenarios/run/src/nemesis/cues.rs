@@ -18,6 +18,30 @@ pub(crate) struct Sign {
     pub kind: Option<&'static str>,
 }
 
+/// The messages of one kind.
+#[derive(Clone, Debug)]
+struct KindCount {
+    kind: &'static str,
+    sent: u64,
+    /// The wanted cues that such a message can be.
+    cues: Vec<Cue>,
+}
+
+impl KindCount {
+    fn new(kind: &'static str, wanted: &[Cue]) -> Self {
+        let mut cues = Vec::new();
+        // A cue may ask for any message, for this kind by name, or for any rare kind.
+        for kinds in [Kinds::Any, Kinds::Named(kind), Kinds::Rare] {
+            for cue in [Cue::Sent(kinds), Cue::Incoming(kinds)] {
+                if wanted.contains(&cue) {
+                    cues.push(cue);
+                }
+            }
+        }
+        Self { kind, sent: 0, cues }
+    }
+}
+
 /// Turns a run's steps into signs.
 #[derive(Clone, Debug)]
 pub(crate) struct CueWatcher {
@@ -25,7 +49,7 @@ pub(crate) struct CueWatcher {
     wanted: Vec<Cue>,
     signs: Vec<Sign>,
     /// The number of messages so far, by kind and in all.
-    counts: Vec<(&'static str, u64)>,
+    counts: Vec<KindCount>,
     total: u64,
     /// For each node, whether it considered itself the primary after its last step.
     leads: Vec<bool>,
@@ -35,6 +59,8 @@ pub(crate) struct CueWatcher {
     epoch: u64,
     /// The holds that have not caught a message yet, with their targets.
     empty_holds: Vec<(CutId, NodeId)>,
+    /// How many faults had had an effect when those holds were last looked at. `None` if one has begun since.
+    effective: Option<usize>,
 }
 
 impl CueWatcher {
@@ -49,18 +75,26 @@ impl CueWatcher {
             losses: vec![0; nodes.into()],
             epoch: 0,
             empty_holds: Vec::new(),
+            effective: None,
         })
     }
 
-    /// Removes and returns the signs so far, in order.
-    pub(crate) fn take(&mut self) -> Vec<Sign> {
-        std::mem::take(&mut self.signs)
+    /// Returns the signs of this step, in order.
+    #[inline]
+    pub(crate) fn signs(&self) -> &[Sign] {
+        &self.signs
+    }
+
+    /// Forgets the signs of this step.
+    #[inline]
+    pub(crate) fn end_step(&mut self) {
+        self.signs.clear();
     }
 
     /// Records that a cue has occurred, if a fault waits for it.
     fn signal(&mut self, cue: Cue, node: NodeId, kind: Option<&'static str>) {
         let sign = Sign { cue, node, kind };
-        // The signs are taken after each step, so a broadcast counts once for its sender.
+        // The signs are forgotten after each step, so a broadcast counts once for its sender.
         if self.wanted.contains(&cue) && !self.signs.contains(&sign) {
             self.signs.push(sign);
         }
@@ -69,18 +103,20 @@ impl CueWatcher {
     /// Counts a message that has left a node, and signals the cues about it for its sender and its receiver.
     pub(crate) fn note_departure(&mut self, departure: Departure) {
         let Departure { from, to, kind, .. } = departure;
-        let known = self.counts.iter().position(|(other, _)| *other == kind);
+        let known = self.counts.iter().position(|count| count.kind == kind);
         let place = known.unwrap_or_else(|| {
-            self.counts.push((kind, 0));
+            self.counts.push(KindCount::new(kind, &self.wanted));
             self.counts.len() - 1
         });
-        self.counts[place].1 += 1;
+        self.counts[place].sent += 1;
         self.total += 1;
-        // A cue may ask for any message, for this kind by name, or for any rare kind.
-        let rare = (self.counts[place].1 * RARE <= self.total).then_some(Kinds::Rare);
-        for kinds in [Kinds::Any, Kinds::Named(kind)].into_iter().chain(rare) {
-            self.signal(Cue::Sent(kinds), from, Some(kind));
-            self.signal(Cue::Incoming(kinds), to, Some(kind));
+        let is_rare = self.counts[place].sent * RARE <= self.total;
+        for index in 0..self.counts[place].cues.len() {
+            match self.counts[place].cues[index] {
+                Cue::Sent(Kinds::Rare) | Cue::Incoming(Kinds::Rare) if !is_rare => {}
+                cue @ Cue::Sent(_) => self.signal(cue, from, Some(kind)),
+                cue => self.signal(cue, to, Some(kind)),
+            }
         }
     }
 
@@ -118,14 +154,20 @@ impl CueWatcher {
 
     pub(crate) fn note_hold(&mut self, id: CutId, node: NodeId) {
         self.empty_holds.push((id, node));
+        self.effective = None;
     }
 
     pub(crate) fn note_release(&mut self, id: CutId) {
         self.empty_holds.retain(|(other, _)| *other != id);
     }
 
-    /// Looks for holds that have caught their first message, which is not a step of its own.
-    pub(crate) fn find_catches(&mut self, has_caught: impl Fn(CutId) -> bool) {
+    /// Looks for holds that have caught their first message, which is not a step of its own. There is none unless
+    /// the number of `effective` faults has grown.
+    pub(crate) fn find_catches(&mut self, effective: usize, has_caught: impl Fn(CutId) -> bool) {
+        if self.effective == Some(effective) {
+            return;
+        }
+        self.effective = Some(effective);
         while let Some(place) = self.empty_holds.iter().position(|(id, _)| has_caught(*id)) {
             let (_, node) = self.empty_holds.remove(place);
             self.signal(Cue::Held, node, None);

@@ -230,11 +230,11 @@ impl<'a> Triggers<'a> {
         let mut has_exclusive_fired = false;
         for number in 0..self.armed.len() {
             let armed = &mut self.armed[number];
-            let is_exclusive = self.exclusive.contains(armed.fault);
-            if armed.awaited != awaited || is_exclusive && has_exclusive_fired {
+            if armed.awaited != awaited {
                 continue;
             }
-            if self.exclusive.is_repeat(armed.fault, node) {
+            let is_exclusive = self.exclusive.contains(armed.fault);
+            if is_exclusive && has_exclusive_fired || self.exclusive.is_repeat(armed.fault, node) {
                 continue;
             }
             let probability = Ratio::from_ppm(armed.trigger.probability_ppm);

@@ -38,7 +38,7 @@ impl<S: System> Run<'_, S> {
             cues.note_candidate(candidate);
         }
         // A hold is a fault that keeps messages back. The first message that it catches is a cue.
-        cues.find_catches(|id| self.world.is_effective(id));
+        cues.find_catches(self.world.count_effective(), |id| self.world.is_effective(id));
         match (step.kind, step.node) {
             (StepKind::Restarted, Some(node)) => cues.note_restart(node, self.world.broken_promises(node)),
             (StepKind::Held { id }, Some(node)) => cues.note_hold(id, node),
@@ -60,12 +60,13 @@ impl<S: System> Run<'_, S> {
         for departure in self.world.take_departures() {
             cues.note_departure(departure);
         }
-        for sign in cues.take() {
+        for &sign in cues.signs() {
             self.triggers.take_sign(step.time, sign);
             if let (Some(aim), Cue::NewLeader) = (&mut self.aim, sign.cue) {
                 aim.note_new_leader(step.time, sign.node);
             }
         }
+        cues.end_step();
         if self.aim.as_ref().is_some_and(|aim| aim.has_prompts()) {
             self.schedule_calls();
         }
