@@ -160,6 +160,7 @@ impl Writes {
         self.last_id = self.next_id();
         let hard_state = core::mem::take(&mut self.hard_state_changed).then_some(hard_state);
         self.hard_states_in_flight += usize::from(hard_state.is_some());
+        // Most writes have one entry or none, for which this is quicker than `collect`.
         let unwritten = log.from(self.written + 1);
         let mut entries = Vec::with_capacity(unwritten.len());
         for entry in unwritten {

@@ -57,6 +57,7 @@ pub(super) struct Interned {
 }
 
 impl Interned {
+    #[inline]
     pub(super) fn new() -> Self {
         Interned {
             texts: Texts::new(),
@@ -65,6 +66,7 @@ impl Interned {
     }
 
     /// Makes room for `count` more texts of `bytes` in all, so that earlier ones are not hashed or copied again.
+    #[inline]
     pub(super) fn reserve_texts(&mut self, count: usize, bytes: usize) {
         let Texts { buffer, ends, index } = &mut self.texts;
         buffer.reserve(bytes);
@@ -249,6 +251,7 @@ struct Texts {
 }
 
 impl Texts {
+    #[inline]
     fn new() -> Self {
         let mut texts = Texts {
             buffer: String::new(),

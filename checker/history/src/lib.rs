@@ -96,12 +96,14 @@ impl Default for History {
 impl History {
     /// Makes room for this many more operations, each with a text of its own, and for the bytes of those texts.
     #[doc(hidden)]
+    #[inline]
     pub fn reserve(&mut self, operations: usize, text_bytes: usize) {
         self.records.reserve(operations);
         self.values.reserve_texts(operations, text_bytes);
     }
 
     /// Creates an empty history.
+    #[inline]
     pub fn new() -> Self {
         History {
             records: Vec::new(),

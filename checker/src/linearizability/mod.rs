@@ -55,7 +55,7 @@ pub use report::{Report, Unfinished, Verdict, count_keys, has_answers};
 
 use checker_core::linearizability::partition::Partitions;
 use checker_core::linearizability::search::Outcome;
-use checker_core::linearizability::search::erased::{AnyCompiled, AnyModel};
+use checker_core::linearizability::search::erased::{AnyCompiled, AnyModel, items};
 use checker_core::linearizability::search::timeline::Item;
 use checker_core::linearizability::witness::Replay;
 use methods::portfolio::{self, Decided};
@@ -497,22 +497,4 @@ impl<'a> Check<'a> {
             }
         }
     }
-}
-
-/// Returns the items to search: all operations of the partition except reads of unknown outcome, which carry no
-/// information.
-fn items(history: &History, ids: &[OperationId], compiled: &dyn AnyCompiled) -> Vec<Item> {
-    let mut items = Vec::with_capacity(ids.len());
-    for (step, &id) in ids.iter().enumerate() {
-        let operation = history.operation(id);
-        if operation.returned.is_some() || !compiled.is_read_only(step) {
-            items.push(Item {
-                step: step as u32,
-                call: operation.call,
-                returned: operation.returned,
-                required: operation.returned.is_some(),
-            });
-        }
-    }
-    items
 }

@@ -14,10 +14,11 @@
 //   strings, and `operation/store` a state machine for all of them, with sessions.
 // - `records` is a file of checksummed records, and `timers` multiplexes a node's single timer. `logbook` reports log
 //   activity once for both properties and trace, and `decided` checks agreement for logs that are not Raft's.
-// - `encoding` turns values into bytes, for `records` and `kit`.
+// - `encoding` turns values into bytes, for `records` and `kit`. `checksum` hashes them.
 // - `out_of_line` keeps long clones out of the crates of systems.
 // - `situations` is coverage beyond faults, with the landmarks that a search sees.
 // - `kit` has the parts of a driver for a consensus library, and its usual mistakes as planted bugs.
+mod checksum;
 pub mod decided;
 mod encoding;
 pub mod kit;

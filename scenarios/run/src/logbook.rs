@@ -43,6 +43,7 @@ mod held;
 
 pub use checker::properties::{ProposalOutcome, Role};
 
+use crate::checksum::hash_bytes;
 use crate::system::{NodeProgress, Reporter};
 use checker::properties::{EntryMark, Fact, Observation};
 use held::HeldLog;
@@ -52,7 +53,6 @@ use simulator::trace::events::{
 };
 use simulator::{Context, NodeId, Process};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The properties that need nothing beyond a logbook's own methods, for
 /// [`System::log_properties`](crate::system::System::log_properties). Most others need a [`note`](Logbook::note).
@@ -151,7 +151,7 @@ impl Members {
 /// Hashes an entry's `content` for [`EntryMark`]; `sort` identifies the kind of entry. This is also suitable for
 /// chaining a state machine's hash over the applied entries.
 pub fn digest(content: &[u8], sort: u64) -> u64 {
-    xxh3_64_with_seed(content, sort)
+    hash_bytes(content, sort)
 }
 
 #[derive(Clone, Debug)]

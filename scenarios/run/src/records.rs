@@ -14,11 +14,11 @@
 //! assert_eq!((found.len(), records.len()), (0, 0));
 //! ```
 
+use crate::checksum::hash_bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use simulator::{Context, DiskImage, Process, SyncToken};
 use std::marker::PhantomData;
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The size in bytes of a record's header: 4 for the length of the body, and then 8 for the checksum.
 const HEAD: usize = 12;
@@ -139,7 +139,7 @@ fn begin_record(bytes: &mut Vec<u8>) {
 #[track_caller]
 fn finish_record(bytes: &mut [u8], chain: u64) -> u64 {
     let (head, body) = bytes.split_at_mut(HEAD);
-    let checksum = xxh3_64_with_seed(body, chain);
+    let checksum = hash_bytes(body, chain);
     let len = u32::try_from(body.len()).expect("a record takes less than 4 GiB");
     head[..4].copy_from_slice(&len.to_le_bytes());
     head[4..].copy_from_slice(&checksum.to_le_bytes());
@@ -151,7 +151,7 @@ fn find_first_body(bytes: &[u8], chain: u64) -> Option<(&[u8], u64)> {
     let len = u32::from_le_bytes(bytes.get(..4)?.try_into().ok()?) as usize;
     let checksum = u64::from_le_bytes(bytes.get(4..HEAD)?.try_into().ok()?);
     let body = bytes.get(HEAD..HEAD.checked_add(len)?)?;
-    if checksum != xxh3_64_with_seed(body, chain) {
+    if checksum != hash_bytes(body, chain) {
         return None;
     }
     Some((body, checksum))
@@ -181,7 +181,7 @@ mod tests {
         let (mut bytes, mut chain) = (Vec::new(), 0);
         for record in records {
             let body = postcard::to_allocvec(record).unwrap();
-            chain = xxh3_64_with_seed(&body, chain);
+            chain = xxhash_rust::xxh3::xxh3_64_with_seed(&body, chain);
             bytes.extend((body.len() as u32).to_le_bytes());
             bytes.extend(chain.to_le_bytes());
             bytes.extend(&body);

@@ -17,16 +17,27 @@ impl Damageable {
     /// The set is a minority of the smallest voter count the run can reach, so every configuration keeps a majority
     /// with reliable disks. If the scenario lifts the budget, it contains every node. The nodes that faults name are
     /// always in it.
+    #[inline]
     pub fn draw(scenario: &Scenario, nodes: u16, all: u16, seed: u64) -> Self {
-        let mut order: Vec<u16> = (0..all).collect();
-        if scenario.budget.damage == Damage::Minority {
-            Stream::new(seed, "budget", 0).shuffle(&mut order);
-            let fewest = scenario.fewest_voters(nodes.into()) as usize;
-            let is_named = |node: &u16| scenario.list_victims().any(|victim| victim == u32::from(*node));
-            order.sort_by_key(|node| !is_named(node));
-            order.truncate(order.partition_point(is_named).max((fewest - 1) / 2));
+        if scenario.budget.damage != Damage::Minority {
+            return (0..all).map(NodeId).collect();
         }
-        Self(order.into_iter().fold(0, |mask, node| mask | 1 << node))
+        let mut mask = 0_u64;
+        for victim in scenario.list_victims() {
+            if victim < u32::from(all) {
+                mask |= 1 << victim;
+            }
+        }
+        // Random nodes join those that faults name, until one more would be no minority.
+        let minority = (scenario.fewest_voters(nodes.into()) - 1) / 2;
+        let mut order: Vec<u16> = (0..all).collect();
+        Stream::new(seed, "budget", 0).shuffle(&mut order);
+        for node in order {
+            if mask.count_ones() < minority {
+                mask |= 1 << node;
+            }
+        }
+        Self(mask)
     }
 
     /// Returns whether `node` is in the set.

@@ -87,6 +87,7 @@ impl Feature {
     }
 
     /// Returns the features of one run of a scenario whose lists and swarm have been drawn.
+    #[inline]
     pub fn of_run(scenario: &Scenario, draw: &Parameters) -> Vec<Self> {
         let settings = scenario
             .known
@@ -101,6 +102,7 @@ impl Feature {
     }
 
     /// Returns the feature that a setting's value stands for, or `None` for its default.
+    #[inline]
     pub(crate) fn of_setting(setting: &'static Setting, value: SettingValue) -> Option<Self> {
         let level = match (value, setting.default()) {
             (value, default) if value == default || setting.is_fixed() => return None,
@@ -135,6 +137,7 @@ impl Feature {
         }
     }
 
+    #[inline]
     fn is_in(self, scenario: &Scenario, draw: &Parameters) -> bool {
         let ordered = |weight: fn(OrderMix) -> u32, is_it: fn(&Order) -> bool| {
             scenario.operator.is_some_and(|operator| weight(operator.mix) > 0)

@@ -31,6 +31,7 @@ pub struct Parameters {
 impl Parameters {
     /// Draws from the `setup` stream in field order. A single-valued choice also consumes a draw, so turning it into a
     /// list does not shift the other values.
+    #[inline]
     pub fn new(scenario: &Scenario, seed: u64) -> Self {
         let mut stream = Stream::new(seed, "setup", 0);
         let cluster = &scenario.cluster;
@@ -72,13 +73,23 @@ impl Parameters {
     #[doc(hidden)]
     pub fn to_fixed<'a>(&self, scenario: &'a Scenario) -> Cow<'a, Scenario> {
         let Scenario { cluster, workload, .. } = scenario;
-        let is_fixed = cluster.nodes.options() == [u32::from(self.nodes)]
-            && cluster.spares.options() == [u32::from(self.spares)]
-            && workload.clients.options() == [u32::from(self.clients)]
-            && workload.keys.options() == [u32::from(self.keys)]
-            && workload.operations.options() == [self.operations]
-            && workload.value_bytes.options() == [self.value_bytes]
-            && workload.sticky.options() == [self.sticky];
+        let Self {
+            nodes,
+            spares,
+            clients,
+            keys,
+            operations,
+            value_bytes,
+            sticky,
+            damageable: _,
+        } = *self;
+        let is_fixed = cluster.nodes.options() == [u32::from(nodes)]
+            && cluster.spares.options() == [u32::from(spares)]
+            && workload.clients.options() == [u32::from(clients)]
+            && workload.keys.options() == [u32::from(keys)]
+            && workload.operations.options() == [operations]
+            && workload.value_bytes.options() == [value_bytes]
+            && workload.sticky.options() == [sticky];
         let mut fixed = Cow::Borrowed(scenario);
         if !is_fixed {
             self.fix(fixed.to_mut());

@@ -44,7 +44,8 @@ pub struct KvNode {
     pub(super) replies: Vec<(u64, Option<Reply>)>,
     /// A reusable buffer for the core's outputs.
     outputs: Vec<Output>,
-    /// Stands in for a command that will be refused. All threads would share the count of `Arc::default()`.
+    /// Stands in for a command that will be refused. With `Arc::default()`, all threads would contend for one
+    /// reference count.
     empty_payload: Arc<[u8]>,
     pub(super) observer: Observer,
     pub(super) contract: Contract,

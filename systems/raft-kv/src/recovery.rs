@@ -67,7 +67,7 @@ pub fn obstacle(survivors: &Survivors<'_, KvNode>) -> Option<Obstacle> {
 }
 
 /// Returns whether there is no [`obstacle`], without putting one into words.
-pub(super) fn has_converged(survivors: &Survivors<'_, KvNode>) -> bool {
+pub(super) fn is_free_of_obstacles(survivors: &Survivors<'_, KvNode>) -> bool {
     unlike_leader(survivors, |_| String::new()).is_none()
 }
 

@@ -511,7 +511,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replaced_value_leaves_the_hash_even_if_it_came_from_a_snapshot() {
+    fn the_hash_forgets_a_replaced_value_even_one_from_a_snapshot() {
         let mut store = Store::new(None);
         apply(&mut store, &request(1, 1, append("a")));
         let restored = Store::decode(&store.encode()).unwrap();

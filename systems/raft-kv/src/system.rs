@@ -292,7 +292,7 @@ impl System for RaftKv {
     }
 
     fn is_free_of_obstacles(&self, survivors: &Survivors<'_, KvNode>) -> bool {
-        recovery::has_converged(survivors)
+        recovery::is_free_of_obstacles(survivors)
     }
 
     fn progress(&self, process: &KvNode) -> NodeProgress {

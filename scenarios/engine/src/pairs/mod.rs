@@ -1,4 +1,4 @@
-//! Pairwise coverage: how many runs had each [`Feature`] together with another feature, a fault class or a situation,
+//! Pairwise coverage: how many runs had each feature together with another feature, a fault class or a situation,
 //! and with two other features.
 //!
 //! Many bugs need two things at once, so a pair that no run had is a gap in what a sweep has tested. A feature counts
@@ -10,7 +10,6 @@ mod tests;
 use checker::sort;
 use serde::{Deserialize, Serialize};
 use squall_run::run::RunReport;
-use squall_scenario::features::Feature;
 use squall_scenario::scenario::Scenario;
 use std::borrow::Cow;
 
@@ -83,6 +82,11 @@ impl PairCounts {
             sort::ascending(names);
             names.dedup();
         }
+        Self::of_sorted(names, runs)
+    }
+
+    /// Like [`uniform`](Self::uniform), for lists that are sorted and have no name twice.
+    fn of_sorted(names: [Vec<Name>; 3], runs: u64) -> Self {
         let features = names[0].len();
         let mut counts = Self {
             runs,
@@ -95,7 +99,7 @@ impl PairCounts {
     }
 
     fn width(&self) -> usize {
-        self.names.iter().map(Vec::len).sum()
+        self.names[0].len() + self.names[1].len() + self.names[2].len()
     }
 
     /// Returns this table's column for each column of `other`, or `None` if it lacks one.
@@ -142,15 +146,7 @@ impl PairCounts {
 impl Pairs {
     /// Counts one run of `scenario`.
     pub fn of(scenario: &Scenario, report: &RunReport) -> Self {
-        let features = Feature::of_run(report.resolved.as_deref().unwrap_or(scenario), &report.draw);
-        let fired = report.exposure.iter().filter(|(_, count)| *count > 0);
-        let reached = report.situations.iter().filter(|(_, count)| *count > 0);
-        let names = [
-            features.into_iter().map(|feature| feature.name().into()).collect(),
-            fired.map(|(class, _)| class.name().into()).collect(),
-            reached.map(|(situation, _)| situation.name().into()).collect(),
-        ];
-        Self(PairCounts::uniform(names, 1))
+        Self(PairCounts::of_sorted(report.list_tested(scenario), 1))
     }
 
     /// Returns zero counts for the given features, fault classes and situations. Merging them into other counts makes

@@ -243,13 +243,14 @@ impl RecoveryProgress {
 
     /// Returns the unreached milestone with the earliest deadline, and that deadline. If all were reached but do not
     /// hold at once, the cluster must converge again.
-    #[inline]
     pub fn next_deadline(&self) -> (Milestone, Time) {
-        let open = Milestone::ALL
-            .into_iter()
-            .filter(|milestone| self.reached.at(*milestone).is_none());
-        let deadline = |milestone: Milestone| (milestone, self.deadlines[milestone as usize]);
-        let first = open.map(deadline).min_by_key(|(_, deadline)| *deadline);
+        let mut first = None;
+        for milestone in Milestone::ALL {
+            let deadline = self.deadlines[milestone as usize];
+            if self.reached.at(milestone).is_none() && first.is_none_or(|(_, earliest)| deadline < earliest) {
+                first = Some((milestone, deadline));
+            }
+        }
         first.unwrap_or((Milestone::Converge, self.last))
     }
 }

@@ -12,7 +12,8 @@
 // - `fork` is a paused run that can continue in many ways, and `branch` makes a run leave its seed at given moments.
 // - `cues` times faults by any system's messages and roles, and `aimed` times requests by them. `pace` measures a
 //   system for a swarm.
-// - `activity` counts what a run has exercised, and `deviation` lists the scripted events that did not happen.
+// - `activity` counts what a run has exercised, and `tested` names it. `deviation` lists the scripted events that did
+//   not happen.
 // - `growth`, `refusals`, `steady` and `spinning` check bounded logs, final refusals, service and commands without
 //   faults, and runaway timers.
 // - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
@@ -51,6 +52,7 @@ mod screening;
 mod spinning;
 mod steady;
 mod steady_warnings;
+mod tested;
 mod watch;
 
 pub use allowance::SizeLimit;

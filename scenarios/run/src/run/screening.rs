@@ -54,8 +54,9 @@ fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Co
         return None;
     }
     let is_drawn_by_swarm = matches!(resolved, Cow::Owned(_));
-    let kept = expect.properties.iter().filter(|property| !is_skipped(property));
-    let kept = kept.cloned().collect();
+    let mut kept = expect.properties.clone();
+    kept.retain(|property| !is_skipped(property));
+    // The checks are taken out and later put back, which is cheaper than a second copy of the scenario.
     let mut lean = resolved.into_owned();
     let all_properties = std::mem::replace(&mut lean.expect.properties, kept);
     let was_online = std::mem::replace(&mut lean.expect.online, false);

@@ -213,6 +213,7 @@ pub struct LogRules {
 }
 
 impl LogRules {
+    #[inline]
     pub(crate) fn of(known: &KnownNames, settings: &Settings, apart: &[NodeOverrides]) -> Self {
         let values = |setting| values_on_all_nodes(setting, known, settings, apart);
         let is_on = |value| value == SettingValue::Flag(true);
@@ -228,6 +229,7 @@ impl LogRules {
 
 impl Scenario {
     /// Summarizes the log settings that other parts of the scenario depend on.
+    #[inline]
     pub fn log_rules(&self) -> LogRules {
         LogRules::of(&self.known, &self.settings, &self.apart)
     }

@@ -35,6 +35,7 @@ pub(crate) const CHANCE_MIN: u64 = 1_000;
 
 impl Pace {
     /// Computes the timings for a scenario.
+    #[inline]
     pub fn of_scenario(scenario: &Scenario) -> Self {
         Self::of(
             &scenario.cluster,
@@ -55,6 +56,7 @@ impl Pace {
     }
 
     /// Computes the timings for a cluster with the given network and disks.
+    #[inline]
     pub fn of(cluster: &Cluster, rules: LogRules, network: &Network, disk: &Disk) -> Self {
         let middle = |range: DurationRange| u64::midpoint(range.min_ns, range.max_ns);
         let latency = network.latency.max_ns;
@@ -102,6 +104,7 @@ const WHOLE: u64 = 1_000_000;
 /// Returns the probability that an election produces a leader, in parts per million. An election fails if a second node
 /// campaigns while the first request is in flight, so all other timeouts, drawn over `spread`, must expire at least
 /// `split` after the first.
+#[inline]
 fn chance(split: u64, spread: u64, voters: u64) -> u64 {
     let free = u128::from(spread.saturating_sub(split)) * u128::from(WHOLE) / u128::from(spread.max(1));
     let free = u64::try_from(free).unwrap_or(0);
@@ -112,6 +115,7 @@ fn chance(split: u64, spread: u64, voters: u64) -> u64 {
 /// Like [`chance`], which would deny a large cluster any election, since some second node nearly always campaigns.
 /// There a rival's own vote hardly matters. It spoils the election only if its requests overtake many of the first
 /// candidate's, for which it must start within about a quarter of the `jitter` of latencies.
+#[inline]
 fn chance_at_any_size(split: u64, jitter: u64, spread: u64, voters: u64) -> u64 {
     let few = voters.min(SMALL_NODES_MAX.into());
     chance(split, spread, few) * chance(jitter / 4, spread, 1 + voters - few) / WHOLE
@@ -119,6 +123,7 @@ fn chance_at_any_size(split: u64, jitter: u64, spread: u64, voters: u64) -> u64 
 
 /// Returns the number of consecutive elections with success probability `chance` for which the odds of all failing are
 /// below one in a million.
+#[inline]
 fn rounds(chance: u64) -> u64 {
     let chance = chance.max(CHANCE_MIN);
     let mut in_vain = WHOLE * WHOLE;

@@ -87,6 +87,7 @@ impl Scenario {
 
     /// Returns the smallest voter count that a run with `founders` initial members can reach: the operator's minimum,
     /// less one for each scripted command that may remove a voter.
+    #[inline]
     pub fn fewest_voters(&self, founders: u32) -> u32 {
         let at_random = self.operator.map_or(u32::MAX, |operator| operator.min_voters);
         let sets = self.orders.iter().filter_map(|scripted| match &scripted.order {
@@ -200,6 +201,7 @@ impl Scenario {
 
     /// Returns what the scenario asks beyond the default.
     #[doc(hidden)]
+    #[inline]
     pub fn strictness(&self) -> Strictness {
         self.settings.extensions.strictness
     }

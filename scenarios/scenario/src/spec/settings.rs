@@ -13,6 +13,7 @@ pub struct Settings {
 
 impl Settings {
     /// The value of a setting; `None` if the system declares none of that name.
+    #[inline]
     pub fn get(&self, known: &KnownNames, name: &str) -> Option<SettingValue> {
         let at = known.settings.iter().position(|setting| setting.name == name)?;
         self.values.get(at).copied()
@@ -26,6 +27,7 @@ impl Settings {
 
     /// Iterates over the settings as `(index, setting, value)`.
     #[doc(hidden)]
+    #[inline]
     pub fn each<'k>(&self, known: &'k KnownNames) -> impl Iterator<Item = (usize, &'k Setting, SettingValue)> {
         let values = self.values.clone();
         known
@@ -47,6 +49,7 @@ pub struct NodeOverrides {
 }
 
 /// Returns the cluster-wide value of a setting, followed by each of its per-node overrides.
+#[inline]
 pub(crate) fn values_on_all_nodes<'a>(
     setting: &'a Setting,
     known: &'a KnownNames,

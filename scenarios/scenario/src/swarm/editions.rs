@@ -12,6 +12,7 @@ use crate::spec::sections::Swarm;
 use crate::spec::setting::Setting;
 use crate::swarm::classes::CLASSES;
 use crate::swarm::classes::class::Class;
+use std::sync::LazyLock;
 
 /// The classes that came with edition 2. A swarm of edition 1 draws one only if it lists it.
 const OF_THE_SECOND: &[&str] = &[
@@ -99,12 +100,25 @@ pub(super) fn list_classes(scenario: &Scenario, swarm: &Swarm) -> Vec<(usize, &'
     } else {
         // No seed's own parameters, since all seeds of a pairwise swarm must share one design.
         let assumptions = Assumptions::find(scenario, &Parameters::new(scenario, 0));
-        for (names, _) in NEEDS.iter().filter(|(_, need)| !need.is_met(scenario, &assumptions)) {
-            classes.retain(|(_, class)| !names.contains(&class.name));
+        let mut is_unsuited = vec![false; CLASSES.len()];
+        for (index, need) in &*NEEDS_BY_INDEX {
+            is_unsuited[*index] |= !need.is_met(scenario, &assumptions);
         }
+        classes.retain(|(index, _)| !is_unsuited[*index]);
     }
     classes
 }
+
+/// [`NEEDS`] with each class's index in [`CLASSES`], so that no seed has to compare their names.
+static NEEDS_BY_INDEX: LazyLock<Vec<(usize, Need)>> = LazyLock::new(|| {
+    let mut needs = Vec::new();
+    for (index, class) in CLASSES.iter().enumerate() {
+        for (_, need) in NEEDS.iter().filter(|(names, _)| names.contains(&class.name)) {
+            needs.push((index, *need));
+        }
+    }
+    needs
+});
 
 impl Need {
     fn is_met(self, scenario: &Scenario, assumptions: &Assumptions) -> bool {

@@ -187,3 +187,21 @@ impl<S: Specification> AnyCompiled for Compiled<S> {
         }
     }
 }
+
+/// Returns the items to search: all operations of the partition except reads of unknown outcome, which carry no
+/// information.
+pub fn items(history: &History, ids: &[OperationId], compiled: &dyn AnyCompiled) -> Vec<Item> {
+    let mut items = Vec::with_capacity(ids.len());
+    for (step, &id) in ids.iter().enumerate() {
+        let operation = history.operation(id);
+        if operation.returned.is_some() || !compiled.is_read_only(step) {
+            items.push(Item {
+                step: step as u32,
+                call: operation.call,
+                returned: operation.returned,
+                required: operation.returned.is_some(),
+            });
+        }
+    }
+    items
+}

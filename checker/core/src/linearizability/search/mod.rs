@@ -71,12 +71,11 @@ pub(crate) fn search_directed<S: Specification>(
     items: &[Item],
     budget: &mut Budget<'_>,
 ) -> Option<Vec<u32>> {
+    // Most models have no distances, so ask before any work is done.
+    let returning = items.iter().filter(|item| item.returned.is_some());
+    let first = returning.min_by_key(|item| item.returned)?;
+    specification.distance(&specification.initial(), &steps[first.step as usize])?;
     let timeline = Timeline::new(items);
-    if timeline.len() == 0 {
-        return None;
-    }
-    let first = &steps[items[timeline.due() as usize].step as usize];
-    specification.distance(&specification.initial(), first)?;
     let mut search = Search::<S, Box<[u64]>>::new(specification, steps, items, timeline);
     (search.is_directed, search.memory) = (true, budget.memory);
     (search.explore(budget) == Some(true)).then_some(search.trail)
