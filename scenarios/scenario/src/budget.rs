@@ -29,11 +29,11 @@ impl Damageable {
             }
         }
         // Random nodes join those that faults name, until one more would be no minority.
-        let minority = (scenario.fewest_voters(nodes.into()) - 1) / 2;
+        let size_max = (scenario.fewest_voters(nodes.into()) - 1) / 2;
         let mut order: Vec<u16> = (0..all).collect();
         Stream::new(seed, "budget", 0).shuffle(&mut order);
         for node in order {
-            if mask.count_ones() < minority {
+            if mask.count_ones() < size_max {
                 mask |= 1 << node;
             }
         }

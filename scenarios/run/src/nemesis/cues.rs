@@ -59,8 +59,8 @@ pub(crate) struct CueWatcher {
     epoch: u64,
     /// The holds that have not caught a message yet, with their targets.
     empty_holds: Vec<(CutId, NodeId)>,
-    /// How many faults had had an effect when those holds were last looked at. `None` if one has begun since.
-    effective: Option<usize>,
+    /// How many faults had had an effect when those holds were last looked at. `None` if a hold has begun since.
+    effective_at_last_look: Option<usize>,
 }
 
 impl CueWatcher {
@@ -75,7 +75,7 @@ impl CueWatcher {
             losses: vec![0; nodes.into()],
             epoch: 0,
             empty_holds: Vec::new(),
-            effective: None,
+            effective_at_last_look: None,
         })
     }
 
@@ -115,7 +115,7 @@ impl CueWatcher {
             match self.counts[place].cues[index] {
                 Cue::Sent(Kinds::Rare) | Cue::Incoming(Kinds::Rare) if !is_rare => {}
                 cue @ Cue::Sent(_) => self.signal(cue, from, Some(kind)),
-                cue => self.signal(cue, to, Some(kind)),
+                incoming => self.signal(incoming, to, Some(kind)),
             }
         }
     }
@@ -154,7 +154,7 @@ impl CueWatcher {
 
     pub(crate) fn note_hold(&mut self, id: CutId, node: NodeId) {
         self.empty_holds.push((id, node));
-        self.effective = None;
+        self.effective_at_last_look = None;
     }
 
     pub(crate) fn note_release(&mut self, id: CutId) {
@@ -164,10 +164,10 @@ impl CueWatcher {
     /// Looks for holds that have caught their first message, which is not a step of its own. There is none unless
     /// the number of `effective` faults has grown.
     pub(crate) fn find_catches(&mut self, effective: usize, has_caught: impl Fn(CutId) -> bool) {
-        if self.effective == Some(effective) {
+        if self.effective_at_last_look == Some(effective) {
             return;
         }
-        self.effective = Some(effective);
+        self.effective_at_last_look = Some(effective);
         while let Some(place) = self.empty_holds.iter().position(|(id, _)| has_caught(*id)) {
             let (_, node) = self.empty_holds.remove(place);
             self.signal(Cue::Held, node, None);

@@ -291,7 +291,7 @@ pub trait System: Sized + Send + Sync + 'static {
     }
 
     /// Returns whether there is no [`obstacle`](Self::obstacle). This is asked after most events of a recovery, so a
-    /// system may answer it without writing a sentence.
+    /// system may answer it without writing a sentence. The two must agree.
     #[doc(hidden)]
     fn is_free_of_obstacles(&self, survivors: &Survivors<'_, Self::Process>) -> bool {
         self.obstacle(survivors).is_none()

@@ -17,6 +17,8 @@ pub(super) struct JobQueue {
     isolation: Option<Isolation>,
     /// Whether runs go to worker processes, if there are any.
     is_isolating: AtomicBool,
+    /// Whether a run has failed.
+    has_failure: AtomicBool,
     pub total: u64,
     next: AtomicU64,
     /// Whether each thread takes its first job even if the time is up.
@@ -42,6 +44,7 @@ impl JobQueue {
             jobs: Jobs::new(sweep, start),
             isolation: sweep.isolation.cloned(),
             is_isolating: AtomicBool::new(has_limits || !watchdog::left_behind().is_empty()),
+            has_failure: AtomicBool::new(false),
             total: sweep.seeds.count().saturating_mul(sweep.scenarios.len() as u64),
             next: AtomicU64::new(start.next),
             owes_first_jobs: AtomicBool::new(has_time && !is_interrupted),
@@ -81,8 +84,12 @@ impl JobQueue {
             let Some(outcome) = outcome else { return };
             let scenario = self.jobs.schedule.look_up(index).scenario;
             self.spent_us[scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);
-            // A failure must be reported at once, since the next run may take the process down.
             if outcome.failure.is_some() {
+                self.has_failure.store(true, Ordering::Relaxed);
+            }
+            // A failure must be reported at once, since the next run may take the process down. It waits for the
+            // outcomes of earlier jobs, so from then on passes are urgent too.
+            if self.has_failure.load(Ordering::Relaxed) {
                 worker.send((index, outcome));
             } else {
                 worker.send_quietly((index, outcome));
