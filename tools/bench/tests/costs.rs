@@ -54,7 +54,7 @@ fn count_allocations(system: &Info, name: &str) -> u64 {
 #[test]
 fn an_event_allocates_little() {
     let counts = [
-        ("storm", count_allocations(raft_kv::info(), "storm"), 160),
+        ("storm", count_allocations(raft_kv::info(), "storm"), 100),
         ("the register", count_allocations(abd_register::info(), "crashes"), 50),
     ];
     for (name, count, _) in counts {
