@@ -122,6 +122,7 @@ foreign: ## run the tests and a short sweep of the third-party consensus crates 
 	cargo fmt --manifest-path systems/foreign/Cargo.toml --all --check
 	cargo clippy --manifest-path systems/foreign/Cargo.toml --target-dir target/apart --all-targets -- -D warnings
 	cargo test --manifest-path systems/foreign/Cargo.toml --target-dir target/apart
+	cargo test --manifest-path systems/foreign/openraft/defects/Cargo.toml --target-dir target/apart
 	cargo build --all-targets --manifest-path systems/foreign/Cargo.toml --target-dir target/apart
 	target/apart/debug/raft-rs sweep --seeds 0..1 --out target/apart/sweeps/raft-rs
 	target/apart/debug/omnipaxos-kv sweep --seeds 0..1 --out target/apart/sweeps/omnipaxos
