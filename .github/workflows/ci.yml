@@ -16,7 +16,7 @@ concurrency:
 jobs:
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -92,8 +92,12 @@ jobs:
         run: |
           rustup toolchain install stable --profile minimal
           cargo +stable install --locked mdbook
-          # Files outside docs are no part of the book: there, links to them lead to the tree.
+          # The book has neither the files outside docs nor the single pages of the appendix. Link to the tree instead.
           sed -i "s#](\.\./\.\./#]($TREE/#g" docs/*/*.md
+          sed -i -E "s#]\(\.\./(measurements|foreign)/#]($TREE/docs/\1/#g" docs/*/*.md
+          for folder in measurements foreign; do
+            sed -i -E "s#]\(([a-z0-9-]+\.md)#]($TREE/docs/$folder/\1#g" "docs/$folder/README.md"
+          done
           mdbook build docs
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:

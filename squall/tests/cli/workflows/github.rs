@@ -32,11 +32,13 @@ chmod +x target/release/squall"#,
 ];
 
 /// The files that a checkout has besides the repository's top directories. One capsule stands for the corpus.
-const CHECKED_OUT: [&str; 5] = [
+const CHECKED_OUT: [&str; 7] = [
     "Makefile",
     "corpus/e1-one-durable-vote--vote-not-durable.capsule.json",
     "docs/book.toml",
+    "docs/foreign/README.md",
     "docs/guide/fleets.md",
+    "docs/measurements/README.md",
     "tools/bench/instructions.json",
 ];
 
