@@ -9,9 +9,11 @@ use crate::keys::time;
 use crate::keys::weights::NameCache;
 use crate::keys::workload;
 use crate::keys::world;
+use crate::spec::known::KnownNames;
 use crate::spec::scenario::Scenario;
 use crate::syntax::error::Result;
 use crate::syntax::section::Section;
+use std::sync::OnceLock;
 
 type Declare = fn(&mut Keys<'_>, &mut Scenario) -> Result<()>;
 
@@ -48,6 +50,28 @@ pub(crate) static READ_LAST: [(&SectionKeys, Declare); 7] = [
     (&WORKLOAD, workload::declare_unusual_requests),
     (&NETWORK, world::declare_infer_leader),
 ];
+
+/// Returns the path of a key that was given without its section: `cluster.nodes` for `nodes`.
+pub(crate) fn find_path(key: &str, known: &KnownNames) -> Option<&'static str> {
+    // An error holds its suggestion as a `&'static str`.
+    static PATHS: OnceLock<Vec<(&str, String)>> = OnceLock::new();
+    let paths = PATHS.get_or_init(|| {
+        let mut paths = Vec::new();
+        // If two sections have the key, the first wins: `clients` more often means the workload's than the network's.
+        for section in [
+            &CLUSTER, &WORKLOAD, &TIME, &NETWORK, &DISK, &CLOCK, &BUDGET, &RECOVERY, &EXPECT, &SWARM,
+        ] {
+            for name in section.names(known) {
+                paths.push((*name, section.prefix() + name));
+            }
+        }
+        paths
+    });
+    paths
+        .iter()
+        .find(|(name, _)| *name == key)
+        .map(|(_, path)| path.as_str())
+}
 
 impl SectionKeys {
     const fn new(name: &'static str, declare: Declare) -> Self {
@@ -87,18 +111,21 @@ impl SectionKeys {
         Ok(())
     }
 
-    /// Rejects unknown keys, and reads the others into `scenario`, except those in [`READ_LAST`].
-    pub(crate) fn read(&'static self, top: &Section<'_>, scenario: &mut Scenario) -> Result<()> {
+    fn names(&'static self, known: &KnownNames) -> &'static [&'static str] {
         // The names are the same for every system, so whichever is read first may supply them.
-        let names = self.names.get_or_init(|| {
-            let mut blank = blank_scenario(&scenario.known);
+        self.names.get_or_init(|| {
+            let mut blank = blank_scenario(known);
             let described = Keys::describe("", &mut |keys| self.declare_all(keys, &mut blank));
             list_names(described, self.order_in_errors)
-        });
+        })
+    }
+
+    /// Rejects unknown keys, and reads the others into `scenario`, except those in [`READ_LAST`].
+    pub(crate) fn read(&'static self, top: &Section<'_>, scenario: &mut Scenario) -> Result<()> {
         let prefix = self.prefix();
         let title = self.title();
         let section = top.child(self.name, &prefix, &title)?;
-        section.only(names)?;
+        section.only(self.names(&scenario.known))?;
         (self.declare)(&mut Keys::reader(section), scenario)
     }
 

@@ -1,6 +1,8 @@
 //! The keys at the top of a file, before any section.
 
 use crate::keys::pass::Keys;
+use crate::keys::sections::find_path;
+use crate::spec::known::KnownNames;
 use crate::spec::limits::SCHEMA;
 use crate::spec::scenario::Scenario;
 use crate::syntax::error::{Problem, ReadError, Result, shown};
@@ -13,10 +15,19 @@ pub(crate) fn declare_top(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Resul
         top.only(&[
             "schema", "name", "about", "system", "cluster", "time", "network", "disk", "budget", "clock", "workload",
             "node", "operator", "fault", "recovery", "expect", "swarm",
-        ])?;
+        ])
+        .map_err(|error| suggest_section(error, &scenario.known))?;
     }
     declare_name(keys, &mut scenario.name)?;
     declare_about(keys, &mut scenario.about)
+}
+
+/// A key that some section has was more likely misplaced than misspelled: `nodes` means `cluster.nodes`, not `node`.
+fn suggest_section(mut error: ReadError, known: &KnownNames) -> ReadError {
+    if let Problem::UnknownKey { key, nearest, .. } = &mut *error.problem {
+        *nearest = find_path(key, known).or(*nearest);
+    }
+    error
 }
 
 fn declare_schema(keys: &mut Keys<'_>) -> Result<()> {

@@ -88,7 +88,7 @@ where
         return Err(wrong_type(
             node,
             path,
-            "a range of durations in double quotes",
+            "a range of durations with their units",
             &format!("\"{example}\""),
         ));
     };
@@ -134,7 +134,7 @@ where
     let noun = family.noun;
     let example = family.example;
     let TomlValue::Text(text) = &node.value else {
-        let expected = format!("a {noun} in double quotes{otherwise}");
+        let expected = format!("a {noun} with its unit{otherwise}");
         return Err(wrong_type(node, path, expected, &format!("\"{example}\"")));
     };
     if text.contains("..") {

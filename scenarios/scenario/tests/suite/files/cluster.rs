@@ -101,7 +101,7 @@ fn a_setting_that_can_be_off() {
     says(
         "[cluster]\nlease = false\n",
         r#"
-mine.toml:4:9: `cluster.lease` must be a ratio in double quotes or "off", not the flag false
+mine.toml:4:9: `cluster.lease` must be a ratio with its unit or "off", not the flag false
   |
 4 | lease = false
   |         ^^^^^

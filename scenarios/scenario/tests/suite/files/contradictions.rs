@@ -189,7 +189,7 @@ mine.toml, --set cluster.node=9: [cluster] has no key `node`
         HEAD,
         &[("network.loss", "1%"), ("network.latency", "5")],
         r#"
-mine.toml, --set network.latency=5: `network.latency` must be a range of durations in double quotes, not the integer 5
+mine.toml, --set network.latency=5: `network.latency` must be a range of durations with their units, not the integer 5
   = write, for example, "1ms..10ms"
 "#,
     );

@@ -158,7 +158,7 @@ fn a_value_of_the_wrong_type() {
     says(
         "[cluster]\nheartbeat = 50\n",
         r#"
-mine.toml:4:13: `cluster.heartbeat` must be a duration in double quotes, not the integer 50
+mine.toml:4:13: `cluster.heartbeat` must be a duration with its unit, not the integer 50
   |
 4 | heartbeat = 50
   |             ^^
@@ -188,7 +188,7 @@ mine.toml:4:12: `cluster.pre_vote` must be a flag, not the integer 1
     says(
         "[network]\nlatency = [5]\n",
         r#"
-mine.toml:4:12: `network.latency` must be a range of durations in double quotes, not the integer 5
+mine.toml:4:12: `network.latency` must be a range of durations with their units, not the integer 5
   |
 4 | latency = [5]
   |            ^
@@ -469,4 +469,13 @@ mine.toml:4:19: `expect.fired` lists "crash" twice
   = name each one once
 "#,
     );
+}
+
+#[test]
+fn a_key_without_its_section_is_answered_with_its_path() {
+    for path in ["cluster.nodes", "network.loss", "workload.clients", "time.chaos"] {
+        let key = path.split_once('.').unwrap().1;
+        let error = overridden(HEAD, &[(key, "5")]).unwrap_err().to_string();
+        assert!(error.contains(&format!("did you mean `{path}`?")), "{error}");
+    }
 }
