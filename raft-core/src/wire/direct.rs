@@ -57,6 +57,7 @@ impl Sink for Length {
 
     #[inline(always)]
     fn put_head(&mut self, _: u8, value: u64) {
+        // Most numbers take one byte after the key, and need no computing.
         self.0 += if value < 0x80 {
             2
         } else {

@@ -56,7 +56,7 @@ pub(crate) struct ExploreArgs {
     /// The first seed, for both the runs and the search's choices
     #[arg(long, value_name = "SEED", default_value = "0", value_parser = parse_seed, allow_negative_numbers = true)]
     seed: u64,
-    /// Number of plain seeds before the search steers, in rounds of 32 (default: as long as they reach new states)
+    /// Number of ordinary runs before branching begins, in rounds of 32 (default: as long as they reach new states)
     #[arg(long, value_name = "N")]
     plain: Option<u64>,
     /// Number of runs

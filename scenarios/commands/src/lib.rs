@@ -104,7 +104,7 @@ Exit codes:
 A failure is printed the moment it is found. An error writing traces, pages, reports or even standard output \
 is a warning on standard error, and changes neither the verdict nor the exit code. Files are written atomically.";
 
-/// Deterministic simulation testing for consensus: one seed is one run.
+/// Deterministic simulation testing for distributed systems: one seed is one run.
 #[derive(Debug, Parser)]
 #[command(name = "squall", version, max_term_width = HELP_WIDTH, after_help = EXIT_CODES)]
 struct Cli {

@@ -20,7 +20,7 @@ use std::path::PathBuf;
 const EXAMPLES: &str = "\
 Each DIR is the --out directory of a sweep. All must have the same scenarios, settings and build, but different seeds. A shard that appears
 twice because its job was restarted counts once. Missing seeds are listed with the command that runs them. A shard that
-ended by its --time is not missing: as after one sweep, the verdict says how many runs there was no time for.
+was stopped by --time does not count as missing. The summary says how many runs it had no time for.
 
 Examples:
   squall sweep --seeds 0..100000 --shard 1/4 --out shard-1      on the first of four machines

@@ -29,8 +29,8 @@ use std::path::Path;
 
 const EXAMPLES: &str = "\
 A capsule is rerun and compared with its recorded outcome: `reproduced` if it fails as before, `gone` if it passes now, and `stale`
-if its digest differs, with the point of divergence. The exit code is 0 if it ends as expected; else 97 (it should have
-failed as recorded), the code of the failure (it should have passed) or 103 (it should have been the same).
+if its digest differs, with the point of divergence. The exit code is 0 if it ends as expected. Otherwise it is 97
+for `--expect fail`, the code of the failure for `--expect pass`, and 103 for `--expect same`.
 
 A trace is rerun from its header: `same` if the digests are equal, and the exit code of its verdict; `different`
 with the first event that differs, and exit code 103. A seed is run as `squall run` does.

@@ -140,8 +140,8 @@ fn describe_shrinking(header: &TraceHeader) -> Option<String> {
     let (before, after) = (capsule.origin.size, capsule.size());
     (after.events < before.events || after.faults < before.faults || after.nodes < before.nodes).then(|| {
         format!(
-            "from {} to {}, not counting effects such as sends, which are numbered too; nodes and clients may have \
-             other names than in the original run",
+            "from {} to {} (event numbers go higher, because effects such as sends are numbered too); nodes and \
+             clients may have other names than in the original run",
             counted(before.events, "event"),
             grouped(after.events)
         )

@@ -275,7 +275,7 @@ impl RunResult {
     pub fn rest(&self, all: bool, layout: Layout) -> String {
         let mut text = layout.label("drawn", &drawn(&self.draw, self.has_own_workload));
         if !self.swarm.is_empty() {
-            text += &layout.label(if self.is_swarm { "swarm" } else { "lists" }, &self.swarm);
+            text += &layout.label(if self.is_swarm { "swarm" } else { "settings" }, &self.swarm);
         }
         let operations = format!(
             "{} ({} of unknown outcome)",

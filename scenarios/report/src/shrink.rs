@@ -229,7 +229,7 @@ impl<'a> ShrinkResult<'a> {
         let caveat = if is_shorter {
             ""
         } else {
-            "  (to no fewer events or faults)"
+            "  (but the numbers of events and faults did not fall)"
         };
         let _ = writeln!(text, "{GOOD}shrunk{GOOD:#}  {}{caveat}", self.signature);
         let mut table = Table::new(

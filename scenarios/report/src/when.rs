@@ -68,7 +68,7 @@ impl WhenResult {
             ]);
         }
         let mut text = format!(
-            "{DIM}Futures from moments of the run, until {}: how many fail with {}{DIM:#}\n",
+            "{DIM}Each row continues the run at random from one moment until {}.\nHow many of these futures fail with {}:{DIM:#}\n",
             seconds(self.until),
             self.signature
         );

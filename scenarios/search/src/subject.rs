@@ -149,7 +149,7 @@ impl Loader<'_> {
         {
             let system = declared.system;
             return Err(LoadError::Usage(format!(
-                "`{name}` is a scenario of the system {system}: name yours with --{system}"
+                "`{name}` tests a {system}: name yours with --{system}"
             )));
         }
         Ok(self.system.scenario(name)?.text.to_owned())

@@ -155,7 +155,7 @@ fn what_is_expected_and_never_comes_about_is_inconclusive_once_it_is_no_accident
     assert_eq!(few.code, Some(0), "too few runs to tell");
     assert!(
         few.out
-            .contains("two-candidates did not occur in 19 runs; 20 runs would tell"),
+            .contains("two-candidates did not occur in 19 runs; it takes 20 runs"),
         "{}",
         few.out
     );

@@ -12,10 +12,10 @@ use std::time::Duration;
 
 const EXAMPLES: &str = "\
 The format is detected from the content: operations or Jepsen's events as JSON, EDN, CSV or TSV, Jepsen's log, Porcupine's
-operations, or Plume's text. What was guessed or not read is printed after the verdict. If the file can mean two things
-and the verdict depends on which, there is none: the error names the place, both meanings and the options that decide.
+operations, or Plume's text. What was guessed or not read is printed after the verdict. If an ambiguity in the file would
+change the verdict, `check` stops with an error that names the place, both meanings and the options that decide.
 
-A refusal shows the first operation that cannot be placed, the smallest part of the history that is already impossible,
+A failure shows the first operation that cannot be placed, the smallest part of the history that is already impossible,
 the reason, and the moment. A history in which nothing succeeded, or no read is left, is inconclusive.
 
 In JSON Lines, each line is one operation, with times on one clock and `return` null where the outcome is unknown:

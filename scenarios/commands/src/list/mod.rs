@@ -198,7 +198,7 @@ fn list_tags(global: &Global) -> Result<Vec<Item>, CliError> {
 fn systems() -> Vec<Item> {
     let said = |system: &'static system::Info| {
         let models: Vec<&'static str> = system.models.iter().map(|model| model.name()).collect();
-        let bugs = match system.bugs.len() {
+        let bugs = match system.bugs.iter().filter(|bug| bug.is_harmful()).count() {
             0 => String::new(),
             count => format!("; {count} planted bugs"),
         };
@@ -282,7 +282,7 @@ fn text(items: &[Item]) -> String {
             .map_or_else(String::new, |source| format!(" ({source})"));
         let mut lines = wrapped(&format!("{}{source}", item.about), width);
         if let Some(knobs) = item.knobs {
-            lines.extend(wrapped(&format!("set by {knobs}"), width));
+            lines.extend(wrapped(&format!("settings: {knobs}"), width));
         }
         // Examples are not wrapped, so that they can be copied.
         lines.extend(item.example.clone());

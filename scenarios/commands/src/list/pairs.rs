@@ -27,7 +27,7 @@ pub(crate) struct PairsArgs {
     /// For `pairs`: the directory of a sweep or merge, its results.json, or a file written by --save
     #[arg(long, value_name = "PATH")]
     pub(crate) from: Option<PathBuf>,
-    /// For `pairs`: exit with 98 if a pair never occurred that this larger sweep of the same scenarios predicts
+    /// For `pairs`: a larger sweep of the same scenarios. Exit with 98 if yours lacks a pair that its rates predict
     #[arg(long, value_name = "PATH", requires = "from")]
     baseline: Option<PathBuf>,
     /// For `pairs`: write just the counts to this file, for use as a baseline, unless the comparison fails

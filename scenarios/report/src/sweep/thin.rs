@@ -82,7 +82,7 @@ impl ScenarioGaps {
             more => format!(" and {more} more"),
         };
         format!(
-            "{}: {}{more} did not occur in {}; {} would tell",
+            "{}: {}{more} did not occur in {}; it takes {} to rule out chance",
             self.scenario,
             names.join(", "),
             counted(self.runs, "run"),
@@ -106,7 +106,7 @@ pub(super) fn text(all: &[ScenarioGaps], whole: bool, layout: Layout) -> String 
         let more = all.len() - SHOWN_MAX;
         text += &indented(
             &format!(
-                "and {more} more scenarios; {} of each would tell for all",
+                "and {more} more scenarios; it takes {} of each to rule out chance",
                 counted(enough, "run")
             ),
             2,
@@ -120,7 +120,7 @@ pub(super) fn note(all: &[ScenarioGaps]) -> Option<String> {
     let missing: usize = all.iter().map(|thin| thin.missing.len()).sum();
     let enough = counted(all.iter().map(ScenarioGaps::enough).max()?, "run");
     Some(match missing {
-        1 => format!("thin: 1 expectation not met yet; {enough} would tell"),
-        _ => format!("thin: {missing} expectations not met yet; {enough} of each scenario would tell"),
+        1 => format!("thin: 1 expectation not met yet; it takes {enough} to rule out chance"),
+        _ => format!("thin: {missing} expectations not met yet; it takes {enough} of each scenario to rule out chance"),
     })
 }

@@ -107,8 +107,8 @@ impl Journal {
     pub fn explain_absence(folder: &Path) -> Option<String> {
         (files::find(folder, NAME).is_none() && folder.join("results.json").exists()).then(|| {
             format!(
-                "there is no {NAME} in it, only results. The first release wrote none, and `merge` writes none: sweep \
-                 these seeds again, or name the directories that were merged"
+                "there is no {NAME} in it, only results. Sweep these seeds again with `--out DIR`, which keeps a \
+                 journal. If `merge` wrote these results, name the directories that it merged"
             )
         })
     }

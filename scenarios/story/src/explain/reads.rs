@@ -84,12 +84,12 @@ pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
         names => listed(names),
     };
     let when = if steps.root(answer) == asked {
-        "as soon as".to_owned()
+        "at once;".to_owned()
     } else {
-        format!("{} after", past.age(asked))
+        format!("{} after it arrived; in between", past.age(asked))
     };
     let remark = format!(
-        "{} answered {}'s read {when} it arrived; in between it sent {sent} and heard from {heard}",
+        "{} answered {}'s read {when} it sent {sent} and heard from {heard}",
         past.name(node),
         past.name(past.peer_of(answer)?)
     );

@@ -218,7 +218,7 @@ fn read_report(checked: Result<Report, String>, history: &History) -> Option<Fin
     };
     let cited = history.ids().filter(is_cited).map(OperationId::index).collect();
     Some(Finding {
-        details: format!("The number of {} is {}.\n", worst.meaning, worst.count),
+        details: format!("Count of {}: {}.\n", worst.meaning, worst.count),
         ..Finding::new(worst.name, example, cited)
     })
 }

@@ -40,7 +40,7 @@ pub(super) const BUGS: &[Planted] = &[
         about: "applying an entry consults the local clock",
         origin: "",
         breaks: Some("state-determinism"),
-        exposed_by: "none",
+        exposed_by: "ordinary runs, without any fault",
         masked_by: "",
         mutation: Mutation::Service(ServiceBug::NondeterministicApply),
     },
