@@ -94,7 +94,7 @@ jobs:
           cargo +stable install --locked mdbook
           # The book has neither the files outside docs nor the single pages of the appendix. Link to the tree instead.
           sed -i "s#](\.\./\.\./#]($TREE/#g" docs/*/*.md
-          sed -i -E "s#]\(\.\./(measurements|foreign)/#]($TREE/docs/\1/#g" docs/*/*.md
+          sed -i -E "s#]\(\.\./(measurements/|foreign/|SUMMARY)#]($TREE/docs/\1#g" docs/*/*.md
           for folder in measurements foreign; do
             sed -i -E "s#]\(([a-z0-9-]+\.md)#]($TREE/docs/$folder/\1#g" "docs/$folder/README.md"
           done
