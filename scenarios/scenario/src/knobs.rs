@@ -19,7 +19,7 @@ pub const fn knobs(class: FaultClass) -> &'static str {
             "kind: one-way [for, target = \"any\", direction = \"any\", clients = false]; kind: cut-links [for, links such as \
              [\"n0>n1\"]]"
         }
-        FaultClass::IsolatePrimary => "kind: isolate with target = \"leader\" [for, clients = false]",
+        FaultClass::IsolatePrimary => "kind: isolate [for, target, clients = false], with target = \"leader\"",
         FaultClass::FarLatency => "network.shape (\"long-tailed\", \"bimodal\" or \"mixed\"; \"uniform\")",
         FaultClass::SlowLink => "network.slow_links (ratio, 0%), network.slow_factor (count, 10)",
         FaultClass::HugeDelay => "network.huge (ratio, 0%), network.huge_max (duration up to 10m, 1m)",

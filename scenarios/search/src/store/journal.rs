@@ -123,8 +123,8 @@ impl Journal {
             Some(difference) => Err(FileError::BadFile {
                 path: self.0.path().to_owned(),
                 what: format!(
-                    "it is the journal of a different sweep, {difference}; omit the arguments that it records, or \
-                     start over with --out"
+                    "it is the journal of a different sweep, {difference}; omit the arguments that it records, \
+                     such as scenarios, --seeds and --set, or start over with --out"
                 ),
             }),
         }
