@@ -13,6 +13,7 @@ pub use backtraces::{add_backtrace, find_new_backtrace};
 use crate::verdict::{Failure, FailureKind};
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, Location, PanicHookInfo};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, Once, PoisonError};
 
 /// The property that the code under test does not panic.
@@ -71,9 +72,8 @@ fn install_hook() {
         let message = message(info);
         let place = info.location().map_or_else(|| "unknown".to_owned(), place);
         backtraces::capture(&place, &message);
-        if let Some(FirstPanic(first)) = first {
-            let mut first = first.lock().unwrap_or_else(PoisonError::into_inner);
-            first.get_or_insert_with(|| Swallowed((message.clone(), place.clone())));
+        if let Some(first) = first {
+            first.keep(Swallowed((message.clone(), place.clone())));
         }
         LAST.set(Some((message, place)));
     }));
@@ -88,7 +88,14 @@ pub fn raise(failure: Failure) -> ! {
 /// Keeps the first panic of some threads, even if they catch it. Later ones usually follow from it.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
-pub struct FirstPanic(Arc<Mutex<Option<Swallowed>>>);
+pub struct FirstPanic(Arc<KeptPanic>);
+
+#[derive(Debug, Default)]
+struct KeptPanic {
+    panic: Mutex<Option<Swallowed>>,
+    /// Whether there is one. It changes under the lock, and spares that lock after nearly every event.
+    is_there: AtomicBool,
+}
 
 impl FirstPanic {
     /// Keeps the panics of the calling thread from now on, instead of printing them.
@@ -103,7 +110,21 @@ impl FirstPanic {
 
     /// Returns the first panic since the last call.
     pub fn take(&self) -> Option<Swallowed> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).take()
+        let mut kept = self.0.panic.lock().unwrap_or_else(PoisonError::into_inner);
+        self.0.is_there.store(false, Relaxed);
+        kept.take()
+    }
+
+    /// Returns whether there is a panic to [take](Self::take).
+    #[inline]
+    pub fn is_there(&self) -> bool {
+        self.0.is_there.load(Relaxed)
+    }
+
+    fn keep(&self, panic: Swallowed) {
+        let mut kept = self.0.panic.lock().unwrap_or_else(PoisonError::into_inner);
+        kept.get_or_insert(panic);
+        self.0.is_there.store(true, Relaxed);
     }
 }
 

@@ -46,6 +46,7 @@ impl<'a> Futex<'a> {
 }
 
 impl Drop for Futex<'_> {
+    #[inline]
     fn drop(&mut self) {
         if let Some(shared) = self.shared.get() {
             *shared.lock() = None;

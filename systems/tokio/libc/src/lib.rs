@@ -9,6 +9,7 @@
 #![warn(missing_docs, unreachable_pub, clippy::undocumented_unsafe_blocks)]
 #![deny(unsafe_op_in_unsafe_fn)]
 
+mod clock_page;
 mod futex;
 mod thread;
 
@@ -32,6 +33,7 @@ cfg_select! {
     }
 }
 
+pub use clock_page::ClockPage;
 pub use futex::{Futex, SharedFutex};
 pub use system::{Child, fix_addresses, fork, is_available, on_frozen_thread, set_hash_keys};
 pub use thread::{enter_thread, inside, leave_thread, outside};
@@ -46,6 +48,11 @@ pub trait Kernel {
     /// Returns the time since the clock's origin.
     fn read_clock(&self, _clock: Clock) -> Duration {
         Duration::ZERO
+    }
+
+    /// Returns a page that answers for the monotonic clock. The kernel must keep it up to date.
+    fn clock_page(&self) -> Option<&ClockPage> {
+        None
     }
 
     /// Fills `bytes` with what the process takes for random.

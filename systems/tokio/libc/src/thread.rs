@@ -1,16 +1,35 @@
 //! Which kernel answers for the calling thread.
 
-use crate::Kernel;
+use crate::{ClockPage, Kernel};
 use std::cell::Cell;
 use std::ptr::NonNull;
 use std::sync::Arc;
 
-/// It points to a kernel that a caller of [`inside`] borrows, or that `OWNED` holds.
-type Current = Option<NonNull<dyn Kernel>>;
+/// It points to a kernel that a caller of [`inside`] borrows, or that `OWNED` holds, and to that kernel's page.
+#[derive(Clone, Copy)]
+struct Current {
+    kernel: Option<NonNull<dyn Kernel>>,
+    clock_page: Option<NonNull<ClockPage>>,
+}
+
+impl Current {
+    const REAL: Self = Self {
+        kernel: None,
+        clock_page: None,
+    };
+
+    #[inline(always)]
+    fn of(kernel: &(dyn Kernel + 'static)) -> Self {
+        Self {
+            kernel: Some(kernel.into()),
+            clock_page: kernel.clock_page().map(NonNull::from),
+        }
+    }
+}
 
 thread_local! {
     // Without a destructor, using it allocates nothing and works at any time, also from within an allocator.
-    static CURRENT: Cell<Current> = const { Cell::new(None) };
+    static CURRENT: Cell<Current> = const { Cell::new(Current::REAL) };
     static OWNED: Owned = const { Owned(Cell::new(Vec::new())) };
 }
 
@@ -43,38 +62,47 @@ impl Drop for Restore {
 /// Calls `work`, whose calls of the C library `kernel` answers.
 #[inline]
 pub fn inside<T>(kernel: &(dyn Kernel + 'static), work: impl FnOnce() -> T) -> T {
-    let _restore = Restore::after(Some(kernel.into()));
+    let _restore = Restore::after(Current::of(kernel));
     work()
 }
 
 /// Calls `work`, whose calls of the C library are real.
 #[inline]
 pub fn outside<T>(work: impl FnOnce() -> T) -> T {
-    let _restore = Restore::after(None);
+    let _restore = Restore::after(Current::REAL);
     work()
 }
 
 /// Lets `kernel` answer for the calling thread until [`leave_thread`].
 pub fn enter_thread(kernel: Arc<dyn Kernel>) {
-    let pointer = NonNull::from(&*kernel);
+    let current = Current::of(&*kernel);
     OWNED.with(|owned| {
         let mut kernels = owned.0.take();
         kernels.push(kernel);
         owned.0.set(kernels);
     });
-    CURRENT.set(Some(pointer));
+    CURRENT.set(current);
 }
 
 /// Makes the calls of this thread real again.
 pub fn leave_thread() {
-    CURRENT.set(None);
+    CURRENT.set(Current::REAL);
 }
 
 /// Asks the thread's kernel, or returns `None` if it has none. The kernel's own calls are real.
 #[allow(dead_code, reason = "not every target has callers")]
 #[inline(always)]
 pub(crate) fn ask<T>(question: impl FnOnce(&dyn Kernel) -> T) -> Option<T> {
-    let restore = Restore::after(None);
+    let restore = Restore::after(Current::REAL);
     // SAFETY: `inside` takes its pointer back before its borrow ends, and `Owned` before it frees the kernel.
-    Some(question(unsafe { restore.0?.as_ref() }))
+    Some(question(unsafe { restore.0.kernel?.as_ref() }))
+}
+
+/// Reads the page of the thread's kernel, if there is one.
+#[allow(dead_code, reason = "not every target has callers")]
+#[inline(always)]
+pub(crate) fn read_clock_page() -> Option<(u64, u32)> {
+    let page = CURRENT.get().clock_page?;
+    // SAFETY: The page is borrowed from the kernel, which is alive and shared for the reason given in `ask`.
+    unsafe { page.as_ref() }.read()
 }

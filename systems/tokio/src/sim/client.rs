@@ -100,7 +100,7 @@ impl Client {
     }
 
     /// Runs the tasks for one event. The client of a test starts its program in the first.
-    fn advance<C: ClientOf<Node>>(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut ClientContext<'_, C>) {
+    fn advance<C: ClientOf<Node>>(&mut self, mut packet: Option<(Endpoint, Packet)>, ctx: &mut ClientContext<'_, C>) {
         if let Some(script) = self.find_waiting_script() {
             let program = Arc::clone(script).run_client(self.id);
             // The script records how the program ends, so nothing needs the task's handle.
@@ -112,8 +112,8 @@ impl Client {
                 ctx,
                 stalls: &mut self.stalls,
             };
-            let packet = self.run.admit(packet, self.id.into(), &mut port);
-            started.runtime.run(now, packet, &mut port);
+            self.run.admit(&mut packet, self.id.into(), &mut port);
+            started.runtime.run(now, &mut packet, &mut port);
             // Tokio has caught the task's panic. Raise it again, so that it fails the run.
             if let Some(panic) = started.runtime.panic.take() {
                 panic.resume();
@@ -327,7 +327,7 @@ impl<C: ClientOf<Node>> Owner for ClientPort<'_, '_, C> {
         }
     }
 
-    fn serve_disk(&mut self, _: &Machine) -> bool {
+    fn serve_disk(&mut self, _: &Machine, _: bool) -> bool {
         false
     }
 

@@ -6,6 +6,7 @@
 use simulator::{Ratio, Stream, Topic};
 
 /// Draws where to cut something short, or `None` to leave it whole.
+#[inline]
 pub fn draw_cut(rate: Ratio, stream: &mut Stream) -> Option<Cut> {
     if rate.is_zero() {
         return None;
@@ -56,10 +57,12 @@ impl Cuts {
         Self { rate, next: None }
     }
 
+    #[inline]
     pub fn shorten(&mut self, len: usize) -> usize {
         self.next.take().flatten().map_or(len, |cut| cut.keep(len))
     }
 
+    #[inline]
     pub fn refill(&mut self, stream: &mut Stream) {
         self.next.get_or_insert_with(|| draw_cut(self.rate, stream));
     }

@@ -6,7 +6,7 @@
 //! There are no acknowledgements either: both ends share a `Link`, in which the sender sees how much has arrived.
 
 use super::chance::Cut;
-use super::packet::{Intake, Link, Segment, Signal};
+use super::packet::{Body, Intake, Link, Segment, Signal};
 use simulator::Endpoint;
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind, IoSlice};
@@ -26,6 +26,7 @@ const PACKET_BYTES_MAX: u64 = 64 << 10;
 pub struct Waiting(Vec<Waker>);
 
 impl Waiting {
+    #[inline]
     pub fn add(&mut self, waker: &Waker) {
         if !self.0.iter().any(|known| known.will_wake(waker)) {
             self.0.push(waker.clone());
@@ -33,7 +34,11 @@ impl Waiting {
     }
 
     pub fn wake(&mut self) {
-        self.0.drain(..).for_each(Waker::wake);
+        // They are woken in the order in which they came. There is hardly ever more than one.
+        self.0.reverse();
+        while let Some(waker) = self.0.pop() {
+            waker.wake();
+        }
     }
 }
 
@@ -124,15 +129,26 @@ impl Connection {
         }
     }
 
+    #[inline]
     pub fn ours(&self) -> &Intake {
         &self.link.intakes[self.end]
     }
 
+    #[inline]
     fn theirs(&self) -> &Intake {
         &self.link.intakes[1 - self.end]
     }
 
+    /// Returns a packet for the other end, and the machine that has it.
+    #[inline]
+    pub fn address(&self, signal: Signal) -> (Endpoint, Body) {
+        let link = Arc::clone(&self.link);
+        let to = 1 - self.end;
+        (self.peer, Body::Tcp { link, to, signal })
+    }
+
     /// Returns how much of what was sent has arrived in order.
+    #[inline]
     pub fn measure_arrived(&self) -> u64 {
         self.theirs().received.load(Relaxed)
     }
@@ -206,11 +222,13 @@ impl Connection {
         self.writers.add(waker);
     }
 
-    fn is_readable(&self) -> bool {
+    #[inline]
+    pub fn is_readable(&self) -> bool {
         self.incoming.len() > self.held || self.held == 0 && (self.has_ended || self.has_failed)
     }
 
-    /// Passes up to `most` bytes to `take`, in two pieces, and returns their number. They stay until consumed.
+    /// Passes up to `most` bytes to `take`, in one or two pieces, and returns their number. They stay until consumed.
+    #[inline]
     pub fn peek(&mut self, most: usize, mut take: impl FnMut(&[u8])) -> io::Result<usize> {
         self.seems_readable = self.is_readable();
         if !self.seems_readable {
@@ -226,26 +244,35 @@ impl Connection {
         let len = most.min(self.incoming.len() - self.held);
         let (front, back) = self.incoming.as_slices();
         take(&front[..len.min(front.len())]);
-        take(&back[..len.saturating_sub(front.len())]);
+        if len > front.len() {
+            take(&back[..len - front.len()]);
+        }
         Ok(len)
     }
 
     /// Removes `len` bytes that the program has read. Returns whether the other end must be told that there is room.
+    #[inline]
     pub fn consume(&mut self, len: usize) -> bool {
-        self.incoming.drain(..len);
-        self.ours().consumed.fetch_add(len as u64, Relaxed);
-        len > 0 && self.ours().is_awaited.swap(false, Relaxed)
+        remove_front(&mut self.incoming, len);
+        let Intake {
+            consumed, is_awaited, ..
+        } = self.ours();
+        // One thread runs at a time, so these need not be single atomic steps, which are slow.
+        consumed.store(consumed.load(Relaxed) + len as u64, Relaxed);
+        len > 0 && is_awaited.load(Relaxed) && is_awaited.swap(false, Relaxed)
     }
 
     fn measure_written(&self) -> u64 {
         self.kept + self.outgoing.len() as u64
     }
 
+    #[inline]
     fn measure_room(&self) -> usize {
         (self.theirs().consumed.load(Relaxed) + WINDOW).saturating_sub(self.measure_written()) as usize
     }
 
     /// Returns whether a write would end at once, if only with an error. If not, asks the other end to signal room.
+    #[inline]
     pub fn is_writable(&self) -> bool {
         let is_writable = self.has_failed || self.is_shut || self.measure_room() > 0;
         self.theirs().is_awaited.store(!is_writable, Relaxed);
@@ -253,6 +280,7 @@ impl Connection {
     }
 
     /// Writes the first `most` bytes of `pieces`, as far as there is room.
+    #[inline]
     pub fn write(&mut self, pieces: &[IoSlice<'_>], most: usize) -> io::Result<usize> {
         if self.has_failed || self.is_shut {
             return Err(self.take_error().unwrap_or(ErrorKind::BrokenPipe.into()));
@@ -260,6 +288,10 @@ impl Connection {
         if !self.is_writable() {
             return Err(ErrorKind::WouldBlock.into());
         }
+        // What has arrived is never sent again.
+        let arrived = self.measure_arrived().min(self.measure_written());
+        remove_front(&mut self.outgoing, (arrived - self.kept) as usize);
+        self.kept = arrived;
         let len = most.min(self.measure_room());
         let mut left = len;
         for piece in pieces {
@@ -287,13 +319,11 @@ impl Connection {
             bytes: match front.get(range.clone()) {
                 Some(bytes) => bytes.into(),
                 // The range reaches into the second half of the ring buffer.
-                None => front
-                    .iter()
-                    .chain(back)
-                    .skip(range.start)
-                    .take(range.len())
-                    .copied()
-                    .collect(),
+                None => {
+                    let of_front = front.get(range.start..).unwrap_or_default();
+                    let of_back = &back[range.start.saturating_sub(front.len())..range.end - front.len()];
+                    [of_front, of_back].concat().into()
+                }
             },
             is_last: self.is_shut && end == self.measure_written(),
             is_repeated,
@@ -301,14 +331,11 @@ impl Connection {
     }
 
     /// Returns the next piece that has not been sent.
+    #[inline]
     pub fn take_unsent(&mut self) -> Option<Segment> {
         if self.has_failed || self.sent >= self.measure_written() + u64::from(self.is_shut) {
             return None;
         }
-        // What has arrived is never sent again.
-        let arrived = self.measure_arrived().min(self.measure_written());
-        self.outgoing.drain(..(arrived - self.kept) as usize);
-        self.kept = arrived;
         let is_repeated = false;
         let segment = self.cut_segment(self.sent, is_repeated);
         self.sent = segment.end();
@@ -320,7 +347,7 @@ impl Connection {
     pub fn cut_end(&self) -> Segment {
         Segment {
             offset: self.sent.min(self.measure_written()),
-            bytes: Arc::default(),
+            bytes: Box::default(),
             is_last: true,
             is_repeated: false,
         }
@@ -350,12 +377,14 @@ impl Connection {
     }
 
     /// Returns whether it needs no retry: it has failed, or all that it sent has arrived and no writer waits for room.
+    #[inline]
     pub fn is_settled(&self) -> bool {
         let is_waiting = self.is_connecting || self.measure_arrived() < self.sent;
         self.has_failed || !is_waiting && (self.is_dropped || self.writers.0.is_empty())
     }
 
     /// Begins to wait for all that was sent so far, and returns when to look again.
+    #[inline]
     pub fn begin_retry(&mut self, now: u64, pause: u64) -> Retry {
         *self.retry.insert(Retry {
             at: now + pause,
@@ -439,5 +468,15 @@ impl Connection {
         self.held = 0;
         self.held_until = None;
         self.readers.wake();
+    }
+}
+
+/// Removes the first `len` bytes. A buffer that is emptied starts over, so that its next bytes lie in one piece.
+#[inline]
+fn remove_front(bytes: &mut VecDeque<u8>, len: usize) {
+    if len == bytes.len() {
+        bytes.clear();
+    } else {
+        bytes.drain(..len);
     }
 }

@@ -185,6 +185,11 @@ impl Disk {
         self.has_sync_ended = true;
     }
 
+    /// Returns whether an operation that has waited can go on.
+    pub fn has_sync_ended(&self) -> bool {
+        self.has_sync_ended
+    }
+
     /// Works until every operation is over or waits, and returns whether any is over.
     pub fn serve<P: Process>(&mut self, machine: &Machine, ctx: &mut Context<'_, P>) -> bool {
         let mut has_finished = false;

@@ -5,13 +5,9 @@
 //! looks at the budget. The patched Tokio of `squall new tokio` turns that order round.
 
 use super::task_name::TaskName;
-use super::{Machine, task_panics, with_current};
+use super::{Machine, budget, task_panics, with_current};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
-use tokio::task::coop::{has_budget_remaining, poll_proceed};
-
-/// The operations that Tokio allows a task in one poll.
-const BUDGET: u64 = 128;
 
 /// A delay that has been drawn for whichever task it hits. Tasks cannot reach the simulator's stream themselves.
 #[derive(Clone, Copy, Debug)]
@@ -62,6 +58,9 @@ impl LateTasks {
     /// Wakes the tasks whose delays are over.
     #[inline]
     pub fn release(&mut self, now: u64, notes: &mut Vec<Note>) {
+        if self.held.is_empty() {
+            return;
+        }
         for held in self.held.extract_if(.., |held| held.until <= now) {
             notes.push(Note::Released(held.name));
             held.waker.wake();
@@ -79,23 +78,27 @@ pub struct Delayable<F> {
 struct Task {
     name: TaskName,
     held_until: u64,
+    /// The delay that may hit it in this poll.
+    delay: Option<Delay>,
 }
 
-/// How a task is polled.
+/// Whether a task is polled.
+#[derive(PartialEq)]
 enum Turn {
-    /// Not at all, since it is held.
+    /// It is held.
     Skipped,
-    /// With its full budget.
-    Whole,
-    /// With a budget for the operations before the delay.
-    Limited(Delay),
+    Taken,
 }
 
 impl<F> Delayable<F> {
     pub fn new(future: F, name: TaskName) -> Self {
         Self {
             future: Box::pin(future),
-            task: Task { name, held_until: 0 },
+            task: Task {
+                name,
+                held_until: 0,
+                delay: None,
+            },
         }
     }
 }
@@ -104,12 +107,11 @@ impl<F: Future> Future for Delayable<F> {
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
-        let turn = with_current(|machine| self.task.begin_turn(machine, context));
-        if let Some(Turn::Skipped) = turn {
+        if self.task.begin_turn(context) == Turn::Skipped {
             return Poll::Pending;
         }
         let polled = task_panics::watch(self.task.name, || self.future.as_mut().poll(context));
-        if let Some(Turn::Limited(delay)) = turn {
+        if let Some(delay) = self.task.delay.take() {
             with_current(|machine| self.task.end_turn(machine, delay, polled.is_pending(), context));
         }
         polled
@@ -118,34 +120,43 @@ impl<F: Future> Future for Delayable<F> {
 
 impl Task {
     /// Decides before a poll whether the task is held, or whether the machine's next delay may hit it in this poll.
-    fn begin_turn(&mut self, machine: &Machine, context: &mut Context<'_>) -> Turn {
-        let mut state = machine.lock();
-        if state.clock.now < self.held_until {
-            return Turn::Skipped;
-        }
-        let Some(delay) = state.late_tasks.next.take() else {
-            return Turn::Whole;
-        };
+    fn begin_turn(&mut self, context: &mut Context<'_>) -> Turn {
+        let turn = with_current(|machine| {
+            let mut state = machine.lock();
+            if state.clock.now < self.held_until {
+                return Turn::Skipped;
+            }
+            let Some(delay) = state.late_tasks.next.take() else {
+                return Turn::Taken;
+            };
+            drop(state);
+            self.meet_delay(machine, delay, context)
+        });
+        turn.unwrap_or(Turn::Taken)
+    }
+
+    #[cold]
+    fn meet_delay(&mut self, machine: &Machine, delay: Delay, context: &mut Context<'_>) -> Turn {
         // The delay is for a later wake-up, so this one only counts down to it.
         if delay.moment == Moment::Wake && delay.steps > 0 {
             let steps = delay.steps - 1;
-            state.late_tasks.next = Some(Delay { steps, ..delay });
-            return Turn::Whole;
+            machine.lock().late_tasks.next = Some(Delay { steps, ..delay });
+            return Turn::Taken;
         }
-        // `hold` takes the lock itself.
-        drop(state);
         if delay.moment == Moment::Wake {
             self.hold(machine, delay, context);
             return Turn::Skipped;
         }
         // With only `steps` operations left, Tokio makes the task yield at the one after them.
-        spend_budget(BUDGET - delay.steps, context);
-        Turn::Limited(delay)
+        budget::lower_to(delay.steps, context);
+        self.delay = Some(delay);
+        Turn::Taken
     }
 
     /// Holds the task if it has used up the budget that it was left with. Otherwise passes the delay on.
+    #[cold]
     fn end_turn(&mut self, machine: &Machine, delay: Delay, is_pending: bool, context: &mut Context<'_>) {
-        let unused = spend_budget(delay.steps, context);
+        let unused = budget::spend(delay.steps, context);
         if unused == 0 && is_pending {
             self.hold(machine, delay, context);
         } else {
@@ -167,18 +178,4 @@ impl Task {
             waker: context.waker().clone(),
         });
     }
-}
-
-/// Uses up to `most` of the running task's budget, and returns how much there was of that.
-fn spend_budget(most: u64, context: &mut Context<'_>) -> u64 {
-    let mut spent = 0;
-    // Asking for more than is left would wake the task.
-    while spent < most
-        && has_budget_remaining()
-        && let Poll::Ready(operation) = poll_proceed(context)
-    {
-        operation.made_progress();
-        spent += 1;
-    }
-    spent
 }

@@ -4,6 +4,7 @@
 //! client carries them out once all tasks wait.
 
 pub mod addresses;
+mod budget;
 pub mod chance;
 pub mod clock;
 pub mod connection;
@@ -23,13 +24,16 @@ use packet::Packet;
 use serde_json::Value;
 use simulator::{Endpoint, Stream};
 use sockets::Sockets;
+use spin::mutex::{SpinMutex, SpinMutexGuard};
 use std::any::Any;
 use std::backtrace::Backtrace;
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::fmt;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 thread_local! {
     /// The machine whose tasks are running.
@@ -53,13 +57,20 @@ pub struct Refusal {
     pub backtrace: Backtrace,
 }
 
-/// One thread uses it at a time. The lock is there because tasks must be `Send`. No code under test runs
-/// under it.
+/// A handle to a machine. One thread uses the machine at a time.
 #[derive(Clone)]
-pub struct Machine {
-    state: Arc<Mutex<State>>,
+pub struct Machine(Arc<Shared>);
+
+struct Shared {
+    /// The lock is there only because tasks must be `Send`. Nobody waits for it, so it is of the cheapest kind. No code
+    /// under test runs under it.
+    state: SpinMutex<State>,
     sees_waits: bool,
+    blocked_reads: AtomicU64,
 }
+
+// Tokio's sockets are unwind safe, so ours must be. The program cannot panic under the lock.
+impl RefUnwindSafe for Shared {}
 
 pub struct State {
     pub clock: Clock,
@@ -79,43 +90,61 @@ pub struct State {
     pub notes: Vec<(&'static str, Value)>,
     /// What has happened to the tasks, for the trace.
     pub late_notes: Vec<late_tasks::Note>,
-    /// How often a task has had to wait for a connection to have something to read.
-    pub blocked_reads: u64,
 }
 
 impl State {
+    /// Returns whether there is anything for the checks or the trace.
+    #[inline]
+    pub fn has_reports(&self) -> bool {
+        !self.reports.is_empty() || !self.notes.is_empty() || !self.late_notes.is_empty()
+    }
+
+    #[inline]
+    pub fn has_jobs(&self) -> bool {
+        self.jobs.as_ref().is_some_and(|jobs| !jobs.is_empty())
+    }
+
     /// Returns whether the tasks have left anything for the simulator.
+    #[inline]
     pub fn has_effects(&self) -> bool {
-        let has_jobs = self.jobs.as_ref().is_some_and(|jobs| !jobs.is_empty());
-        has_jobs
-            || self.sockets.has_output()
-            || !self.reports.is_empty()
-            || !self.notes.is_empty()
-            || !self.late_notes.is_empty()
-            || self.refusal.is_some()
+        self.has_jobs() || self.sockets.has_output() || self.has_reports() || self.refusal.is_some()
     }
 }
 
 impl Machine {
     pub fn new(state: State, sees_waits: bool) -> Self {
-        let state = Arc::new(Mutex::new(state));
-        Self { state, sees_waits }
+        Self(Arc::new(Shared {
+            state: SpinMutex::new(state),
+            sees_waits,
+            blocked_reads: AtomicU64::new(0),
+        }))
     }
 
     /// Returns whether the simulator learns when a thread waits, and for how long. It can then run Tokio's threads,
     /// and knows all of its timers.
     pub fn sees_waits(&self) -> bool {
-        self.sees_waits
+        self.0.sees_waits
+    }
+
+    /// Returns how often a task has had to wait for a connection to have something to read.
+    #[inline]
+    pub fn count_blocked_reads(&self) -> u64 {
+        self.0.blocked_reads.load(Relaxed)
     }
 
     #[inline]
-    pub fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn note_blocked_read(&self) {
+        self.0.blocked_reads.store(self.count_blocked_reads() + 1, Relaxed);
+    }
+
+    #[inline]
+    pub fn lock(&self) -> SpinMutexGuard<'_, State> {
+        self.0.state.lock()
     }
 
     /// Makes this the current machine until the result is dropped.
     pub fn enter(&self) -> Entered {
-        Entered(CURRENT.replace(Some(self.clone())))
+        Entered(CURRENT.with(|current| current.replace(Some(self.clone()))))
     }
 }
 
@@ -129,11 +158,12 @@ pub struct Entered(Option<Machine>);
 
 impl Drop for Entered {
     fn drop(&mut self) {
-        CURRENT.set(self.0.take());
+        CURRENT.with(|current| std::mem::swap(&mut *current.borrow_mut(), &mut self.0));
     }
 }
 
 /// Calls `act` with the current machine, or returns `None` outside a simulation.
+#[inline]
 pub fn with_current<T>(act: impl FnOnce(&Machine) -> T) -> Option<T> {
     CURRENT.try_with(|current| current.borrow().as_ref().map(act)).ok()?
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use simulator::{Payload, Stamp};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 
 /// The kinds of packets that have no [`Description`].
 pub const KINDS: [&str; 8] = [
@@ -51,6 +51,8 @@ pub struct Link {
     pub addresses: [SocketAddr; 2],
     /// What each end has got.
     pub intakes: [Intake; 2],
+    /// Where each end is in the table of its machine.
+    pub slots: [AtomicUsize; 2],
     pub is_accepted: AtomicBool,
 }
 
@@ -69,7 +71,7 @@ pub struct Intake {
 #[derive(Clone, Debug)]
 pub struct Segment {
     pub offset: u64,
-    pub bytes: Arc<[u8]>,
+    pub bytes: Box<[u8]>,
     pub is_last: bool,
     pub is_repeated: bool,
 }
@@ -117,8 +119,8 @@ impl Packet {
             Body::Tcp {
                 signal: Signal::Data(Segment { bytes, .. }),
                 ..
-            }
-            | Body::Udp { bytes, .. } => bytes,
+            } => bytes,
+            Body::Udp { bytes, .. } => bytes,
             Body::Tcp { .. } | Body::Unreachable { .. } => &[],
         }
     }

@@ -156,10 +156,18 @@ impl TcpStream {
 /// What the traits of I/O need. Tokio's own implementations want a stream that is not shared.
 impl TcpStream {
     pub(super) fn poll_read_shared(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let real = match &self.0 {
-            Either::Real(real) => real,
-            Either::Simulated(stream) => return stream.poll_read(context, buffer, Mode::Take).map_ok(drop),
-        };
+        match &self.0 {
+            Either::Real(real) => Self::poll_read_real(real, context, buffer),
+            Either::Simulated(stream) => stream.poll_read(context, buffer, Mode::Take).map_ok(drop),
+        }
+    }
+
+    #[inline(never)]
+    fn poll_read_real(
+        real: &tokio::net::TcpStream,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         loop {
             ready!(real.poll_read_ready(context))?;
             let result = try_read_real(real, buffer);
@@ -174,10 +182,18 @@ impl TcpStream {
         context: &mut Context<'_>,
         pieces: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let real = match &self.0 {
-            Either::Real(real) => real,
-            Either::Simulated(stream) => return stream.poll_write(context, pieces),
-        };
+        match &self.0 {
+            Either::Real(real) => Self::poll_write_real(real, context, pieces),
+            Either::Simulated(stream) => stream.poll_write(context, pieces),
+        }
+    }
+
+    #[inline(never)]
+    fn poll_write_real(
+        real: &tokio::net::TcpStream,
+        context: &mut Context<'_>,
+        pieces: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         loop {
             ready!(real.poll_write_ready(context))?;
             let result = match pieces {

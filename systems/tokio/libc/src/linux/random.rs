@@ -52,6 +52,7 @@ pub(super) unsafe fn fill(kernel: &dyn Kernel, buffer: *mut c_void, len: usize) 
 }
 
 /// Sets the keys of the next `HashMap` that this thread makes. Existing maps have their own copy.
+#[inline]
 pub fn set_hash_keys(keys: [u64; 2]) {
     let Some(offset) = *KEYS_OFFSET else { return };
     // The first map of a thread would replace the keys.
@@ -62,6 +63,7 @@ pub fn set_hash_keys(keys: [u64; 2]) {
     unsafe { place.write_volatile(keys) };
 }
 
+#[inline]
 fn locate_anchor() -> usize {
     ANCHOR.with(|anchor| std::ptr::from_ref(anchor).expose_provenance())
 }

@@ -1,7 +1,8 @@
 //! Clocks, sleeps and waits.
 
-use super::fail;
+use super::{Symbol, fail};
 use crate::futex::Futex;
+use crate::thread::{ask, read_clock_page};
 use crate::{Clock, Kernel, Waited};
 use libc::{c_int, c_uint, c_void, clockid_t, time_t, timespec, timeval};
 use std::cell::Cell;
@@ -13,15 +14,45 @@ thread_local! {
     static NEXT_READING: Cell<Option<Duration>> = const { Cell::new(None) };
 }
 
-interpose! {
-    fn clock_gettime(id: clockid_t, time: *mut timespec) -> c_int = |kernel| {
-        let now = NEXT_READING.take().unwrap_or_else(|| kernel.read_clock(to_clock(id)));
-        let now = timespec { tv_sec: now.as_secs() as time_t, tv_nsec: now.subsec_nanos().into() };
+/// Unlike the functions of `interpose!`, this tries the kernel's page before it asks the kernel.
+// SAFETY: This is meant to replace the library's symbol, and has its signature.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn clock_gettime(id: clockid_t, time: *mut timespec) -> c_int {
+    if id == libc::CLOCK_MONOTONIC
+        && NEXT_READING.get().is_none()
+        && let Some((seconds, nanoseconds)) = read_clock_page()
+    {
         // SAFETY: The caller has room for the result there.
-        unsafe { time.write(now) };
-        Some(0)
-    };
+        unsafe { time.write(to_timespec(seconds, nanoseconds)) };
+        return 0;
+    }
+    // SAFETY: These are our caller's arguments.
+    unsafe { ask_for_time(id, time) }
+}
 
+/// # Safety
+/// The arguments must be valid for `clock_gettime`.
+#[inline(never)]
+unsafe extern "C" fn ask_for_time(id: clockid_t, time: *mut timespec) -> c_int {
+    static REAL: Symbol = Symbol::new("clock_gettime\0");
+    type Function = unsafe extern "C" fn(clockid_t, *mut timespec) -> c_int;
+    let Some(now) = ask(|kernel| NEXT_READING.take().unwrap_or_else(|| kernel.read_clock(to_clock(id)))) else {
+        // SAFETY: The symbol is the library's function of that name, and gets our caller's arguments unchanged.
+        return unsafe { std::mem::transmute::<*mut c_void, Function>(REAL.find())(id, time) };
+    };
+    // SAFETY: The caller has room for the result there.
+    unsafe { time.write(to_timespec(now.as_secs(), now.subsec_nanos())) };
+    0
+}
+
+fn to_timespec(seconds: u64, nanoseconds: u32) -> timespec {
+    timespec {
+        tv_sec: seconds as time_t,
+        tv_nsec: nanoseconds.into(),
+    }
+}
+
+interpose! {
     fn gettimeofday(time: *mut timeval, zone: *mut c_void) -> c_int = |kernel| {
         let now = kernel.read_clock(Clock::Wall);
         let now = timeval { tv_sec: now.as_secs() as time_t, tv_usec: now.subsec_micros().into() };
@@ -89,6 +120,7 @@ fn sleep(kernel: &dyn Kernel, length: Duration) -> Option<c_int> {
 ///
 /// # Safety
 /// The arguments must be valid for that call.
+#[inline]
 pub(super) unsafe fn futex(
     kernel: &dyn Kernel,
     word: *mut u32,
@@ -111,9 +143,11 @@ pub(super) unsafe fn futex(
         Waited::TimedOut => {
             // `std` gives a deadline and believes the result. `parking_lot` gives a length, ignores the result and
             // reads the clock. If the kernel has cut the wait short, it would wait again for ever.
-            let deadline = now.saturating_add(timeout.unwrap_or_default());
-            if is_relative && kernel.read_clock(Clock::Monotonic) < deadline {
-                NEXT_READING.set(Some(deadline));
+            if is_relative {
+                let deadline = now.saturating_add(timeout.unwrap_or_default());
+                if kernel.read_clock(Clock::Monotonic) < deadline {
+                    NEXT_READING.set(Some(deadline));
+                }
             }
             Some(fail(libc::ETIMEDOUT))
         }

@@ -187,14 +187,14 @@ impl Node {
     }
 
     /// Runs the tasks for one event. Then stops the process if `serve` is over, or sets its timer.
-    fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
+    fn advance(&mut self, mut packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
         let Some(main) = &self.main else { return };
         let disk = &mut self.disk;
         let reported = &mut self.reported;
         let now = ctx.now().0;
         let mut port = NodePort { ctx, disk, reported };
-        let packet = self.run.admit(packet, self.id.into(), &mut port);
-        self.runtime.run(now, packet, &mut port);
+        self.run.admit(&mut packet, self.id.into(), &mut port);
+        self.runtime.run(now, &mut packet, &mut port);
         if main.is_finished() {
             return self.stop(ctx);
         } else if let Some(panic) = self.runtime.panic.take() {
@@ -205,6 +205,7 @@ impl Node {
     }
 
     /// Ends the process, because `serve` has returned or panicked.
+    #[cold]
     fn stop(&mut self, ctx: &mut Ctx<'_>) {
         let failed_at = self.disk.controller.failed_at;
         // Stopping is the right answer to an error of the disk, by a panic too.
@@ -243,9 +244,9 @@ impl Drop for Node {
 /// Runs `future`, and keeps in `is_reading` whether its latest turn has ended in a read from a connection.
 async fn watch_reads<F: Future + Unpin>(mut future: F, machine: &Machine, is_reading: &Cell<bool>) -> F::Output {
     std::future::poll_fn(|context| {
-        let before = machine.lock().blocked_reads;
+        let before = machine.count_blocked_reads();
         let polled = Pin::new(&mut future).poll(context);
-        is_reading.set(polled.is_pending() && machine.lock().blocked_reads > before);
+        is_reading.set(polled.is_pending() && machine.count_blocked_reads() > before);
         polled
     })
     .await
@@ -295,8 +296,8 @@ impl Owner for NodePort<'_, '_> {
         }
     }
 
-    fn serve_disk(&mut self, machine: &Machine) -> bool {
-        self.disk.serve(machine, self.ctx)
+    fn serve_disk(&mut self, machine: &Machine, has_jobs: bool) -> bool {
+        (has_jobs || self.disk.has_sync_ended()) && self.disk.serve(machine, self.ctx)
     }
 
     fn has_lost_power(&self) -> bool {

@@ -41,19 +41,14 @@ impl Run {
         }
     }
 
-    /// Returns the packet that has arrived at `me`, unless a test has cut its link.
-    pub(crate) fn admit(
-        &self,
-        packet: Option<(Endpoint, Packet)>,
-        me: Endpoint,
-        owner: &mut impl Owner,
-    ) -> Option<(Endpoint, Packet)> {
-        let (from, _) = packet.as_ref()?;
-        if self.script.as_ref().is_some_and(|script| script.is_cut(*from, me)) {
+    /// Drops the packet that has arrived at `me` if a test has cut its link.
+    #[inline]
+    pub(crate) fn admit(&self, packet: &mut Option<(Endpoint, Packet)>, me: Endpoint, owner: &mut impl Owner) {
+        if let Some(script) = &self.script
+            && packet.take_if(|(from, _)| script.is_cut(*from, me)).is_some()
+        {
             owner.trace("lost-in-partition", || serde_json::json!({}));
-            return None;
         }
-        packet
     }
 
     /// Starts a machine whose clock reads `local`.

@@ -15,16 +15,18 @@ use crate::machine::refuse_call;
 use parking::Parking;
 use simulator::Stream;
 use squall_files::Names;
-use squall_libc::{Clock, Escape, Futex, Kernel, Waited};
+use squall_libc::{Clock, ClockPage, Escape, Futex, Kernel, Waited};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicU16, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, OnceLock};
+use std::task::Poll;
 use std::time::Duration;
 use threads::Threads;
 use time::ProcessTime;
-use tokio::runtime::Builder;
+use tokio::runtime::{Builder, LocalRuntime};
 
 /// The ports that `std` gets for port 0. They lie below those that the simulated sockets pick.
 const ANY_PORTS: std::ops::Range<u16> = 32_768..49_152;
@@ -65,9 +67,9 @@ pub(super) fn finish_threads() {
 pub(super) struct Os {
     pub time: ProcessTime,
     pub threads: Threads,
-    parking: Arc<Parking>,
+    parking: Parking,
     seed: u64,
-    /// How often the keys of `HashMap` were set.
+    /// How often control has passed from the harness to the process.
     turns: AtomicU64,
     random: Mutex<Stream>,
     directory: Directory,
@@ -83,7 +85,7 @@ impl Os {
         Arc::new(Self {
             time: ProcessTime::new(local),
             threads: Threads::default(),
-            parking: Arc::default(),
+            parking: Parking::default(),
             seed,
             turns: AtomicU64::new(0),
             random: Mutex::new(Stream::new(seed, "getrandom", 0)),
@@ -109,12 +111,14 @@ impl Os {
     }
 
     /// Calls code of this process.
+    #[inline]
     pub(super) fn enter<T>(&self, work: impl FnOnce() -> T) -> T {
         self.set_hash_keys();
         squall_libc::inside(self, work)
     }
 
     /// Calls code of the harness from within [`enter`](Self::enter).
+    #[inline]
     pub(super) fn leave<T>(&self, work: impl FnOnce() -> T) -> T {
         let result = squall_libc::outside(work);
         self.set_hash_keys();
@@ -122,20 +126,50 @@ impl Os {
     }
 
     /// Each turn gets new keys, so they do not depend on how many maps anybody has made before.
+    #[inline]
     fn set_hash_keys(&self) {
-        let turn = self.turns.load(Relaxed);
-        self.turns.store(turn + 1, Relaxed);
-        squall_libc::set_hash_keys([self.seed, turn]);
+        squall_libc::set_hash_keys([self.seed, self.count_turn()]);
     }
 
-    /// Waits until the runtime's tasks all wait. Returns when it must next look at its timers.
-    pub(super) async fn wait_until_idle(&self) -> Option<u64> {
-        self.parking.wait().await
+    /// Returns the number of the turn that begins.
+    #[inline]
+    fn count_turn(&self) -> u64 {
+        let turn = self.turns.load(Relaxed);
+        self.turns.store(turn + 1, Relaxed);
+        turn
+    }
+
+    /// Runs a runtime and the harness in turns, and returns when the runtime must next look at its timers.
+    ///
+    /// `turn` is called first, and then each time that the runtime parks, until it returns that it has woken no task.
+    #[inline]
+    pub(super) fn take_turns(&self, tokio: &LocalRuntime, mut turn: impl FnMut() -> bool) -> u64 {
+        let mut is_first_turn = true;
+        let harness = poll_fn(|context| {
+            let next_timer = match self.parking.parked_until() {
+                // That is from an earlier event. A timer may be due, so the tasks run whatever the turn does.
+                _ if is_first_turn => None,
+                Some(until) => Some(until),
+                None => return Poll::Pending,
+            };
+            is_first_turn = false;
+            // The harness needs the real C library, since it may write a trace to a file.
+            let may_have_woken_task = squall_libc::outside(&mut turn);
+            if !may_have_woken_task && let Some(next_timer) = next_timer {
+                self.count_turn();
+                return Poll::Ready(next_timer);
+            }
+            self.set_hash_keys();
+            self.parking.watch(context.waker());
+            Poll::Pending
+        });
+        // No task runs before the first turn or after the last, so those places need no keys.
+        self.count_turn();
+        squall_libc::inside(self, || tokio.block_on(harness))
     }
 
     /// Ends the process. As in a real crash, its threads stop wherever they are.
     pub(super) fn shut_down(self: &Arc<Self>) {
-        self.parking.forget_runtime();
         if !self.threads.is_empty() {
             ENDED.with_borrow_mut(|ended| ended.push(Arc::clone(self)));
         }
@@ -145,6 +179,7 @@ impl Os {
     /// cannot go on meanwhile, so the process's clock runs ahead of it.
     ///
     /// The blocking threads run, without random delays, until one changes `futex` or the `deadline` has come.
+    #[cold]
     fn block_runtime(&self, futex: Option<&Futex<'_>>, deadline: Option<u64>) -> Waited {
         let limit = deadline.unwrap_or(self.time.now() + BLOCKED_MAX);
         while !futex.is_some_and(Futex::has_changed) {
@@ -169,6 +204,11 @@ impl Os {
 impl Kernel for Os {
     fn read_clock(&self, clock: Clock) -> Duration {
         self.time.read(clock)
+    }
+
+    #[inline]
+    fn clock_page(&self) -> Option<&ClockPage> {
+        Some(&self.time.page)
     }
 
     fn fill_random(&self, bytes: &mut [u8]) {

@@ -123,6 +123,7 @@ fn begin(os: Arc<Os>) -> Option<()> {
 }
 
 /// Gives up the calling thread's turn until its wait is over. Returns `None` if it is no blocking thread.
+#[cold]
 pub(super) fn suspend(futex: Option<&Futex<'_>>, deadline: Option<u64>) -> Option<Waited> {
     let thread = CURRENT.with_borrow(|current| Some(Arc::clone(&current.as_ref()?.0)))?;
     thread.set(ThreadState::Waiting {
@@ -162,10 +163,17 @@ impl Threads {
     }
 
     /// Returns when the next thread can run.
+    #[inline]
     pub(crate) fn deadline(&self) -> Option<u64> {
+        // Most processes never start one.
         if self.started.load(Relaxed) == 0 {
             return None;
         }
+        self.find_first_deadline()
+    }
+
+    #[cold]
+    fn find_first_deadline(&self) -> Option<u64> {
         lock(&self.live)
             .iter()
             .filter_map(|thread| lock(&thread.state).deadline())
@@ -173,10 +181,13 @@ impl Threads {
     }
 
     /// Gives a turn to each thread that can run, unless `draw_delay` makes it late. Returns whether any has run.
+    #[inline]
     pub(crate) fn run_due(&self, now: u64, draw_delay: &mut dyn FnMut() -> Option<u64>) -> bool {
-        if self.deadline().is_none_or(|next| next > now) {
-            return false;
-        }
+        self.deadline().is_some_and(|next| next <= now) && self.give_turns(now, draw_delay)
+    }
+
+    #[cold]
+    fn give_turns(&self, now: u64, draw_delay: &mut dyn FnMut() -> Option<u64>) -> bool {
         let mut has_run = false;
         // A copy, because a thread may start others.
         let threads = lock(&self.live).clone();

@@ -2,14 +2,14 @@
 //! no order.
 
 use crate::machine::clock::{EPOCH, HORIZON};
-use squall_libc::Clock;
+use squall_libc::{Clock, ClockPage};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 /// The monotonic clock when a run begins, in nanoseconds. Programs subtract from it, and expect that to work.
 const UPTIME: u64 = 30 * 86_400 * 1_000_000_000;
 /// Code that reads the clock this often in one event is taken to spin until it moves.
-const SPIN_READINGS: u64 = 1_000_000;
+const SPIN_READINGS: u32 = 1_000_000;
 /// The nanoseconds by which each further reading moves it.
 const SPIN_STEP: u64 = 10_000;
 
@@ -20,24 +20,28 @@ pub(crate) struct ProcessTime {
     now: AtomicU64,
     /// The simulator's clock minus `now`, wrapping. It changes when that clock steps back.
     wall_offset: AtomicU64,
-    readings: AtomicU64,
+    /// Shows `origin` plus `now`, and counts the readings of both clocks.
+    pub(super) page: ClockPage,
 }
 
 impl ProcessTime {
     pub(super) fn new(local: u64) -> Self {
-        Self {
+        let time = Self {
             origin: UPTIME + local,
             now: AtomicU64::new(0),
             wall_offset: AtomicU64::new(local),
-            readings: AtomicU64::new(0),
-        }
+            page: ClockPage::default(),
+        };
+        time.set(0, local);
+        time
     }
 
     /// Begins an event, `now` after the start of the process, at which the simulator's clock reads `local`.
+    #[inline]
     pub(crate) fn set(&self, now: u64, local: u64) {
         self.run_ahead_to(now);
         self.wall_offset.store(local.wrapping_sub(now), Relaxed);
-        self.readings.store(0, Relaxed);
+        self.page.allow(SPIN_READINGS);
     }
 
     pub(crate) fn now(&self) -> u64 {
@@ -49,10 +53,14 @@ impl ProcessTime {
         self.now() > now
     }
 
+    #[inline]
     pub(super) fn run_ahead_to(&self, time: u64) {
-        self.now.store(self.now().max(time), Relaxed);
+        let now = self.now().max(time);
+        self.now.store(now, Relaxed);
+        self.page.show(Duration::from_nanos(self.origin + now));
     }
 
+    #[inline]
     pub(super) fn after(&self, length: Duration) -> u64 {
         let length = u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
         self.now().saturating_add(length).min(HORIZON)
@@ -60,9 +68,7 @@ impl ProcessTime {
 
     /// Reads a clock. Only code that spins on it sees it move within an event.
     pub(super) fn read(&self, clock: Clock) -> Duration {
-        let readings = self.readings.load(Relaxed) + 1;
-        self.readings.store(readings, Relaxed);
-        if readings > SPIN_READINGS {
+        if self.page.read().is_none() {
             self.run_ahead_to(self.now() + SPIN_STEP);
         }
         match clock {

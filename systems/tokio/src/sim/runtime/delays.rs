@@ -81,6 +81,7 @@ impl Delays {
     /// Draws the length of a delay that has a chance of `ppm` in a million, or `None` for no delay.
     ///
     /// The neutral length is the longest, which most surely keeps a race while the rest of a run shrinks.
+    #[inline]
     fn draw_length(self, ppm: u32, stream: &mut Stream) -> Option<u64> {
         let is_hit = ppm > 0 && stream.chance(Ratio::from_ppm(ppm));
         is_hit.then(|| (self.longest >> stream.range(0, HALVINGS_MAX)).max(1))

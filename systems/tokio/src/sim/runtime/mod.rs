@@ -8,6 +8,7 @@
 
 mod delays;
 mod paused;
+mod turn;
 mod unsupported;
 
 pub(crate) use delays::Delays;
@@ -31,9 +32,13 @@ use squall_engine::panics::{self, FirstPanic, Swallowed};
 use squall_files::Names;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
-use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
+use tokio::runtime::{Builder, LocalOptions, LocalRuntime, RuntimeMetrics};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
+use turn::Turn;
+
+/// Later than any time.
+const NEVER: u64 = u64::MAX;
 
 /// What a runtime needs of its node or client, beside the network.
 pub(crate) trait Owner: Port {
@@ -43,8 +48,8 @@ pub(crate) trait Owner: Port {
     /// Adds an event to the trace. It makes the fields only if the run is traced.
     fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value);
     fn report(&mut self, report: Self::Report);
-    /// Carries out file operations, and returns whether that may have woken a task.
-    fn serve_disk(&mut self, machine: &Machine) -> bool;
+    /// Carries out file operations, and returns whether that may have woken a task. `has_jobs` tells of new ones.
+    fn serve_disk(&mut self, machine: &Machine, has_jobs: bool) -> bool;
     /// Returns whether nothing has an effect any more.
     fn has_lost_power(&self) -> bool;
 
@@ -78,6 +83,7 @@ pub(crate) struct Start {
 pub(crate) struct Runtime {
     /// `None` once the process has ended.
     tokio: Option<LocalRuntime>,
+    metrics: RuntimeMetrics,
     pub machine: Machine,
     os: Arc<Os>,
     /// Moves Tokio's clock by hand, if the simulator cannot see how long the runtime wants to sleep.
@@ -141,9 +147,9 @@ impl Runtime {
             panic: None,
             notes: Vec::new(),
             late_notes: Vec::new(),
-            blocked_reads: 0,
         };
         Self {
+            metrics: tokio.metrics(),
             tokio: Some(tokio),
             machine: Machine::new(state, sees_waits),
             os,
@@ -169,33 +175,39 @@ impl Runtime {
     /// Returns when to [poll](Self::poll), on the simulator's clock.
     pub(crate) fn deadline(&self) -> Option<u64> {
         let state = self.machine.lock();
-        let of_runtime = earlier(self.planned, self.plan_look(state.clock.now));
-        let of_tasks = self
-            .busy_until
-            .or_else(|| earlier(of_runtime, self.find_end_of_delay(&state)));
-        earlier(of_tasks, state.sockets.deadline()).map(|at| state.clock.to_local(at))
+        let of_tasks = match self.busy_until {
+            Some(until) => until,
+            None => self.plan_look(state.clock.now).min(self.find_end_of_delay(&state)),
+        };
+        let next = of_tasks.min(state.sockets.deadline().unwrap_or(NEVER));
+        (next != NEVER).then(|| state.clock.to_local(next))
     }
 
-    /// Returns when to look for tasks that another machine has woken, through a channel or a barrier that a test lets
-    /// them share. The simulator hears nothing of that. The looks grow rarer with time, so that idle hours stay cheap.
-    fn plan_look(&self, now: u64) -> Option<u64> {
+    /// Returns when to look at the runtime: for its next timer, or for tasks that another machine has woken.
+    ///
+    /// A test can let machines share a channel or a barrier, of which the simulator hears nothing. The looks for that
+    /// grow rarer with time, so that idle hours stay cheap.
+    fn plan_look(&self, now: u64) -> u64 {
+        let timer = self.planned.unwrap_or(NEVER);
+        // This spares most events a division.
+        let is_timer_first = timer.saturating_sub(now).saturating_mul(self.uptime_per_look) <= now;
         // A paused runtime is polled anyway.
-        let is_needed = self.paused.is_none() && self.tokio.is_some();
-        is_needed.then(|| (now + now / self.uptime_per_look + 1).next_multiple_of(TICK))
+        if is_timer_first || self.paused.is_some() || self.tokio.is_none() {
+            return timer;
+        }
+        timer.min((now + now / self.uptime_per_look + 1).next_multiple_of(TICK))
     }
 
     /// Returns whether a task was woken while its runtime was not running, as by a channel from another machine.
     fn is_woken_from_outside(&self) -> bool {
-        self.paused.is_none()
-            && self
-                .tokio
-                .as_ref()
-                .is_some_and(|tokio| tokio.metrics().global_queue_depth() > 0)
+        self.paused.is_none() && self.tokio.is_some() && self.metrics.global_queue_depth() > 0
     }
 
     /// Returns when a held task or a thread is next to run.
-    fn find_end_of_delay(&self, state: &State) -> Option<u64> {
-        earlier(state.late_tasks.deadline(), self.os.threads.deadline())
+    #[inline]
+    fn find_end_of_delay(&self, state: &State) -> u64 {
+        let of_task = state.late_tasks.deadline().unwrap_or(NEVER);
+        of_task.min(self.os.threads.deadline().unwrap_or(NEVER))
     }
 
     /// Lets time pass until the simulator's clock reads `local`. Returns whether that has left anything to do.
@@ -213,7 +225,7 @@ impl Runtime {
         if let Some(until) = self.busy_until {
             return until <= now;
         }
-        if self.find_end_of_delay(&state).is_some_and(|end| end <= now) {
+        if self.find_end_of_delay(&state) <= now {
             return true;
         }
         let is_timer_due = self.planned.is_some_and(|planned| planned <= now);
@@ -230,19 +242,23 @@ impl Runtime {
         drop(state);
         self.os.time.set(now, local);
         self.run_tasks(now);
-        self.take_panic();
         let state = self.machine.lock();
         // The cause must be a timer that only Tokio knows of. A paused runtime is polled more often from now on.
         if state.has_effects() && !is_known_timer_due {
             state.clock.note_hidden_timer();
         }
-        self.is_polled = state.has_effects() || self.panic.is_some();
+        let has_trouble = self.has_trouble(&state);
+        self.is_polled = state.has_effects() || has_trouble;
+        drop(state);
+        if has_trouble {
+            self.take_panic();
+        }
         self.is_polled
     }
 
     /// Handles an event: lets time pass, delivers the packet if there is one, and carries out what the tasks then do.
     /// If they have done what cannot be simulated, this ends the run.
-    pub(crate) fn run(&mut self, local: u64, packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
+    pub(crate) fn run(&mut self, local: u64, packet: &mut Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
         let now = self.begin_event(local, packet.is_some(), owner);
         // Trace a client's hang-up. A server such as hyper drops the request's handler, and no packet would show that.
         if let Some((Endpoint::Client(client), packet)) = &packet
@@ -269,21 +285,24 @@ impl Runtime {
         } else {
             self.deliver_and_run(now, packet, owner);
         }
-        self.take_panic();
-        if let Some(failure) = unsupported::find(&self.machine, self.panic.as_ref()) {
-            panics::raise(failure);
+        if self.has_trouble(&self.machine.lock()) {
+            self.take_panic();
+            if let Some(failure) = unsupported::find(&self.machine, self.panic.as_ref()) {
+                panics::raise(failure);
+            }
         }
     }
 
     /// Wakes the tasks that an event is for. Then runs them and carries out their effects, in turns, until all wait.
-    fn deliver_and_run(&mut self, now: u64, mut packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
+    #[inline]
+    fn deliver_and_run(&mut self, now: u64, packet: &mut Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
         let mut is_first_turn = true;
-        self.drive(now, |turn| {
+        self.drive(now, &mut |turn| {
             if !is_first_turn {
                 return turn.flush(owner);
             }
             is_first_turn = false;
-            turn.deliver(packet.take(), owner);
+            turn.deliver(packet, owner);
             // The delivery may have woken a task.
             true
         });
@@ -316,10 +335,11 @@ impl Runtime {
     }
 
     /// The operating system takes packets and answers them, although no task runs.
-    fn receive_while_busy(&self, now: u64, packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
+    #[cold]
+    fn receive_while_busy(&self, now: u64, packet: &mut Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
         let sockets = &mut self.machine.lock().sockets;
         sockets.expire(now, owner);
-        if let Some((from, packet)) = packet {
+        if let Some((from, packet)) = packet.take() {
             sockets.receive(from, packet, now, owner);
         }
         if !self.os.time.is_ahead_of(now) {
@@ -338,14 +358,14 @@ impl Runtime {
 
     /// Runs the tasks until they all wait, and leaves their effects in the machine.
     fn run_tasks(&mut self, now: u64) {
-        self.drive(now, |_| false);
+        self.drive(now, &mut |_| false);
     }
 
     /// Runs the tasks, and notes in `planned` when they must run next.
     ///
     /// `take_turn` is called first, and then each time that all tasks wait. It returns whether it may have woken one,
     /// and the tasks go on until it has not.
-    fn drive(&mut self, now: u64, mut take_turn: impl FnMut(&Turn<'_>) -> bool) {
+    fn drive(&mut self, now: u64, take_turn: &mut dyn FnMut(&Turn<'_>) -> bool) {
         let Some(tokio) = &self.tokio else { return };
         let turn = Turn {
             machine: &self.machine,
@@ -354,27 +374,28 @@ impl Runtime {
             now,
         };
         let _entered = self.machine.enter();
-        // Inside `os.enter` the C library is simulated. A turn leaves that, since it may write a trace to a real file.
-        let mut turn_outside = || self.os.leave(|| take_turn(&turn));
-        self.planned = self.os.enter(|| match &mut self.paused {
-            Some(paused) => paused.drive(tokio, &self.machine, self.planned, &mut turn_outside),
-            None => tokio.block_on(async {
-                turn_outside();
-                loop {
-                    let next_timer = self.os.wait_until_idle().await;
-                    if !turn_outside() {
-                        return next_timer;
-                    }
-                }
+        self.planned = match &mut self.paused {
+            Some(paused) => self.os.enter(|| {
+                paused.drive(tokio, &self.machine, self.planned, &mut || {
+                    self.os.leave(|| take_turn(&turn))
+                })
             }),
-        });
+            None => Some(self.os.take_turns(tokio, || take_turn(&turn))),
+        };
         // A task has blocked its thread, so the process is busy until the world's time has caught up.
         if self.os.time.is_ahead_of(now) {
             self.busy_until = Some(self.os.time.now());
         }
     }
 
+    /// Returns whether anything has panicked, or has done what cannot be simulated.
+    #[inline]
+    fn has_trouble(&self, state: &State) -> bool {
+        self.panic.is_some() || self.panics.is_there() || state.panic.is_some() || state.refusal.is_some()
+    }
+
     /// Notes the first panic, before another machine runs on this thread.
+    #[cold]
     fn take_panic(&mut self) {
         let of_task = self.machine.lock().panic.take();
         if let Some(panic) = self.panics.take().or_else(|| of_task.map(describe_unseen)) {
@@ -410,64 +431,6 @@ impl Drop for Runtime {
     }
 }
 
-/// The harness's turn: what it works on while all tasks wait.
-struct Turn<'a> {
-    machine: &'a Machine,
-    os: &'a Os,
-    delays: Delays,
-    now: u64,
-}
-
-impl Turn<'_> {
-    /// Wakes the tasks that the event is for.
-    fn deliver(&self, packet: Option<(Endpoint, Packet)>, owner: &mut impl Owner) {
-        let state = &mut *self.machine.lock();
-        state.late_tasks.release(self.now, &mut state.late_notes);
-        state.sockets.expire(self.now, owner);
-        if let Some((from, packet)) = packet {
-            state.sockets.receive(from, packet, self.now, owner);
-        }
-    }
-
-    /// Carries out the tasks' effects, and returns whether they may have more to do.
-    fn flush(&self, owner: &mut impl Owner) -> bool {
-        // A task has blocked its thread, as with `thread::sleep`. What it did next must wait for the world's time.
-        if self.os.time.is_ahead_of(self.now) {
-            return false;
-        }
-        let mut state = self.machine.lock();
-        for note in state.late_notes.drain(..) {
-            delays::tell_late_task(note, owner);
-        }
-        if !state.reports.is_empty() {
-            // A report may hold a closure of the code under test, which must not run under the machine's lock.
-            let reports = std::mem::take(&mut state.reports);
-            drop(state);
-            for report in reports {
-                owner.report(*report.downcast().expect("only a host reports"));
-            }
-            state = self.machine.lock();
-        }
-        for (kind, fields) in state.notes.drain(..) {
-            owner.note(kind, fields);
-        }
-        // Tasks cannot draw, so draw ahead whether their next read or write is cut short.
-        state.cuts.refill(owner.stream());
-        let has_delivered = state.sockets.flush(self.now, owner);
-        drop(state);
-        let has_served = owner.serve_disk(self.machine);
-        // A disk operation may have cut the power. No task may run after that: it could see its writes vanish.
-        if owner.has_lost_power() {
-            return false;
-        }
-        let have_threads_run = self
-            .os
-            .threads
-            .run_due(self.now, &mut || self.delays.draw_for_thread(owner));
-        has_delivered || has_served || have_threads_run
-    }
-}
-
 /// Stands in for a task's panic that the engine's hook has not seen. Its place is where the task was spawned.
 fn describe_unseen(TaskPanic { task, message }: TaskPanic) -> Swallowed {
     let place = match task {
@@ -478,11 +441,4 @@ fn describe_unseen(TaskPanic { task, message }: TaskPanic) -> Swallowed {
         format!("{message} (in {task}; the program's own panic hook hides the line)"),
         place,
     )
-}
-
-fn earlier(one: Option<u64>, other: Option<u64>) -> Option<u64> {
-    match (one, other) {
-        (Some(one), Some(other)) => Some(one.min(other)),
-        _ => one.or(other),
-    }
 }

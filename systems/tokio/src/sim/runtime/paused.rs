@@ -63,6 +63,7 @@ impl PausedDriver {
     ///
     /// `turn` is the harness's work between the tasks, and returns whether it may have woken one. `planned` is when the
     /// runtime was to run next, and the result is its new value.
+    #[inline(never)]
     pub(super) fn drive(
         &mut self,
         tokio: &LocalRuntime,

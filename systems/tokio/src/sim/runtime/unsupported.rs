@@ -46,9 +46,6 @@ pub(crate) fn unsupported(what: &str, message: String) -> Failure {
 /// because its error often leads to a panic.
 pub(super) fn find(machine: &Machine, panic: Option<&Swallowed>) -> Option<Failure> {
     let mut state = machine.lock();
-    if state.refusal.is_none() && panic.is_none() {
-        return None;
-    }
     let wiring = &state.sockets.wiring;
     // Call the machine by the name that a test has given it, or else `n0`, `c0` and so on.
     let named = wiring

@@ -3,13 +3,14 @@
 //! The two ends of a connection share a `Link`, whose arrays have index 0 for the end that has connected and 1 for the
 //! one that accepts. A `Port` is no TCP port, but the way to the simulator's trace and random draws.
 
-use super::Sockets;
+use super::{Key, Sockets};
 use crate::machine::Port;
 use crate::machine::chance::{draw_accept_error, draw_cut};
 use crate::machine::connection::Connection;
 use crate::machine::packet::{Body, Link, Packet, Segment, Signal};
 use serde_json::json;
 use simulator::Endpoint;
+use std::cmp::Reverse;
 use std::io::ErrorKind;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -25,7 +26,7 @@ impl Sockets {
         ends && !self.wiring.is_first_edition
             && self
                 .connections
-                .get(&(link.id, *to))
+                .get(Key::of(link, *to))
                 .is_some_and(|it| it.is_unanswered && !it.is_dropped)
     }
 
@@ -41,8 +42,8 @@ impl Sockets {
             Body::Unreachable { from, to } => return self.receive_unreachable(from, to),
         };
         // `link` is what the two ends of a connection share, and `end` says which of them the packet is for.
-        let key = (link.id, end);
-        let Some(connection) = self.connections.get_mut(&key).filter(|it| !it.has_failed) else {
+        let key = Key::of(&link, end);
+        let Some(connection) = self.connections.get_mut(key).filter(|it| !it.has_failed) else {
             return self.receive_stray(from, Stray { link, end, signal }, port);
         };
         let was_connecting = connection.is_connecting;
@@ -72,14 +73,14 @@ impl Sockets {
                     .flatten();
                 let is_in_order = connection.receive(segment, cut, now);
                 if !is_in_order {
-                    port.note("waits-for-earlier-bytes", json!({ "tcp": key.0 }));
+                    port.note("waits-for-earlier-bytes", json!({ "tcp": key.id() }));
                 } else if !was_holding && let Some(at) = connection.held_until {
                     // The cut has taken effect, and a timer must release the held bytes.
                     port.note(
                         "partial-read",
-                        json!({ "tcp": key.0, "bytes_late": connection.count_held() }),
+                        json!({ "tcp": key.id(), "bytes_late": connection.count_held() }),
                     );
-                    self.timers.insert((at, key));
+                    self.timers.push(Reverse((at, key)));
                 }
             }
         }
@@ -91,6 +92,7 @@ impl Sockets {
     }
 
     /// Answers a packet for a connection that this machine does not have, or no longer has.
+    #[cold]
     fn receive_stray(&mut self, from: Endpoint, Stray { link, end, signal }: Stray, port: &mut impl Port) {
         let intake = &link.intakes[end];
         let address = link.addresses[1];
@@ -103,16 +105,14 @@ impl Sockets {
                 Some(listener) if listener.queue.len() >= listener.capacity => return,
                 Some(listener) => {
                     link.is_accepted.store(true, Relaxed);
-                    listener.queue.push_back(((link.id, end), link.addresses[0]));
+                    let connection = Connection::new(Arc::clone(&link), end, from, self.wiring.is_first_edition);
+                    let key = self.connections.insert(connection);
+                    listener.queue.push_back((key, link.addresses[0]));
                     listener.waiting.wake();
                     if draw_accept_error(self.wiring.accept_errors, port.stream()) {
                         listener.failures += 1;
                         port.note("accept-fails", json!({ "tcp": link.id }));
                     }
-                    self.connections.insert(
-                        (link.id, end),
-                        Connection::new(Arc::clone(&link), end, from, self.wiring.is_first_edition),
-                    );
                     Signal::Accept
                 }
                 None => {

@@ -30,7 +30,7 @@ impl Sockets {
         // A connection to the process itself has nobody left to tell.
         let open = self
             .connections
-            .values()
+            .list()
             .filter(|it| it.peer != self.wiring.me && !it.has_failed);
         open.map(|connection| Farewell {
             peer: connection.peer,
@@ -47,7 +47,7 @@ impl Sockets {
     /// is kept for old saved runs, always resets.
     fn ends_cleanly(&self, connection: &Connection) -> bool {
         let mut unaccepted = self.listeners.sockets().flat_map(|backlog| &backlog.queue);
-        let is_unaccepted = unaccepted.any(|((id, _), _)| *id == connection.link.id);
+        let is_unaccepted = unaccepted.any(|(key, _)| key.id() == connection.link.id);
         !(is_unaccepted || connection.is_connecting || connection.has_unread_input() || self.wiring.is_first_edition)
     }
 }

@@ -3,12 +3,14 @@
 //! Packets to the machine itself do not go through the simulated network, and suffer no faults.
 
 mod arrivals;
+mod connections;
 mod errors;
 mod farewell;
 mod ports;
 mod timers;
 mod udp;
 
+pub use connections::Key;
 pub use farewell::Farewell;
 pub use ports::Mailbox;
 
@@ -16,18 +18,17 @@ use super::Port;
 use super::addresses::{Directory, to_endpoint, to_ip};
 use super::connection::Connection;
 use super::packet::{Body, Describe, Link, Packet, Signal};
+use connections::Connections;
 use ports::{Backlog, Table};
 use simulator::{Endpoint, Ratio};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
 use std::io::{self, Error, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 const EPHEMERAL: std::ops::RangeInclusive<u16> = 49_152..=u16::MAX;
-
-/// A connection's number, and which end it is: 0 has connected, and 1 has accepted.
-pub type Key = (u64, usize);
 
 /// How a machine is connected.
 #[derive(Clone, Debug)]
@@ -54,12 +55,12 @@ pub struct Sockets {
     pub wiring: Wiring,
     listeners: Table<Backlog>,
     mailboxes: Table<Mailbox>,
-    connections: BTreeMap<Key, Connection>,
+    connections: Connections,
     /// The connections that the program has touched since the last flush.
     touched: Vec<Key>,
     outbox: VecDeque<(Endpoint, Body)>,
     /// The times of retries, and at which held bytes become readable. Some are outdated.
-    timers: BTreeSet<(u64, Key)>,
+    timers: BinaryHeap<Reverse<(u64, Key)>>,
     last_port: u16,
 }
 
@@ -70,10 +71,10 @@ impl Sockets {
             wiring,
             listeners: Table::default(),
             mailboxes: Table::default(),
-            connections: BTreeMap::new(),
+            connections: Connections::default(),
             touched: Vec::new(),
             outbox: VecDeque::new(),
-            timers: BTreeSet::new(),
+            timers: BinaryHeap::new(),
             last_port: 0,
         }
     }
@@ -164,25 +165,25 @@ impl Sockets {
             id: self.wiring.connections.fetch_add(1, Relaxed) + 1,
             addresses: [from, to],
             intakes: Default::default(),
+            slots: Default::default(),
             is_accepted: false.into(),
         });
         let connecting_end = 0;
-        let key = (link.id, connecting_end);
         let connection = Connection::new(link, connecting_end, peer, self.wiring.is_first_edition);
-        self.connections.insert(key, connection);
+        let key = self.connections.insert(connection);
         self.signal(key, Signal::Connect);
         self.touch(key);
         Ok(key)
     }
 
     /// Returns a connection that the program holds. It stays in the table until the program drops it.
+    #[inline]
     pub fn get(&mut self, key: Key) -> &mut Connection {
-        self.connections
-            .get_mut(&key)
-            .expect("a connection outlives its socket")
+        self.connections.get_mut(key).expect("a connection outlives its socket")
     }
 
     /// Returns a connection, and marks it so that the next flush sends its new bytes and sets its retry timer.
+    #[inline]
     pub fn touch(&mut self, key: Key) -> &mut Connection {
         if self.touched.last() != Some(&key) {
             self.touched.push(key);
@@ -192,11 +193,8 @@ impl Sockets {
 
     /// Queues a packet for the other end of a connection.
     pub fn signal(&mut self, key: Key, signal: Signal) {
-        let Connection { link, peer, .. } = self.get(key);
-        let peer = *peer;
-        let link = Arc::clone(link);
-        let to = 1 - key.1;
-        self.outbox.push_back((peer, Body::Tcp { link, to, signal }));
+        let packet = self.get(key).address(signal);
+        self.outbox.push_back(packet);
     }
 
     /// Closes a connection that the program has dropped. `is_abrupt` stands for a linger of zero.
@@ -210,7 +208,9 @@ impl Sockets {
             connection.fail(ErrorKind::ConnectionAborted);
         } else if resets && !connection.is_closed() {
             // What the program has written goes out once, ahead of the reset. If it is lost, it stays lost.
-            self.send_unsent(key);
+            while let Some(segment) = self.get(key).take_unsent() {
+                self.signal(key, Signal::Data(segment));
+            }
             self.get(key).fail(ErrorKind::ConnectionAborted);
             self.signal(key, Signal::Reset);
         } else {
@@ -222,7 +222,7 @@ impl Sockets {
     pub fn stop_listening(&mut self, address: SocketAddr) {
         for (key, _) in self.listeners.remove(address).queue {
             self.signal(key, Signal::Reset);
-            self.connections.remove(&key);
+            self.connections.remove(key);
         }
     }
 }
@@ -234,38 +234,50 @@ impl Sockets {
     }
 
     /// Forgets a connection that the program has dropped, once nothing of it is on its way.
+    #[cold]
     fn remove_if_over(&mut self, key: Key) {
         // One that was touched may still have something to send.
         let is_over = |it: &&Connection| it.is_dropped && it.is_settled() && !self.touched.contains(&key);
-        if let Some(connection) = self.connections.get(&key).filter(is_over) {
+        if let Some(connection) = self.connections.get(key).filter(is_over) {
             connection.ours().is_closed.store(!connection.has_failed, Relaxed);
-            self.connections.remove(&key);
-        }
-    }
-
-    fn send_unsent(&mut self, key: Key) {
-        while let Some(segment) = self.connections.get_mut(&key).and_then(Connection::take_unsent) {
-            self.signal(key, Signal::Data(segment));
+            self.connections.remove(key);
         }
     }
 
     /// Sends what the program has written. Returns whether the machine has sent anything to itself.
+    #[inline]
     pub fn flush(&mut self, now: u64, port: &mut impl Port) -> bool {
+        let has_delivered = self.has_output() && self.send_output(now, port);
+        self.prune();
+        has_delivered
+    }
+
+    /// Queues the new bytes of the connections that were touched, and sets their timers.
+    fn queue_written(&mut self, now: u64) {
         let mut touched = std::mem::take(&mut self.touched);
-        for key in touched.drain(..) {
-            self.send_unsent(key);
-            // A connection that waits for its peer needs a retry timer, unless it has one.
-            if let Some(connection) = self.connections.get_mut(&key)
-                && connection.retry.is_none()
-                && !connection.is_settled()
-            {
-                let retry = connection.begin_retry(now, self.wiring.retry);
-                self.timers.insert((retry.at, key));
+        for &key in &touched {
+            let Some(connection) = self.connections.get_mut(key) else {
+                continue;
+            };
+            while let Some(segment) = connection.take_unsent() {
+                self.outbox.push_back(connection.address(Signal::Data(segment)));
             }
-            self.remove_if_over(key);
+            // A connection that waits for its peer needs a retry timer, unless it has one.
+            if connection.retry.is_none() && !connection.is_settled() {
+                let retry = connection.begin_retry(now, self.wiring.retry);
+                self.timers.push(Reverse((retry.at, key)));
+            }
+            if connection.is_dropped {
+                self.remove_if_over(key);
+            }
         }
-        // The list is empty now, and keeps its memory for the next flush.
+        // The list keeps its memory for the next flush.
+        touched.clear();
         self.touched = touched;
+    }
+
+    fn send_output(&mut self, now: u64, port: &mut impl Port) -> bool {
+        self.queue_written(now);
         let mut has_delivered = false;
         let describe = self.wiring.describe;
         while let Some((to, body)) = self.outbox.pop_front() {
@@ -276,7 +288,6 @@ impl Sockets {
                 port.send(to, Packet { body, describe });
             }
         }
-        self.prune();
         has_delivered
     }
 }

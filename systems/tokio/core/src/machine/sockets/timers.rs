@@ -9,6 +9,7 @@ use crate::machine::chance::draw_break;
 use crate::machine::connection::{Connection, Retry};
 use crate::machine::packet::Signal;
 use serde_json::json;
+use std::cmp::Reverse;
 use std::io::ErrorKind;
 use std::time::Duration;
 
@@ -24,24 +25,33 @@ impl Sockets {
         if self.wiring.is_first_edition {
             return None;
         }
-        let waiting = self.connections.values().filter(|it| !it.is_settled());
+        let waiting = self.connections.list().filter(|it| !it.is_settled());
         waiting.filter_map(|it| Some(it.retry?.resend_at)).max()
     }
 
+    #[inline]
     pub fn deadline(&self) -> Option<u64> {
-        self.timers.first().map(|(at, _)| *at)
+        self.timers.peek().map(|Reverse((at, _))| *at)
     }
 
     /// Returns whether [`expire`](Self::expire) has anything to do.
+    #[inline]
     pub fn is_due(&mut self, now: u64) -> bool {
         self.prune();
         self.deadline().is_some_and(|at| at <= now)
     }
 
     /// Forgets the first timers as long as they have nothing to do, and the connections that only waited for them.
+    #[inline]
     pub(super) fn prune(&mut self) {
-        while let Some(&(at, key)) = self.timers.first() {
-            if let Some(connection) = self.connections.get_mut(&key) {
+        if !self.timers.is_empty() {
+            self.pop_outdated();
+        }
+    }
+
+    fn pop_outdated(&mut self) {
+        while let Some(&Reverse((at, key))) = self.timers.peek() {
+            if let Some(connection) = self.connections.get_mut(key) {
                 let is_retry = connection.retry.is_some_and(|retry| retry.at == at);
                 // The timer is needed if it releases held bytes, or if the connection still waits for its peer.
                 if connection.held_until == Some(at) || is_retry && !connection.is_settled() {
@@ -50,16 +60,19 @@ impl Sockets {
                 if is_retry {
                     connection.retry = None;
                 }
-                self.remove_if_over(key);
+                if connection.is_dropped {
+                    self.remove_if_over(key);
+                }
             }
-            self.timers.pop_first();
+            self.timers.pop();
         }
     }
 
     /// Handles the timers that are due: makes held bytes readable, and sends again what has not arrived.
+    #[inline]
     pub fn expire(&mut self, now: u64, port: &mut impl Port) {
         while self.is_due(now) {
-            let Some((at, key)) = self.timers.pop_first() else {
+            let Some(Reverse((at, key))) = self.timers.pop() else {
                 return;
             };
             let connection = self.get(key);
@@ -76,6 +89,7 @@ impl Sockets {
     ///
     /// No acknowledgements are simulated: the sender looks directly at how much has arrived. If something is still
     /// missing, it sends that again with an exponential back-off, or breaks the connection after too long a wait.
+    #[cold]
     fn retry(&mut self, key: Key, mut retry: Retry, now: u64, port: &mut impl Port) {
         let Wiring {
             retry: first_pause,
@@ -107,7 +121,7 @@ impl Sockets {
         let gives_up = Duration::from_nanos(now - retry.since) > patience;
         // Beside the timeout, each resend may break the connection at random, as an injected fault.
         if is_lost && (gives_up || is_due && draw_break(resets, port.stream())) {
-            port.note("connection-breaks", json!({ "tcp": key.0, "to": connection.peer }));
+            port.note("connection-breaks", json!({ "tcp": key.id(), "to": connection.peer }));
             connection.fail(choose_error(connection, gives_up, is_first_edition));
             // If this is lost too, the connection stays half open.
             return self.signal(key, Signal::Reset);
@@ -120,7 +134,7 @@ impl Sockets {
         // Look again before a long pause is over, to notice if the link has recovered.
         retry.at = retry.resend_at.min(now + LOOK_MAX.max(first_pause));
         self.get(key).retry = Some(retry);
-        self.timers.insert((retry.at, key));
+        self.timers.push(Reverse((retry.at, key)));
     }
 
     /// Returns how long a connection may go without progress before it times out.

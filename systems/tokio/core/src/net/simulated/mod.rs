@@ -36,13 +36,17 @@ impl Budget {
     }
 
     /// Calls `poll` unless the task must yield. Only a call that completes costs anything.
+    #[inline(always)]
     fn spend<T>(self, context: &mut Context<'_>, poll: impl FnOnce(&Context<'_>) -> Poll<T>) -> Poll<T> {
-        if self.is_unlimited {
-            return poll(context);
-        }
-        let permit = ready!(tokio::task::coop::poll_proceed(context));
+        let permit = if self.is_unlimited {
+            None
+        } else {
+            Some(ready!(tokio::task::coop::poll_proceed(context)))
+        };
         let result = ready!(poll(context));
-        permit.made_progress();
+        if let Some(permit) = permit {
+            permit.made_progress();
+        }
         Poll::Ready(result)
     }
 }

@@ -1,6 +1,6 @@
 //! The handle of one end of a connection.
 
-use super::{Budget, Mode, select_flags, would_block};
+use super::{Budget, Mode, select_flags};
 use crate::machine::connection::Connection;
 use crate::machine::packet::Signal;
 use crate::machine::sockets::Key;
@@ -70,7 +70,7 @@ impl Stream {
         }
         if interest.is_readable() || interest.is_error() {
             state.sockets.get(self.key).readers.add(context.waker());
-            state.blocked_reads += 1;
+            self.machine.note_blocked_read();
         }
         if interest.is_writable() {
             // Unlike `get`, `touch` has a retry timer set, in case the peer's notice of room is lost.
@@ -105,6 +105,7 @@ impl Stream {
     }
 
     /// Copies what has arrived to `buffer` and returns its length, or makes the task wait for bytes.
+    #[inline]
     pub fn poll_read(
         &self,
         context: &mut Context<'_>,
@@ -114,13 +115,13 @@ impl Stream {
         self.budget.spend(context, |context| {
             let state = &mut *self.machine.lock();
             let connection = state.sockets.get(self.key);
-            let result = connection.peek(buffer.remaining(), |bytes| buffer.put_slice(bytes));
-            if would_block(&result) {
+            if !connection.is_readable() {
+                connection.seems_readable = false;
                 connection.readers.add(context.waker());
-                state.blocked_reads += 1;
+                self.machine.note_blocked_read();
                 return Poll::Pending;
             }
-            let len = result?;
+            let len = connection.peek(buffer.remaining(), |bytes| buffer.put_slice(bytes))?;
             // Tokio concludes from a short read that nothing is left.
             if mode == Mode::Take && buffer.remaining() > 0 {
                 connection.seems_readable = false;
@@ -142,6 +143,7 @@ impl Stream {
         self.write(&mut self.machine.lock(), pieces)
     }
 
+    #[inline]
     pub fn poll_write(&self, context: &mut Context<'_>, pieces: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
         self.follow_options();
         self.budget.spend(context, |context| {
@@ -156,14 +158,17 @@ impl Stream {
     }
 
     /// Tells the connection what the program may have set through the descriptor.
+    #[inline]
     fn follow_options(&self) {
         if self.options.take_change() {
+            std::hint::cold_path();
             let timeout = self.options.read_effects().user_timeout;
             self.with(|connection| connection.user_timeout = timeout);
         }
     }
 
     /// Writes as much of `pieces` as there is room for, unless the seed cuts the write shorter.
+    #[inline]
     fn write(&self, state: &mut State, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
         let mut lengths = pieces.iter().map(|piece| piece.len());
         // The first edition of the simulation, which is kept for old saved runs, writes only one piece at a time.
@@ -179,7 +184,8 @@ impl Stream {
         let kept = state.cuts.shorten(offered);
         let len = state.sockets.touch(self.key).write(pieces, kept)?;
         if kept < offered {
-            let fields = json!({ "tcp": self.key.0, "bytes": len, "of": offered });
+            std::hint::cold_path();
+            let fields = json!({ "tcp": self.key.id(), "bytes": len, "of": offered });
             state.notes.push(("partial-write", fields));
         }
         Ok(len)
