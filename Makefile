@@ -61,11 +61,12 @@ programs: test-programs ## those, the examples in Go and Python, the guide's cha
 	$(PROGRAMS) --test guide -- --ignored programs
 	systems/foreign/go/test $(PROGRAMS_SQUALL) target/programs/libraries
 
+# With `-trimpath`, as the modules are built, Go compiles its standard library only once.
 lint-programs: ## lint the Go and Python of the examples (needs Go, ruff and mypy)
 	test -z "$$(gofmt -l examples/programs/go systems/foreign/go docs/guide/files tools/bench/programs)"
-	cd examples/programs/go && GOOS=wasip1 GOARCH=wasm go vet ./...
-	GOOS=wasip1 GOARCH=wasm go vet docs/guide/files/broadcast.go
-	GOOS=wasip1 GOARCH=wasm go vet tools/bench/programs/gossip.go
+	cd examples/programs/go && GOOS=wasip1 GOARCH=wasm go vet -trimpath ./...
+	GOOS=wasip1 GOARCH=wasm go vet -trimpath docs/guide/files/broadcast.go
+	GOOS=wasip1 GOARCH=wasm go vet -trimpath tools/bench/programs/gossip.go
 	ruff check examples/programs/python
 	ruff format --check examples/programs/python
 	ruff check --config examples/programs/python/ruff.toml squall/tests/interface/inputs squall/tests/released
