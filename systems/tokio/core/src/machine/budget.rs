@@ -13,11 +13,11 @@ thread_local! {
     static PERMITS: RefCell<[Option<RestoreOnPending>; FULL]> = const { RefCell::new([const { None }; FULL]) };
 }
 
-/// Leaves a task that has its full budget with fewer `operations`.
+/// Leaves a task that has its full budget with exactly `operations`, which must be less than that.
 pub(super) fn lower_to(operations: u64, context: &mut Context<'_>) {
     PERMITS.with_borrow_mut(|permits| {
         let kept = &mut permits[operations as usize];
-        // Either way, one operation too many is left. It pays for the permit of the next call.
+        // Both arms leave `operations + 1`. Taking a new permit, to keep for next time, uses up the extra one.
         match kept.take() {
             Some(permit) => drop(permit),
             None => _ = spend(FULL as u64 - operations - 1, context),

@@ -257,7 +257,7 @@ impl Connection {
         let Intake {
             consumed, is_awaited, ..
         } = self.ours();
-        // One thread runs at a time, so these need not be single atomic steps, which are slow.
+        // One thread runs at a time, so the usual case can do without `fetch_add` and `swap`, which are slow.
         consumed.store(consumed.load(Relaxed) + len as u64, Relaxed);
         len > 0 && is_awaited.load(Relaxed) && is_awaited.swap(false, Relaxed)
     }

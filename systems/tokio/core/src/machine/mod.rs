@@ -62,14 +62,14 @@ pub struct Refusal {
 pub struct Machine(Arc<Shared>);
 
 struct Shared {
-    /// The lock is there only because tasks must be `Send`. Nobody waits for it, so it is of the cheapest kind. No code
-    /// under test runs under it.
+    /// The lock is there only because tasks must be `Send`. Nobody waits for it, so it is of the cheapest kind. Of the
+    /// code under test, only its wakers and buffers are called under it.
     state: SpinMutex<State>,
     sees_waits: bool,
     blocked_reads: AtomicU64,
 }
 
-// Tokio's sockets are unwind safe, so ours must be. The program cannot panic under the lock.
+// Tokio's sockets are unwind safe, so ours must be. A panic leaves the state usable.
 impl RefUnwindSafe for Shared {}
 
 pub struct State {

@@ -69,7 +69,7 @@ pub(super) struct Os {
     pub threads: Threads,
     parking: Parking,
     seed: u64,
-    /// How often control has passed from the harness to the process.
+    /// How often the keys of `HashMap` were set.
     turns: AtomicU64,
     random: Mutex<Stream>,
     directory: Directory,
@@ -128,26 +128,21 @@ impl Os {
     /// Each turn gets new keys, so they do not depend on how many maps anybody has made before.
     #[inline]
     fn set_hash_keys(&self) {
-        squall_libc::set_hash_keys([self.seed, self.count_turn()]);
-    }
-
-    /// Returns the number of the turn that begins.
-    #[inline]
-    fn count_turn(&self) -> u64 {
         let turn = self.turns.load(Relaxed);
         self.turns.store(turn + 1, Relaxed);
-        turn
+        squall_libc::set_hash_keys([self.seed, turn]);
     }
 
     /// Runs a runtime and the harness in turns, and returns when the runtime must next look at its timers.
     ///
-    /// `turn` is called first, and then each time that the runtime parks, until it returns that it has woken no task.
+    /// `turn` is called once before the tasks run. Then it is called each time that the runtime parks, until it returns
+    /// that it has woken no task.
     #[inline]
     pub(super) fn take_turns(&self, tokio: &LocalRuntime, mut turn: impl FnMut() -> bool) -> u64 {
         let mut is_first_turn = true;
         let harness = poll_fn(|context| {
             let next_timer = match self.parking.parked_until() {
-                // That is from an earlier event. A timer may be due, so the tasks run whatever the turn does.
+                // That parking was in an earlier event. A timer may be due, so the tasks run whatever the turn does.
                 _ if is_first_turn => None,
                 Some(until) => Some(until),
                 None => return Poll::Pending,
@@ -155,17 +150,15 @@ impl Os {
             is_first_turn = false;
             // The harness needs the real C library, since it may write a trace to a file.
             let may_have_woken_task = squall_libc::outside(&mut turn);
+            // Also after the last turn: the user's properties run next, and may make maps.
+            self.set_hash_keys();
             if !may_have_woken_task && let Some(next_timer) = next_timer {
-                self.count_turn();
                 return Poll::Ready(next_timer);
             }
-            self.set_hash_keys();
             self.parking.watch(context.waker());
             Poll::Pending
         });
-        // No task runs before the first turn or after the last, so those places need no keys.
-        self.count_turn();
-        squall_libc::inside(self, || tokio.block_on(harness))
+        self.enter(|| tokio.block_on(harness))
     }
 
     /// Ends the process. As in a real crash, its threads stop wherever they are.

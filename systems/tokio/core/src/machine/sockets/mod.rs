@@ -59,7 +59,7 @@ pub struct Sockets {
     /// The connections that the program has touched since the last flush.
     touched: Vec<Key>,
     outbox: VecDeque<(Endpoint, Body)>,
-    /// The times of retries, and at which held bytes become readable. Some are outdated.
+    /// The times of retries, and at which held bytes become readable. Some are outdated, or there twice.
     timers: BinaryHeap<Reverse<(u64, Key)>>,
     last_port: u16,
 }
