@@ -7,6 +7,7 @@
 )]
 
 mod blocking;
+mod budget;
 mod clients;
 mod determinism;
 mod escapes;
