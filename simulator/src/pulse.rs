@@ -26,6 +26,7 @@ thread_local! {
 pub struct Pulse {
     word: AtomicU64,
     time: AtomicU64,
+    is_stalled: AtomicBool,
     is_abandoned: AtomicBool,
 }
 
@@ -55,6 +56,9 @@ pub struct Beat {
     pub time: Time,
     /// The node or client at which it happens, if any.
     pub at: Option<Endpoint>,
+    /// Whether events go on, but bring the run no closer to its end.
+    #[serde(default)]
+    pub is_stalled: bool,
 }
 
 impl Pulse {
@@ -80,12 +84,20 @@ impl Pulse {
     pub fn show(&self, beat: Beat) {
         self.begin_event(beat.event, beat.time, beat.at);
         self.enter(beat.stage);
+        self.set_stalled(beat.is_stalled);
+    }
+
+    /// Sets [`Beat::is_stalled`], which only the world's owner can know.
+    #[doc(hidden)]
+    pub fn set_stalled(&self, is_stalled: bool) {
+        self.is_stalled.store(is_stalled, Relaxed);
     }
 
     /// Forgets the events of the previous run.
     pub fn reset(&self) {
         self.time.store(0, Relaxed);
         self.word.store(0, Relaxed);
+        self.set_stalled(false);
     }
 
     /// Moves on to `stage` within the same event. Only the pulse's own thread may call this.
@@ -109,6 +121,7 @@ impl Pulse {
                 CLIENT => Some(ClientId(id).into()),
                 _ => None,
             },
+            is_stalled: self.is_stalled.load(Relaxed),
         }
     }
 

@@ -92,12 +92,14 @@ pub struct UnfinishedRow {
     node: Option<u32>,
     /// The wall time that it had run, in milliseconds.
     wall_ms: u64,
-    /// Whether it had stayed in that event for a second of CPU time, and so may be stuck.
+    /// Whether it had stayed in that event for a second of CPU time, or its cluster had stalled.
     may_be_stuck: bool,
     /// The command line that makes the run again.
     replay: String,
     #[serde(skip)]
     position: Position,
+    #[serde(skip)]
+    is_required: bool,
 }
 
 impl UnfinishedRow {
@@ -109,15 +111,22 @@ impl UnfinishedRow {
             event: position.event(),
             node: position.node(),
             wall_ms: u64::try_from(lasted.as_millis()).unwrap_or(u64::MAX),
-            may_be_stuck: position.is_suspect(),
+            may_be_stuck: position.is_suspect() || position.beat.is_stalled,
             replay,
             position,
+            is_required: false,
         }
     }
 
-    /// Returns whether `runs` passing runs are no pass beside these: there are none, or one of these may be stuck.
+    /// Notes that there can be no pass without this run's verdict.
+    pub fn require_for_pass(&mut self) {
+        self.is_required = true;
+    }
+
+    /// Returns whether `runs` passing runs are no pass beside these: there are none, or one of these is required or may
+    /// be stuck.
     pub fn spoil_pass(rows: &[Self], runs: u64) -> bool {
-        rows.iter().any(|row| row.may_be_stuck || runs == 0)
+        rows.iter().any(|row| row.may_be_stuck || row.is_required || runs == 0)
     }
 
     /// Returns the end of a verdict's line, which names the first few runs, or nothing if there are none.
@@ -157,5 +166,28 @@ impl UnfinishedRow {
             remark: (!is_error).then_some(Remark::NotRun),
             ..Case::default()
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_that_is_cut_off_spoils_a_pass_if_its_cluster_is_stalled() {
+        for is_stalled in [false, true] {
+            let mut position = Position::default();
+            position.beat.is_stalled = is_stalled;
+            let row = UnfinishedRow::new("swarm", 3, position, Duration::ZERO, String::new());
+            assert_eq!(row.text().contains("stalled"), is_stalled);
+            assert_eq!(UnfinishedRow::spoil_pass(&[row], 6), is_stalled);
+        }
+    }
+
+    #[test]
+    fn a_required_run_spoils_a_pass_wherever_it_is_cut_off() {
+        let mut row = UnfinishedRow::new("swarm", 3, Position::default(), Duration::ZERO, String::new());
+        row.require_for_pass();
+        assert!(UnfinishedRow::spoil_pass(&[row], 6));
     }
 }

@@ -271,6 +271,28 @@ fn a_time_limit_ends_a_sweep_that_may_be_stuck_and_that_is_no_pass() {
 }
 
 #[test]
+fn a_time_limit_waits_for_the_verdict_on_a_stalled_cluster() {
+    // With equal timeouts and latencies no election ever ends, and the deadline is seconds of CPU time away.
+    let text = r#"schema = "squall-scenario/1"
+name = "long-stall"
+cluster.nodes = 13
+network.latency = "1ms"
+disk.sync = "1ms"
+time = { chaos = "1s", settle = "10m" }
+recovery = { elect = 2000, converge = 2000, serve = 2000, durable = 2000 }
+"#;
+    let scenario = file("stop-stalled", "long-stall.toml", text);
+    let options = "--bug E18 --seeds 1..2 --time 1ms -j 1 --verify-determinism off --format json";
+    let args: Vec<_> = ["sweep", &scenario].into_iter().chain(options.split(' ')).collect();
+    let sweep = squall_unsaved(&args);
+    assert_eq!(
+        sweep.json()["failures"][0]["signature"],
+        "recovers/elect-no-leader",
+        "{sweep:?}"
+    );
+}
+
+#[test]
 fn a_failure_behind_an_unfinished_run_is_counted_and_merged() {
     let scenario = file("stop-behind", "long-run.toml", LONG_RUN);
     let out = format!("{scenario}.out");

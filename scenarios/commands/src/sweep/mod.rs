@@ -75,8 +75,8 @@ pub(crate) struct SweepArgs {
     shard: Option<Shard>,
     /// Stop after this long (500ms, 60s, 10m, 2h); without --seeds, seeds count up from 0 until then
     ///
-    /// The runs under way get one more second. If you choose no scenario, tag, seeds or shard, the scenarios that find
-    /// most bugs get more of the time.
+    /// The runs under way get one to ten more seconds. If you choose no scenario, tag, seeds or shard,
+    /// the scenarios that find most bugs get more of the time.
     #[arg(long, value_name = "TIME", value_parser = parse::parse_time)]
     time: Option<Duration>,
     /// Number of threads (default: one per CPU)
@@ -156,6 +156,7 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         isolation: isolation.as_ref(),
     };
     let mut display = SweepDisplay::new(global, &subjects, journal.as_mut(), args.time);
+    let runs_before: u64 = begun.tallies().iter().map(|tally| tally.runs).sum();
     let mut report = resume(&plan, begun, &interrupted, &mut display);
     display.finish();
     // Another shard may have exercised what this one has not, so only the merge can tell.
@@ -167,9 +168,16 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
             output::notice(global, &format_args!("in this shard, {}", group.failure.message));
         }
     }
-    let unfinished = display.unfinished;
-    let has_no_runs = report.scenarios.iter().all(|tally| tally.runs == 0);
-    if !report.interrupted && has_no_runs && unfinished.is_empty() {
+    let mut unfinished = display.unfinished;
+    let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
+    // A resumed sweep begins with the run that was cut off, perhaps for a stall. If that is cut off again, nothing new
+    // is known, and the result must not turn into a pass.
+    if runs == runs_before
+        && let Some(first) = unfinished.first_mut()
+    {
+        first.require_for_pass();
+    }
+    if !report.interrupted && runs == 0 && unfinished.is_empty() {
         return Err(CliError::Nothing(
             "--time was up before the first run began: nothing was tested".to_owned(),
         ));

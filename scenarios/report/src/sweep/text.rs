@@ -101,6 +101,9 @@ impl SweepResult {
                     omitted.join(", ")
                 )
             }
+            "incomplete" if !self.unfinished.is_empty() => {
+                format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed{sample}; a verdict needs more --time")
+            }
             "incomplete" => format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed; the rest is missing{sample}"),
             _ => format!("{BAD}FAIL{BAD:#} {}{more}{sample}", self.reasons()),
         }

@@ -89,6 +89,8 @@ pub struct RecoveryProgress {
     left: RemainingWork,
     next_look: Time,
     moved: Time,
+    /// Until then a system may show no progress, by its own account.
+    catch_up_ends: Time,
     /// The maximum time without progress while work remains.
     patience: Duration,
     /// Like `patience`, for waiting clients. It is longer because a client may have backed off.
@@ -149,6 +151,7 @@ impl RecoveryProgress {
             left: RemainingWork::new(system, world),
             next_look: faults_end,
             moved: faults_end,
+            catch_up_ends: begin.max(faults_end + allowance),
             patience,
             waiting: patience + backed_off_attempts,
             ready: begin + time_to_serve,
@@ -167,6 +170,12 @@ impl RecoveryProgress {
         if self.left.take_sample(system, world, lost) {
             self.moved = world.now();
         }
+    }
+
+    /// Returns whether the sample that was taken at `now` has shown no progress, although some was due. That is no
+    /// verdict: the cluster may still recover before its deadline.
+    pub(crate) fn is_stalled(&self, now: Time) -> bool {
+        now > self.moved.max(self.catch_up_ends)
     }
 
     /// Extends an expired deadline if the cluster is still making progress, and returns whether it did. The remaining

@@ -93,6 +93,7 @@ impl<S: System> Run<'_, S> {
 
     /// Makes the checks that need a cluster which has recovered.
     fn finish(&mut self) -> Checked {
+        self.world.pulse().set_stalled(false);
         self.at_rest()?;
         self.wait_for_bounds()
     }
@@ -109,12 +110,15 @@ impl<S: System> Run<'_, S> {
     fn has_time_left(&mut self, milestone: Milestone, deadline: Time) -> bool {
         let system = self.system;
         let (Recovering { progress, lost, .. }, world) = self.recovering();
-        if world.now() < deadline {
+        let has_time_left = if world.now() < deadline {
             progress.sample_remaining_work(system, world, lost);
             true
         } else {
             progress.extend_deadline(system, milestone, world, lost)
-        }
+        };
+        // A sweep whose time is up must not drop such a run, and then pass.
+        world.pulse().set_stalled(progress.is_stalled(world.now()));
+        has_time_left
     }
 
     /// Returns whether the cluster has reached all milestones.

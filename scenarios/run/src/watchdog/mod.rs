@@ -117,6 +117,8 @@ impl fmt::Display for Position {
         f.write_str(&self.describe_place())?;
         if self.is_suspect() {
             write!(f, ", without progress for {} s", self.still.as_secs())?;
+        } else if self.beat.is_stalled {
+            f.write_str(", while the cluster is stalled")?;
         }
         Ok(())
     }

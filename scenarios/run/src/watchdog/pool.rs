@@ -378,7 +378,9 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> WorkerPool<'a, J, T> {
             let is_stuck = is_local && position.still >= self.options.stuck_after;
             // A run that has only just begun to stand still may have paused or may loop. Wait until that shows.
             let is_undecided = !position.still.is_zero() && !position.is_suspect();
-            let is_late = overtime >= OVERTIME && !state.is_starved(overtime);
+            // A stalled cluster may be about to miss its deadline, or to move again.
+            let may_end_stall = position.beat.is_stalled && overtime < deadlines::after(OVERTIME_MAX);
+            let is_late = overtime >= OVERTIME && !state.is_starved(overtime) && !may_end_stall;
             let must_abandon = is_stuck || is_stopped || (is_late && !is_undecided);
             if !must_abandon {
                 continue;

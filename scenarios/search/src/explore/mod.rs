@@ -59,7 +59,7 @@ pub struct Exploration<'a> {
     pub jobs: usize,
     /// The maximum number of runs.
     pub runs: Option<u64>,
-    /// No run starts after this much wall time, and those under way are left unfinished a second later.
+    /// No run starts after this much wall time, and those under way are left unfinished 1 to 10 seconds later.
     pub time: Option<Duration>,
     /// The exploration stops after this many distinct signatures; 0 means no limit.
     pub max_fail: usize,

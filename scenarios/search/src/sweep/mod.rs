@@ -117,7 +117,7 @@ pub struct Sweep<'a> {
     pub bug: Option<&'static PlantedBug>,
     /// Worker threads, at least one.
     pub jobs: usize,
-    /// No run starts after this much wall time, and those under way are left unfinished a second later.
+    /// No run starts after this much wall time, and those under way are left unfinished 1 to 10 seconds later.
     pub time: Option<Duration>,
     /// The number of distinct failure signatures that ends the sweep, or 0 for no limit.
     pub max_fail: usize,
