@@ -1,6 +1,7 @@
 //! Which kernel answers for the calling thread.
 
-use crate::{ClockPage, Kernel};
+use crate::Kernel;
+use crate::clock_page::ClockPage;
 use std::cell::Cell;
 use std::ptr::NonNull;
 use std::sync::Arc;

@@ -1,6 +1,7 @@
 //! The harness's turn, while all tasks wait: it delivers what has arrived, and carries out what the tasks have done.
 
-use super::{Delays, Owner, delays};
+use super::Owner;
+use super::delays::{self, Delays};
 use crate::machine::Machine;
 use crate::machine::packet::Packet;
 use crate::sim::os::Os;
