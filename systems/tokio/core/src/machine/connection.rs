@@ -141,7 +141,7 @@ impl Connection {
 
     /// Returns a packet for the other end, and the machine that has it.
     #[inline]
-    pub fn address(&self, signal: Signal) -> (Endpoint, Body) {
+    pub fn make_packet(&self, signal: Signal) -> (Endpoint, Body) {
         let link = Arc::clone(&self.link);
         let to = 1 - self.end;
         (self.peer, Body::Tcp { link, to, signal })

@@ -149,9 +149,8 @@ impl Os {
             };
             is_first_turn = false;
             // The harness needs the real C library, since it may write a trace to a file.
-            let may_have_woken_task = squall_libc::outside(&mut turn);
-            // Also after the last turn: the user's properties run next, and may make maps.
-            self.set_hash_keys();
+            // The new hash keys matter after the last turn too: the user's properties run next, and may make maps.
+            let may_have_woken_task = self.leave(&mut turn);
             if !may_have_woken_task && let Some(next_timer) = next_timer {
                 return Poll::Ready(next_timer);
             }

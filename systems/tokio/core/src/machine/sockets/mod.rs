@@ -193,7 +193,7 @@ impl Sockets {
 
     /// Queues a packet for the other end of a connection.
     pub fn signal(&mut self, key: Key, signal: Signal) {
-        let packet = self.get(key).address(signal);
+        let packet = self.get(key).make_packet(signal);
         self.outbox.push_back(packet);
     }
 
@@ -260,7 +260,7 @@ impl Sockets {
                 continue;
             };
             while let Some(segment) = connection.take_unsent() {
-                self.outbox.push_back(connection.address(Signal::Data(segment)));
+                self.outbox.push_back(connection.make_packet(Signal::Data(segment)));
             }
             // A connection that waits for its peer needs a retry timer, unless it has one.
             if connection.retry.is_none() && !connection.is_settled() {
