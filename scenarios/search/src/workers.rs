@@ -11,6 +11,7 @@ use crate::sweep::{Seeds, Sweep};
 use serde::{Deserialize, Serialize};
 use squall_engine::system::binding;
 use squall_engine::verdict::Failure;
+use squall_engine::watchdog;
 use std::ffi::OsString;
 
 /// The first message that a sweep sends to each worker.
@@ -46,6 +47,8 @@ impl Header {
             arguments: ["worker", "run"]
                 .map(OsString::from)
                 .into_iter()
+                // The worker itself decides when a node in a child process is stuck.
+                .chain([format!("--stuck-after={}ms", watchdog::limit().as_millis()).into()])
                 // The user's options for the system under test, such as `--program`.
                 .chain(binding::pass_on())
                 .collect(),

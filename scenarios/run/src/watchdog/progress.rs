@@ -140,7 +140,7 @@ impl WatchedRun {
         self.0.pulse.show(beat);
     }
 
-    /// Shows how much processor time that process has used in all, so that a time limit spares it if it was starved.
+    /// Shows how much processor time that process has used for runs, so that a time limit spares a starved one.
     pub fn mirror_cpu(&self, cpu: Duration) {
         lock(&self.0.state).remote_cpu = cpu;
     }

@@ -12,12 +12,12 @@ impl SweepObserver for Silent {
     fn found(&mut self, _: &Group) {}
 }
 
-fn calm() -> Scenario {
+pub(super) fn calm() -> Scenario {
     let short = [("time.chaos".to_owned(), "200ms".to_owned())];
     parse("calm", find("calm").unwrap().text, &short, &raft_kv::known()).unwrap()
 }
 
-fn plan(scenarios: &[Scenario], seeds: Seeds) -> Sweep<'_> {
+pub(super) fn plan(scenarios: &[Scenario], seeds: Seeds) -> Sweep<'_> {
     Sweep {
         scenarios,
         seeds,

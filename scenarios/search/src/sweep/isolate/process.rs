@@ -1,37 +1,24 @@
-//! Executes runs in separate processes, so that a crash or hang loses only one run.
+//! One worker process, as its sweep sees it: how it is started and watched, and what its death means.
 //!
-//! Each sweep thread has a worker process that reads a job number, runs the job and replies with the outcome. If a
-//! worker dies or is killed for exceeding a limit, that run fails and a new worker takes over. Isolation does not
-//! change a run's counters. While a run lasts, its worker also says how far it has come.
-//!
-//! This module implements both ends of the pipe and maps a worker's death to a failure. The caller chooses the worker
-//! program.
+//! A worker first loads the system, which may mean compiling a module, and then says that it is ready. Only what
+//! happens after that is blamed on a run.
 
-use super::jobs::Jobs;
-use super::journal::Early;
-use super::{JobOutcome, Sweep, SweepState};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use super::{Isolation, Limits, NOT_STARTED, PROCESS, WorkerReply};
+use crate::sweep::JobOutcome;
 use squall_base::clock::{SAMPLE_MAX, WallWatch, cpu_time_of, is_asleep};
 use squall_base::deadlines;
 use squall_base::plain;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_engine::watchdog::{self, PoolOptions, Position, TIMEOUT, WatchedRun};
+use squall_engine::watchdog::{self, Position, TIMEOUT, WatchedRun};
 use std::collections::VecDeque;
-use std::ffi::OsString;
-use std::fmt;
 use std::io::{self, BufRead, BufReader, Write};
-use std::path::PathBuf;
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// The property that a run's process neither dies nor has to be killed.
-pub const PROCESS: &str = watchdog::PROCESS;
-/// The rule of that property for a run whose process could not be started.
-pub const NOT_STARTED: &str = "not-started";
+/// The longest wait for a worker to be ready. A development build on a busy machine compiles a module for minutes.
+const START_TIME_MAX: Duration = Duration::from_mins(20);
 /// The interval between checks of the time limit.
 const TICK: Duration = Duration::from_millis(100);
 /// The time that a run may sleep, as a multiple of the CPU time limit.
@@ -41,172 +28,9 @@ const LINES: usize = 6;
 /// The maximum length of each kept line, in characters.
 const LINE_MAX: usize = 400;
 
-/// The resource limits for one run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct Limits {
-    /// The CPU time limit for a run. It may sleep for ten times this. Both double for a run that is executed twice.
-    pub time: Duration,
-    /// Address space of a worker, in bytes.
-    pub memory: u64,
-}
-
-impl Limits {
-    /// The default limits: 60 s and 4 GiB.
-    pub const DEFAULT: Self = Self {
-        time: Duration::from_secs(60),
-        memory: 4 << 30,
-    };
-
-    /// No limits. A sweep then needs no workers, and only turns to them once a run of this process has been stuck.
-    pub(crate) const NONE: Self = Self {
-        time: Duration::MAX,
-        memory: u64::MAX,
-    };
-}
-
-impl fmt::Display for Limits {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} and {} MiB for each run", self.time, self.memory >> 20)
-    }
-}
-
-/// How workers are started.
-#[derive(Clone, Debug)]
-pub struct Isolation {
-    /// The worker executable.
-    pub program: PathBuf,
-    /// The worker's command-line arguments.
-    pub arguments: Vec<OsString>,
-    /// The first line sent to a worker, which describes the sweep.
-    pub brief: String,
-    /// The resource limits for each run.
-    pub limits: Limits,
-}
-
-/// A line from a worker.
-#[derive(Serialize, Deserialize)]
-enum WorkerReply {
-    /// The job's run has come this far.
-    Reached(Position),
-    /// The job is done. `Early` serves here as the serializable form of a job's number and outcome.
-    Done(Box<Early>),
-}
-
-/// Runs the worker's side of the pipe: reads one job number per line and replies to each, until the input ends.
-///
-/// # Errors
-/// Returns an error if the other end has closed the pipe.
-pub fn work(sweep: &Sweep<'_>, jobs: impl BufRead + Send, answers: impl Write + Send) -> io::Result<()> {
-    work_from(sweep, &SweepState::new(sweep.scenarios.len()), jobs, answers)
-}
-
-/// Runs the worker's side of the pipe: reads one job number per line from `jobs`, runs that job, and writes its
-/// progress and its outcome to `answers`. `begun` says which scenario and seed each number stands for.
-///
-/// # Errors
-/// Returns an error if the other end has closed the pipe.
-#[doc(hidden)]
-pub fn work_from(
-    sweep: &Sweep<'_>,
-    begun: &SweepState,
-    jobs: impl BufRead + Send,
-    mut answers: impl Write + Send,
-) -> io::Result<()> {
-    let job_table = Arc::new(Jobs::new(sweep, begun));
-    // Set once the sweep no longer reads the replies, which interrupts the run.
-    let is_pipe_closed = AtomicBool::new(false);
-    // The sweep decides when a run is stuck, and kills this process.
-    let pool_options = PoolOptions {
-        stuck_after: Duration::MAX,
-        ..PoolOptions::new(&is_pipe_closed)
-    };
-    for line in jobs.lines() {
-        let index = line?.trim().parse().map_err(io::Error::other)?;
-        let job_table = Arc::clone(&job_table);
-        // The job runs on another thread, while this one reports how far it has come.
-        let outcome = watchdog::watch(
-            pool_options,
-            move || job_table.run(index),
-            |run| {
-                let sent = send_reply(&mut answers, &WorkerReply::Reached(run.position));
-                is_pipe_closed.fetch_or(sent.is_err(), Ordering::Relaxed);
-            },
-        );
-        // Nothing but the closed pipe can leave the run unfinished.
-        let outcome = outcome.map_err(|_| io::ErrorKind::BrokenPipe)?;
-        send_reply(&mut answers, &WorkerReply::Done(Box::new(Early::new(index, &outcome))))?;
-    }
-    Ok(())
-}
-
-fn send_reply(answers: &mut impl Write, reply: &WorkerReply) -> io::Result<()> {
-    let text = serde_json::to_string(reply).map_err(io::Error::other)?;
-    // Start a new line, in case the code under test printed a partial one.
-    answers.write_all(format!("\n{text}\n").as_bytes())?;
-    answers.flush()
-}
-
-/// Runs the sweep's first job in a worker and returns its failure, if any.
-pub fn one(sweep: &Sweep<'_>) -> Option<Failure> {
-    let isolation = sweep.isolation?;
-    let jobs = Jobs::new(sweep, &SweepState::new(sweep.scenarios.len()));
-    Isolated::new(&jobs, isolation).run_job(0).failure
-}
-
-/// Executes one sweep thread's runs in that thread's worker.
-pub(super) struct Isolated<'a> {
-    jobs: &'a Jobs,
-    isolation: &'a Isolation,
-    worker: Option<Worker>,
-}
-
-impl<'a> Isolated<'a> {
-    pub(super) fn new(jobs: &'a Jobs, isolation: &'a Isolation) -> Self {
-        Self {
-            jobs,
-            isolation,
-            worker: None,
-        }
-    }
-
-    /// Runs a job in the worker process. If that dies or must be killed, the job fails, and the next gets a new one.
-    pub(crate) fn run_job(&mut self, index: u64) -> JobOutcome {
-        let (scenario, seed) = self.jobs.look_up(index);
-        // Tell this process's watchdog that the run is in another one, or it would take the waiting thread for stuck.
-        let watched = WatchedRun::begin(&scenario.name, Some(seed));
-        watched.mirror(Position::default());
-        let runs = if self.jobs.runs_twice(index) { 2 } else { 1 };
-        let limit = self.isolation.limits.time.saturating_mul(runs);
-        let ended = match self.assign(index) {
-            Err(error) => WorkerExit::NotStarted(error.to_string()),
-            Ok(mut worker) => match worker.wait_for_outcome(index, limit, &watched) {
-                Ok(outcome) => {
-                    self.worker = Some(worker);
-                    return outcome;
-                }
-                Err(ended) => ended,
-            },
-        };
-        self.jobs.fail(index, ended.failure(self.isolation.limits))
-    }
-
-    /// Sends a job to the idle worker, or else to a new one, and returns that worker.
-    fn assign(&mut self, index: u64) -> io::Result<Worker> {
-        // A worker that died while idle is not this run's fault, and is simply replaced.
-        if let Some(mut worker) = self.worker.take()
-            && worker.send_job(index).is_ok()
-        {
-            return Ok(worker);
-        }
-        let mut worker = Worker::start(self.isolation)?;
-        worker.send_job(index)?;
-        Ok(worker)
-    }
-}
-
 /// How a worker ended in the middle of a run.
 #[derive(Debug)]
-enum WorkerExit {
+pub(super) enum WorkerExit {
     /// The worker could not be started.
     NotStarted(String),
     /// The worker was killed for exceeding the time limit, or because the sweep has ended.
@@ -219,7 +43,7 @@ enum WorkerExit {
 
 impl WorkerExit {
     /// Returns the failure of the run that the worker was making.
-    fn failure(&self, limits: Limits) -> Failure {
+    pub(super) fn failure(&self, limits: Limits) -> Failure {
         match self {
             Self::NotStarted(error) => {
                 let what = format!("no process could be started for this run: {error}");
@@ -233,6 +57,10 @@ impl WorkerExit {
                 position.locate(Failure::new(FailureKind::Liveness, PROCESS, TIMEOUT, what))
             }
             Self::Stuck(position) => position.to_failure(watchdog::limit()),
+            // A run's own panic is caught, so this is the worker's, as when its memory has no room for a thread.
+            Self::Died(status, lines) if lines.iter().any(|line| line.contains("itself panicked")) => {
+                Self::NotStarted(describe_failed_start(*status, lines, limits)).failure(limits)
+            }
             Self::Died(status, lines) => {
                 let (rule, what) = describe_death(*status, lines, limits);
                 Failure {
@@ -273,21 +101,67 @@ fn describe_death(status: ExitStatus, lines: &[String], limits: Limits) -> (&'st
     )
 }
 
+/// Says how a worker died through no fault of a run. `lines` is the end of its standard error.
+fn describe_failed_start(status: ExitStatus, lines: &[String], limits: Limits) -> String {
+    let mut text = format!("the worker ended ({status})");
+    for line in lines {
+        text += &format!("; {line}");
+    }
+    if limits != Limits::NONE {
+        text += &format!(". If {} MiB are too few, raise --run-memory", limits.memory >> 20);
+    }
+    text
+}
+
 /// A child process that runs one job at a time. Dropping it kills the process.
-struct Worker {
+pub(super) struct Worker {
     child: Child,
     jobs: ChildStdin,
     answers: Receiver<String>,
     last_lines: Arc<Mutex<VecDeque<String>>>,
     /// Signals the end of standard error.
     stderr_closed: Receiver<()>,
+    /// The CPU time that the worker took to load the system.
+    cpu_at_ready: Duration,
     /// The worker's CPU time when it was sent its latest job.
     cpu_before_job: Duration,
 }
 
 impl Worker {
+    /// Starts a worker, and waits until it is ready for a job or `is_cancelled`.
+    pub(super) fn start(isolation: &Isolation, is_cancelled: impl Fn() -> bool) -> io::Result<Self> {
+        let mut worker = Self::spawn(isolation)?;
+        let watch = WallWatch::start();
+        while watch.elapsed() < START_TIME_MAX && !is_cancelled() {
+            match worker
+                .answers
+                .recv_timeout(TICK)
+                .map(|line| serde_json::from_str(&line))
+            {
+                Ok(Ok(WorkerReply::Ready)) => {
+                    worker.cpu_at_ready = cpu_time_of(worker.child.id()).unwrap_or_default();
+                    return Ok(worker);
+                }
+                Err(RecvTimeoutError::Disconnected) => {
+                    let (status, lines) = worker.collect_exit()?;
+                    return Err(io::Error::other(describe_failed_start(
+                        status,
+                        &lines,
+                        isolation.limits,
+                    )));
+                }
+                // The user's `main` may print lines of its own.
+                Ok(_) | Err(RecvTimeoutError::Timeout) => {}
+            }
+        }
+        let seconds = watch.elapsed().as_secs();
+        Err(io::Error::other(format!(
+            "it was still loading the system after {seconds} s"
+        )))
+    }
+
     /// Starts the process, and a thread for each of its two outputs, so that neither pipe fills up and blocks it.
-    fn start(isolation: &Isolation) -> io::Result<Self> {
+    fn spawn(isolation: &Isolation) -> io::Result<Self> {
         let mut command = Command::new(&isolation.program);
         command
             .args(&isolation.arguments)
@@ -320,7 +194,7 @@ impl Worker {
             keep_last_lines(BufReader::new(err), &kept);
             let _ = closed_sender.send(());
         })?;
-        // If the worker is already dead, the first job will detect that.
+        // If the worker is already dead, the wait for it to be ready will detect that.
         let _ = writeln!(jobs, "{}", isolation.brief);
         Ok(Self {
             child,
@@ -328,12 +202,13 @@ impl Worker {
             answers,
             last_lines,
             stderr_closed,
+            cpu_at_ready: Duration::ZERO,
             cpu_before_job: Duration::ZERO,
         })
     }
 
     /// Sends a job to the worker.
-    fn send_job(&mut self, index: u64) -> io::Result<()> {
+    pub(super) fn send_job(&mut self, index: u64) -> io::Result<()> {
         self.cpu_before_job = cpu_time_of(self.child.id()).unwrap_or_default();
         writeln!(self.jobs, "{index}")
     }
@@ -342,7 +217,7 @@ impl Worker {
     ///
     /// Fails if the worker dies, stays in one event for too long, uses more CPU time than `limit` or sleeps for many
     /// times that, or if the sweep gives up on this thread.
-    fn wait_for_outcome(
+    pub(super) fn wait_for_outcome(
         &mut self,
         index: u64,
         limit: Duration,
@@ -366,10 +241,16 @@ impl Worker {
                     position = reached;
                     watched.mirror(position);
                 }
-                Err(RecvTimeoutError::Disconnected) => return Err(self.collect_exit()),
+                Err(RecvTimeoutError::Disconnected) => {
+                    return Err(match self.collect_exit() {
+                        Ok((status, lines)) => WorkerExit::Died(status, lines),
+                        // Without a status nothing can be blamed on the run, and this variant makes it inconclusive.
+                        Err(error) => WorkerExit::NotStarted(error.to_string()),
+                    });
+                }
                 // A line that is no reply is output from the code under test. After it, as after silence, only the
                 // limits are checked.
-                Ok(Err(_)) | Err(RecvTimeoutError::Timeout) => {}
+                Ok(Ok(WorkerReply::Ready) | Err(_)) | Err(RecvTimeoutError::Timeout) => {}
             }
             let time_in_event = position.still;
             if time_in_event >= watchdog::limit() {
@@ -388,7 +269,7 @@ impl Worker {
                 slept += passed;
             }
             let cpu = cpu_time_of(self.child.id()).map_or(wall, |total| total.saturating_sub(self.cpu_before_job));
-            watched.mirror_cpu(self.cpu_before_job + cpu);
+            watched.mirror_cpu(self.cpu_before_job.saturating_sub(self.cpu_at_ready) + cpu);
             if cpu > limit || slept > limit.saturating_mul(SLEEP_FACTOR) || watchdog::is_abandoned() {
                 return Err(WorkerExit::TimedOut(position));
             }
@@ -402,7 +283,7 @@ impl Worker {
     }
 
     /// Collects the exit status and the last error lines of a worker whose standard output has closed.
-    fn collect_exit(&mut self) -> WorkerExit {
+    fn collect_exit(&mut self) -> io::Result<(ExitStatus, Vec<String>)> {
         // Standard output may close just before the process exits. Give it time to finish its error message, and kill
         // it if it is still there after that.
         let _ = self
@@ -416,11 +297,7 @@ impl Worker {
             }
         };
         let lines = self.last_lines.lock().unwrap_or_else(PoisonError::into_inner);
-        match status {
-            Ok(status) => WorkerExit::Died(status, lines.iter().cloned().collect()),
-            // Without a status nothing can be blamed on the run, and this variant makes it inconclusive.
-            Err(error) => WorkerExit::NotStarted(error.to_string()),
-        }
+        Ok((status?, lines.iter().cloned().collect()))
     }
 }
 
@@ -470,6 +347,37 @@ fn strip_thread_ids(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Runs one job in a worker that is a shell script.
+    #[cfg(unix)]
+    fn run_in_script(script: &str) -> Failure {
+        use crate::sweep::{Seeds, Sweep, isolate, tests};
+        let isolation = Isolation {
+            program: "sh".into(),
+            arguments: vec!["-c".into(), script.into()],
+            brief: String::new(),
+            limits: Limits {
+                time: Duration::ZERO,
+                ..Limits::DEFAULT
+            },
+        };
+        let scenarios = [tests::calm()];
+        let sweep = Sweep {
+            isolation: Some(&isolation),
+            ..tests::plan(&scenarios, Seeds::List(vec![0]))
+        };
+        isolate::one(&sweep).unwrap()
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_run_is_blamed_only_once_its_worker_is_ready() {
+        let early = run_in_script("echo hello; sleep 0.3; echo no module >&2; exit 3");
+        assert_eq!((early.kind, early.rule()), (FailureKind::Inconclusive, NOT_STARTED));
+        assert!(early.message.contains("no module"), "{early:?}");
+        let late = run_in_script(r#"echo '"Ready"'; while read line; do :; done"#);
+        assert_eq!((late.kind, late.rule()), (FailureKind::Liveness, TIMEOUT));
+    }
 
     #[test]
     fn numbers_of_threads_are_left_out() {
