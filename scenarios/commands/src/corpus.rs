@@ -72,7 +72,7 @@ enum CorpusCommand {
         #[command(flatten)]
         reports: Reports,
     },
-    /// Remove capsules that no longer reproduce their failure or are not the smallest for it
+    /// Remove capsules that expect a failure but pass, or are not the smallest for their failure
     Prune {
         /// The corpus directory
         #[arg(value_name = "DIR", default_value = DEFAULT, value_parser = DirParser, value_hint = ValueHint::AnyPath)]

@@ -193,14 +193,10 @@ fn a_folder_of_capsules_is_added_to_verified_and_pruned() {
     assert_eq!(squall(&["corpus", "list", &dir, "--format", "junit"]).code, Some(2));
     let pruned = squall(&["corpus", "prune", &dir]);
     assert_eq!(pruned.code, Some(0), "{pruned:?}");
-    assert!(
-        pruned.out.contains("removed another.capsule.json: its failure is gone"),
-        "{}",
-        pruned.out
-    );
-    assert!(pruned.out.contains("3 of 4 capsules removed"), "{}", pruned.out);
-    assert!(kept.exists() && !Path::new(&another).exists());
-    assert_eq!(fs::read_dir(&dir).unwrap().count(), 1);
+    assert!(pruned.out.contains("2 of 4 capsules removed"), "{}", pruned.out);
+    assert!(kept.exists());
+    assert!(Path::new(&another).exists(), "another failure may only hide its own");
+    assert_eq!(fs::read_dir(&dir).unwrap().count(), 2);
     assert_eq!(squall(&["corpus", "verify", &files.at("empty")]).code, Some(3));
 }
 

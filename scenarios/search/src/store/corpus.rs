@@ -24,10 +24,18 @@ pub struct CorpusEntry {
 }
 
 impl CorpusEntry {
-    /// Returns the key that identifies the capsule's failure. The corpus needs only one capsule per key.
+    /// Returns the key that identifies the capsule's failure.
     fn failure(&self) -> (Option<&str>, Option<&str>, Expectation) {
         let bug = self.capsule.bug.map(|bug| bug.id);
         (bug, self.capsule.signature(), self.capsule.outcome.verdict)
+    }
+
+    /// Returns whether the corpus needs only one of these two capsules.
+    fn duplicates(&self, other: &Self) -> bool {
+        // Two fixed bugs may have had one signature, and each needs its own run to show that it is back.
+        let guards_another_fix = self.capsule.outcome.verdict == Expectation::Pass
+            && self.capsule.outcome.digest != other.capsule.outcome.digest;
+        self.failure() == other.failure() && !guards_another_fix
     }
 
     /// Returns whether the capsule expects this failure with this planted bug, and still reproduces it.
@@ -40,10 +48,13 @@ impl CorpusEntry {
         self.capsule.outcome.events
     }
 
-    /// Runs the capsule, and returns whether it expects a failure that no longer happens.
-    fn is_stale(&self) -> bool {
+    /// Returns how the run ends now, if the capsule is *stale*: it expects a failure and does not reproduce it.
+    fn find_change(&self) -> Option<Outcome> {
+        if self.capsule.outcome.verdict == Expectation::Pass {
+            return None;
+        }
         let (comparison, _) = compare(&self.capsule, RunOptions::default());
-        self.capsule.outcome.verdict == Expectation::Fail && comparison.outcome != Outcome::Reproduced
+        Some(comparison.outcome).filter(|outcome| *outcome != Outcome::Reproduced)
     }
 
     /// Returns the file's name.
@@ -108,7 +119,9 @@ fn read_and_verify(path: &Path, expect_pass: bool) -> Result<Capsule, LoadError>
         };
         let now = match failed_as {
             None => "it passes now. If the bug is mended, add it with --expect-pass".to_owned(),
-            Some(signature) => format!("it fails as {signature}. Mend that failure, or record a capsule of it"),
+            Some(signature) => {
+                format!("it fails as {signature}. Fix that bug first, or add a capsule that expects this failure")
+            }
         };
         let what = format!("it does not end as expected, so it is not added: it should {expected}, but {now}");
         return Err(FileError::bad(path, what).into());
@@ -138,7 +151,7 @@ pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool) -> Result<String
         };
         let smaller = existing
             .iter()
-            .find(|kept| kept.failure() == entry.failure() && kept.events() <= entry.events() && !kept.is_stale());
+            .find(|kept| kept.duplicates(&entry) && kept.events() <= entry.events() && kept.find_change().is_none());
         if let Some(kept) = smaller {
             let _ = writeln!(
                 text,
@@ -164,10 +177,7 @@ fn find_free_path(entry: &CorpusEntry, existing: &[CorpusEntry]) -> PathBuf {
     let stem = name.strip_suffix(".capsule.json").unwrap_or(&name);
     let mut path = entry.path.clone();
     let mut number = 1;
-    while existing
-        .iter()
-        .any(|kept| kept.path == path && kept.failure() != entry.failure())
-    {
+    while existing.iter().any(|kept| kept.path == path && !kept.duplicates(entry)) {
         number += 1;
         path.set_file_name(format!("{stem}-{number}.capsule.json"));
     }
@@ -198,7 +208,7 @@ pub struct Removed {
     pub why: String,
 }
 
-/// Removes the capsules that no longer reproduce their failure or are not the smallest for it.
+/// Removes the capsules that expect a failure and pass, and those that are not the smallest for their failure.
 ///
 /// # Errors
 /// Fails if a file cannot be removed.
@@ -211,10 +221,15 @@ pub fn remove_needless(entries: &[CorpusEntry]) -> Result<Vec<Removed>, FileErro
     let mut reasons = vec![None; entries.len()];
     for number in by_size {
         let entry = &entries[number];
-        match staying.iter().find(|kept| kept.failure() == entry.failure()) {
-            Some(kept) => reasons[number] = Some(format!("{} is smaller", kept.name())),
-            None if entry.is_stale() => reasons[number] = Some("its failure is gone".to_owned()),
+        if let Some(kept) = staying.iter().find(|kept| kept.duplicates(entry)) {
+            reasons[number] = Some(format!("{} is smaller", kept.name()));
+            continue;
+        }
+        match entry.find_change() {
             None => staying.push(entry),
+            Some(Outcome::Gone) => reasons[number] = Some("its failure is gone".to_owned()),
+            // Another failure, such as a panic at the start, may only hide the capsule's own. So the file is left.
+            Some(_) => {}
         }
     }
     let mut removed = Vec::new();
