@@ -15,12 +15,12 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::strip_str;
 use squall_base::text::{grouped, plural, wrapped};
 use squall_base::{atomic_file, program};
+use squall_engine::capsule::{Capsule, Outcome, compare};
 use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_engine::verdict::FailureKind;
 use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
-use squall_search::store::failures::folder_of;
-use squall_search::store::failures::{PAGE, STORY};
+use squall_search::store::failures::{PAGE, SHRUNK_HISTORY, STORY, folder_of, set_aside_capsule};
 use squall_search::store::last_part::TracePart;
 use squall_search::store::recording::Recording;
 use squall_search::store::rerun::{trace_header, trace_of_capsule};
@@ -41,9 +41,6 @@ const SHOWN_MAX: Length = Length {
     events: 50_000,
     bytes: 10 << 20,
 };
-
-/// The file name of the shrunk run's history.
-pub(crate) const SHRUNK_HISTORY: &str = "shrunk-history.jsonl";
 
 /// What a story says of the files beside it. Shrinking renumbers nodes and clients, so the two runs must not be mixed.
 const FILES_OF_ORIGINAL: &str =
@@ -109,6 +106,7 @@ pub fn write_failure(
             long: None,
         });
     }
+    set_aside_capsule(&path, |earlier| still_shows(earlier, subject, &group.failure.signature))?;
     let draft = |name: &str| Draft::create(&path.join(name));
     let recording = draft("trace.jsonl.zst").map_err(|error| notices.warn(&error)).ok();
     let recording = recording.map(|draft| Recording::begin(draft, &trace_header(subject, seed)));
@@ -164,6 +162,19 @@ pub fn write_failure(
         None => {}
     }
     Ok(written)
+}
+
+/// Returns whether an earlier capsule is of the subject's code, and still has the failure with this signature.
+fn still_shows(earlier: &Capsule, subject: &Subject, signature: &str) -> bool {
+    let then = &earlier.scenario;
+    let now = &subject.scenario;
+    // If a system's code lies outside this binary, fixed settings name it.
+    let mut fixed = then.known.settings.iter().filter(|setting| setting.is_fixed());
+    then.known.system == now.known.system
+        && fixed.all(|setting| then.setting(setting) == now.setting(setting))
+        && earlier.bug == subject.bug
+        && earlier.signature() == Some(signature)
+        && compare(earlier, RunOptions::default()).0.outcome == Outcome::Reproduced
 }
 
 /// Replaces the story and page of the full run with those of the shrunk capsule, and adds its history. Without one, a

@@ -1,6 +1,5 @@
 //! The result of shrinking, by itself or as a part of a sweep's.
 
-use crate::artifacts::SHRUNK_HISTORY;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
@@ -8,10 +7,10 @@ use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped};
 use squall_base::{TOOL, atomic_file};
-use squall_engine::capsule::{Capsule, Outcome, Size, compare};
-use squall_engine::run::RunOptions;
+use squall_engine::capsule::{Capsule, Size};
 use squall_engine::shrink::Shrunk;
 use squall_search::store::draft::Draft;
+use squall_search::store::failures::SHRUNK_HISTORY;
 use squall_search::store::files;
 use squall_search::subject::format_command;
 use std::fmt::Write as _;
@@ -89,17 +88,10 @@ impl ShrinkSummary {
     /// Fails if the capsule cannot be written.
     pub fn keep(shrunk: &Shrunk, folder: &Path) -> Result<Self, FileError> {
         let path = folder.join("capsule.json");
-        let kept = files::read_earlier_capsule(&path).filter(|kept| {
-            let is_smaller =
-                kept.size().events <= shrunk.after.events && kept.signature() == shrunk.capsule.signature();
-            is_smaller
-                && kept.bug == shrunk.capsule.bug
-                && is_of_same_code(kept, &shrunk.capsule)
-                && compare(kept, RunOptions::default()).0.outcome == Outcome::Reproduced
-        });
+        // One that does not show this failure was set aside before the other files were written.
+        let kept = files::read_earlier_capsule(&path).filter(|kept| kept.size().events <= shrunk.after.events);
         let after = kept.as_ref().map_or(shrunk.after, Capsule::size);
         if kept.is_none() {
-            set_aside(&path, &shrunk.capsule)?;
             // The history of an earlier capsule must not pass for that of the new one.
             let _ = atomic_file::remove(&folder.join(SHRUNK_HISTORY));
             Draft::create(&path)?.write_capsule(&shrunk.capsule)?;
@@ -115,27 +107,6 @@ impl ShrinkSummary {
             capsule: path,
         })
     }
-}
-
-/// Returns whether two capsules name the same system and, if its code lies outside, the same code.
-fn is_of_same_code(one: &Capsule, other: &Capsule) -> bool {
-    let (one, other) = (&one.scenario, &other.scenario);
-    let mut fixed = one.known.settings.iter().filter(|setting| setting.is_fixed());
-    one.known.system == other.known.system && fixed.all(|setting| one.setting(setting) == other.setting(setting))
-}
-
-/// Renames the capsule that an earlier sweep left at `path` if its planted bug differs from that of `next`. The same
-/// property can fail for two reasons.
-fn set_aside(path: &Path, next: &Capsule) -> Result<(), FileError> {
-    let Some(earlier) = files::read_earlier_capsule(path).filter(|earlier| earlier.bug != next.bug) else {
-        return Ok(());
-    };
-    let bug = earlier.bug.map_or("unplanted", |bug| bug.id);
-    let name = format!("capsule-{bug}-{}.json", earlier.origin.seed);
-    atomic_file::rename(path, &path.with_file_name(name)).map_err(|error| FileError::NotCreatable {
-        path: path.to_owned(),
-        error,
-    })
 }
 
 fn measure_stall(capsule: &Capsule) -> Option<u64> {

@@ -1,7 +1,7 @@
 //! `report.html`: a sweep's report for desktop, mobile and print. It is a single file with no scripts and no network
 //! requests.
 
-use crate::artifacts::{SHRUNK_HISTORY, is_of_original};
+use crate::artifacts::is_of_original;
 use crate::counts::Counts;
 use crate::explanation::SHRUNK;
 use crate::html::{STYLE, escape, pair_map};
@@ -237,7 +237,7 @@ impl FailureGroup {
             let files = [
                 (failures::PAGE, "view"),
                 ("capsule.json", "the shrunk run"),
-                (SHRUNK_HISTORY, "the shrunk history"),
+                (failures::SHRUNK_HISTORY, "the shrunk history"),
                 ("trace.jsonl.zst", "the original trace"),
                 ("history.jsonl", "the original history"),
                 ("summary.md", "summary"),

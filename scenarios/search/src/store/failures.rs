@@ -6,6 +6,7 @@
 
 use crate::store::draft::Draft;
 use crate::store::files;
+use squall_base::atomic_file;
 use squall_base::file_error::FileError;
 use squall_engine::capsule::Capsule;
 use squall_engine::checker::sort;
@@ -15,9 +16,39 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The maximum length of a directory name, in bytes. Signatures can contain paths.
 const NAME_MAX: usize = 150;
 
+/// Renames the capsule that an earlier command left in a failure's directory, unless it `is_current`.
+///
+/// The directory stands for its capsule, and one property can fail for two reasons. So the capsule of an earlier bug
+/// must neither stay in place nor be overwritten.
+pub fn set_aside_capsule(folder: &Path, is_current: impl FnOnce(&Capsule) -> bool) -> Result<(), FileError> {
+    let path = folder.join("capsule.json");
+    let Some(earlier) = files::read_earlier_capsule(&path).filter(|earlier| !is_current(earlier)) else {
+        return Ok(());
+    };
+    let bug = earlier.bug.map_or("unplanted", |bug| bug.id);
+    let stem = folder_name(&format!("capsule-{bug}-{}", earlier.origin.seed));
+    let mut aside = folder.join(format!("{stem}.json"));
+    let mut number = 1;
+    while aside.exists() {
+        number += 1;
+        aside.set_file_name(format!("{stem}-{number}.json"));
+    }
+    // These can be made again from the capsule.
+    for name in [SHRUNK_HISTORY, STORY, PAGE] {
+        let _ = atomic_file::remove(&folder.join(name));
+    }
+    atomic_file::rename(&path, &aside).map_err(|error| FileError::NotCreatable { path: aside, error })
+}
+
+fn is_same_run(one: &Capsule, other: &Capsule) -> bool {
+    one.bug == other.bug && one.outcome.digest == other.outcome.digest
+}
+
 /// Copies the files in a failure's directory to `to`.
 pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
     files::create_folder(to)?;
+    let next = files::read_earlier_capsule(&from.join("capsule.json"));
+    set_aside_capsule(to, |earlier| next.is_some_and(|next| is_same_run(earlier, &next)))?;
     let unreadable = |error| FileError::Unreadable {
         path: from.to_owned(),
         error,
@@ -38,6 +69,7 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
 pub fn write_capsule(out: &Path, signature: &str, capsule: &Capsule) -> Result<PathBuf, FileError> {
     let path = folder_of(out, signature);
     files::create_folder(&path)?;
+    set_aside_capsule(&path, |earlier| is_same_run(earlier, capsule))?;
     Draft::create(&path.join("capsule.json"))?.write_capsule(capsule)
 }
 
@@ -120,6 +152,9 @@ fn failures_in(folder: &Path) -> Vec<PathBuf> {
     sort::ascending(&mut files);
     files
 }
+
+/// The file name of the shrunk run's history.
+pub const SHRUNK_HISTORY: &str = "shrunk-history.jsonl";
 
 /// The file name of the story next to a trace.
 pub const STORY: &str = "explained.txt";
