@@ -141,7 +141,8 @@ pub(crate) fn explore(args: &ExploreArgs, global: &Global) -> Done {
     for (failed, found) in failures.iter_mut().zip(&report.found) {
         failed.count = found.count;
     }
-    let mut result = ExploreResult::new(&exploration, &report, failures, unfinished, signals::exit_code());
+    let mut result = ExploreResult::new(&exploration, &report, failures, unfinished, signals::exit_code())
+        .with_omissions(ended.omissions, ended.scenarios_not_run);
     result.warnings = subjects.iter().flat_map(|subject| subject.warnings.clone()).collect();
     output::verdict(global, &result, &result.verdict_line(), || result.text());
     Ok(result.exit_code)

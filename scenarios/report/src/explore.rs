@@ -37,6 +37,11 @@ pub struct ExploreResult {
     /// The runs that a signal or `--time` cut off.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     unfinished: Vec<UnfinishedRow>,
+    /// What was never exercised, if no run failed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    not_exercised: Vec<Failure>,
+    #[serde(skip)]
+    scenarios_not_run: usize,
     /// The warnings that were printed before the first run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -81,6 +86,8 @@ impl ExploreResult {
         let gravest = failures.iter().map(|failed| failed.failure.kind).max();
         Self {
             schema: "squall-explore/2",
+            not_exercised: Vec::new(),
+            scenarios_not_run: 0,
             warnings: Vec::new(),
             unchecked: Unchecked::new(exploration.scenarios),
             tool: TOOL,
@@ -105,6 +112,18 @@ impl ExploreResult {
         }
     }
 
+    /// Adds what a search that has found nothing left undone. Any of the `omissions` makes it inconclusive.
+    pub fn with_omissions(mut self, omissions: Vec<Failure>, scenarios_not_run: usize) -> Self {
+        if self.exit_code == exit::PASSED {
+            if !omissions.is_empty() {
+                self.exit_code = FailureKind::Inconclusive.exit_code();
+            }
+            self.not_exercised = omissions;
+            self.scenarios_not_run = scenarios_not_run;
+        }
+        self
+    }
+
     /// Renders the failures, the totals and the verdict.
     pub fn text(&self) -> String {
         let mut text = String::new();
@@ -117,6 +136,13 @@ impl ExploreResult {
                 let _ = writeln!(text, "     show:   {}", format_command("explain", capsule));
             }
             let _ = writeln!(text, "     replay: {}\n", failed.replay);
+        }
+        for omission in &self.not_exercised {
+            let _ = writeln!(
+                text,
+                "{BAD}INCONCLUSIVE{BAD:#} {}\n     {}",
+                omission.signature, omission.message
+            );
         }
         text.extend(self.unfinished.iter().map(UnfinishedRow::text));
         let _ = write!(
@@ -143,12 +169,20 @@ impl ExploreResult {
     /// Renders the verdict alone.
     pub fn verdict_line(&self) -> String {
         let (failed, runs) = (grouped(self.failed), counted(self.runs, "run"));
-        let verdict = match self.exit_code {
+        let mut verdict = match self.exit_code {
             _ if self.interrupted => format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed"),
             exit::PASSED => format!("{GOOD}PASS{GOOD:#} {failed} of {runs} failed"),
             _ if self.failed == 0 => format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed"),
             _ => format!("{BAD}FAIL{BAD:#} {failed} of {runs} failed"),
         };
+        // A search chooses its scenarios by chance, so leaving some out is no reason to be inconclusive.
+        if self.scenarios_not_run > 0 {
+            let _ = write!(
+                verdict,
+                "; {} had no run",
+                counted(self.scenarios_not_run as u64, "scenario")
+            );
+        }
         verdict + &self.unchecked.clause() + &UnfinishedRow::summarize(&self.unfinished)
     }
 }

@@ -7,7 +7,7 @@
 //! *branch* within that phase, a run goes on with another seed and with added faults.
 
 use super::added_fault::AddedFault;
-use simulator::{Duration, Time};
+use simulator::{Duration, Exposure, Time};
 use squall_engine::capsule::ProposedRun;
 use squall_engine::expectation;
 use squall_engine::recovery::Milestone;
@@ -70,6 +70,8 @@ pub struct CandidateOutcome {
     pub(super) allows_any_fault: bool,
     /// The true time at which the run ended.
     pub(super) end: Time,
+    /// The run's counts, among them those of each kind of operation.
+    pub(super) exposure: Exposure,
 }
 
 impl Candidate {
@@ -165,6 +167,7 @@ impl CandidateOutcome {
             election: Duration(0),
             allows_any_fault: false,
             end: Time(0),
+            exposure: Exposure::default(),
         }
     }
 
@@ -232,6 +235,7 @@ impl Batch {
                 election,
                 allows_any_fault: allows_any_fault(scenario),
                 end: report.end,
+                exposure: report.exposure,
             });
         outcomes.collect()
     }

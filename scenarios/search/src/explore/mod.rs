@@ -27,13 +27,15 @@ pub use search::{Search, Strategy};
 use crate::stuck::replace_thread;
 use simulator::Stream;
 use squall_base::clock::Stopwatch;
+use squall_engine::account;
 use squall_engine::checker::sort;
 use squall_engine::run::RunOptions;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::PlantedBug;
+use squall_engine::tally::Tally;
 use squall_engine::verdict::Failure;
 use squall_engine::watchdog::{PoolEvent, PoolOptions, Unfinished, Worker, WorkerPool};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -132,6 +134,10 @@ pub struct EndedExploration {
     pub unfinished: Vec<Unfinished<Candidate>>,
     /// Whether it ended because too many of its runs were stuck.
     pub is_crippled: bool,
+    /// What its plain seeds never exercised, such as a kind of operation. Each is inconclusive, as in a sweep.
+    pub omissions: Vec<Failure>,
+    /// The number of scenarios that had no run.
+    pub scenarios_not_run: usize,
 }
 
 /// Runs an exploration, reporting its progress and all failures so far to `observer` after each batch, and several
@@ -159,6 +165,8 @@ pub fn explore_in_full(
         Search::new(exploration.scenarios, exploration.strategy, exploration.seed).steering_after(exploration.plain);
     let mut report = ExplorationReport::default();
     let mut remainder = Remainder::default();
+    let mut plain_tallies = vec![Tally::default(); scenarios.len()];
+    let mut scenarios_run = BTreeSet::new();
     while !exploration.is_done(&report) && !remainder.has_too_many_stuck {
         let is_out_of_time = exploration.time.is_some_and(|limit| watch.elapsed() >= limit);
         if is_out_of_time || interrupted.load(Ordering::Relaxed) {
@@ -179,6 +187,13 @@ pub fn explore_in_full(
         remainder = generation.run(pool_options, |outcomes| {
             for outcome in outcomes {
                 search.learn(&outcome);
+                scenarios_run.insert(outcome.candidate.scenario);
+                // Steered runs share their past, so one unlucky seed would count many times.
+                if outcome.candidate.is_plain() {
+                    let tally = &mut plain_tallies[outcome.candidate.scenario];
+                    tally.runs += 1;
+                    tally.exposure.merge(&outcome.exposure);
+                }
                 report.add_run(outcome);
             }
             report.states = search.seen();
@@ -196,8 +211,11 @@ pub fn explore_in_full(
     report.interrupted = interrupted.load(Ordering::Relaxed);
     report.wall = watch.elapsed();
     report.cpu = watch.cpu();
+    let omissions = account::find_omissions(&scenarios, &plain_tallies);
     EndedExploration {
         report,
+        omissions: omissions.into_iter().map(|omission| omission.failure).collect(),
+        scenarios_not_run: scenarios.len() - scenarios_run.len(),
         unfinished: remainder.unfinished,
         is_crippled: remainder.has_too_many_stuck,
     }
