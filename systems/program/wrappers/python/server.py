@@ -13,7 +13,7 @@ import sys
 import tempfile
 import traceback
 from importlib import import_module
-from os import _exit, write
+from os import _exit, kill, write
 from select import select
 from typing import NoReturn
 
@@ -68,12 +68,14 @@ def _listen(path: str, program: Program) -> None:
     listener.listen(1024)
     link.report(socket=path)
     pair: list[int] = []
+    children: set[int] = set()
     # Standard input ends when Squall does.
     while 0 not in select([0, listener.fileno()], [], [])[0]:
         pair.append(listener.accept()[0].detach())
         if len(pair) < 2:
             continue
-        if os.fork() == 0:
+        child = os.fork()
+        if child == 0:
             try:
                 listener.close()
                 _boot(pair[0], pair[1])
@@ -82,16 +84,20 @@ def _listen(path: str, program: Program) -> None:
                 # A child must never return to the server's code.
                 traceback.print_exc()
                 link.end(1)
+        children.add(child)
         while pair:
             os.close(pair.pop())
-        _reap()
-    _reap()
+        _reap(children)
+    # A child that spins would never notice that Squall has ended. Until it is reaped, its number is nobody else's.
+    for child in children:
+        kill(child, signal.SIGKILL)
+    _reap(children)
 
 
-def _reap() -> None:
+def _reap(children: set[int]) -> None:
     with contextlib.suppress(ChildProcessError):
-        while os.waitpid(-1, os.WNOHANG)[0]:
-            pass
+        while child := os.waitpid(-1, os.WNOHANG)[0]:
+            children.discard(child)
 
 
 def _boot(messages: int, logs: int) -> None:
