@@ -348,7 +348,7 @@ pub(crate) fn unexplained(
     let mut refusal = refusal(history, model, stuck, none, evidence);
     refusal.said_by = Some(method);
     refusal.sentence = format!(
-        "No order of the operations begun by {} explains the answers known by then, as the method \"{}\" proves; which few operations \
+        "No order of the operations begun by time {} explains the answers known by then, as the method \"{}\" proves; which few operations \
          contradict each other could not be shown within the budget.",
         history.clock().time(history.returned(stuck).unwrap_or(u64::MAX)),
         method.name(),

@@ -180,7 +180,9 @@ fn describe_missed_goal(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) 
             (UNFIRED, format!("fault-{number}-{kind}"), never)
         }
     };
-    let message = format!("scenario `{name}` expects {never}; at a rate of {rate} that is no accident");
+    let message = format!(
+        "scenario `{name}` expects {never}; it is expected in at least {rate} of all runs, so bad luck does not explain it"
+    );
     Failure::new(FailureKind::Inconclusive, kind, &place, message)
 }
 

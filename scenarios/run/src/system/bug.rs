@@ -153,7 +153,10 @@ impl fmt::Display for UnknownBug {
             Some(bug) => write!(f, "the bug {} ({}) is not planted: {}", bug.id, bug.name, bug.reason),
             None => {
                 let meant = nearest.map_or_else(String::new, |near| format!(" (did you mean '{near}'?)"));
-                write!(f, "there is no planted bug '{name}'{meant}; there are {planted}")
+                write!(
+                    f,
+                    "there is no planted bug '{name}'{meant}; there are {planted}, counting harmless ones"
+                )
             }
         }
     }

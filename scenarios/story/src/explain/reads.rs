@@ -84,7 +84,7 @@ pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
         names => listed(names),
     };
     let when = if steps.root(answer) == asked {
-        "at once;".to_owned()
+        "at once; in that step".to_owned()
     } else {
         format!("{} after it arrived; in between", past.age(asked))
     };

@@ -143,7 +143,7 @@ const TESTS: [Test; 15] = [
     },
     Test {
         name: "glomers-5c",
-        about: "Gossip Glomers 5c: the test of 5b, whose figures you are to improve.",
+        about: "Gossip Glomers 5c: the same test as 5b; aim for fewer messages.",
         ..LOGS
     },
     Test {

@@ -463,7 +463,7 @@ impl Case<'_> {
             format!("The {count} operations of the core contradict each other, whichever of the others happened.")
         };
         format!(
-            "No order of the operations begun by {} makes the answer of {} true{held}. {rest}",
+            "No order of the operations begun by time {} makes the answer of {} true{held}. {rest}",
             self.end(),
             self.said(self.stuck)
         )

@@ -411,22 +411,22 @@ pub const KINDS: &[Kind] = &[
         },
     ),
     (
-        "No order of the operations begun by {} makes the answer of § true{}. Nothing could have made it true, whichever of the other operations \
+        "No order of the operations begun by time {} makes the answer of § true{}. Nothing could have made it true, whichever of the other operations \
          happened, unless that was the initial state: --initial {}.",
         |it, parts| it.is_plain(parts) && it.refusal.core.len() == 1 && it.may_begin_so(parts[2]),
     ),
     (
-        "No order of the operations begun by {} makes the answer of § true{}. Nothing could have made it true, whichever of the other operations \
+        "No order of the operations begun by time {} makes the answer of § true{}. Nothing could have made it true, whichever of the other operations \
          happened.",
         |it, parts| it.is_plain(parts) && it.refusal.core.len() == 1,
     ),
     (
-        "No order of the operations begun by {} makes the answer of § true{}. The {} operations of the core contradict each other, whichever of \
+        "No order of the operations begun by time {} makes the answer of § true{}. The {} operations of the core contradict each other, whichever of \
          the others happened.",
         |it, parts| it.is_plain(parts) && it.refusal.core.len().to_string() == parts[2],
     ),
     (
-        "No order of the operations begun by {} explains the answers known by then, as the method \"{}\" proves; which few operations contradict \
+        "No order of the operations begun by time {} explains the answers known by then, as the method \"{}\" proves; which few operations contradict \
          each other could not be shown within the budget.",
         |it, parts| {
             parts[0] == it.end()
