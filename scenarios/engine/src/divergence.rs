@@ -35,6 +35,13 @@ pub fn compare_reports(
     if one.digest == other.digest && one.failure == other.failure {
         return None;
     }
+    // A limit on CPU time may stop one of two equal runs, which says nothing about determinism.
+    if [one, other]
+        .iter()
+        .any(|report| report.failure.as_ref().is_some_and(Failure::is_endless))
+    {
+        return one.failure.clone().or_else(|| other.failure.clone());
+    }
     let message = if one.digest == other.digest {
         let describe = |report: &RunReport| match &report.failure {
             Some(failure) => format!("{} ({})", failure.signature, failure.message),

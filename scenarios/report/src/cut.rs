@@ -10,6 +10,8 @@ use squall_base::text::style::{BAD, CAUTION};
 use squall_base::{TOOL, plain};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog::Position;
+use squall_search::subject::Subject;
+use squall_search::sweep::UnfinishedRun;
 use std::borrow::Cow;
 use std::time::Duration;
 
@@ -83,7 +85,7 @@ impl CutRunResult {
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct UnfinishedRow {
     /// The run's scenario.
-    scenario: String,
+    pub(crate) scenario: String,
     /// The run's seed.
     seed: String,
     /// Its latest event, as numbered in the trace; null before the first.
@@ -116,6 +118,23 @@ impl UnfinishedRow {
             position,
             is_required: false,
         }
+    }
+
+    /// Describes the runs that a sweep of `subjects` has left.
+    pub fn list(runs: &[UnfinishedRun], subjects: &[Subject]) -> Vec<Self> {
+        let mut rows = Vec::new();
+        for run in runs {
+            let subject = &subjects[run.scenario];
+            let replay = subject.replay_line(run.seed);
+            rows.push(Self::new(
+                &subject.scenario.name,
+                run.seed,
+                run.position,
+                run.lasted,
+                replay,
+            ));
+        }
+        rows
     }
 
     /// Notes that there can be no pass without this run's verdict.

@@ -20,6 +20,7 @@ use squall_engine::system::binding::{self, Origin};
 use squall_engine::system::shorthands;
 use squall_engine::system::{self, Info, PlantedBug};
 use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::watchdog;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -365,13 +366,21 @@ impl Subject {
     /// Returns the shell command that replays a seed.
     pub fn replay_line(&self, seed: u64) -> String {
         format!(
-            "{} run {} --seed {}{}{}",
+            "{} run {} --seed {}{}",
             program::name(),
             quote(&self.name),
             format_seed(seed),
-            self.changes_line(),
-            system_option(&self.scenario)
+            self.format_options()
         )
+    }
+
+    /// Formats all options on which a run's verdict depends, each preceded by a space.
+    fn format_options(&self) -> String {
+        let mut options = self.changes_line() + &system_option(&self.scenario);
+        if watchdog::limit() != watchdog::LIMIT_DEFAULT {
+            let _ = write!(options, " --stuck-after {}ms", watchdog::limit().as_millis());
+        }
+        options
     }
 
     /// Returns the command that replays a failing seed, with `--isolate` for a process-level failure. For
@@ -381,7 +390,7 @@ impl Subject {
             let program = program::name();
             let name = quote(&self.name);
             let seed = format_seed(seed);
-            let options = self.changes_line() + &system_option(&self.scenario);
+            let options = self.format_options();
             return format!("{program} sweep {name} --seeds {seed}+1 --verify-determinism all{options}");
         }
         let isolated = self.isolated.filter(|_| failure.property == PROCESS);

@@ -79,6 +79,13 @@ fn whatever_a_run_does_to_its_process_is_a_failure_of_that_seed_alone() {
             again.code == Some(code) && again.out.contains(signature) && again.out.contains(replay),
             "{again:?}"
         );
+        if bug == "sabotage-abort" {
+            let (_, rerun) = json(&["sweep", "--failed", "--out", out.to_str().unwrap()]);
+            assert_eq!(
+                rerun["failures"][0]["replay"], replay,
+                "the limits are those of the sweep"
+            );
+        }
         let summary = std::fs::read_to_string(
             out.join("failures")
                 .join(signature.replace('/', "--"))

@@ -27,7 +27,7 @@ think = "0ms..1ms"
 /// With this bug, a node loops for ever in every seed of `leader-isolation` that is used here, and in none of `calm`.
 const LOOP: [&str; 4] = ["--bug", "sabotage-loop", "--stuck-after", "200ms"];
 const SEED: &str = "0x0000000000000001";
-const REPLAY: &str = "squall run leader-isolation --seed 0x0000000000000001 --bug sabotage-loop";
+const REPLAY: &str = "squall run leader-isolation --seed 0x0000000000000001 --bug sabotage-loop --stuck-after 200ms";
 
 fn read_json(path: &Path) -> Value {
     serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
@@ -183,7 +183,7 @@ fn a_campaign_that_is_stopped_in_its_first_run_was_interrupted() {
     ];
     let night = Running::start(&args).wait_for_work(100).stop(Signal::TERM);
     assert_eq!(night.code, Some(143), "{night:?}");
-    assert!(night.out.contains("INTERRUPTED before"), "{night:?}");
+    assert!(night.out.contains("INTERRUPTED after 0 runs"), "{night:?}");
     assert!(folder.join("results.json").exists(), "{night:?}");
 }
 
@@ -267,7 +267,17 @@ fn a_time_limit_ends_a_sweep_that_may_be_stuck_and_that_is_no_pass() {
         "{sweep:?}"
     );
     let run = json["unfinished"].as_array().unwrap().last().unwrap();
-    assert_eq!(run["replay"], REPLAY);
+    assert_eq!(run["replay"], REPLAY.replace("200ms", "3600000ms"));
+}
+
+#[test]
+fn a_night_that_cuts_off_a_stuck_run_names_it_and_is_no_pass() {
+    let nights = folder("stop-night");
+    let options = "leader-isolation --bug sabotage-loop --first-seed 1 --cpu-time 100ms -j 1 --stuck-after 1h";
+    let args = ["campaign", "run", nights.to_str().unwrap()];
+    let night = squall(&Vec::from_iter(args.into_iter().chain(options.split(' '))));
+    assert_eq!(night.code, Some(98), "{night:?}");
+    assert!(night.out.contains(&format!("unfinished {SEED}")), "{night:?}");
 }
 
 #[test]

@@ -14,6 +14,7 @@ use squall_base::program;
 use squall_base::seed::parse_seed;
 use squall_report::campaign::night::{NightResult, head};
 use squall_report::campaign::page;
+use squall_report::cut::UnfinishedRow;
 use squall_report::sweep;
 use squall_report::sweep::document::{FailureGroup, SweepResult};
 use squall_report::sweep::stored::SavedFailure;
@@ -180,7 +181,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     display.finish();
     let reports = std::mem::take(&mut runner.reports);
     let (ran, mut report) = merge_batches(&subjects, reports, interrupted.load(Ordering::Relaxed));
-    if ran.is_empty() && retried.is_empty() && !report.interrupted {
+    if ran.is_empty() && retried.is_empty() && runner.unfinished.is_empty() && !report.interrupted {
         let what = "the time was up before the first run began: nothing was tested".to_owned();
         return Err(CliError::Nothing(what));
     }
@@ -203,14 +204,16 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     };
     let failures = sweep::list_failures(&ran, &report, keep);
     let known = list_still_failing(&args.folder, &before, &retried, &report);
-    let result = SweepResult::new(&ran, &report, failures, args.jobs()).with_known(known, exit_code);
+    let result = SweepResult::new(&ran, &report, failures, args.jobs())
+        .with_known(known, exit_code)
+        .with_unfinished(UnfinishedRow::list(&runner.unfinished, &subjects));
     let found = runner.ledger_file.ledger.known[before.known.len()..].iter();
     let found = found.filter(|known| !runner.in_corpus.contains_key(&known.failure.signature));
     let night = NightResult {
         schema: "squall-night/1",
         night: number,
         code: &code,
-        exit_code,
+        exit_code: result.exit_code,
         waiting: weights.iter().filter(|weight| weight.weight > 0).count() - ran.len(),
         weights,
         new: found.map(|known| known.failure.signature.clone()).collect(),
@@ -224,7 +227,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     publish(global, drafts, &night, &suite, || night.text(global.verbose, layout()));
     sweep::write_results(global, &args.folder, &result);
     page::write_page(&runner.ledger_file.ledger, &args.folder, global);
-    Ok(exit_code)
+    Ok(result.exit_code)
 }
 
 /// Returns the failures of earlier nights that still fail, except those that new seeds hit again.

@@ -108,10 +108,15 @@ pub(crate) struct IsolateArgs {
 impl IsolateArgs {
     /// The limits, if runs are isolated.
     pub(crate) fn limits(&self) -> Option<Limits> {
-        self.isolate.then(|| Limits {
-            time: self.run_time.unwrap_or(Limits::DEFAULT.time),
-            memory: self.run_memory.unwrap_or(Limits::DEFAULT.memory),
-        })
+        self.isolate.then(|| self.override_limits(Limits::DEFAULT))
+    }
+
+    /// Replaces those of `limits` that the command line gives.
+    pub(crate) fn override_limits(&self, limits: Limits) -> Limits {
+        Limits {
+            time: self.run_time.unwrap_or(limits.time),
+            memory: self.run_memory.unwrap_or(limits.memory),
+        }
     }
 }
 

@@ -111,11 +111,16 @@ pub(crate) fn publish_sweep(
     subjects: &[Subject],
     result: &SweepResult,
 ) -> u8 {
+    print_sweep(global, drafts, subjects, result);
+    write_results(global, out, result);
+    result.exit_code
+}
+
+/// Prints a sweep's result, and writes only the reports that the command line names.
+pub(crate) fn print_sweep(global: &Global, drafts: Drafts, subjects: &[Subject], result: &SweepResult) {
     publish(global, drafts, result, &result.suite(subjects), || {
         result.text(global.verbose, layout())
     });
-    write_results(global, out, result);
-    result.exit_code
 }
 
 /// Prints failing runs that were found earlier or elsewhere, each with its replay line.

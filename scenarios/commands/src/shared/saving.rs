@@ -137,7 +137,10 @@ fn ask(
         ProgressMode::Plain => "plain",
         ProgressMode::None => "none",
     });
-    command.arg(format!("--stuck-after={}ms", global.stuck_after.as_millis()));
+    command.arg(format!(
+        "--stuck-after={}ms",
+        squall_engine::watchdog::limit().as_millis()
+    ));
     global.pass_on_faults(&mut command);
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(&mut command, 0);

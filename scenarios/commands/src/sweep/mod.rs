@@ -7,7 +7,7 @@ use crate::parse;
 use crate::shared::args::processors;
 use crate::shared::args::{AutoShrinkArgs, Changes, IsolateArgs};
 use crate::shared::original::keep_scenario;
-use crate::shared::publish::{Drafts, Reports, announce, publish_sweep};
+use crate::shared::publish::{Drafts, Reports, announce, print_sweep, publish_sweep};
 use crate::shared::saving::Saver;
 use crate::terminal::options::Global;
 use crate::terminal::output;
@@ -18,6 +18,7 @@ use squall_base::text::{counted, grouped};
 use squall_engine::account::NOT_EXERCISED;
 use squall_engine::run::find_own_workload;
 use squall_engine::scenario::Scenario;
+use squall_engine::watchdog;
 use squall_report::cut::UnfinishedRow;
 use squall_report::sweep::document::SweepResult;
 use squall_report::sweep::{list_failures, stored};
@@ -25,7 +26,6 @@ use squall_search::shard::Shard;
 use squall_search::store::header::{Header, SweepRules, VERIFY_DEFAULT};
 use squall_search::store::journal::{Journal, JournalContents};
 use squall_search::subject::Subject;
-use squall_search::sweep::isolate::Limits;
 use squall_search::sweep::journal::Record;
 use squall_search::sweep::{Seeds, Sweep, SweepReport, SweepState, resume};
 use std::path::{Path, PathBuf};
@@ -145,6 +145,9 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let drafts = args.reports.drafts(global);
     let isolation = header.isolation()?;
+    if let Some(isolation) = &isolation {
+        isolation.warm_up(&interrupted);
+    }
     let plan = Sweep {
         scenarios: &scenarios,
         seeds: header.seeds.clone(),
@@ -203,6 +206,7 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
         subjects: &subjects,
         report: &report,
         unfinished,
+        not_rerun: Vec::new(),
         shrinks: header.shrinks,
         conformance_every: header.own_sample(),
         first_seed: match &header.seeds {
@@ -218,17 +222,28 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
 /// Runs `squall sweep --failed`.
 fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
     let out = args.out.as_deref().unwrap_or(Path::new(OUT_DEFAULT));
-    let last = stored::read_last_failures(out, global.system())?;
+    let mut last = stored::read_last_failures(out, global.system())?;
     // From here on, a signal yields a report.
     interruption();
     let drafts = args.reports.drafts(global);
-    let limits = args.isolate.limits().or(last.is_harmful.then_some(Limits::DEFAULT));
-    let (report, unfinished) = failed::rerun(&last.runs, limits, args, global)?;
-    let subjects: Vec<Subject> = last.runs.into_iter().map(|(subject, _)| subject).collect();
+    // A run that exceeded a limit is not fixed by a wider one, so each stays unless the user gives another.
+    let stored_limits = last.limits.map(|stored| args.isolate.override_limits(stored));
+    for run in &mut last.runs {
+        run.subject.isolated = stored_limits.or(args.isolate.limits());
+    }
+    if let Some(limit) = last.stuck_after
+        && global.stuck_after == watchdog::LIMIT_DEFAULT
+    {
+        watchdog::set_limit(limit);
+    }
+    let (report, unfinished) = failed::rerun(&last, args, global)?;
+    let not_rerun = failed::list_not_rerun(&last, &report);
+    let subjects: Vec<Subject> = last.runs.into_iter().map(|run| run.subject).collect();
     let ended = EndedSweep {
         subjects: &subjects,
         report: &report,
         unfinished,
+        not_rerun,
         shrinks: true,
         conformance_every: None,
         first_seed: None,
@@ -243,6 +258,8 @@ struct EndedSweep<'a> {
     subjects: &'a [Subject],
     report: &'a SweepReport,
     unfinished: Vec<UnfinishedRow>,
+    /// With `--failed`, lines about the earlier failures that have no new verdict.
+    not_rerun: Vec<String>,
     /// Whether failures are shrunk unless the command line says otherwise.
     shrinks: bool,
     conformance_every: Option<u64>,
@@ -257,6 +274,7 @@ fn finish_sweep(args: &SweepArgs, global: &Global, ended: EndedSweep<'_>) -> u8 
         subjects,
         report,
         unfinished,
+        not_rerun,
         shrinks,
         conformance_every,
         first_seed,
@@ -272,13 +290,21 @@ fn finish_sweep(args: &SweepArgs, global: &Global, ended: EndedSweep<'_>) -> u8 
     let failures = list_failures(subjects, report, |subject, group, seed| {
         saver.save(subject, group, seed)
     });
+    let replaces_results = not_rerun.is_empty();
     let result = SweepResult::new(subjects, report, failures, args.jobs())
         .with_figures(subjects, first_seed)
         .with_conformance([conformance_every])
         .with_unfinished(unfinished)
+        .with_missing(not_rerun)
         .with_signal(signals::exit_code())
         .with_late_signal(signals::ended_early().is_some());
-    publish_sweep(global, drafts, out, subjects, &result)
+    if replaces_results {
+        return publish_sweep(global, drafts, out, subjects, &result);
+    }
+    // New results would lack the failures that were not run again, and the next `--failed` would pass without them.
+    print_sweep(global, drafts, subjects, &result);
+    output::notice(global, &"results.json is left as it was, so --failed can be repeated");
+    result.exit_code
 }
 
 /// A sweep and the point to start it from.

@@ -5,7 +5,7 @@ use crate::terminal::output::{self, layout};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use squall_base::plain;
 use squall_base::seed::format_seed;
-use squall_base::text::grouped;
+use squall_base::text::{counted, grouped};
 use squall_engine::shrink::{ShrinkObserver, ShrinkProgress};
 use squall_engine::verdict::Failure;
 use squall_report::cut::UnfinishedRow;
@@ -89,11 +89,7 @@ impl SweepObserver for SweepDisplay<'_> {
     }
 
     fn leave(&mut self, runs: &[UnfinishedRun]) {
-        self.unfinished.extend(runs.iter().map(|run| {
-            let subject = &self.subjects[run.scenario];
-            let replay = subject.replay_line(run.seed);
-            UnfinishedRow::new(&subject.scenario.name, run.seed, run.position, run.lasted, replay)
-        }));
+        self.unfinished.extend(UnfinishedRow::list(runs, self.subjects));
     }
 
     fn progress(&mut self, progress: &SweepProgress) {
@@ -197,7 +193,7 @@ fn style(by_runs: bool) -> ProgressStyle {
 /// Formats the message next to the bar.
 fn so_far(progress: &SweepProgress, with_runs: bool) -> String {
     let runs = if with_runs {
-        format!("{} runs  ", grouped(progress.done))
+        format!("{}  ", counted(progress.done, "run"))
     } else {
         String::new()
     };
@@ -239,13 +235,13 @@ fn remaining(progress: &SweepProgress, limit: Option<Duration>, is_waiting: bool
 }
 
 fn line(progress: &SweepProgress) -> String {
-    let total = progress
-        .total
-        .map_or_else(String::new, |total| format!(" of {}", grouped(total)));
+    let runs = match progress.total {
+        Some(total) => format!("{} of {}", grouped(progress.done), counted(total, "run")),
+        None => counted(progress.done, "run"),
+    };
     format!(
-        "{} s: {}{total} runs, {} runs/s, {} failed",
+        "{} s: {runs}, {} runs/s, {} failed",
         progress.elapsed.as_secs(),
-        grouped(progress.done),
         format_rate(progress),
         grouped(progress.failed)
     )

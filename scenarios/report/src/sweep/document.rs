@@ -1,6 +1,5 @@
-//! The final result of a sweep as a JSON document and as a CI suite.
+//! The final result of a sweep as a JSON document.
 
-use crate::ci::{Case, CaseFailure, Remark, Suite};
 use crate::counts::{Counts, Recovered};
 use crate::cut::UnfinishedRow;
 use crate::shrink::ShrinkSummary;
@@ -11,9 +10,7 @@ use crate::unchecked::Unchecked;
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::seed::format_seed;
-use squall_base::text::style::strip_str;
-use squall_base::text::{counted, grouped};
-use squall_base::{TOOL, exit, program};
+use squall_base::{TOOL, exit};
 use squall_engine::account::{self, NOT_EXERCISED, OperationCount};
 use squall_engine::expectation::{self, Goal};
 use squall_engine::pairs::Pairs;
@@ -114,7 +111,7 @@ pub struct SweepResult {
     pub(super) is_merged: bool,
     /// The time spent on each scenario, if it is known.
     #[serde(skip)]
-    scenario_times: Vec<Duration>,
+    pub(super) scenario_times: Vec<Duration>,
     /// The fault classes that the scenarios switch on.
     #[serde(skip)]
     pub(super) due: BTreeSet<&'static str>,
@@ -200,6 +197,9 @@ pub(super) struct Beyond {
     pub(super) seed: Option<String>,
     /// The command line that replays the run.
     pub(super) replay: Option<String>,
+    /// The replay arguments in structured form, for `sweep --failed`.
+    #[schemars(skip)]
+    run: ReplaySpec,
 }
 
 /// The time spent on a sweep.
@@ -304,14 +304,19 @@ impl SweepResult {
         parts: usize,
         missing: Vec<String>,
     ) -> Self {
-        let mut result = Self::new(subjects, report, failures, parts);
-        if !missing.is_empty() && result.failures.is_empty() {
-            result.verdict = "incomplete";
-            result.exit_code = FailureKind::Inconclusive.exit_code();
+        Self {
+            is_merged: true,
+            ..Self::new(subjects, report, failures, parts).with_missing(missing)
         }
-        result.missing = missing;
-        result.is_merged = true;
-        result
+    }
+
+    /// Adds a line for each part that should have run and did not. With any, the sweep is no pass.
+    pub fn with_missing(mut self, missing: Vec<String>) -> Self {
+        if self.verdict == "pass" && !missing.is_empty() {
+            self.verdict = "incomplete";
+            self.exit_code = FailureKind::Inconclusive.exit_code();
+        }
+        Self { missing, ..self }
     }
 
     /// Records the sample of the conformance checks in each part of the sweep. `None` stands for all seeds.
@@ -360,9 +365,9 @@ impl SweepResult {
         self
     }
 
-    /// Whether anything ran.
+    /// Whether any run began.
     pub fn has_run(&self) -> bool {
-        self.total.runs > 0
+        self.total.runs > 0 || !self.unfinished.is_empty()
     }
 
     /// Adds the known failures that still fail, and sets the overall exit code.
@@ -374,69 +379,6 @@ impl SweepResult {
             exit_code,
             known,
             ..self
-        }
-    }
-
-    /// Builds the CI suite: one case per failure signature, and one for each scenario that has none of those.
-    pub fn suite(&self, subjects: &[Subject]) -> Suite {
-        let file = |name: &str| {
-            subjects
-                .iter()
-                .find(|one| one.scenario.name == name)
-                .and_then(Subject::file)
-        };
-        let failed = |name: &str| self.failures.iter().any(|group| group.scenario == name);
-        let others = self.scenarios.iter().filter(|row| !failed(&row.name)).map(|row| {
-            let runs = counted(row.runs, "run");
-            let (extent, remark) = match (row.runs, row.failed) {
-                (0, _) => (runs, Some(Remark::NotRun)),
-                (_, 0) => (runs, None),
-                (_, failed) => (
-                    format!("{} of {runs}", grouped(failed)),
-                    Some(Remark::FailedLikeAnother),
-                ),
-            };
-            Case {
-                scenario: row.name.clone(),
-                file: file(&row.name),
-                extent,
-                remark,
-                ..Case::default()
-            }
-        });
-        let failures = self.failures.iter().chain(&self.known).map(|group| Case {
-            scenario: group.scenario.clone(),
-            file: file(&group.scenario),
-            extent: grouped(group.count),
-            failed: Some(CaseFailure {
-                failure: group.failure.clone(),
-                seed: group.seed.clone(),
-                replay: group.replay.clone(),
-                artefacts: group.artefacts.as_ref().map(|path| path.display().to_string()),
-            }),
-            ..Case::default()
-        });
-        let mut cases: Vec<Case> = others.chain(failures).collect();
-        // A scenario with several cases has its time on the first, so that the times add up.
-        for (row, time) in self.scenarios.iter().zip(&self.scenario_times) {
-            if let Some(case) = cases.iter_mut().find(|case| row.runs > 0 && case.scenario == row.name) {
-                *case.time.get_or_insert_default() += *time;
-            }
-        }
-        cases.extend(self.unfinished.iter().map(|row| row.case(self.verdict == "incomplete")));
-        if matches!(self.verdict, "interrupted" | "incomplete") {
-            cases.push(Case {
-                scenario: "the rest of the sweep".to_owned(),
-                extent: self.verdict.to_owned(),
-                remark: Some(Remark::NotRun),
-                ..Case::default()
-            });
-        }
-        Suite {
-            of: "scenario",
-            name: program::named("squall sweep"),
-            verdict: strip_str(self.verdict_line().trim_end()).to_string(),
-            cases,
         }
     }
 }
@@ -505,6 +447,7 @@ impl Beyond {
             scenario: subject.scenario.name.clone(),
             seed: group.seed.map(format_seed),
             replay: group.seed.map(|seed| subject.replay_of(seed, &group.failure)),
+            run: ReplaySpec::of(subject),
         }
     }
 }

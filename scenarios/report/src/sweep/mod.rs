@@ -4,6 +4,7 @@ pub mod document;
 mod figures;
 mod page;
 pub mod stored;
+mod suite;
 mod text;
 mod thin;
 

@@ -15,9 +15,10 @@ use squall_search::shard_folders::ShardOutput;
 use squall_search::store::{failures, files};
 use squall_search::subject::{self, Loader, Subject};
 use squall_search::sweep::Group;
-use squall_search::sweep::isolate::PROCESS;
+use squall_search::sweep::isolate::{Limits, PROCESS};
 use std::path::Path;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// The arguments in `results.json` that reproduce a failure's run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -96,6 +97,9 @@ impl ReplaySpec {
 #[derive(Deserialize)]
 struct Results {
     failures: Vec<FailureEntry>,
+    /// Those that were also found while the sweep stopped.
+    #[serde(default)]
+    beyond: Vec<FailureEntry>,
 }
 
 #[derive(Deserialize)]
@@ -107,12 +111,49 @@ struct FailureEntry {
     seed: Option<String>,
 }
 
+impl FailureEntry {
+    /// Returns the value of an option in the replay line, which alone records the checks and limits of the run.
+    fn find_option(&self, flag: &str) -> Option<String> {
+        let words = split_quoted(self.replay.as_deref()?)?;
+        words.into_iter().skip_while(|word| word != flag).nth(1)
+    }
+
+    fn find_amount(&self, flag: &str, unit: &str) -> Option<u64> {
+        self.find_option(flag)?.strip_suffix(unit)?.parse().ok()
+    }
+
+    /// Returns the limits under which the run harmed its process, or `None` if it failed in another way.
+    fn limits(&self) -> Option<Limits> {
+        if !self.signature.starts_with(&format!("{PROCESS}/")) {
+            return None;
+        }
+        let millis = self.find_amount("--run-time", "ms");
+        let mebibytes = self.find_amount("--run-memory", "MiB");
+        Some(Limits {
+            time: millis.map_or(Limits::DEFAULT.time, Duration::from_millis),
+            memory: mebibytes.map_or(Limits::DEFAULT.memory, |mebibytes| mebibytes << 20),
+        })
+    }
+}
+
+/// Seeds of one scenario that have failed.
+pub struct FailedSeeds {
+    /// The scenario.
+    pub subject: Subject,
+    /// The first seed of each signature.
+    pub seeds: Vec<u64>,
+    /// Whether they fail only when two runs are compared.
+    pub need_two_runs: bool,
+}
+
 /// The failures of the last sweep.
 pub struct LastFailures {
-    /// The scenarios, each with the first seed of each signature.
-    pub runs: Vec<(Subject, Vec<u64>)>,
-    /// Whether any of them was a process-level failure.
-    pub is_harmful: bool,
+    /// What has to run again.
+    pub runs: Vec<FailedSeeds>,
+    /// The limits of that sweep, if a run ended its process or was killed.
+    pub limits: Option<Limits>,
+    /// Its `--stuck-after`, unless that was the default.
+    pub stuck_after: Option<Duration>,
 }
 
 /// Reads the failures of the sweep in a directory.
@@ -126,12 +167,14 @@ pub fn read_last_failures(folder: &Path, system: &'static Info) -> Result<LastFa
         path: path.clone(),
         what: format!("these are not sweep results that can be rerun: {error}"),
     })?;
-    let mut runs: Vec<(ReplaySpec, Vec<u64>)> = Vec::new();
-    let is_harmful = results
-        .failures
-        .iter()
-        .any(|kept| kept.signature.starts_with(&format!("{PROCESS}/")));
-    for kept in results.failures {
+    let mut entries = results.failures;
+    // Older results have only a replay line for these.
+    entries.extend(results.beyond.into_iter().filter(|kept| kept.run.is_some()));
+    let limits = entries.iter().find_map(FailureEntry::limits);
+    let stuck_after = entries.iter().find_map(|kept| kept.find_amount("--stuck-after", "ms"));
+    let mut runs: Vec<FailedSeeds> = Vec::new();
+    for kept in entries {
+        let need_two_runs = kept.find_option("--verify-determinism").is_some();
         let Some(seed) = kept.seed.and_then(|text| parse_seed(&text).ok()) else {
             continue;
         };
@@ -145,9 +188,17 @@ pub fn read_last_failures(folder: &Path, system: &'static Info) -> Result<LastFa
             }
             .into());
         };
-        match runs.iter_mut().find(|(run, _)| *run == spec) {
-            Some((_, seeds)) => seeds.push(seed),
-            None => runs.push((spec, vec![seed])),
+        let subject = load_subject(&spec, system)?;
+        let alike = runs
+            .iter_mut()
+            .find(|run| run.need_two_runs == need_two_runs && ReplaySpec::of(&run.subject) == ReplaySpec::of(&subject));
+        match alike {
+            Some(run) => run.seeds.push(seed),
+            None => runs.push(FailedSeeds {
+                subject,
+                seeds: vec![seed],
+                need_two_runs,
+            }),
         }
     }
     if runs.is_empty() {
@@ -156,29 +207,34 @@ pub fn read_last_failures(folder: &Path, system: &'static Info) -> Result<LastFa
             path.display()
         )));
     }
-    let load = |(run, seeds): (ReplaySpec, Vec<u64>)| {
-        let named = run.system.as_deref().map(system::find).transpose();
-        let as_override = |(name, value): &(String, String)| (format!("system.{name}"), json!(value).to_string());
-        let set: Vec<_> = run
-            .set
-            .iter()
-            .cloned()
-            .chain(run.options.iter().map(as_override))
-            .collect();
-        let loader = Loader {
-            system: named
-                .map_err(|error| LoadError::Usage(error.to_string()))?
-                .unwrap_or(system),
-            set: &set,
-            bug: run.bug.as_deref(),
-        };
-        let mut subject = loader.load(&run.scenario)?;
-        // The options are in the scenario now, and a replay line takes them from there.
-        subject.set.retain(|one| run.set.contains(one) || !set.contains(one));
-        Ok((subject, seeds))
+    Ok(LastFailures {
+        runs,
+        limits,
+        stuck_after: stuck_after.map(Duration::from_millis),
+    })
+}
+
+/// Loads the scenario of a stored run. It runs on `system`, unless the run names another.
+fn load_subject(run: &ReplaySpec, system: &'static Info) -> Result<Subject, LoadError> {
+    let named = run.system.as_deref().map(system::find).transpose();
+    let as_override = |(name, value): &(String, String)| (format!("system.{name}"), json!(value).to_string());
+    let set: Vec<_> = run
+        .set
+        .iter()
+        .cloned()
+        .chain(run.options.iter().map(as_override))
+        .collect();
+    let loader = Loader {
+        system: named
+            .map_err(|error| LoadError::Usage(error.to_string()))?
+            .unwrap_or(system),
+        set: &set,
+        bug: run.bug.as_deref(),
     };
-    let runs = runs.into_iter().map(load).collect::<Result<_, LoadError>>()?;
-    Ok(LastFailures { runs, is_harmful })
+    let mut subject = loader.load(&run.scenario)?;
+    // The options are in the scenario now, and a replay line takes them from there.
+    subject.set.retain(|one| run.set.contains(one) || !set.contains(one));
+    Ok(subject)
 }
 
 /// Copies a failure's artifacts from its shard to `out`. Returns `None` if the shard was killed before saving them.

@@ -122,7 +122,7 @@ impl SweepResult {
         let never = format!("{} never met", counted(missing, "expectation"));
         let reasons = match (signatures, missing) {
             (_, 0) => failed,
-            (0, _) => format!("{never}; none of {runs} runs failed by itself"),
+            (0, _) => format!("{never}; none of {runs} runs violated a property"),
             _ => format!("{failed}; {never}"),
         };
         match self.known.len() as u64 {
@@ -134,6 +134,9 @@ impl SweepResult {
     /// Renders the summary of all runs.
     fn summary(&self, layout: Layout) -> String {
         let (total, time) = (&self.total, &self.time);
+        if total.runs == 0 {
+            return String::new();
+        }
         let rate = time.runs_per_1000_cpu_seconds;
         let simulated = span(u128::from(total.simulated_ms) * 1_000_000);
         let events = format!("{} events", grouped(total.events));

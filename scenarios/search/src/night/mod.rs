@@ -24,7 +24,7 @@ use crate::store::ledger::{LedgerFile, LedgerWriter};
 use crate::subject::Subject;
 use crate::sweep::isolate::Limits;
 use crate::sweep::journal::Record;
-use crate::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, sweep};
+use crate::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, UnfinishedRun, sweep};
 use squall_base::clock::Stopwatch;
 use squall_base::notices::Notices;
 use squall_engine::shrink::Options;
@@ -135,6 +135,8 @@ pub struct NightRunner<'a> {
     pub ledger_file: LedgerFile,
     /// The scenario index and report of each batch.
     pub reports: Vec<(usize, SweepReport)>,
+    /// The runs that the end of the night has cut off. Their scenarios are indices of the plan's subjects.
+    pub unfinished: Vec<UnfinishedRun>,
 }
 
 impl<'a> NightRunner<'a> {
@@ -147,6 +149,7 @@ impl<'a> NightRunner<'a> {
             in_corpus: BTreeMap::new(),
             ledger_file,
             reports: Vec::new(),
+            unfinished: Vec::new(),
         }
     }
 
@@ -248,10 +251,13 @@ impl<'a> NightRunner<'a> {
             failed_before: earlier.map(|tally| tally.failed).sum(),
             observer: &mut *observer,
             notices: self.notices,
+            unfinished: Vec::new(),
         };
         let mut report = sweep(&plan, self.plan.interrupted, &mut batch_observer);
+        let left = batch_observer.unfinished;
+        self.note_unfinished(index, first.saturating_add(report.scenarios[0].runs), left);
         if report.scenarios[0].runs == 0 {
-            // The time ran out or a signal arrived before the first run started.
+            // The time ran out or a signal arrived before the first run ended.
             return None;
         }
 
@@ -259,6 +265,23 @@ impl<'a> NightRunner<'a> {
         report.groups.retain(|group| group.seed.is_some());
         self.record_batch(subject, first, &report, observer);
         Some(report)
+    }
+
+    /// Remembers the runs that a batch has `left`. The seeds of its scenario before `next_seed` are done.
+    fn note_unfinished(&mut self, scenario: usize, next_seed: u64, left: Vec<UnfinishedRun>) {
+        // A limit on CPU time can cut a batch off and still leave time for another, which begins with the same seeds.
+        self.unfinished
+            .retain(|run| run.scenario != scenario || run.seed >= next_seed);
+        for run in left {
+            // Of two attempts, the earlier had more time to show a stall.
+            if !self
+                .unfinished
+                .iter()
+                .any(|known| known.scenario == scenario && known.seed == run.seed)
+            {
+                self.unfinished.push(UnfinishedRun { scenario, ..run });
+            }
+        }
     }
 
     /// Adds the batch that began at the seed `first` to the ledger, and saves its new failures.
@@ -339,9 +362,14 @@ struct BatchObserver<'a> {
     failed_before: u64,
     observer: &'a mut dyn NightObserver,
     notices: &'a dyn Notices,
+    unfinished: Vec<UnfinishedRun>,
 }
 
 impl SweepObserver for BatchObserver<'_> {
+    fn leave(&mut self, runs: &[UnfinishedRun]) {
+        self.unfinished = runs.to_vec();
+    }
+
     fn progress(&mut self, progress: &SweepProgress) {
         self.observer.report_progress(NightProgress {
             scenario: &self.subject.scenario.name,

@@ -9,13 +9,16 @@ use crate::night::{NightObserver, NightRunner};
 use crate::store::{failures, files};
 use crate::subject::{Loader, Subject};
 use crate::sweep::Group;
-use crate::sweep::isolate::{Limits, PROCESS};
+use crate::sweep::isolate::{Limits, NOT_STARTED, PROCESS};
 use crate::workers;
 use serde::Serialize;
 use squall_engine::capsule::{Capsule, Outcome, compare};
+use squall_engine::divergence;
 use squall_engine::expectation;
 use squall_engine::run::{RunOptions, guarded};
-use squall_engine::verdict::Failure;
+use squall_engine::system::binding;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::watchdog::TIMEOUT;
 
 /// The result of retrying a failure.
 #[derive(Debug, Serialize)]
@@ -38,7 +41,16 @@ impl NightRunner<'_> {
         let mut results = Vec::with_capacity(known_failures.len());
         for known in known_failures {
             if self.is_over() {
-                break;
+                // An open failure must keep the night from passing even so.
+                if known.is_open() {
+                    results.push(RetryResult {
+                        signature: known.failure.signature,
+                        now: None,
+                        replay: String::new(),
+                        why: Some("the night ended first".to_owned()),
+                    });
+                }
+                continue;
             }
             let result = self.retry(&known, observer);
             // A failure that could not be retried keeps its old status.
@@ -64,15 +76,10 @@ impl NightRunner<'_> {
     fn retry(&mut self, known: &KnownFailure, observer: &mut dyn NightObserver) -> RetryResult {
         let mut replay = String::new();
         let mut status = self.run_again(known, &mut replay, observer);
-        // `known.shown` is the last night in which this run had the failure. If tonight's binary is the same, any other
-        // outcome is no fix, but shows that the run is not deterministic.
-        let nights = &self.ledger_file.ledger.nights;
-        let is_same_build = nights
-            .last()
-            .is_some_and(|last| last.night.build == nights[known.shown].night.build);
+        // If nothing has changed, any other outcome is no fix, but shows that the run is not deterministic.
         if let Ok(status) = &mut status
             && *status != FailureStatus::Fails
-            && is_same_build
+            && self.must_recur(known)
         {
             *status = FailureStatus::Flaky;
         }
@@ -82,6 +89,21 @@ impl NightRunner<'_> {
             now: status.ok(),
             replay,
         }
+    }
+
+    /// Returns whether nothing that could have fixed a failure has changed since its run last had it.
+    fn must_recur(&self, known: &KnownFailure) -> bool {
+        let nights = &self.ledger_file.ledger.nights;
+        let is_same_build = nights
+            .last()
+            .is_some_and(|last| last.night.build == nights[known.shown].night.build);
+        // The build is the hash of this binary. It does not cover code that an option names, such as `--program`.
+        let mut subjects = self.plan.subjects.iter();
+        let has_outside_code = subjects.any(|subject| binding::list_options(&subject.scenario).next().is_some());
+        // These also depend on the machine, and on limits that the user may have raised.
+        let lacked_resources = known.failure.property == PROCESS
+            && [TIMEOUT, NOT_STARTED, "memory", "killed"].contains(&known.failure.rule());
+        is_same_build && !has_outside_code && !lacked_resources
     }
 
     /// Runs a failure's capsule, or else its seed. Sets `replay` to the command that does the same, which the user
@@ -151,14 +173,18 @@ fn retry_capsule(capsule: &Capsule) -> FailureStatus {
 fn retry_seed(subject: &Subject, seed: u64, known: &Failure) -> Result<FailureStatus, LoadError> {
     let mut ended = workers::process_failure(subject, seed)?;
     // That finds only crashes and hangs, whose property is `PROCESS`. Any other failure needs a run in this process.
-    if ended.is_none() && known.property != PROCESS {
+    if ended.is_none() {
         let options = RunOptions {
             bug: subject.bug,
             ..RunOptions::default()
         };
-        // The sweep that found the failure judged its run by the scenario's `[expect]` too.
         let report = guarded(&subject.scenario, seed, options);
-        ended = expectation::judged(&subject.scenario, report.failure);
+        if known.kind == FailureKind::NonDeterminism {
+            let again = guarded(&subject.scenario, seed, options);
+            ended = divergence::compare_reports(&subject.scenario, subject.bug, &report, &again);
+        }
+        // The sweep that found the failure judged its run by the scenario's `[expect]` too.
+        ended = ended.or_else(|| expectation::judged(&subject.scenario, report.failure));
     }
     Ok(match ended {
         None => FailureStatus::Passes,

@@ -11,6 +11,7 @@ pub(crate) mod exit {
     pub(crate) const USAGE: i32 = 2;
     pub(crate) const BAD_FILE: i32 = 3;
     pub(crate) const GONE: i32 = 97;
+    pub(crate) const INCONCLUSIVE: i32 = 98;
     pub(crate) const SAFETY: i32 = 100;
     pub(crate) const PANIC: i32 = 101;
     pub(crate) const LIVENESS: i32 = 102;

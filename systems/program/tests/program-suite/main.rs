@@ -14,6 +14,7 @@ mod loading;
 mod lockstep;
 mod maelstrom;
 mod reports;
+mod retries;
 mod sandbox;
 mod shapes;
 mod time;

@@ -1,0 +1,91 @@
+//! The result of a sweep as a suite of test cases, for JUnit, Markdown and GitHub.
+
+use crate::ci::{Case, CaseFailure, Remark, Suite};
+use crate::sweep::document::SweepResult;
+use squall_base::program;
+use squall_base::text::style::strip_str;
+use squall_base::text::{counted, grouped};
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_search::subject::Subject;
+
+impl SweepResult {
+    /// Returns whether a scenario has a failure, or an unfinished run that counts as an error.
+    fn has_failed_case(&self, scenario: &str) -> bool {
+        let is_cut_off = self.verdict == "incomplete" && self.unfinished.iter().any(|row| row.scenario == scenario);
+        is_cut_off || self.failures.iter().any(|group| group.scenario == scenario)
+    }
+
+    /// Builds the CI suite: one case per failure signature, and one for each scenario that has none of those.
+    pub fn suite(&self, subjects: &[Subject]) -> Suite {
+        let file = |name: &str| {
+            subjects
+                .iter()
+                .find(|one| one.scenario.name == name)
+                .and_then(Subject::file)
+        };
+        let others = self
+            .scenarios
+            .iter()
+            .filter(|row| !self.has_failed_case(&row.name))
+            .map(|row| {
+                let runs = counted(row.runs, "run");
+                let (extent, remark) = match (row.runs, row.failed) {
+                    (0, _) => (runs, Some(Remark::NotRun)),
+                    (_, 0) => (runs, None),
+                    (_, failed) => (
+                        format!("{} of {runs}", grouped(failed)),
+                        Some(Remark::FailedLikeAnother),
+                    ),
+                };
+                Case {
+                    scenario: row.name.clone(),
+                    file: file(&row.name),
+                    extent,
+                    remark,
+                    ..Case::default()
+                }
+            });
+        let failures = self.failures.iter().chain(&self.known).map(|group| Case {
+            scenario: group.scenario.clone(),
+            file: file(&group.scenario),
+            extent: grouped(group.count),
+            failed: Some(CaseFailure {
+                failure: group.failure.clone(),
+                seed: group.seed.clone(),
+                replay: group.replay.clone(),
+                artefacts: group.artefacts.as_ref().map(|path| path.display().to_string()),
+            }),
+            ..Case::default()
+        });
+        let mut cases: Vec<Case> = others.chain(failures).collect();
+        // A scenario with several cases has its time on the first, so that the times add up.
+        for (row, time) in self.scenarios.iter().zip(&self.scenario_times) {
+            if let Some(case) = cases.iter_mut().find(|case| row.runs > 0 && case.scenario == row.name) {
+                *case.time.get_or_insert_default() += *time;
+            }
+        }
+        cases.extend(self.unfinished.iter().map(|row| row.case(self.verdict == "incomplete")));
+        if matches!(self.verdict, "interrupted" | "incomplete") {
+            // A CI server shows a suite as green if its cases have passed or were skipped.
+            let failed = (!self.missing.is_empty()).then(|| CaseFailure {
+                failure: Failure::new(FailureKind::Inconclusive, "sweep", "missing", self.missing.join("; ")),
+                seed: None,
+                replay: None,
+                artefacts: None,
+            });
+            cases.push(Case {
+                scenario: "the rest of the sweep".to_owned(),
+                extent: self.verdict.to_owned(),
+                remark: failed.is_none().then_some(Remark::NotRun),
+                failed,
+                ..Case::default()
+            });
+        }
+        Suite {
+            of: "scenario",
+            name: program::named("squall sweep"),
+            verdict: strip_str(self.verdict_line().trim_end()).to_string(),
+            cases,
+        }
+    }
+}
