@@ -52,7 +52,7 @@ PROGRAMS_SQUALL = $(CURDIR)/target/programs/squall
 test-programs: ## the tests of `--program`, which compile wasmtime (needs python3 and node)
 	$(PROGRAMS) --no-run --test guide
 	install -D "$${CARGO_TARGET_DIR:-target}/debug/squall" $(PROGRAMS_SQUALL)
-	SQUALL_BINARY=$(PROGRAMS_SQUALL) $(PROGRAMS) --test program-suite
+	SQUALL_BINARY=$(PROGRAMS_SQUALL) $(PROGRAMS) --test program-suite $(ARGS)
 	$(PROGRAMS) --lib -- guest::step_meter:: node::services:: node::setup::
 
 programs: test-programs ## those, the examples in Go and Python, the guide's chapter and two Raft libraries (needs Go, and Debian's golang-github-hashicorp-raft-dev and golang-etcd-server-dev)
