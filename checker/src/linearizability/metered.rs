@@ -25,6 +25,20 @@ pub struct Metered {
     pub is_out_of_memory: bool,
 }
 
+impl Metered {
+    pub(crate) fn new(report: Report, has_run_out: bool) -> Self {
+        let is_cut_short = match &report.verdict {
+            Verdict::Linearizable(_) => false,
+            Verdict::NotLinearizable(refusal) => !refusal.is_core_minimal || !refusal.is_first,
+            Verdict::Unknown(unfinished) => unfinished.spent == Spent::Configurations,
+        };
+        Metered {
+            report,
+            is_out_of_memory: is_cut_short && has_run_out,
+        }
+    }
+}
+
 /// Like [`check_guided`](super::check_guided), using at most about `memory_max` bytes besides the history.
 ///
 /// The memory is counted, not measured, so the verdict is the same on every run. The count includes the heap behind
@@ -43,15 +57,7 @@ pub fn check_within<M: Model>(
 ) -> Result<Metered, ModelMismatch> {
     let memory = Memory::new(memory_max);
     let report = check_any(history, model, options, guide, Some(&memory))?;
-    let is_cut_short = match &report.verdict {
-        Verdict::Linearizable(_) => false,
-        Verdict::NotLinearizable(refusal) => !refusal.is_core_minimal || !refusal.is_first,
-        Verdict::Unknown(unfinished) => unfinished.spent == Spent::Configurations,
-    };
-    Ok(Metered {
-        report,
-        is_out_of_memory: is_cut_short && memory.has_run_out(),
-    })
+    Ok(Metered::new(report, memory.has_run_out()))
 }
 
 /// Estimates the memory that any method needs for the operations `ids` before it searches.

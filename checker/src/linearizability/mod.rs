@@ -11,6 +11,7 @@
 //! | `core` | the few operations that make a history impossible |
 //! | `report` | the verdict and its evidence, as data, prose, picture and page |
 //! | `metered` | checks within a limit of memory |
+//! | `one_key` | checks of a single key, from which `recorded::start` solves for its initial value |
 //! | `by_name` | checks against a built-in model that is given by its name |
 //!
 //! The partitions, the general search, the verification of an order and the online checks are in `checker-core`.
@@ -25,6 +26,8 @@ mod by_name;
 mod core;
 mod metered;
 mod methods;
+#[cfg(feature = "recorded")]
+pub(crate) mod one_key;
 #[doc(hidden)]
 pub mod precompiled;
 mod refutation;
@@ -144,20 +147,7 @@ fn check_any(
     memory: Option<&Memory>,
 ) -> Result<Report, ModelMismatch> {
     let partitions = Partitions::new(history);
-    let (unknown_outcomes, succeeded) = history.outcomes();
-    let mut report = Report {
-        model: model.name(),
-        operations: history.operations().len(),
-        unknown_outcomes,
-        succeeded,
-        has_answers: has_answers(history),
-        import: history.import().clone(),
-        keys: partitions.len(),
-        steps: 0,
-        methods: Vec::new(),
-        order: None,
-        verdict: Verdict::Linearizable(Witness::default()),
-    };
+    let mut report = Report::new(history, model.name(), partitions.len());
     if let Some(order) = guide.order {
         let witness = Witness::split(order, partitions.len(), |id| partitions.of(history, id));
         let verified = witness.verify_any(history, model);

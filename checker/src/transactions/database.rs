@@ -4,6 +4,7 @@
 //! empty one, but its attempted writes are remembered. A transaction of unknown outcome counts once one of its writes
 //! has been read; otherwise it need not have happened.
 
+use std::borrow::Cow;
 use std::hash::BuildHasher;
 use std::ops::Range;
 
@@ -11,6 +12,7 @@ use hashbrown::{HashMap, HashTable};
 use rustc_hash::FxBuildHasher;
 
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
+use crate::sort;
 use checker_core::internal::PackedAtom;
 use checker_core::internal::{Access, Hint, access, accesses};
 
@@ -144,6 +146,12 @@ impl<'h> Database<'h> {
             aborted: HashMap::default(),
             hints: Vec::new(),
         };
+        // `key` searches by bisection, since every register may have an initial value.
+        let mut initial = Cow::Borrowed(initial);
+        if !initial.is_sorted_by(|one, other| one.0 <= other.0) {
+            sort::by(initial.to_mut(), &|one, other| one.0.cmp(&other.0));
+        }
+        let initial = &*initial;
         let mut places = HashMap::default();
         for (id, operation) in ids {
             database.add(id, &operation, &mut places, initial);
@@ -169,7 +177,8 @@ impl<'h> Database<'h> {
                 None
             } else {
                 let register = OwnedValue::from(self.history.value(register));
-                initial.iter().find(|(name, _)| *name == register)
+                let place = initial.partition_point(|(name, _)| *name < register);
+                initial.get(place).filter(|(name, _)| *name == register)
             };
             self.initial
                 .push(held.map_or(OwnedValue::Null, |(_, value)| value.clone()));

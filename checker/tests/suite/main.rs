@@ -19,5 +19,7 @@ mod reading;
 mod reasons;
 mod refusals;
 mod shapes;
+#[cfg(feature = "recorded")]
+mod start;
 mod support;
 mod vocabulary;

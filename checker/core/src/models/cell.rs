@@ -201,6 +201,19 @@ impl Domain {
     }
 }
 
+impl Cell<'_> {
+    /// Makes a cell of strings start as `text`, which `history` need not contain. It is no stable interface.
+    #[doc(hidden)]
+    #[inline]
+    pub fn start_as(&mut self, history: &History, text: &str) {
+        self.initial = match (&self.observed, history.atom(text.into())) {
+            (Observed::Bytes(texts, _), _) => extend(texts, self.observed.everything(), text.as_bytes()),
+            (Observed::Names(_), Some(atom)) => self.observed.locate(history, atom),
+            (Observed::Names(_), None) => CellState::UNOBSERVED,
+        };
+    }
+}
+
 impl Specification for Cell<'_> {
     type State = CellState;
     type Step = CellStep;

@@ -138,6 +138,24 @@ pub struct Report {
 }
 
 impl Report {
+    /// Creates the report of a check that has decided no key yet.
+    pub(crate) fn new(history: &History, model: &'static str, keys: usize) -> Self {
+        let (unknown_outcomes, succeeded) = history.outcomes();
+        Report {
+            model,
+            operations: history.operations().len(),
+            unknown_outcomes,
+            succeeded,
+            has_answers: has_answers(history),
+            import: history.import().clone(),
+            keys,
+            steps: 0,
+            methods: Vec::new(),
+            order: None,
+            verdict: Verdict::Linearizable(Witness::default()),
+        }
+    }
+
     /// Returns the reason if a *linearizable* verdict is vacuous: no operation got a response, or none was left.
     pub fn vacuous_reason(&self) -> Option<&'static str> {
         if self.has_answers || !self.is_linearizable() {

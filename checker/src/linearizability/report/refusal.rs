@@ -69,7 +69,7 @@ pub struct OperationLine {
 }
 
 impl OperationLine {
-    fn new(history: &History, id: OperationId) -> Self {
+    pub(crate) fn new(history: &History, id: OperationId) -> Self {
         let operation = history.operation(id);
         OperationLine {
             id,
@@ -347,13 +347,18 @@ pub(crate) fn unexplained(
     };
     let mut refusal = refusal(history, model, stuck, none, evidence);
     refusal.said_by = Some(method);
-    refusal.sentence = format!(
+    refusal.sentence = word_unexplained(history, method, stuck);
+    Box::new(refusal)
+}
+
+/// Returns the sentence of a refusal that has no core.
+pub(crate) fn word_unexplained(history: &History, method: Method, stuck: OperationId) -> String {
+    format!(
         "No order of the operations begun by time {} explains the answers known by then, as the method \"{}\" proves; which few operations \
          contradict each other could not be shown within the budget.",
         history.clock().time(history.returned(stuck).unwrap_or(u64::MAX)),
         method.name(),
-    );
-    Box::new(refusal)
+    )
 }
 
 /// Facts about the moment at which a history became impossible.
@@ -554,7 +559,7 @@ pub(super) fn refusal(
 }
 
 /// The last disturbances between the first call of `core` and the return of `stuck`.
-fn disturbances(history: &History, core: &[OperationId], stuck: OperationId) -> Vec<Disturbance> {
+pub(crate) fn disturbances(history: &History, core: &[OperationId], stuck: OperationId) -> Vec<Disturbance> {
     let from = core
         .iter()
         .chain([&stuck])
@@ -576,7 +581,7 @@ fn disturbances(history: &History, core: &[OperationId], stuck: OperationId) -> 
 }
 
 /// Returns the number of calls and returns up to the return of `stuck`, and the total.
-fn events(history: &History, stuck: OperationId) -> (usize, usize) {
+pub(crate) fn events(history: &History, stuck: OperationId) -> (usize, usize) {
     let end = history.returned(stuck).unwrap_or(u64::MAX);
     let (mut until, mut all) = (0, 0);
     for time in history.events() {

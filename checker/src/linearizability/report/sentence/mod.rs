@@ -48,6 +48,8 @@ pub(crate) struct Start {
     is_null_empty: bool,
     /// Whether the stuck operation's response would be right in the initial state.
     fits_stuck: bool,
+    /// Whether the object may have started with any value.
+    is_unknown: bool,
 }
 
 impl Start {
@@ -70,6 +72,7 @@ impl Start {
         };
         Start {
             held,
+            is_unknown: false,
             may_differ: is_nothing && models::find(model.name()).is_some_and(|info| info.has_initial),
             is_register: matches!(model.kind(history), Kind::Register { .. }),
             is_null_empty: model.name() == Model::name(&KeyValue),
@@ -92,6 +95,20 @@ impl Case<'_> {
         ];
         let sentence = kinds.iter().find_map(|kind| kind(self)).unwrap_or_else(|| self.plain());
         sentence + &self.unknown_outcomes()
+    }
+
+    /// Like [`sentence`](Self::sentence), but true whatever the initial value is. `is_empty_shown` admits the patterns
+    /// that take every value to come from an operation.
+    #[cfg(feature = "recorded")]
+    pub(crate) fn sentence_for_any_start(mut self, is_empty_shown: bool) -> String {
+        self.start.may_differ = false;
+        self.start.is_unknown = true;
+        if is_empty_shown {
+            return self.sentence();
+        }
+        let kinds = [Case::stale_read, Case::false_miss, Case::missing_append];
+        let sentence = kinds.iter().find_map(|kind| kind(&self));
+        sentence.unwrap_or_else(|| self.plain()) + &self.unknown_outcomes()
     }
 
     /// Returns the operation as it was known when the stuck operation returned.
@@ -234,7 +251,7 @@ impl Case<'_> {
         };
         let writers: Vec<OperationId> = self.by_then().filter(|id| writes(id) && *id != self.stuck).collect();
         let (stuck, value) = (self.said(self.stuck), self.history.value(found));
-        if writers.is_empty() && !self.start.fits_stuck {
+        if writers.is_empty() && !self.start.fits_stuck && !self.start.is_unknown {
             let end = self.end();
             let unless = match as_json(value) {
                 Some(initial) if self.core.len() == 1 && self.may_begin_with(found) => suggest_initial(&initial),
@@ -259,6 +276,11 @@ impl Case<'_> {
                     "{stuck} began after {between_said} had returned, which began after {} had returned; {}.",
                     self.said(writer),
                     self.again(found, between)
+                ),
+                None if self.start.is_unknown => format!(
+                    "{stuck} began after {between_said} had returned; even if the key started as {value}, nothing had \
+                     restored that by {}.",
+                    self.end()
                 ),
                 None => format!(
                     "{stuck} began after {between_said} had returned; {value} is the initial value (a stale read)."
