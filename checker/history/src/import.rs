@@ -27,6 +27,9 @@ pub struct Note {
     pub text: String,
     /// Whether the importer chose among several readings.
     pub is_guess: bool,
+    /// The options of `squall check` that state the guess, if any do.
+    #[doc(hidden)]
+    pub options: String,
 }
 
 impl Note {
@@ -36,7 +39,22 @@ impl Note {
             subject,
             text: text.into(),
             is_guess: false,
+            options: String::new(),
         }
+    }
+
+    /// Creates the note on an option that had no effect.
+    #[doc(hidden)]
+    pub fn unused(text: String) -> Self {
+        Note::new("not used", text)
+    }
+
+    /// Marks the note as a guess that `options` would state.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stated_by(mut self, options: impl Into<String>) -> Self {
+        self.options = options.into();
+        self.guessed()
     }
 
     /// Marks the note as a guess.

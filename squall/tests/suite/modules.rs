@@ -253,6 +253,16 @@ fn no_crate_of_the_harness_has_a_circle_of_modules() {
     assert!(problems.is_empty(), "{problems}");
 }
 
+#[test]
+fn the_readers_of_histories_have_no_circle_of_modules() {
+    let checker = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("checker");
+    let mut problems = list_problems(&read_sources(&checker.join("history")));
+    // The rest of that crate is the type `History`, whose parts refer to each other.
+    problems.retain(|problem| problem.starts_with("formats/") || problem.starts_with("a circle: formats::"));
+    problems.extend(list_problems(&read_sources(&checker.join("readings"))));
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
+}
+
 /// Returns the problems of a crate in which `a` uses `b`, `b` uses `c`, and `c/inner.rs` has this code. Both its
 /// parent and its sibling `c::outer` use that file.
 fn list_problems_with(code: &str) -> String {

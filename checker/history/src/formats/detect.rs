@@ -2,11 +2,17 @@
 //! the first one.
 
 use super::edn::Form;
-use super::options::{ReadOptions, is_same_name};
-use super::plume;
-use super::records::{Dialect, Naming, Record, Role, word};
-use super::syntax::{self, Syntax, log, table};
-use crate::{HistoryError, Place};
+use super::error::{HistoryError, Place};
+use super::options::{RECORDS_FIELD, ReadOptions};
+use super::records::naming::Naming;
+use super::records::record::Record;
+use super::records::role::{Dialect, Role};
+use super::rules::Meaning;
+use super::syntax::plume::parse_access;
+use super::syntax::{Syntax, log, skip_filler, table};
+use super::text::form::word;
+use super::text::json;
+use super::text::name::is_same_name;
 
 /// The number of bytes from which the syntax is told.
 pub(super) const HEAD_BYTES: usize = 1 << 18;
@@ -39,16 +45,10 @@ impl Format {
     }
 }
 
-/// What the head of a file shows.
-pub(super) enum Kind {
-    Records(Syntax),
-    Plume,
-}
-
 /// Tells the syntax from `head`, the first [`HEAD_BYTES`] of a file.
-pub(super) fn kind(head: &[u8], options: &ReadOptions) -> Result<Kind, HistoryError> {
+pub(super) fn detect_syntax(head: &[u8], options: &ReadOptions) -> Result<Syntax, HistoryError> {
     let text = head.utf8_chunks().next().map_or("", |chunk| chunk.valid());
-    let rest = syntax::skip_filler(text);
+    let rest = skip_filler(text);
     let place = Place::START.after(&head[..text.len() - rest.len()]);
     let Some(first) = rest.chars().next() else {
         return Err(match head.get(text.len()) {
@@ -61,9 +61,10 @@ pub(super) fn kind(head: &[u8], options: &ReadOptions) -> Result<Kind, HistoryEr
         });
     };
     let line = rest.lines().next().unwrap_or_default();
-    let inside = syntax::skip_filler(&rest[first.len_utf8()..]);
+    let inside = skip_filler(&rest[first.len_utf8()..]);
     let opens_json = |inside: &str| inside.trim_start().starts_with('"');
-    Ok(Kind::Records(match first {
+    Ok(match first {
+        _ if options.assumes("header", "none") => Syntax::Table(table::without_header(line)),
         '[' if inside.strip_prefix('{').is_some_and(opens_json) => Syntax::JsonObjects,
         // JSON whose records are nested in further arrays.
         '[' if inside
@@ -77,12 +78,12 @@ pub(super) fn kind(head: &[u8], options: &ReadOptions) -> Result<Kind, HistoryEr
         '[' | '{' | '(' => Syntax::Edn,
         // A table may begin with a column that has no name.
         ';' | '#' | ',' => table::find_header(text, options).map_or(Syntax::Edn, Syntax::Table),
-        _ if plume::is_line(line) => return Ok(Kind::Plume),
+        _ if parse_access(line).is_some() => Syntax::Plume,
         _ if log::is_event(line) => Syntax::Text,
         // A logger may put its level before each record.
         _ if line
             .find("{\"")
-            .is_some_and(|start| syntax::json::form(&line[start..]).is_ok())
+            .is_some_and(|start| json::form(&line[start..]).is_some())
             && !rest.lines().any(log::has_event)
             && table::find_header(text, options).is_none() =>
         {
@@ -106,13 +107,15 @@ pub(super) fn kind(head: &[u8], options: &ReadOptions) -> Result<Kind, HistoryEr
                 table::first_line_as_header(line, place).ok_or(HistoryError::UnknownFormat { place, found: first })?,
             ),
         },
-    }))
+    })
 }
 
 /// What the first record of a file shows.
 #[derive(Clone, Copy)]
 pub(super) struct FirstRecord {
     pub(super) dialect: Option<Dialect>,
+    /// Whether it has too little of an operation to tell anything.
+    pub(super) is_title: bool,
     is_of_porcupine: bool,
     is_alone_on_its_line: bool,
 }
@@ -134,16 +137,46 @@ pub(super) fn first_record(record: &Record<'_>, options: &ReadOptions) -> FirstR
     let has = |name: &str| fields.iter().any(|field| is_same_name(&field.name, name));
     FirstRecord {
         dialect: match of_events.cmp(&of_operations) {
-            _ if has_times => Some(Dialect::Operations),
-            _ if is_invocation => Some(Dialect::Events),
+            // What the user says comes first.
+            _ if options.has_rule(Meaning::Invoke) => Some(Dialect::Events),
+            _ if has_times
+                || options.find_field("call").is_some()
+                    && count(Dialect::Operations, &[Role::Call]) == 1
+                    && !is_invocation
+                    && options.find_field("type").is_none() =>
+            {
+                Some(Dialect::Operations)
+            }
+            _ if is_invocation
+                || options.find_field("type").is_some() && find(Dialect::Events, Role::Type).is_some() =>
+            {
+                Some(Dialect::Events)
+            }
             std::cmp::Ordering::Greater => Some(Dialect::Events),
             std::cmp::Ordering::Less => Some(Dialect::Operations),
             std::cmp::Ordering::Equal => None,
         },
-        is_of_porcupine: (has("Input") && has("Call") || has("Kind") && has("Id") && has("Value"))
+        is_of_porcupine: (has("Input") && has("Call") && is_left_to_porcupine(record, options)
+            || has("Kind") && has("Id") && has("Value") && options.fields.is_empty() && options.rules.is_empty())
             && find(Dialect::Operations, Role::Op).is_none(),
+        is_title: of_operations.max(of_events) < 2 && !is_invocation && !has("Input"),
         is_alone_on_its_line: !record.is_in_array && !record.text.contains('\n'),
     }
+}
+
+/// Returns whether Porcupine's importer is to read a record that has `Input` and `Call`. It knows two kinds of input,
+/// and no other names for them.
+fn is_left_to_porcupine(record: &Record<'_>, options: &ReadOptions) -> bool {
+    let is_described = !options.operations.is_empty()
+        || !options.ignored_operations.is_empty()
+        || options.rules.iter().any(|rule| rule.meaning != Meaning::Skip)
+        || options.fields.iter().any(|(ours, theirs)| {
+            ours != RECORDS_FIELD && !is_same_name(ours, theirs) && !is_same_name(theirs, "ClientId")
+        });
+    let is_of_etcd = record.find_path("Input.Type").is_some() && record.find_path("Input.Key").is_none();
+    let is_known = record.find_path("Return").is_some() && (is_of_etcd || record.find_path("Input.Op").is_some());
+    // Without a detection of names, that importer can best say what is missing.
+    !is_described && (is_known || !options.weighs_readings)
 }
 
 /// Returns the format of a file with this syntax and first record. If that could not be read, the import says why.
@@ -151,7 +184,7 @@ pub(super) fn format(syntax: Syntax, first: Option<FirstRecord>) -> Format {
     let dialect = first.and_then(|first| first.dialect);
     match syntax {
         Syntax::Log => Format::JepsenLog,
-        Syntax::Text => Format::JepsenText,
+        Syntax::Text | Syntax::Plume => Format::JepsenText,
         Syntax::Edn if dialect == Some(Dialect::Operations) => Format::JsonArray,
         Syntax::Edn => Format::JepsenEdn,
         Syntax::Table(_) if dialect == Some(Dialect::Events) => Format::JsonEvents,

@@ -4,8 +4,12 @@
 //! behaves as the missing key, refuses the file. One that singles out or groups operations becomes a [`Doubt`].
 
 use super::evidence::{Cell, Column};
-use super::records::Tone;
-use crate::{Atom, Doubt, History, OPERATIONS, Op, OperationId, Output};
+use super::text::tone::Tone;
+use crate::History;
+use crate::import::Doubt;
+use crate::op::{OPERATIONS, Op, Output};
+use crate::operation::OperationId;
+use crate::value::Atom;
 
 /// Words for fields that may group operations as a key does, but seldom name an object. They only raise a doubt.
 const SETTINGS: [&str; 10] = [

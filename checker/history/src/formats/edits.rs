@@ -1,7 +1,11 @@
 //! The access to a history that the readings in `checker` need. None of it is a stable interface.
 
+use crate::History;
+use crate::import::Import;
+use crate::op::Op;
+use crate::operation::{Operation, OperationId};
 use crate::record::Record;
-use crate::{Atom, History, Import, Op, Operation, OperationId, Value};
+use crate::value::{Atom, Value};
 
 impl History {
     /// Returns the line of the file in which the operation `id` begins.

@@ -7,7 +7,7 @@
 
 use std::borrow::Cow;
 
-use crate::{HistoryError, Place};
+use super::error::{HistoryError, Place};
 
 /// The maximum size of a top-level form, in bytes.
 pub const FORM_BYTES_MAX: usize = 16 << 20;

@@ -214,3 +214,21 @@ pub enum HistoryError {
         what: String,
     },
 }
+
+impl HistoryError {
+    /// Moves the error of a syntax down by the `lines` of the files before its own.
+    pub(super) fn after_lines(mut self, lines: u64) -> Self {
+        match &mut self {
+            HistoryError::LineTooLong { line, .. } => *line += lines,
+            HistoryError::UnknownFormat { place, .. }
+            | HistoryError::NotText { place, .. }
+            | HistoryError::TooLarge { place, .. }
+            | HistoryError::Memory { place }
+            | HistoryError::Filler { place }
+            | HistoryError::Truncated { place, .. }
+            | HistoryError::Syntax { place, .. } => place.line += lines,
+            _ => {}
+        }
+        self
+    }
+}

@@ -1,7 +1,13 @@
 //! What an importer keeps of a file beside its operations, without judging it.
 
-use crate::formats::records::{LIFETIMES, Role, Tone, is_circumstance, separate_words};
-use crate::{Atom, OperationId, Output};
+use super::edn::Form;
+use super::records::role::Role;
+use super::text::form::spell;
+use super::text::name::separate_words;
+use super::text::tone::{LIFETIMES, Tone, is_circumstance};
+use crate::op::Output;
+use crate::operation::OperationId;
+use crate::value::{Atom, SHOWN_CHARS_MAX};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Evidence {
@@ -17,6 +23,7 @@ pub struct Evidence {
     pub has_foreign_events: bool,
     /// Whether the file has events with Jepsen's types, which say how an operation ended.
     pub has_typed_outcomes: bool,
+    pub has_events: bool,
     pub is_table: bool,
     /// Whether the answers yes and no come from a flag whose name does not say which is which.
     pub has_guessed_flags: bool,
@@ -56,6 +63,8 @@ pub struct Column {
     pub is_named_as_outcome: bool,
     /// In the order of the file. An operation has two if both of its events have the field.
     pub cells: Vec<Cell>,
+    /// Its first few values as a condition would spell them, by the number of their cells.
+    pub spellings: Vec<(i64, String)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,6 +99,17 @@ pub enum Sign {
 }
 
 impl Column {
+    pub(super) fn keep_spelling(&mut self, number: i64, value: &Form<'_>) {
+        const SPELLINGS_MAX: usize = 16;
+        if self.spellings.len() < SPELLINGS_MAX
+            && self.spellings.iter().all(|(own, _)| *own != number)
+            && let Some(text) =
+                spell(value).filter(|text| text.len() <= SHOWN_CHARS_MAX && !text.contains(['&', '*', '|', '`', '\n']))
+        {
+            self.spellings.push((number, text.into_owned()));
+        }
+    }
+
     /// A known field is a column only where its operation has no use for it, so the user cannot have it ignored.
     pub fn is_of_known_field(&self) -> bool {
         matches!(self.name.split('.').next(), Some("ok" | "output" | "value"))

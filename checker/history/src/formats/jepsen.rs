@@ -20,12 +20,15 @@
 
 use std::io::BufRead;
 
-use super::ReadOptions;
+use super::builder::Builder;
 use super::edn::{Form, Reader};
+use super::error::{HistoryError, Place};
+use super::options::{Keys, ReadOptions};
 use super::read::read_known_events;
-use super::records::{Builder, Dialect};
+use super::records::role::Dialect;
 use super::syntax::Syntax;
-use crate::{History, HistoryError, Keys, OwnedValue, Place};
+use crate::History;
+use crate::value::OwnedValue;
 
 /// Parses a history from the bytes of a file, detecting where its keys are.
 ///

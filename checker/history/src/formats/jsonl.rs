@@ -25,14 +25,14 @@
 
 use std::io::BufRead;
 
+use super::error::HistoryError;
+use super::read::read_known_operations;
 use super::syntax::Syntax;
-use super::{ReadOptions, operations};
-use crate::{History, HistoryError};
+use crate::History;
 
 pub use super::write::write;
 
-/// The maximum length of a line, in bytes.
-pub const LINE_BYTES_MAX: usize = 16 << 20;
+pub use super::syntax::lines::LINE_BYTES_MAX;
 
 /// Reads a history, one line in memory at a time.
 ///
@@ -40,7 +40,7 @@ pub const LINE_BYTES_MAX: usize = 16 << 20;
 ///
 /// Returns the first [`HistoryError`] encountered.
 pub fn read(reader: &mut impl BufRead) -> Result<History, HistoryError> {
-    operations::read(reader, Syntax::JsonLines, &ReadOptions::default())
+    read_known_operations(reader, Syntax::JsonLines)
 }
 
 /// Like [`read`], but the objects may be in an array or span several lines each.
@@ -49,5 +49,5 @@ pub fn read(reader: &mut impl BufRead) -> Result<History, HistoryError> {
 ///
 /// Returns the first [`HistoryError`] encountered.
 pub fn read_objects(source: &mut impl BufRead) -> Result<History, HistoryError> {
-    operations::read(source, Syntax::JsonObjects, &ReadOptions::default())
+    read_known_operations(source, Syntax::JsonObjects)
 }

@@ -2,17 +2,22 @@
 //!
 //! Every file takes one path, which `read` drives:
 //!
-//! 1. `detect` tells the syntax from the content, and `syntax` cuts the file into records with named fields.
-//!    A caller may look at them first, to find our fields under other names.
-//! 2. `operations`, `events`, `porcupine` or `plume` says what a record means.
-//! 3. `records` holds what they share. Its builder turns clients, times and values into a history, within a limit of
-//!    memory, and accounts for every field that nobody read.
-//! 4. `evidence` keeps what else the file may mean. The readings of `checker` judge it, and change the history through
+//! 1. `files` opens each file, `detect` tells its syntax, and `syntax` cuts it into records with named fields.
+//! 2. `records` gives each field the role that the `options` and their `rules` say. A caller may look at the first
+//!    records beforehand, to propose options.
+//! 3. `operations`, `events`, `porcupine` or `plume` makes operations of the records.
+//! 4. `builder` turns their clients, times and values into a history, within a limit of memory, and accounts for every
+//!    field that nobody read.
+//! 5. `evidence` keeps what else the file may mean. The readings of `checker` judge it, and change the history through
 //!    `edits`. A caller without them gets the simpler `doubts`.
 //!
-//! The rule of this path: a field or a value is used, or kept as evidence for the readings. What cannot be read at all
-//! refuses the file, with the place and the option that resolves it. `grammar` reads values that have lost their type.
+//! The rule of this path: a field or a value is used, or named as not read. What cannot be read at all refuses the
+//! file, with the place and the option that resolves it. The command line tries each option that such a message has
+//! between backticks.
 
+mod accesses;
+#[doc(hidden)]
+mod builder;
 mod detect;
 mod doubts;
 mod edits;
@@ -21,10 +26,10 @@ mod error;
 mod events;
 #[doc(hidden)]
 mod evidence;
-mod grammar;
+#[doc(hidden)]
+mod files;
 pub mod jepsen;
 pub mod jsonl;
-
 mod operations;
 mod options;
 mod plume;
@@ -32,7 +37,11 @@ mod porcupine;
 mod read;
 #[doc(hidden)]
 mod records;
+#[doc(hidden)]
+mod rules;
 mod syntax;
+#[doc(hidden)]
+mod text;
 mod value;
 mod write;
 
@@ -43,12 +52,19 @@ pub use value::NotAValue;
 
 /// What the names and the readings in `checker` need of the parsers.
 pub mod internal {
+    pub use super::builder::times::Moment;
     pub use super::evidence::{Column, Evidence, Sign};
-    pub use super::grammar::{NULLS, parse_flag, parse_text};
-    pub use super::read::{Adapter, Named, Preview};
-    pub use super::records::{
-        Dialect, Function, Moment, Naming, Record, Role, Tone, identify, is_circumstance, is_outcome, is_zero,
-        separate_words, shorten, stem, word,
-    };
-    pub use super::value::{number, to_value};
+    pub use super::files::Files;
+    pub use super::options::RECORDS_FIELD;
+    pub use super::read::{find_format, import_files};
+    pub use super::records::mapper::{Adapter, FILE_FIELD};
+    pub use super::records::naming::{Function, Naming};
+    pub use super::records::record::Record;
+    pub use super::records::role::{Dialect, Role, stem};
+    pub use super::rules::{Condition, Meaning, Rule};
+    pub use super::text::form::{is_zero, number, spell, word};
+    pub use super::text::grammar::{NULLS, parse_flag, parse_text};
+    pub use super::text::name::{is_same_name, path_below, separate_words, shorten};
+    pub use super::text::tone::{Tone, identify, is_circumstance, is_outcome};
+    pub use super::value::to_value;
 }

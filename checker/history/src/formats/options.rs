@@ -1,8 +1,10 @@
 //! What a caller knows about a history file, and what its check needs of it.
 
-use std::sync::Arc;
+use super::rules::{Meaning, Rule};
+use super::text::name::is_same_name;
 
-use super::read::{Adapter, FindNames};
+/// What `--field` calls the array of records inside an object that describes the test.
+pub const RECORDS_FIELD: &str = "records";
 
 /// Where a Jepsen file stores its keys.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -83,7 +85,8 @@ pub struct ReadOptions {
     pub order: EventOrder,
     /// The unit of the file's times (`--unit`).
     pub unit: Option<TimeUnit>,
-    /// Pairs of one of [`FIELDS`](Self::FIELDS) and the name that the file has for it (`--field`).
+    /// Pairs of one of [`FIELDS`](Self::FIELDS) and the name that the file has for it (`--field`). `input.key` and
+    /// `args.0` lead into an object and a list, and `table+row` joins two fields.
     pub fields: Vec<(String, String)>,
     /// Fields that say nothing about an operation (`--ignore-field`).
     pub ignored_fields: Vec<String>,
@@ -102,9 +105,21 @@ pub struct ReadOptions {
     pub needs_sessions: bool,
     /// Whether the check measures the time between events.
     pub needs_durations: bool,
-    /// Finds a driver's own names. A caller that sets it holds its verdict against the file's other readings.
+    /// Whether the caller judges the evidence of the import itself.
     #[doc(hidden)]
-    pub find_names: Option<FindNames>,
+    pub weighs_readings: bool,
+    /// Whether the options say all that the file means, so that no other field is looked at (`--no-guess`).
+    #[doc(hidden)]
+    pub is_complete: bool,
+    /// Whether a reading is assumed, which may need the other fields all the same.
+    #[doc(hidden)]
+    pub assumes_readings: bool,
+    /// What records mean that meet a condition (`--failed-if` and its kin).
+    #[doc(hidden)]
+    pub rules: Vec<Rule>,
+    /// Pairs of a subject and its meaning (`--assume`).
+    #[doc(hidden)]
+    pub assumed: Vec<(String, String)>,
     /// Whether a read of nil matches any value, whoever wrote the events (`--drop-nil-reads`).
     #[doc(hidden)]
     pub drops_nil_reads: bool,
@@ -114,8 +129,6 @@ pub struct ReadOptions {
     /// Whether the user has said how the objects start (`--initial`).
     #[doc(hidden)]
     pub has_initial_state: bool,
-    #[doc(hidden)]
-    pub adapter: Option<Arc<dyn Adapter>>,
 }
 
 impl ReadOptions {
@@ -132,8 +145,21 @@ impl ReadOptions {
         }
     }
 
-    pub(super) fn weighs_readings(&self) -> bool {
-        self.find_names.is_some()
+    /// Returns the file's name for our field `ours`, if the caller has given one.
+    #[doc(hidden)]
+    pub fn find_field(&self, ours: &str) -> Option<&str> {
+        let (_, theirs) = self.fields.iter().find(|(own, _)| own == ours)?;
+        Some(theirs)
+    }
+
+    #[doc(hidden)]
+    pub fn assumes(&self, subject: &str, meaning: &str) -> bool {
+        self.assumed.iter().any(|own| own.0 == subject && own.1 == meaning)
+    }
+
+    #[doc(hidden)]
+    pub fn has_rule(&self, meaning: Meaning) -> bool {
+        self.rules.iter().any(|rule| rule.meaning == meaning)
     }
 
     #[doc(hidden)]
@@ -157,32 +183,14 @@ impl Default for ReadOptions {
             needs_real_time: true,
             needs_sessions: false,
             needs_durations: false,
-            find_names: None,
+            weighs_readings: false,
+            is_complete: false,
+            assumes_readings: false,
+            rules: Vec::new(),
+            assumed: Vec::new(),
             drops_nil_reads: false,
             model: None,
             has_initial_state: false,
-            adapter: None,
         }
     }
-}
-
-/// Returns whether two names differ at most in letter case, outer spaces, a keyword's colon, and `_` for `-`.
-pub(super) fn is_same_name(one: &str, other: &str) -> bool {
-    letters(one).eq(letters(other))
-}
-
-/// Returns the spelling that all names share for which [`is_same_name`] holds.
-pub(super) fn plain_name(name: &str) -> String {
-    letters(name).collect()
-}
-
-fn letters(name: &str) -> impl Iterator<Item = char> {
-    let letters = name.trim().trim_start_matches(':').chars();
-    letters.map(|letter| {
-        if letter == '_' {
-            '-'
-        } else {
-            letter.to_ascii_lowercase()
-        }
-    })
 }

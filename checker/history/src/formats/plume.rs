@@ -3,28 +3,29 @@
 //! Every key starts as 0, which becomes null. The transaction -1 holds what aborted transactions did. The format has no
 //! real time: a session's transactions are in the order of their first lines.
 
-use std::io::BufRead;
+use std::ops::ControlFlow;
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::ReadOptions;
-use super::edn::{Form, number_or_symbol};
-use super::records::{Builder, Client, Dialect, Problem};
-use super::syntax::lines::Lines;
-use super::syntax::{Filler, skip_filler};
-use crate::{Atom, History, HistoryError, Note, Op, Operation, Output, Place, Value};
+use super::builder::Builder;
+use super::builder::clients::Client;
+use super::edn::Form;
+use super::error::{HistoryError, Place};
+use super::files::Files;
+use super::options::ReadOptions;
+use super::records::naming::Naming;
+use super::records::record::Problem;
+use super::records::role::Dialect;
+use super::syntax::plume::{Access, parse_access};
+use crate::History;
+use crate::import::Note;
+use crate::op::{Op, Output};
+use crate::operation::Operation;
+use crate::value::{Atom, Value};
 
 /// The transaction of aborted accesses.
 const ABORTED: Form<'static> = Form::Integer(-1);
-
-struct Access<'t> {
-    is_write: bool,
-    key: Form<'t>,
-    value: Form<'t>,
-    session: Form<'t>,
-    transaction: Form<'t>,
-}
 
 #[derive(Default)]
 struct Transaction {
@@ -33,28 +34,7 @@ struct Transaction {
     read: Vec<Atom>,
 }
 
-pub(super) fn is_line(line: &str) -> bool {
-    parse(line).is_some()
-}
-
-fn parse(line: &str) -> Option<Access<'_>> {
-    let (name, rest) = line.trim().split_once('(')?;
-    let mut parts = rest.strip_suffix(')')?.split(',').map(str::trim);
-    let mut next = || {
-        let is_integer = |part: &&str| part.parse::<i128>().is_ok();
-        parts.next().filter(is_integer).map(number_or_symbol)
-    };
-    let access = Access {
-        is_write: ["r", "w"].iter().position(|own| name.eq_ignore_ascii_case(own))? == 1,
-        key: next()?,
-        value: next()?,
-        session: next()?,
-        transaction: next()?,
-    };
-    parts.next().is_none().then_some(access)
-}
-
-pub(super) fn read(source: &mut dyn BufRead, options: &ReadOptions) -> Result<History, HistoryError> {
+pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<History, HistoryError> {
     if options.needs_real_time {
         return Err(Place::START.refuse(
             "this is Plume's format, which has no real time; choose a level that needs none, such as `--consistency \
@@ -66,24 +46,22 @@ pub(super) fn read(source: &mut dyn BufRead, options: &ReadOptions) -> Result<Hi
         transactions: Vec::new(),
         places: HashMap::default(),
     };
-    let (mut lines, mut filler, mut count) = (Lines::new(source), Filler::new(), 0);
-    while let Some(line) = lines.next()? {
-        if skip_filler(line.text).is_empty() {
-            filler.skip(line.text.len(), line.place)?;
-            continue;
-        }
+    let mut count = 0;
+    let notes = files.import(Naming::new(None, options), None, &mut |line| {
         let what = "a line of Plume's format is r(key,value,session,transaction) or w(…), with four integers";
-        let access = parse(line.text).ok_or_else(|| line.place.refuse(what))?;
+        let access = parse_access(line.text).ok_or_else(|| line.place.refuse(what))?;
         importer
             .add(&access)
             .map_err(|problem| line.place.refuse(problem.what))?;
-        filler.count_record();
+
         count += 1;
         // An access is held twice, in lists that may be half empty, and a transaction has an operation to come.
         importer
             .builder
-            .limit(80 * count + 256 * importer.transactions.len(), line.place)?;
-    }
+            .limit(80 * count + 256 * importer.transactions.len(), line.place)
+            .map(ControlFlow::Continue)
+    })?;
+    importer.builder.history.import.notes.extend(notes);
     importer.finish().map_err(|problem| Place::START.refuse(problem.what))
 }
 

@@ -1,37 +1,13 @@
 //! Values that are written as JSON.
 
-use std::borrow::Cow;
 use std::str::FromStr;
 
-use super::ReadOptions;
-use super::edn::{Form, number_or_symbol};
-use super::records::{Builder, Dialect};
-use super::syntax::json;
-use crate::OwnedValue;
-
-/// Converts `number` to an `i64` if that is lossless.
-pub(super) fn integer(number: f64) -> Option<i64> {
-    let is_of_64_bits = (-9_223_372_036_854_775_808.0..9_223_372_036_854_775_808.0).contains(&number);
-    (is_of_64_bits && number.fract() == 0.0).then_some(number as i64)
-}
-
-/// Returns whether `number` is within the range of the 64-bit integers.
-pub(super) fn is_exact(number: f64) -> bool {
-    number > -9_223_372_036_854_775_808.0 && number < 18_446_744_073_709_551_616.0
-}
-
-/// Parses a JSON number. Numbers compare by value, so `7.0` is 7, and an integer of any size keeps its digits.
-pub fn number(text: &str) -> Form<'_> {
-    // `9007199254740993.0` has more digits than a float.
-    let whole = text.strip_suffix(".0").unwrap_or(text);
-    match text.parse::<f64>() {
-        Ok(float) if is_exact(float) && whole.contains(['.', 'e', 'E']) => match integer(float) {
-            Some(integer) => Form::Integer(integer),
-            None => Form::Other(Cow::Owned(format!("{float:?}"))),
-        },
-        _ => number_or_symbol(whole),
-    }
-}
+use super::builder::Builder;
+use super::edn::Form;
+use super::options::ReadOptions;
+use super::records::role::Dialect;
+use super::text::json;
+use crate::value::OwnedValue;
 
 /// Converts `form` as a field of an operation is converted.
 pub fn to_value(form: &Form<'_>) -> Result<OwnedValue, String> {
@@ -50,7 +26,9 @@ impl FromStr for OwnedValue {
             text: text.to_owned(),
             what,
         };
-        let form = json::form(text).map_err(|error| wrong(error.to_string()))?;
+        let form = json::form(text).ok_or_else(|| {
+            wrong(json::find_error(text).map_or_else(|| "it is not JSON".to_owned(), |error| error.to_string()))
+        })?;
         to_value(&json::settle_numbers(form)).map_err(wrong)
     }
 }

@@ -4,8 +4,11 @@ use std::io::{self, Write};
 
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 
-use super::value::{integer, is_exact};
-use crate::{History, Operation, Output, Value};
+use super::text::form::{integer, is_exact};
+use crate::History;
+use crate::op::Output;
+use crate::operation::Operation;
+use crate::value::Value;
 
 /// Writes `history` in order, one operation per line. The output round-trips through [`read`](super::jsonl::read).
 ///

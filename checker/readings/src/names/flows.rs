@@ -3,7 +3,8 @@
 use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, separate_words, stem};
 
 use super::sample::{Seen, SeenField};
-use super::{Finder, only, verbs};
+use super::{Finder, only};
+use crate::verbs;
 use checker_core::history::OpInfo;
 use checker_core::sort;
 

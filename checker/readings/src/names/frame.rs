@@ -2,14 +2,15 @@
 
 use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, is_outcome, stem};
 
-use super::reshape::Duration;
 use super::sample::SeenField;
-use super::{Finder, only, verbs};
+use super::{Finder, only};
+use crate::mapping::shape::{Duration, SECOND};
+use crate::verbs;
 use checker_core::history::TimeUnit;
 use checker_core::sort;
 
 /// The units of time, in nanoseconds.
-const SECOND: u64 = 1_000_000_000;
+
 const UNITS: [u64; 4] = [SECOND, 1_000_000, 1_000, 1];
 
 /// The call and the return of the operation in a record of the sample.
@@ -70,7 +71,13 @@ fn sorts_alike(one: &SeenField, other: &SeenField) -> bool {
 
 impl<'s> Finder<'s> {
     pub(super) fn find_times(&mut self) -> Option<()> {
+        if self.reshape.has_no_times || self.reshape.duration.is_some() && self.is_stated(Role::Return) {
+            return Some(());
+        }
         self.assign(Role::Call, self.find_named(Role::Call, &SeenField::is_time));
+        if self.reshape.duration.is_some() {
+            return Some(());
+        }
         if let Some(call) = self.field(Role::Call) {
             self.assign(
                 Role::Return,
@@ -123,8 +130,8 @@ impl<'s> Finder<'s> {
         self.reshape.has_no_times.then_some(())
     }
 
-    /// Returns the unit of the times and its name, if the level needs it and the file shows it.
-    pub(super) fn find_unit(&self) -> Option<(TimeUnit, &'static str)> {
+    /// Returns the unit of the times, if the level needs it and the file shows it.
+    pub(super) fn find_unit(&self) -> Option<TimeUnit> {
         let is_open = self.options.needs_durations && self.options.unit.is_none() && self.reshape.duration.is_none();
         let call = self.field(Role::Call).or(self.field(Role::Time)).filter(|_| is_open)?;
         let spans = list_spans(call, self.field(Role::Return).unwrap_or(call), &|call, end| [call, end]);
@@ -136,10 +143,10 @@ impl<'s> Finder<'s> {
                 .all(|span| (span.end - spans[0].call).abs() / i128::from(SECOND / unit) < 3_600 * billion)
         });
         Some(match call.unit(false).or(since_1970)? {
-            1 => (TimeUnit::Nanoseconds, "nanoseconds"),
-            1_000 => (TimeUnit::Microseconds, "microseconds"),
-            1_000_000 => (TimeUnit::Milliseconds, "milliseconds"),
-            _ => (TimeUnit::Seconds, "seconds"),
+            1 => TimeUnit::Nanoseconds,
+            1_000 => TimeUnit::Microseconds,
+            1_000_000 => TimeUnit::Milliseconds,
+            _ => TimeUnit::Seconds,
         })
     }
 
@@ -211,7 +218,10 @@ impl<'s> Finder<'s> {
             (None, Some(end)) => (end, &[true]),
             (None, None) => (self.find_named(Role::Time, &SeenField::is_time)?, &[false, true]),
         };
-        let units = [time.unit(true), length.unit(false)];
+        let units = [
+            self.options.unit.and_then(TimeUnit::nanoseconds).or(time.unit(true)),
+            length.unit(false),
+        ];
         let is_stated = units.iter().all(Option::is_some) && choices.len() == 1;
         let mut found = Vec::new();
         for &is_before in choices {
@@ -265,6 +275,10 @@ impl<'s> Finder<'s> {
             }
             return;
         }
+        // Each file is then of one client.
+        if self.has_several_files || self.reshape.has_no_clients {
+            return;
+        }
         let serial = match &spans {
             Some(spans) => self.list_serial_clients(spans),
             None if self.dialect == Dialect::Events => self
@@ -305,7 +319,7 @@ impl<'s> Finder<'s> {
             return;
         };
         if process.is_named("process")
-            && self.given_fields == 0
+            && !self.is_stated(Role::Client)
             && process.is_constant()
             && !self.pairs_events(process)
             && let Some(thread) = self.find_named(Role::Client, &|field| self.pairs_events(field))
@@ -389,9 +403,9 @@ impl<'s> Finder<'s> {
     }
 
     /// Returns whether invocations and completions alternate for each value of `field`.
-    fn pairs_events(&self, field: &SeenField) -> bool {
+    pub(super) fn pairs_events(&self, field: &SeenField) -> bool {
         let mut open = Vec::new();
-        for kind in self.field(Role::Type).into_iter().flat_map(SeenField::given) {
+        for kind in self.types.into_iter().flat_map(SeenField::given) {
             let Some(client) = field.at(kind.record) else {
                 return false;
             };

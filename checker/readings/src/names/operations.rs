@@ -1,18 +1,19 @@
 //! Finds the field that names the operations, and what each of its words means in this file.
 
-use checker_core::internal::formats::{Function, Role, Tone, is_outcome, stem};
+use checker_core::internal::formats::{Function, Role, Tone, is_outcome, is_same_name, stem};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::sample::{Seen, SeenField};
-use super::{Finder, only, verbs};
+use super::{Finder, only};
+use crate::verbs;
 
 impl Finder<'_> {
     pub(super) fn find_verbs(&mut self) {
         // A `call` may say what was called, and not when.
         let call = self
             .field(Role::Call)
-            .filter(|field| field.is_named("call") && self.given_fields == 0);
+            .filter(|field| field.is_named("call") && self.naming().list_uses(&field.name).next().is_none());
         let verbs = self.list_free().into_iter().chain(call).filter(|field| {
             let is_verb = |seen: &&Seen| self.naming().function(&seen.word).is_ok() || verbs::is_verb(&seen.word);
             // A level of isolation may be called "snapshot".
@@ -124,7 +125,7 @@ impl Finder<'_> {
                 .options
                 .operations
                 .iter()
-                .any(|(_, theirs)| theirs.eq_ignore_ascii_case(word));
+                .any(|(_, theirs)| is_same_name(theirs, word));
             let known = self.naming().function(word).ok();
             let verb = verbs::strip(word);
             if known.is_none() && verbs::IDLE.contains(&&*verb) {
@@ -132,8 +133,9 @@ impl Finder<'_> {
             }
             if let Some(ours) = verbs::find(word, &company)
                 .or(known.is_none().then_some(&*verb))
-                .filter(|_| !is_named)
+                .filter(|_| !is_named && known != Some(Function::Ignored))
                 && known != self.naming().function(ours).ok()
+                && !self.options.ignored_operations.iter().any(|own| own == word)
             {
                 self.options.operations.push((ours.to_owned(), word.to_owned()));
                 self.reshape.pops_greatest |= verbs::is_among(&verb, verbs::POP_MAX);

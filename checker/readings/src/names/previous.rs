@@ -1,9 +1,10 @@
-//! Reads the answers of a map like Java's, whose changes return the value that was there before, or null.
+//! Finds the changes that answer with the value that was there before.
 
-use checker_core::internal::formats::{Naming, Record, Role, Tone, word};
+use checker_core::internal::formats::{Role, Tone};
 
-use super::{Finder, verbs};
-use checker_core::history::edn::Form;
+use super::Finder;
+use crate::mapping::previous::is_if_absent;
+use crate::verbs;
 
 impl Finder<'_> {
     /// Returns the file's words for the operations that answer so. Only a write if absent shows that the map is of this
@@ -37,57 +38,4 @@ impl Finder<'_> {
         }
         words.into_iter().chain(swaps).map(str::to_owned).collect()
     }
-}
-
-fn is_if_absent(word: &str) -> bool {
-    verbs::IF_ABSENT.contains(&&*verbs::strip(word))
-}
-
-/// If the operation of `record`, which has returned, is one of `words`, makes it one that must find what it answered.
-pub(super) fn apply(record: &mut Record<'_>, words: &[String], naming: &Naming<'_>) {
-    let Some(name) = words
-        .iter()
-        .find(|own| record.given(Role::Op).and_then(word) == Some(own))
-    else {
-        return;
-    };
-    let previous = record.given(Role::Output).cloned();
-    if is_if_absent(name) {
-        if previous.is_some() {
-            make_read(record);
-        } else {
-            *record.slot(Role::Ok) = Some(Form::Boolean(true));
-        }
-        return;
-    }
-    // Beside an error, null is no answer.
-    if previous.is_none() && has_error(record) || naming.function(name) == naming.function("cas") {
-        return;
-    }
-    *record.slot(Role::Op) = Some(Form::Keyword("cas"));
-    *record.slot(Role::From) = previous.or(Some(Form::Nil));
-    *record.slot(Role::To) = record.slot(Role::Value).take().or(Some(Form::Nil));
-    *record.slot(Role::Output) = None;
-    *record.slot(Role::Ok) = Some(Form::Boolean(true));
-}
-
-/// Returns the value that a compare-and-set expects.
-pub(super) fn find_expected<'r, 't>(record: &'r Record<'t>) -> Option<&'r Form<'t>> {
-    match (record.given(Role::From), record.given(Role::Value)) {
-        (None, Some(Form::Sequence(ends))) => ends.first(),
-        (from, _) => from,
-    }
-}
-
-/// Turns a compare-and-set that has changed nothing, and shown the value, into a read.
-pub(super) fn make_read(record: &mut Record<'_>) {
-    *record.slot(Role::Op) = Some(Form::Keyword("read"));
-    for role in [Role::Value, Role::From, Role::To] {
-        *record.slot(role) = None;
-    }
-}
-
-pub(super) fn has_error(record: &Record<'_>) -> bool {
-    let mut others = record.fields.others.iter();
-    others.any(|other| Tone::of_field(Tone::of_text(&other.name), &other.value).0.is_adverse())
 }

@@ -1,24 +1,13 @@
-//! Reads the numbers with which a lock or a compare-and-set answers in place of yes and no.
+//! Finds out what the numbers mean with which a lock or a compare-and-set answers.
 
-use checker_core::internal::formats::{Dialect, Record, Role, Tone, parse_flag};
+use checker_core::internal::formats::{Dialect, Role, Tone};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::Finder;
 use super::flows::{is_swap, takes_value};
 use super::sample::{Seen, SeenField};
-use checker_core::history::HistoryError;
-use checker_core::history::edn::Form;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Reply {
-    /// A lock answers 1 or 0, which are no tokens.
-    Granted,
-    /// A compare-and-set answers with the value that it found.
-    Found,
-    /// Its 0 and 1 may be that value, or no and yes.
-    FoundOrFlag,
-}
+use crate::mapping::replies::Reply;
 
 fn is_bit(seen: &Seen) -> bool {
     matches!((seen.tone, seen.number), (Tone::Zero, _) | (Tone::Number, 1))
@@ -74,7 +63,7 @@ impl Finder<'_> {
         let is_named = self
             .list_values(self.field(Role::Op)?, is_swap)
             .iter()
-            .all(|seen| super::verbs::strip(&seen.word) == "compareexchange");
+            .all(|seen| crate::verbs::strip(&seen.word) == "compareexchange");
         (answers
             .iter()
             .all(|seen| matches!(seen.tone, Tone::Zero | Tone::Number) && !seen.is_result)
@@ -107,36 +96,5 @@ impl Finder<'_> {
             && answers.iter().any(|seen| is_expected(seen) && !seen.is_flag)
             && answers.iter().all(|seen| seen.tone == Tone::Zero || was_written(seen)))
         .then_some(Reply::Found)
-    }
-}
-
-impl Reply {
-    /// Rewrites the answer in `record`, whose operation we call `name`.
-    pub(super) fn apply(self, record: &mut Record<'_>, name: &str) -> Result<(), HistoryError> {
-        let Some(output) = record
-            .given(Role::Output)
-            .filter(|output| !Tone::of_value(output).0.is_adverse())
-        else {
-            return Ok(());
-        };
-        let answer = match (self, name) {
-            (Reply::Granted, "acquire") => parse_flag(output).map_or_else(|| output.clone(), Form::Boolean),
-            // Beside an error, the field may never have been set.
-            (Reply::Found, "cas") if super::previous::has_error(record) => Form::Nil,
-            (Reply::Found, "cas") if super::previous::find_expected(record) == Some(output) => Form::Boolean(true),
-            (Reply::Found, "cas") => {
-                super::previous::make_read(record);
-                return Ok(());
-            }
-            (Reply::FoundOrFlag, "cas") => {
-                return Err(record.place.refuse(
-                    "the `output` of this `cas` may be the value that it found, or 1 for yes and 0 for no; give \
-                     `--field ok=NAME` with the field's name if it is yes or no, or else record `ok` too",
-                ));
-            }
-            _ => return Ok(()),
-        };
-        *record.slot(Role::Output) = Some(answer);
-        Ok(())
     }
 }

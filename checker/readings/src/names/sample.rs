@@ -2,12 +2,18 @@
 
 use std::ops::ControlFlow;
 
-use super::transactions;
+use crate::mapping::remarks::{has_accesses, is_remark};
+use crate::mapping::{folded, results, transactions};
+use checker_core::history::SHOWN_CHARS_MAX;
 use checker_core::history::edn::Form;
-use checker_core::history::{Place, SHOWN_CHARS_MAX};
-use checker_core::internal::formats::{Moment, Record, Role, Tone, parse_flag, separate_words, shorten, stem, word};
+use checker_core::internal::formats::{
+    Meaning, Moment, Record, Role, Tone, is_same_name, parse_flag, separate_words, shorten, stem, word,
+};
 
-const RECORDS_MAX: usize = 1_000;
+/// The name under which a sample has what `--invoke-if` says of each record.
+pub(super) const STATED_TYPE: &str = "@type";
+
+pub(super) const RECORDS_MAX: usize = 1_000;
 const BYTES_MAX: u64 = 1 << 18;
 const FIELDS_MAX: usize = 64;
 
@@ -20,7 +26,11 @@ pub(super) struct Sample {
     pub(super) has_remarks: bool,
     pub(super) fields: Vec<SeenField>,
     /// The only array of records in the first record.
-    array: Option<Place>,
+    array: Option<String>,
+    /// Whether a rule says which records are invocations.
+    has_stated_types: bool,
+    /// Whether a field holds an object without entries.
+    pub(super) has_empty_objects: bool,
 }
 
 pub(super) struct SeenField {
@@ -59,66 +69,38 @@ pub(super) struct Seen {
     pub(super) time: Option<Moment>,
 }
 
-/// Returns whether the fields without a role have nothing of an operation, as in a title or a summary.
-pub(super) fn is_remark(record: &Record<'_>) -> bool {
-    record
-        .fields
-        .others
-        .iter()
-        .filter(|other| other.value != Form::Nil)
-        .all(|other| {
-            let is_ours = [Role::Client, Role::Key, Role::Value, Role::Output]
-                .iter()
-                .any(|role| role.rank_name(&other.name).is_some())
-                // A summary counts `ops`, and a logger adds its `caller` and `pid` to every line.
-&& !matches!(&*other.name, "ops" | "caller" | "pid");
-            let is_verb = word(&other.value).is_some_and(|word| {
-                super::verbs::is_verb(word) || super::verbs::find_type(word).is_some() && other.name != "level"
-            });
-            !is_ours
-                && !is_verb
-                && !has_accesses(&other.value)
-                && !super::folded::has_verb(&other.value)
-                && !matches!(
-                    (&*stem(&other.name), &other.value),
-                    (
-                        "reads" | "writes" | "readset" | "writeset",
-                        Form::Map(_) | Form::Sequence(_)
-                    )
-                )
-                && !matches!(&*other.name, "op" | "f")
-                && !super::folded::has_parts(&other.name, &other.value)
-        })
-}
-
-fn has_accesses(value: &Form<'_>) -> bool {
-    transactions::read_list(value, true).is_some_and(|accesses| !accesses.is_empty())
-}
-
-fn find_array(record: &Record<'_>) -> Option<Place> {
+fn find_array(record: &Record<'_>) -> Option<String> {
     let is_record = |form: &Form<'_>| matches!(form, Form::Map(entries) if entries.len() > 3);
     let arrays = record
         .fields
         .others
         .iter()
         .filter(|other| matches!(&other.value, Form::Sequence(items) if items.first().is_some_and(is_record)));
-    let name = format!("\"{}\"", super::only(arrays)?.name);
-    let rests = record
-        .text
-        .match_indices(&name)
-        .filter_map(|(at, _)| record.text[at + name.len()..].trim_start().strip_prefix(':'));
-    let rest = super::only(rests.map(str::trim_start).filter(|rest| rest.starts_with('[')))?;
-    Some(
-        record
-            .place
-            .after(&record.text.as_bytes()[..record.text.len() - rest.len()]),
-    )
+    let name = &super::only(arrays)?.name;
+    // Only JSON is read so.
+    record.text.contains(&format!("\"{name}\"")).then(|| name.to_string())
 }
 
 impl Sample {
-    /// Returns where the records begin, if the file is one object around them.
-    pub(super) fn find_wrapped(&self) -> Option<Place> {
-        self.array.filter(|_| self.records <= 1)
+    pub(super) fn new(has_stated_types: bool) -> Self {
+        Sample {
+            has_stated_types,
+            ..Sample::default()
+        }
+    }
+
+    /// Returns the field that has the records, if each of the `files` is one object around them.
+    pub(super) fn find_wrapped(&self, files: usize) -> Option<&str> {
+        self.array.as_deref().filter(|_| self.records <= files)
+    }
+
+    /// Lets the numbers in the field `name` count as words, as the codes of operations do.
+    pub(super) fn spell_codes(&mut self, name: &str) {
+        for field in self.fields.iter_mut().filter(|field| is_same_name(&field.name, name)) {
+            for seen in field.values.iter_mut().filter(|seen| seen.word.is_empty()) {
+                seen.word = seen.spell();
+            }
+        }
     }
 
     /// Returns the fields that are objects of a request or a response. Where objects are written, they are data.
@@ -128,7 +110,7 @@ impl Sample {
             .fields
             .iter()
             .filter(|field| field.given().any(|seen| seen.is_folded) || envelope == Some(&field.name));
-        let is_request = |name: &str| super::folded::names_request(name) || envelope == Some(name);
+        let is_request = |name: &str| folded::names_request(name) || envelope == Some(name);
         let names: Vec<&str> = objects.map(|field| &*field.name).collect();
         if names
             .iter()
@@ -153,7 +135,7 @@ impl Sample {
     /// Returns the object, under any name, in which a logging library has put the driver's fields.
     fn find_envelope(&self) -> Option<&SeenField> {
         let has_verbs = self.fields.iter().any(|field| {
-            !field.is_constant() && field.given().any(|seen| super::verbs::is_verb(&seen.word))
+            !field.is_constant() && field.given().any(|seen| crate::verbs::is_verb(&seen.word))
                 || field.is_named("op f")
         });
         let has_keys = self
@@ -175,11 +157,25 @@ impl Sample {
         if self.records == 0 {
             self.array = find_array(record);
         }
-        if is_remark(record) && record.place.byte < BYTES_MAX {
+        // Columns that have only numbers for names show nothing.
+        let is_numbered = record.fields.others.first().is_some_and(|field| field.name == "1");
+        if !is_numbered && record.stated.is_empty() && is_remark(record) && record.place.byte < BYTES_MAX {
             self.has_remarks = true;
             return ControlFlow::Continue(());
         }
-        for other in &record.fields.others {
+        let mut typed = None;
+        if self.has_stated_types {
+            let kind = if record.stated.has(Meaning::Invoke) {
+                "invoke"
+            } else {
+                "ok"
+            };
+            typed
+                .insert(record.clone())
+                .push(STATED_TYPE.into(), Form::Keyword(kind));
+        }
+        for other in &typed.as_ref().unwrap_or(record).fields.others {
+            self.has_empty_objects |= other.value == Form::Map(Vec::new());
             if self.fields.len() < FIELDS_MAX
                 && other.name.len() <= SHOWN_CHARS_MAX
                 && self.fields.iter().all(|field| field.name != other.name)
@@ -198,7 +194,7 @@ impl Sample {
             field.mentions += 1;
             field.dashes.extend((word(value) == Some("-")).then_some(self.records));
             if *value != Form::Nil && !matches!(word(value), Some("" | "-")) {
-                let result = super::results::split(value);
+                let result = results::split(value);
                 let (tone, number) = Tone::of_value(match &result {
                     Some(Ok(answer)) => answer,
                     _ => value,
@@ -222,9 +218,9 @@ impl Sample {
                         _ => None,
                     },
                     is_flag: parse_flag(value).is_some(),
-                    has_verb: super::folded::has_verb(value),
-                    has_bare_key: super::folded::list_parts(value, Role::Key).count() > 0
-                        && super::folded::list_parts(value, Role::Value).any(|part| *part == Form::Nil),
+                    has_verb: folded::has_verb(value),
+                    has_bare_key: folded::list_parts(value, Role::Key).count() > 0
+                        && folded::list_parts(value, Role::Value).any(|part| *part == Form::Nil),
                     has_accesses: has_accesses(value),
                     is_our_transaction: transactions::is_ours(value),
                     entries: transactions::read_set(value)
@@ -233,8 +229,8 @@ impl Sample {
                         .map(transactions::number_entry)
                         .collect(),
                     is_result: result.is_some(),
-                    has_ends: super::folded::split_ends(value).is_some(),
-                    is_folded: super::folded::has_parts(&other.name, value),
+                    has_ends: folded::split_ends(value).is_some(),
+                    is_folded: folded::has_parts(&other.name, value),
                     time: may_be_time.then(|| Moment::parse(value)).flatten(),
                 });
             }
@@ -250,6 +246,16 @@ impl Sample {
 }
 
 impl Seen {
+    /// Returns a word, a flag or an integer as the user would type it, and nothing for another value.
+    pub(super) fn spell(&self) -> String {
+        match self.tone {
+            _ if !self.word.is_empty() => self.word.clone(),
+            Tone::True | Tone::False => (self.tone == Tone::True).to_string(),
+            Tone::Zero | Tone::Number => self.number.to_string(),
+            _ => String::new(),
+        }
+    }
+
     /// Returns whether it is more than an acknowledgement, an error, or what a struct has in a field that it never set.
     pub(super) fn is_data(&self) -> bool {
         (Tone::Number..=Tone::Word).contains(&self.tone)

@@ -7,14 +7,7 @@ use checker_core::internal::formats::{Dialect, Function, Role, Tone, is_outcome,
 use super::flows::{is_read, takes_value};
 use super::sample::{Seen, SeenField};
 use super::{Finder, only};
-
-/// The field that has a role in the records of one operation.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Source {
-    pub(super) function: Function,
-    pub(super) role: Role,
-    pub(super) name: String,
-}
+use crate::mapping::shape::Source;
 
 fn is_integer(seen: &Seen) -> bool {
     matches!(seen.tone, Tone::Zero | Tone::Number)
@@ -30,7 +23,20 @@ impl<'s> Finder<'s> {
         }
         for role in [Role::Value, Role::From, Role::Output] {
             for &function in &functions {
+                // The user's own field for this operation stands, and so does one for all that this operation has.
+                let is_stated = self
+                    .reshape
+                    .sources
+                    .iter()
+                    .any(|own| own.function == function && own.role == role)
+                    || self.is_stated(role)
+                        && self.field(role).is_some_and(|field| {
+                            self.list_own(field, function)
+                                .iter()
+                                .any(|seen| self.is_request(seen.record))
+                        });
                 let field = match role {
+                    _ if is_stated => None,
                     Role::Value => self.find_argument(function),
                     Role::From => self.find_offset(function),
                     _ => self.find_answer(function),

@@ -244,6 +244,35 @@ impl<'s> Field<'s> {
         })
     }
 
+    /// Returns `option` with each value that `ids` have, if no other operation that has returned has one of them.
+    pub(super) fn state_rule(&self, option: &str, ids: &[OperationId]) -> Option<String> {
+        let ids = checker_core::sort::distinct(ids.iter().copied());
+        let values = checker_core::sort::distinct(ids.iter().map(|&id| self.value(id)));
+        let mut others = self.bearers.iter().filter(|&&id| {
+            ids.binary_search(&id).is_err() && (option == "--failed-if" || self.history.returned(id).is_some())
+        });
+        // A rule tests only the completion of two events, and a known field may have another name in the file.
+        let is_out_of_reach = self.column.is_of_known_field()
+            || self.history.import().evidence.has_events && !self.column.cells.iter().any(|cell| cell.is_late);
+        if is_out_of_reach
+            || values.len() > 4
+            || values.contains(&FieldValue::ABSENT)
+            || others.any(|&id| values.contains(&self.value(id)))
+        {
+            return None;
+        }
+        let mut rules = Vec::new();
+        for value in values {
+            let (_, text) = self
+                .column
+                .spellings
+                .iter()
+                .find(|(number, _)| *number == value.number)?;
+            rules.push(format!("{option} {}={text}", self.column.name));
+        }
+        Some(rules.join(" "))
+    }
+
     /// Starts a reading in which the field `says` something, first about the operation `id`.
     pub(super) fn read_as(
         &self,

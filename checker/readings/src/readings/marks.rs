@@ -66,6 +66,48 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     readings
 }
 
+/// Reads a code as a failure, whatever the field is called, if only writes that nobody saw have it. Those that were
+/// seen must all have one other code.
+pub(super) fn find_unseen(field: &Field<'_>) -> Option<Reading> {
+    let survey = field.survey;
+    if !survey.has_failed()
+        || field.counts.len() > CODES_MAX
+        || field.column.is_circumstance
+        || field.is_derived_number()
+    {
+        return None;
+    }
+    let is_seen = &survey.flows().is_seen;
+    let mut codes = Groups::new();
+    for &id in &field.bearers {
+        add_to_group(&mut codes, field.value(id), id);
+    }
+    let has_one_success = codes
+        .iter()
+        .filter(|(_, ids)| ids.iter().any(|id| is_seen[id.index()] == Some(true)))
+        .count()
+        == 1;
+    // An identifier differs in each record, but is of one kind in all. A status has other words for a read.
+    let stems = field
+        .column
+        .spellings
+        .iter()
+        .map(|(_, text)| text.split(' ').next().filter(|_| text.contains(' ')));
+    let has_codes = 2 * field.counts.len() <= field.bearers.len() || checker_core::sort::distinct(stems).len() > 1;
+    codes.retain(|(value, ids)| {
+        value.tone != Tone::Measure
+            && ids
+                .iter()
+                .all(|&id| survey.ending(id) == Ending::Effect && is_seen[id.index()] == Some(false))
+    });
+    let follows = field.follows_client().max(field.follows_key());
+    if !has_one_success || !has_codes || follows.is_some_and(|recurring| recurring > 0) {
+        return None;
+    }
+    let ids = codes.into_iter().flat_map(|(_, ids)| ids).collect();
+    Some(read_as_failed(field, "failed", ids)?.against(Outcome::Fails))
+}
+
 /// Adds the operations whose value speaks against their record.
 pub(super) fn add_stated(field: &Field<'_>, suspects: &mut Suspects) {
     let (survey, history) = (field.survey, field.history);

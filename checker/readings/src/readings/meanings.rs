@@ -62,7 +62,11 @@ pub(super) fn may_be_lifetime(field: &Field<'_>) -> bool {
 pub(super) fn read_as_unknown(field: &Field<'_>, meaning: &'static str, ids: Vec<OperationId>) -> Option<Reading> {
     let first = *ids.iter().min()?;
     let says = "says that this operation, and any like it, did not end as recorded";
-    let reading = field.read_as(meaning, says, first, move |history| history.set_outputs(&ids, None));
+    let rule = field.state_rule("--unknown-if", &ids);
+    let mut reading = field.read_as(meaning, says, first, move |history| history.set_outputs(&ids, None));
+    if let Some(rule) = rule {
+        reading.options[1] = rule;
+    }
 
     Some(reading.against(Outcome::Fails))
 }
@@ -76,7 +80,11 @@ pub(super) fn read_as_failed(field: &Field<'_>, meaning: &'static str, ids: Vec<
     let is_error = marks_writes || field.survey.shapes.is_counter() || field.value(first).tone == Tone::Failure;
     let has_effects = field.survey.count(&ids, Ending::Effect) > 0;
     let says = "says that this operation, and any like it, had no effect or found nothing";
+    let rule = field.state_rule("--failed-if", &ids).filter(|_| is_error);
     let mut reading = field.read_as(meaning, says, first, move |history| fail(history, &ids, is_error));
+    if let Some(rule) = rule {
+        reading.options[1] = rule;
+    }
     reading.is_last = has_effects || is_error;
     Some(reading)
 }

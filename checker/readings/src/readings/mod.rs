@@ -54,7 +54,7 @@ mod variants;
 
 use checker_core::internal::formats::{Column, Sign, Tone};
 
-use checker_core::history::{History, Note, OperationId, OwnedValue, ReadOptions};
+use checker_core::history::{History, Note, OperationId, OwnedValue};
 use field::Field;
 use survey::{Shapes, Survey};
 
@@ -63,11 +63,6 @@ pub const READINGS_MAX: usize = 32;
 
 /// The meaning that leaves a history as it was read.
 pub const LITERAL: &str = "literal";
-
-/// Prepares `options` for a caller that will [`settle`] and [`weigh`]. Only such a caller gets a guess at other names.
-pub fn enable(options: &mut ReadOptions) {
-    options.find_names = Some(super::names::find);
-}
 
 /// What the user has said, which closes readings.
 #[derive(Clone, Debug, Default)]
@@ -79,6 +74,8 @@ pub struct Context {
     pub model: Option<String>,
     /// The initial value, unless it is guessed.
     pub initial: Option<OwnedValue>,
+    /// Whether the user has said how the objects start, if only that it is unknown.
+    pub has_stated_start: bool,
     /// Whether the level ignores the real time between clients.
     pub ignores_real_time: bool,
     /// Whether reads may be stale within a bound.
@@ -87,6 +84,12 @@ pub struct Context {
     pub is_eventual: bool,
     /// Whether reads of nil are known to match any value.
     pub drops_nil_reads: bool,
+    /// Whether the user has said all that the file means, so that no other reading is open.
+    pub is_complete: bool,
+    /// The history before the first guess that may hide a violation, and the refusal for the case that it does.
+    before_guess: Option<Box<(History, Context, String)>>,
+    /// Whether such guesses are left open.
+    is_cautious: bool,
 }
 
 impl Survey<'_> {
@@ -147,6 +150,8 @@ struct Reading {
     against: Option<Outcome>,
     /// Whether the file leaves no doubt that it means this.
     is_certain: bool,
+    /// Whether a violation would look just like it, so that it may be adopted, but no pass may rest on it.
+    may_excuse: bool,
     /// Whether `edit` gives operations other IDs or times, so that no other edit can follow it.
     is_last: bool,
     /// Whether `edit` leaves out what cannot be checked, so that what remains can confirm a failure but no pass.
@@ -171,6 +176,7 @@ impl Reading {
             variation: Variation::default(),
             against: None,
             is_certain: false,
+            may_excuse: false,
             is_last: false,
             is_partial: false,
             explains_field: false,
@@ -211,20 +217,28 @@ impl Reading {
 
     /// Makes this the meaning of `history`, and closes its subject.
     fn adopt(&self, history: &mut History, context: &mut Context) -> Note {
+        let is_assumed = context.assumes(&self.subject, self.meaning);
+        if self.may_excuse && !is_assumed && context.before_guess.is_none() {
+            let refusal = describe(&[self], [Outcome::Fails, Outcome::Passes]);
+            context.before_guess = Some(Box::new((history.clone(), context.clone(), refusal)));
+        }
         (self.edit)(history);
         history.import_mut().evidence.is_partial |= self.is_partial;
         if self.variation.initial.is_some() {
             context.initial.clone_from(&self.variation.initial);
         }
         context.assumed.push((self.subject.clone(), LITERAL.to_owned()));
-        if context.assumes(&self.subject, self.meaning) {
+        if is_assumed || context.is_complete {
             return Note::new("reading", &self.clauses[1]);
         }
         Note::new(
             "reading",
             format!("{} (`{}` overrides)", self.clauses[1], self.options[0]),
         )
-        .guessed()
+        .stated_by(match &self.variation.initial {
+            Some(_) => self.options[1].clone(),
+            None => format!("--assume {}={}", self.subject, self.meaning),
+        })
     }
 }
 
@@ -282,6 +296,14 @@ const OTHERS: [Source; 21] = [
     order::list,
 ];
 
+/// The sources whose certain readings are no guesses: they follow from the fields that have a role, and the options.
+const IMPLIED: [Source; 4] = [
+    answers::list_echoes,
+    numbering::list_stated_totals,
+    objects::list_collections,
+    order::list,
+];
+
 fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
     let mut readings = Vec::new();
     for column in &survey.history.import().evidence.columns {
@@ -330,6 +352,9 @@ fn list_meanings(field: &Field<'_>) -> Vec<Reading> {
     if !is_explained {
         readings.extend(options::find(field));
     }
+    if readings.is_empty() {
+        readings.extend(marks::find_unseen(field));
+    }
     readings
 }
 
@@ -348,25 +373,61 @@ fn list_open(survey: &Survey<'_>, sources: &[Source]) -> Vec<Reading> {
     readings
 }
 
+/// Applies each reading that the user assumes, in the user's order. Some are listed only against one outcome.
+fn adopt_assumed(history: &mut History, context: &mut Context, notes: &mut Vec<Note>) {
+    for (subject, meaning) in context.assumed.clone() {
+        if context.assumes(&subject, LITERAL) {
+            continue;
+        }
+        let shapes = Shapes::of(history);
+        let found = [None, Some(Outcome::Fails), Some(Outcome::Passes)]
+            .into_iter()
+            .find_map(|outcome| {
+                let survey = Survey::new(history, context, shapes, outcome);
+                let mut open = SETTLING
+                    .iter()
+                    .chain(&OTHERS)
+                    .flat_map(|&source| list_open(&survey, &[source]));
+                open.find(|reading| reading.subject == subject && reading.meaning == meaning)
+            });
+        notes.extend(found.map(|reading| reading.adopt(history, context)));
+    }
+}
+
 /// Applies the readings that the file leaves no doubt about, and those that the user assumes. Returns a note on each.
 pub fn settle(history: &mut History, context: &mut Context) -> Vec<Note> {
     let mut notes = Vec::new();
+    context.is_complete |= context.assumes("*", LITERAL);
+    // A client's own order is weighed only after a pass, since it changes how times are shown.
+    let settling = if context.is_complete { &IMPLIED[..3] } else { &SETTLING };
+    if context.is_complete {
+        adopt_assumed(history, context, &mut notes);
+    }
     let mut shapes = Shapes::of(history);
-    let others = if context.assumed.is_empty() { &[][..] } else { &OTHERS };
-    for (index, &source) in SETTLING.iter().chain(others).enumerate() {
+    let others = if context.assumed.is_empty() || context.is_complete {
+        &[][..]
+    } else {
+        &OTHERS
+    };
+    for (index, &source) in settling.iter().chain(others).enumerate() {
         loop {
             let open = list_open(&Survey::new(history, context, shapes, None), &[source]);
             let assumed = open.iter().find(|it| context.assumes(&it.subject, it.meaning));
-            let certain = open.iter().find(|it| it.is_certain && index < SETTLING.len());
+            let certain = open.iter().find(|it| {
+                // The user's meaning for a subject goes before the one that the file suggests.
+                let is_overruled = context.assumed.iter().any(|own| own.0 == it.subject);
+                it.is_certain && index < settling.len() && !is_overruled && !(it.may_excuse && context.is_cautious)
+            });
             let Some(reading) = assumed.or(certain) else { break };
             notes.push(reading.adopt(history, context));
             shapes = Shapes::of(history);
         }
     }
+    adopt_assumed(history, context, &mut notes);
     for (subject, meaning) in &context.assumed {
         if !context.assumes(subject, LITERAL) {
             let text = format!("`--assume {subject}={meaning}`, since this file has no such reading");
-            notes.push(Note::new("not used", text));
+            notes.push(Note::unused(text));
         }
     }
     notes
@@ -394,9 +455,25 @@ pub fn weigh(
     outcome: Outcome,
     check: &dyn Fn(&History, Variation) -> Option<Outcome>,
 ) -> Weighed {
+    if outcome == Outcome::Passes
+        && let Some(before) = context.before_guess.take()
+    {
+        let (mut plain, mut cautious, refusal) = *before;
+        cautious.is_cautious = true;
+        settle(&mut plain, &mut cautious);
+        if check(&plain, Variation::default()) == Some(Outcome::Fails) {
+            return Weighed::Depends(refusal);
+        }
+    }
     let survey = Survey::new(history, context, Shapes::of(history), Some(outcome));
-    let (warning, mut open): (Vec<Reading>, Vec<Reading>) = list_open(&survey, &[&OTHERS[..], &SETTLING].concat())
+    let sources = if context.is_complete {
+        IMPLIED.to_vec()
+    } else {
+        [&OTHERS[..], &SETTLING].concat()
+    };
+    let (warning, mut open): (Vec<Reading>, Vec<Reading>) = list_open(&survey, &sources)
         .into_iter()
+        .filter(|reading| reading.is_certain || !context.is_complete)
         .partition(|reading| reading.only_warns);
     drop(survey);
     // What the file means comes before what it may mean, and an exact meaning before an unknown one.

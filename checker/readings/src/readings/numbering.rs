@@ -37,7 +37,11 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
     let has_other_objects = ["add", "append", "transfer", "enqueue", "push", "insert"]
         .iter()
         .any(|name| shapes.arguments(name) != 0);
-    if !survey.may_be(Outcome::Fails) || survey.context.initial.is_some() || has_other_objects {
+    if !survey.may_be(Outcome::Fails)
+        || survey.context.initial.is_some()
+        || survey.context.has_stated_start
+        || has_other_objects
+    {
         return readings;
     }
     // A failed write of 0 does not settle it: tests that start at 0 write 0 as often as any other value.
@@ -52,6 +56,10 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
             && history.import().nil_reads == 0
             && !history.import().evidence.is_of_jepsen();
         readings.push(reading.chosen_by("--initial null", "--initial 0").at(history, id));
+    }
+    // `--initial unknown` does this exactly, so this reading is only for those who ask.
+    if !survey.context.assumes("initial", "first-read") {
+        return readings;
     }
     let mut starts = Map::default();
     let mut first = None;
@@ -92,6 +100,15 @@ pub(super) fn list_initial_values(survey: &Survey<'_>) -> Vec<Reading> {
     readings
 }
 
+/// A counter starts where `--initial` says.
+pub(super) fn list_stated_totals(survey: &Survey<'_>) -> Vec<Reading> {
+    if survey.context.initial.is_some() {
+        list_totals(survey)
+    } else {
+        Vec::new()
+    }
+}
+
 /// A counter may start anywhere, and an addition may answer with the total before it.
 pub(super) fn list_totals(survey: &Survey<'_>) -> Vec<Reading> {
     let (history, context) = (survey.history, survey.context);
@@ -126,7 +143,8 @@ pub(super) fn list_totals(survey: &Survey<'_>) -> Vec<Reading> {
     least.extend(&read_first);
     // A first total that is off by little is rather an addition that was applied twice.
     let is_certain = read_first.values().any(|&start| start != 0);
-    if least.values().any(|&start| start > 1) || is_certain {
+    let is_open = context.initial.is_some() || !context.has_stated_start;
+    if is_open && (least.values().any(|&start| start > 1) || is_certain) {
         let reading = Reading::new("totals", "relative", move |history| {
             history.edit_all(&|it| {
                 if let Some((total, start)) = integer_answer(it).zip(least.get(&it.op.key())) {

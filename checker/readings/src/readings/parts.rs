@@ -4,7 +4,6 @@
 //! noise is where values travel: they stay within a part, save for the violation, and cross noise as chance has it.
 
 use super::field::{Field, FieldValue};
-use super::marks::CODES_MAX;
 use super::survey::{Ending, INTEGER, Map, Survey};
 use super::{Column, Outcome, Reading};
 use checker_core::history::{Atom, OperationId};
@@ -119,6 +118,8 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     let is_suggested = column.is_named_as_key && is_long || is_named && !is_of_client && !may_be_phase;
     let may_be_confirmed = is_suggested && field.survey.is_checked() && field.survey.has_failed() && travel.across == 0;
     reading = reading.certain_if(is_partition || is_evident || may_be_confirmed);
+    // Replicas that lose each other's writes look exactly like separate tables that work.
+    reading.may_excuse = !is_partition;
     if lacks_keys && !column.name.contains('.') {
         reading.options[1] = format!("--field key={}", column.name);
     }
@@ -246,16 +247,7 @@ fn may_hide_violation(field: &Field<'_>, travel: &Travel) -> bool {
             && travel.contested >= 3 * travel.across.max(1)
             && travel.expected > travel.across
             && field.follows_client().is_none();
-    // A system that ignores the part altogether lets values cross as freely as noise does. So names that nothing
-    // explains stay in doubt.
-    let has_names = field.column.is_named(&PARTS)
-        || field
-            .counts
-            .keys()
-            .all(|value| matches!(value.tone, Tone::Word | Tone::Label));
-    let is_noise = field.column.is_named(&["region", "site", "level", "severity"]);
-    let is_unexplained = has_names && !is_noise && field.counts.len() <= CODES_MAX && field.follows_client().is_none();
-    (is_rare || is_unexplained) && is_interleaved(field)
+    is_rare && is_interleaved(field)
 }
 
 /// Values also stay within the phases of a test, but those follow one another.

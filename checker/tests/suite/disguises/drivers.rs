@@ -134,8 +134,7 @@ fn write(draws: &mut Draws, calls: &[Call], extras: &[Extra]) -> String {
 fn judge(text: &str, model: &str) -> Result<bool, String> {
     let mut options = ReadOptions::default();
     options.keeps_nil_reads = true;
-    readings::enable(&mut options);
-    let (mut history, _) = History::read_as(text.as_bytes(), &options).map_err(|error| error.to_string())?;
+    let mut history = super::meanings::read_guessing(text, options).map_err(|error| error.to_string())?;
     let mut context = Context::default();
     context.model = Some(model.to_owned());
     context.initial = Some(OwnedValue::Null);

@@ -2,6 +2,7 @@
 
 use checker::history::{History, ReadOptions};
 use checker_readings::readings::{self, Context, Outcome, Weighed};
+use checker_readings::{mapping, names};
 
 use super::is_linearizable;
 
@@ -31,10 +32,15 @@ fn decide(history: &History) -> Option<Outcome> {
     Some(if passes { Outcome::Passes } else { Outcome::Fails })
 }
 
+/// Reads `text` with the options that the detection adds.
+pub(super) fn read_guessing(text: &str, mut options: ReadOptions) -> Result<History, checker::history::HistoryError> {
+    let mut files = mapping::Files::new(1, Box::new(|_| Ok(Box::new(text.as_bytes()))));
+    names::propose(&mut files, &mut options)?;
+    Ok(mapping::import(&mut files, &options)?.0)
+}
+
 fn judge(text: &str, assumed: Option<(&str, &str)>) -> Result<Outcome, String> {
-    let mut options = ReadOptions::default();
-    readings::enable(&mut options);
-    let (mut history, _) = History::read_as(text.as_bytes(), &options).map_err(|error| error.to_string())?;
+    let mut history = read_guessing(text, ReadOptions::default()).map_err(|error| error.to_string())?;
     let mut context = Context::default();
     context
         .assumed

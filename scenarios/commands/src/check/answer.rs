@@ -86,7 +86,7 @@ impl Question<'_> {
         })
     }
 
-    pub(super) fn decide_isolation(
+    fn decide_isolation(
         &self,
         history: &History,
         level: Isolation,

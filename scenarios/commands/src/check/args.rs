@@ -3,7 +3,8 @@
 use checker::history::{EventOrder, History, Keys, OwnedValue, ReadOptions, TimeUnit};
 use checker::linearizability::Options;
 use checker::transactions::Isolation;
-use checker_readings::readings::{self, Context};
+use checker_readings::mapping::{self, Condition, Meaning, Rule};
+use checker_readings::readings::Context;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, FromArgMatches, ValueEnum};
 use squall_base::quantity::{self, parse_duration, parse_duration_or_seconds, parse_size};
@@ -14,6 +15,11 @@ const EXAMPLES: &str = "\
 The format is detected from the content: operations or Jepsen's events as JSON, EDN, CSV or TSV, Jepsen's log, Porcupine's
 operations, or Plume's text. What was guessed or not read is printed after the verdict. If an ambiguity in the file would
 change the verdict, `check` stops with an error that names the place, both meanings and the options that decide.
+After a guess or a refusal it prints a whole command with --no-guess, to paste or to correct.
+
+A CONDITION is NAME=VALUE, NAME!=VALUE, NAME (the field is there, and not null, false, 0 or empty) or !NAME, or several
+joined by `&`. NAME is the file's own, such as reply.error, and `*` in VALUE stands for any text. If a record meets
+several, the first of skip, invoke, unknown, failed, absent and refused counts.
 
 A failure shows the first operation that cannot be placed, the smallest part of the history that is already impossible,
 the reason, and the moment. A history in which nothing succeeded, or no read is left, is inconclusive.
@@ -36,6 +42,8 @@ Examples:
   squall check followers.jsonl --model kv --consistency stale:5ms --unit ns
   squall check broadcast.edn --consistency eventual
   squall check export.csv --field call=start --field return=end --op write=update
+  squall check client-*.jsonl --initial unknown
+  squall check ops.jsonl --no-guess --model kv --field key=input.key --unknown-if error
   squall check append.edn --model transactions --consistency serializable
   zcat big.jsonl.gz | squall check - --model register --initial 0 --budget 100000000";
 
@@ -49,15 +57,20 @@ pub(crate) struct CheckArgs {
     // It comes first, since each later field takes its value out of the matches.
     #[command(flatten)]
     pub(super) given: Given,
-    /// A history file, or a test directory (Jepsen's `store/…`, etcd's robustness tests); `-` reads standard input.
-    /// gzip and zstd are decompressed
-    pub(super) history: String,
+    /// The files of one history, or a test directory (Jepsen's `store/…`, etcd's robustness tests); `-` reads standard
+    /// input. gzip and zstd are decompressed
+    #[arg(required = true, value_name = "HISTORY")]
+    pub(super) paths: Vec<String>,
+    /// Guess nothing: read only what the options name, and need `--model`. Other fields are listed, and decide nothing
+    #[arg(long)]
+    pub(super) no_guess: bool,
     /// The model to check against (`squall list models`), `kafka`, or `auto` for the first one that fits all operations
     #[arg(long, default_value = AUTO)]
     pub(super) model: String,
-    /// The initial value of each object, as JSON: null, 5, "five" (including the quotes), or a list
-    #[arg(long, value_name = "JSON")]
-    pub(super) initial: Option<OwnedValue>,
+    /// The initial value of each object, as JSON: null, 5, "five" (including the quotes), or a list. Or `empty`, or
+    /// `unknown` to let each key start with any value
+    #[arg(long, value_name = "JSON", value_parser = initial, allow_negative_numbers = true)]
+    pub(super) initial: Option<Initial>,
     /// Where to find the keys in a Jepsen file; JSON Lines files name them explicitly
     #[arg(long, value_enum, value_name = "WHERE", default_value_t = KeysIn::Auto)]
     pub(super) keys: KeysIn,
@@ -70,21 +83,44 @@ pub(crate) struct CheckArgs {
     /// What gives the real-time order of events
     #[arg(long, value_enum, value_name = "BY", default_value_t = OrderBy::Auto)]
     pub(super) order: OrderBy,
-    /// Read the file's field NAME as FIELD, as in `value=val`; may be repeated
+    /// Read the file's field NAME as FIELD, as in `value=val`, `key=input.key`, `key=table+row` or, for one kind of
+    /// operation, `read.output=val`; may be repeated
     #[arg(long, value_name = "FIELD=NAME", value_parser = field)]
-    field: Vec<(String, String)>,
+    pub(super) field: Vec<(String, String)>,
     /// A field that says nothing about an operation; may be repeated
     #[arg(long, value_name = "NAME")]
-    ignore_field: Vec<String>,
+    pub(super) ignore_field: Vec<String>,
     /// Choose a meaning where the file has several, as in `table=key` or `keys=literal`; may be repeated
     #[arg(long, value_name = "SUBJECT=MEANING", value_parser = renaming)]
     pub(super) assume: Vec<(String, String)>,
     /// Read the file's operation NAME as OPERATION, as in `read=lookup`; may be repeated
     #[arg(long, value_name = "OPERATION=NAME", value_parser = renaming)]
-    op: Vec<(String, String)>,
+    pub(super) op: Vec<(String, String)>,
     /// An operation that changes nothing, to be left out; may be repeated
     #[arg(long, value_name = "NAME")]
-    ignore_op: Vec<String>,
+    pub(super) ignore_op: Vec<String>,
+    /// Leave out the records that meet this condition, as in `phase=setup`; may be repeated
+    #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
+    pub(super) skip_if: Vec<Condition>,
+    /// These records begin an operation, and all others end one, as in `kind=call`; may be repeated
+    #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
+    pub(super) invoke_if: Vec<Condition>,
+    /// These operations may or may not have taken effect, as in `status=timeout`; may be repeated
+    #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
+    pub(super) unknown_if: Vec<Condition>,
+    /// These operations had no effect, as in `error=*refused*`; may be repeated
+    #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
+    pub(super) failed_if: Vec<Condition>,
+    /// These reads found no value, as in `status=404`; may be repeated
+    #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
+    pub(super) absent_if: Vec<Condition>,
+    /// These compare-and-sets, locks and the like answered no, as in `rows=0`; may be repeated
+    #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
+    pub(super) refused_if: Vec<Condition>,
+    /// Whether the detection has found that a read of null found no value.
+    #[arg(skip)]
+    pub(super) has_null_reads: bool,
+
     /// The unit of the file's times. It decides how they are shown, and what a bound such as `stale:5ms` means
     #[arg(long, value_enum, value_name = "UNIT", default_value_t = HistoryTimeUnit::Auto)]
     pub(super) unit: HistoryTimeUnit,
@@ -99,7 +135,7 @@ pub(crate) struct CheckArgs {
     /// Give up with an unknown verdict after this many search steps (default: 10000000, or 50 per operation if that is
     /// more)
     #[arg(long, value_name = "STEPS")]
-    budget: Option<u64>,
+    pub(super) budget: Option<u64>,
     /// Give up with an unknown verdict after this time; a bare number counts seconds
     #[arg(long, value_name = "SECONDS", value_parser = parse_duration_or_seconds)]
     pub(super) time: Option<Duration>,
@@ -122,6 +158,37 @@ pub(crate) struct CheckArgs {
 }
 
 impl CheckArgs {
+    /// Returns what messages call the history.
+    pub(super) fn name(&self) -> String {
+        match self.paths.len() {
+            1 => self.paths[0].clone(),
+            count => format!("{} and {} more", self.paths[0], count - 1),
+        }
+    }
+
+    pub(super) fn initial_value(&self) -> Option<&OwnedValue> {
+        match &self.initial {
+            Some(Initial::Value { value, .. }) => Some(value),
+            _ => None,
+        }
+    }
+
+    pub(super) fn rules(&self) -> Vec<Rule> {
+        let conditions = [
+            &self.skip_if,
+            &self.invoke_if,
+            &self.unknown_if,
+            &self.failed_if,
+            &self.absent_if,
+            &self.refused_if,
+        ];
+        let mut rules = Vec::new();
+        for (meaning, conditions) in Meaning::ALL.into_iter().zip(conditions) {
+            rules.extend(conditions.iter().map(|condition| Rule::new(meaning, condition.clone())));
+        }
+        rules
+    }
+
     /// Returns the maximum number of search steps for `history`.
     pub(super) fn budget(&self, history: &History) -> u64 {
         self.budget.unwrap_or_else(|| Options::steps_for(history))
@@ -130,9 +197,11 @@ impl CheckArgs {
     /// Returns what the user has said about the meaning of the file.
     pub(super) fn context(&self) -> Context {
         let mut context = Context::default();
-        context.assumed.clone_from(&self.assume);
+        context.assumed = mapping::list_readings(&self.assume);
+        context.is_complete = self.no_guess;
         context.model = (self.model != AUTO).then(|| self.model.clone());
-        context.initial.clone_from(&self.initial);
+        context.initial = self.initial_value().cloned();
+        context.has_stated_start = self.initial.is_some();
         context.ignores_real_time = !self.read_options().needs_real_time;
         context.is_stale = matches!(self.consistency, Consistency::Stale(_));
         context.is_eventual = self.consistency == Consistency::Eventual;
@@ -149,23 +218,21 @@ impl CheckArgs {
             OrderBy::File => EventOrder::File,
             OrderBy::Time => EventOrder::Time,
         };
-        options.unit = match self.unit {
-            HistoryTimeUnit::Auto => None,
-            HistoryTimeUnit::Ns => Some(TimeUnit::Nanoseconds),
-            HistoryTimeUnit::Us => Some(TimeUnit::Microseconds),
-            HistoryTimeUnit::Ms => Some(TimeUnit::Milliseconds),
-            HistoryTimeUnit::S => Some(TimeUnit::Seconds),
-            HistoryTimeUnit::None => Some(TimeUnit::None),
-        };
+        options.unit = self.unit.into();
         options.fields.clone_from(&self.field);
         options.ignored_fields.clone_from(&self.ignore_field);
         options.operations.clone_from(&self.op);
         options.ignored_operations.clone_from(&self.ignore_op);
         options.bytes_max = self.memory / 2;
-        readings::enable(&mut options);
+        options.rules = self.rules();
+        options.assumed.clone_from(&self.assume);
+        options.is_complete = self.no_guess;
+        // Otherwise `--keep-nil-reads` puts them last, where stored witnesses expect them.
+        options.keeps_nil_reads =
+            self.has_null_reads || self.no_guess && self.keep_nil_reads && self.model != "versioned-register";
         options.drops_nil_reads = self.drop_nil_reads;
         options.model = (self.model != AUTO).then(|| self.model.clone());
-        options.has_initial_state = self.initial.is_some();
+        options.has_initial_state = self.initial_value().is_some();
         match self.consistency {
             Consistency::Linearizable => {}
             Consistency::Sequential => (options.needs_real_time, options.needs_sessions) = (false, true),
@@ -255,6 +322,40 @@ pub(super) enum HistoryTimeUnit {
     None,
 }
 
+impl From<HistoryTimeUnit> for Option<TimeUnit> {
+    fn from(unit: HistoryTimeUnit) -> Self {
+        match unit {
+            HistoryTimeUnit::Auto => None,
+            HistoryTimeUnit::Ns => Some(TimeUnit::Nanoseconds),
+            HistoryTimeUnit::Us => Some(TimeUnit::Microseconds),
+            HistoryTimeUnit::Ms => Some(TimeUnit::Milliseconds),
+            HistoryTimeUnit::S => Some(TimeUnit::Seconds),
+            HistoryTimeUnit::None => Some(TimeUnit::None),
+        }
+    }
+}
+
+/// How the objects start.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Initial {
+    Value { text: String, value: OwnedValue },
+    Empty,
+    Unknown,
+}
+
+pub(super) fn initial(text: &str) -> Result<Initial, String> {
+    Ok(match text {
+        "empty" => Initial::Empty,
+        "unknown" => Initial::Unknown,
+        _ => Initial::Value {
+            text: text.to_owned(),
+            value: text
+                .parse()
+                .map_err(|error| format!("{error}; or write empty or unknown"))?,
+        },
+    })
+}
+
 /// The consistency level that a history is checked against.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Consistency {
@@ -306,7 +407,7 @@ fn bound(text: &str) -> Result<Bound, String> {
     })
 }
 
-fn renaming(text: &str) -> Result<(String, String), String> {
+pub(super) fn renaming(text: &str) -> Result<(String, String), String> {
     let names = text
         .split_once('=')
         .filter(|(ours, theirs)| !ours.is_empty() && !theirs.is_empty());
@@ -314,12 +415,13 @@ fn renaming(text: &str) -> Result<(String, String), String> {
     Ok((ours.trim().trim_start_matches(':').to_owned(), theirs.to_owned()))
 }
 
-fn field(text: &str) -> Result<(String, String), String> {
+pub(super) fn field(text: &str) -> Result<(String, String), String> {
     let (ours, theirs) = renaming(text)?;
-    if !ReadOptions::FIELDS.contains(&&*ours) {
+    if !mapping::is_field(&ours) {
         return Err(format!(
-            "before `=` comes one of {}, and after it the name in the file",
-            ReadOptions::FIELDS.join(", ")
+            "before `=` comes one of {}, {} or OPERATION.FIELD, and after it the name in the file",
+            ReadOptions::FIELDS.join(", "),
+            mapping::MORE_FIELDS.join(", ")
         ));
     }
     Ok((ours, theirs))

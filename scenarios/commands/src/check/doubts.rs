@@ -1,8 +1,9 @@
 //! Decides the other readings of a file, each as if it were the file: with its own model and initial value.
 
-use crate::check::args::{AUTO, CheckArgs, Consistency};
+use crate::check::args::{AUTO, CheckArgs, Consistency, Initial};
 use crate::check::question::{self, Subject};
 use crate::check::reading::Source;
+use crate::check::start;
 use checker::history::History;
 use checker_readings::readings::{Outcome, Variation};
 
@@ -15,7 +16,12 @@ pub(super) fn decide(
     should_stop: &dyn Fn() -> bool,
 ) -> Option<Outcome> {
     let mut args = args.clone();
-    args.initial = variation.initial.or(args.initial);
+    if let Some(value) = variation.initial {
+        args.initial = Some(Initial::Value {
+            text: value.to_string(),
+            value,
+        });
+    }
     if variation.lacks_real_time && args.consistency != Consistency::Eventual && !checker::kafka::is_kafka(reading) {
         args.consistency = Consistency::Sequential;
     }
@@ -28,5 +34,10 @@ pub(super) fn decide(
     // Nobody is shown why it fails.
     question.options.core_steps_max = 0;
     let held = source.history.bytes() + reading.bytes() + 2 * subject.bytes();
+    if args.initial == Some(Initial::Unknown)
+        && let Some((answer, _)) = start::solve(&question, &subject.history, held).ok()?
+    {
+        return Some(answer.outcome());
+    }
     Some(question.decide(&subject.history, held).ok()?.outcome())
 }

@@ -1,140 +1,128 @@
 //! `squall check`: checks a recorded history against a model.
 //!
-//! `reading` gets the history, `question` settles what is asked of it, and `answer` decides. `doubts` decides again
-//! where the file has a second reading. This module prints the verdict, and `files` then writes the rest.
+//! An `attempt` has `reading` get the history from its `inputs`, `question` settle what is asked of it, and `start` and
+//! `answer` decide. `doubts` decides again where the file has a second reading. This module prints the verdict with its
+//! `statement`, and `files` then writes the rest. After a refusal, `remedies` looks for commands that give a verdict.
 
 mod answer;
 mod args;
+mod attempt;
 mod doubts;
 mod files;
+mod inputs;
 mod question;
 mod reading;
+mod remedies;
+mod start;
+mod statement;
 
 pub(crate) use args::CheckArgs;
 
 use crate::check::answer::Answer;
-use crate::check::args::Consistency;
-use crate::check::question::{Question, Subject};
+use crate::check::args::{Consistency, Initial};
+use crate::check::attempt::{Decided, Session};
+use crate::check::inputs::Inputs;
+use crate::check::question::Question;
 use crate::check::reading::Source;
-use crate::error::Done;
+use crate::check::start::Part;
+use crate::error::{CliError, Done};
 use crate::terminal::options::{Global, OutputFormat};
 use crate::terminal::output::{self, layout, notice};
 use checker::consistency::SequentialOutcome;
 use checker::history::Note;
 use checker::linearizability::Metered;
 use checker::transactions::Isolation;
-use checker_readings::readings::{self, Weighed};
 use squall_base::clock::Stopwatch;
-use squall_base::file_error::FileError;
 use squall_report::check::document::{CheckResult, SequentialResult, VerifyResult};
 use squall_report::check::findings::{FindingsResult, render_findings};
 use squall_report::check::isolation::{IsolationResult, count_anomalies, list_anomalies, render_anomalies};
-use squall_report::check::{Checked, Conclusion};
-use squall_search::store::history::read_witness;
-use std::path::Path;
+use squall_report::check::Checked;
 
 /// Runs `squall check`.
 pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
     let started = Stopwatch::start();
     let should_stop = || args.time.is_some_and(|limit| started.elapsed() >= limit);
-    let mut args = args.clone();
-    question::validate(&args)?;
-    let mut source = reading::read(&mut args, global)?;
-    question::prepare(&args, &mut source, global.verbose);
-    let mut context = args.context();
-    source.notes.extend(readings::settle(&mut source.history, &mut context));
-    // Each replacement closes a reading, so this ends.
-    loop {
-        args.initial.clone_from(&context.initial);
-        let mut subject = Subject::new(&source.history, source.format);
-        let question = question::settle(&args, &mut subject, &should_stop)?;
-        let history = &*subject.history;
-        let answer = match &args.verify {
-            Some(path) => question.verify(history, &read_witness(path, history)?),
-            None => question.decide(history, source.history.bytes() + subject.bytes()),
-        };
-        if answer.is_err() && question::needs_relative(&args, &source.history) {
-            let text = format!("`--model {}`, since only its near relative fits", args.model);
-            source.notes.push(Note::new("not used", text).guessed());
-            args.model = args::AUTO.to_owned();
-            context.model = None;
-            continue;
-        }
-        let answer = answer?;
-        let conclusion = answer.conclude(history);
-        let weighed = if args.verify.is_some() || matches!(conclusion, Conclusion::Unknown(_)) {
-            Weighed::Stands(0)
-        } else {
-            readings::weigh(
-                &source.history,
-                &mut context,
-                answer.outcome(),
-                &|reading, variation| doubts::decide(&args, &source, reading, variation, &should_stop),
-            )
-        };
-        match weighed {
-            Weighed::Stands(count) => {
-                if count > 0 && global.verbose {
-                    subject
-                        .notes
-                        .push(Note::new("other readings", format!("{count}, with the same verdict")));
-                }
-                return Ok(report(global, &question, &source, &subject, &answer, conclusion));
-            }
-            Weighed::Warns(what) => {
-                // A program that reads the document does not see standard error.
-                if global.format == OutputFormat::Json {
-                    subject.notes.push(Note::new("warning", &what));
-                }
-                let exit_code = report(global, &question, &source, &subject, &answer, conclusion);
-                output::warn(&format_args!("{}: {what}", args.history));
-                return Ok(exit_code);
-            }
-            Weighed::Depends(what) => return Err(FileError::bad(Path::new(&args.history), what).into()),
-            Weighed::Replaced(history, note) => {
-                source.history = *history;
-                source.notes.push(note);
-            }
-            _ => unreachable!("`checker` is of the same version, and has no other result"),
-        }
+    question::validate(args)?;
+    let mut session = Session {
+        inputs: Inputs::new(global),
+        should_stop: &should_stop,
+        is_verbose: global.verbose,
+    };
+    let refused = match session.attempt(args, |decided| report(global, &session.inputs, decided)) {
+        Ok(exit_code) => return Ok(exit_code),
+        Err(refused) => refused,
+    };
+    // The error comes first, since the search for commands takes a while.
+    output::print_error(&CliError::Usage(session.inputs.locate(&refused.error.to_string())));
+    session.inputs.is_trial = true;
+    if let Some(text) = remedies::find(&session, args, &refused) {
+        output::print_aside(&text);
     }
+    Err(CliError::Reported(refused.error.exit_code()))
+}
+
+/// Returns the notes of a verdict, with the commands that state its guesses.
+fn complete_notes(global: &Global, inputs: &Inputs<'_>, decided: &Decided<'_>) -> Vec<Note> {
+    let args = decided.question.args;
+    let mut notes = decided.notes.clone();
+    // A program that reads the document does not see standard error.
+    if let Some(warning) = &decided.warning
+        && global.format == OutputFormat::Json
+    {
+        notes.push(Note::new("warning", warning));
+    }
+    for note in &mut notes {
+        note.text = inputs.locate(&note.text);
+    }
+    let mut stated = args.stating(&notes);
+    if !args.no_guess && notes.iter().any(|note| note.is_guess) {
+        notes.push(Note::new("command", stated.command_line()));
+    }
+    if decided.started.part == Part::MayExcuse {
+        stated.initial = Some(Initial::Unknown);
+        notes.push(Note::new("command for any start", stated.command_line()));
+    }
+    notes
 }
 
 /// Prints the verdict, writes the files, and returns the exit code.
-fn report(
-    global: &Global,
-    question: &Question<'_>,
-    source: &Source,
-    subject: &Subject<'_>,
-    answer: &Answer,
-    conclusion: Conclusion,
-) -> u8 {
-    let (args, history) = (question.args, &*subject.history);
-    let mut notes = [&source.notes[..], &subject.notes].concat();
-    if notes.iter().any(|note| note.subject == "reading")
-        && let Some(unknown) = notes.iter_mut().find(|note| note.subject == "unknown fields")
-    {
-        unknown.text += ", unless a reading names them";
-    }
-    let mut model = question.model.unwrap_or_default();
-    if let Answer::Findings(report) = answer {
-        model = report.model;
-        notes.extend(question.model.is_none().then(|| question::note_model(model)));
-        notes.extend(report.notes.iter().map(|note| Note::new("assumed", note)));
-    }
+fn report(global: &Global, inputs: &Inputs<'_>, decided: Decided<'_>) -> u8 {
+    let Decided { question, source, .. } = decided;
+    let args = question.args;
+    let answer = &decided.started.answer;
     let checked = Checked {
-        path: &args.history,
-        history,
-        model,
-        notes: &notes,
-        conclusion,
+        path: &args.name(),
+        history: decided.history,
+        model: match answer {
+            Answer::Findings(report) => report.model,
+            _ => question.model.unwrap_or_default(),
+        },
+        notes: &complete_notes(global, inputs, &decided),
+        conclusion: decided.conclusion,
     };
-    print(global, question, source, &checked, answer);
+    // The anomalies that a failure lists must be from the same start as the failure.
+    let mut open = args.clone();
+    if decided.started.part == Part::HidesFailure {
+        open.initial = Some(Initial::Unknown);
+    }
+    print(
+        global,
+        &Question {
+            args: &open,
+            ..question.clone()
+        },
+        source,
+        &checked,
+        answer,
+    );
     let exit_code = checked.conclusion.exit_code();
     if let Some(compared) = source.store.as_ref().and_then(|store| store.compared(exit_code)) {
         notice(global, &compared);
     }
     files::write(args, global, &checked, answer);
+    if let Some(warning) = &decided.warning {
+        output::warn(&format_args!("{}: {}", args.name(), inputs.locate(warning)));
+    }
     exit_code
 }
 
@@ -203,8 +191,16 @@ fn print_linearizability(
         .map_or_else(String::new, |refusal| refusal.text(layout().width) + "\n");
     // For one database, linearizability is strict serializability, whose anomalies have names.
     if report.refusal().is_some() && report.model == "transactions" && report.keys == 1 {
-        let memory_max = args.memory.saturating_sub(history.bytes());
-        if let Ok(findings) = question.decide_isolation(history, Isolation::StrictSerializable, memory_max) {
+        let mut strict = args.clone();
+        strict.consistency = Consistency::Isolation(Isolation::StrictSerializable);
+        strict.initial.get_or_insert(Initial::Empty);
+        let strict = Question {
+            args: &strict,
+            ..question.clone()
+        };
+        if let Ok(Answer::Isolation(findings)) =
+            start::answer(&strict, history, history.bytes()).map(|started| started.answer)
+        {
             (document.anomalies, document.anomaly_counts) = (list_anomalies(&findings), count_anomalies(&findings));
             details += &render_anomalies(&findings);
         }

@@ -1,7 +1,7 @@
 //! Turns a history that was read into the question to decide: settles its model, its initial value, its unit of time
 //! and the bound on its reads, and notes each choice.
 
-use crate::check::args::{AUTO, Bound, CheckArgs, Consistency, HistoryTimeUnit};
+use crate::check::args::{AUTO, Bound, CheckArgs, Consistency, HistoryTimeUnit, Initial};
 use crate::check::reading::Source;
 use crate::error::CliError;
 use checker::consistency::with_stale_reads;
@@ -60,12 +60,12 @@ impl<'h> Subject<'h> {
 /// Refuses a model or an initial value that no history could make right, before a large file is read.
 pub(super) fn validate(args: &CheckArgs) -> Result<(), CliError> {
     let options = Options {
-        initial: args.initial.clone(),
+        initial: args.initial_value().cloned(),
         ..Options::default()
     };
-    let is_inferred = args.model.starts_with("bank") && args.initial.is_none()
+    let is_inferred = args.model.starts_with("bank") && args.initial_value().is_none()
         || args.model == "transactions"
-        || args.model == "counter" && matches!(args.initial, Some(OwnedValue::Integer(_)));
+        || args.model == "counter" && matches!(args.initial_value(), Some(OwnedValue::Integer(_)));
     if ![AUTO, KAFKA].contains(&&*args.model) && !is_inferred && args.consistency != Consistency::Eventual {
         check_history(&History::new(), &args.model, &options)?;
     }
@@ -83,16 +83,16 @@ pub(super) fn settle<'a>(
         args,
         model: choose_model(args, subject)?,
         options: Options {
-            initial: args.initial.clone(),
+            initial: args.initial_value().cloned(),
             steps_max: args.budget(&subject.history),
             ..Options::default()
         },
         should_stop,
     };
-    restore_reads(question.model, subject);
+    restore_reads(args, question.model, subject);
     settle_initial(&mut question, subject)?;
     if let Consistency::Stale(bound) = &args.consistency {
-        let bound = measure(bound, subject).map_err(|what| FileError::bad(Path::new(&args.history), what))?;
+        let bound = measure(bound, subject).map_err(|what| FileError::bad(Path::new(&args.name()), what))?;
         subject.history = Cow::Owned(with_stale_reads(&subject.history, bound));
     }
     Ok(question)
@@ -151,19 +151,23 @@ fn note_names(source: &mut Source, is_verbose: bool) {
 /// Guesses how to show times that are plain integers. The times of events are shown as their positions.
 fn guess_unit(args: &CheckArgs, source: &mut Source) {
     let history = &mut source.history;
-    let is_open = args.unit == HistoryTimeUnit::Auto && history.import().ticks_per_unit() == Some(1);
+    // With a duration, `--unit` would change how that is read, so it could not state this guess.
+    let may_guess = !args.no_guess && args.field.iter().all(|(ours, _)| ours != "duration");
+    let is_open = may_guess && args.unit == HistoryTimeUnit::Auto && history.import().ticks_per_unit() == Some(1);
     if !is_open || !source.format.has_operations() || history.clock().is_known() {
         return;
     }
     history.set_clock(Clock::guess(history.earliest(), history.latest()));
-    let unit = match history.clock() {
+    let (unit, symbol) = match history.clock() {
         Clock::Counter => return,
-        Clock::Nanoseconds => "nanoseconds",
-        Clock::Microseconds => "microseconds",
-        Clock::Milliseconds => "milliseconds",
+        Clock::Nanoseconds => ("nanoseconds", "ns"),
+        Clock::Microseconds => ("microseconds", "us"),
+        Clock::Milliseconds => ("milliseconds", "ms"),
     };
     let text = format!("read as {unit}, shown in seconds (`--unit` overrides)");
-    source.notes.push(Note::new("times", text).guessed());
+    source
+        .notes
+        .push(Note::new("times", text).stated_by(format!("--unit {symbol}")));
 }
 
 /// Makes a register of a store that has deletes, unless its values are the strings that the model `kv` takes.
@@ -186,7 +190,7 @@ fn adapt_deletes(args: &CheckArgs, subject: &mut Subject<'_>) {
 
 fn choose_model<'a>(args: &'a CheckArgs, subject: &mut Subject<'_>) -> Result<Option<&'a str>, CliError> {
     let history = &subject.history;
-    let model = match &args.initial {
+    let model = match args.initial_value() {
         _ if args.model != AUTO => &args.model,
         _ if kafka::is_kafka(history) => KAFKA,
         _ if args.consistency == Consistency::Eventual => return Ok(None),
@@ -204,7 +208,7 @@ fn choose_model<'a>(args: &'a CheckArgs, subject: &mut Subject<'_>) -> Result<Op
     if model == KAFKA && !matches!(args.consistency, Consistency::Linearizable | Consistency::Eventual) {
         return Err(CliError::Usage(format!(
             "{}: sends and polls are checked as Kafka's logs, at no other level; leave out --consistency",
-            args.history
+            args.name()
         )));
     }
     if args.model == AUTO {
@@ -224,7 +228,7 @@ pub(super) fn note_model(model: &str) -> Note {
         "model",
         format!("{model}, the first that all operations fit (`--model` overrides{other})"),
     )
-    .guessed()
+    .stated_by(format!("--model {model}"))
 }
 
 fn describe_misfit(args: &CheckArgs, history: &History) -> CliError {
@@ -239,12 +243,12 @@ fn describe_misfit(args: &CheckArgs, history: &History) -> CliError {
     );
     CliError::Usage(format!(
         "{}: no model fits all operations of this history; {nearest}",
-        args.history
+        args.name()
     ))
 }
 
 /// Puts back the versions that the importer has set aside, if they are to be checked.
-fn restore_reads(model: Option<&str>, subject: &mut Subject<'_>) {
+fn restore_reads(args: &CheckArgs, model: Option<&str>, subject: &mut Subject<'_>) {
     let has_versions = subject.history.import().versions > 0;
     let mut checked = "the versions are not checked (`--model versioned-register` checks them)";
     if model == Some("versioned-register") {
@@ -252,7 +256,12 @@ fn restore_reads(model: Option<&str>, subject: &mut Subject<'_>) {
         checked = "the versions of reads are checked";
     } else if subject.history.import().nil_reads > 0 {
         let text = "they match any value, as in Knossos (`--keep-nil-reads` overrides)";
-        subject.notes.push(Note::new("reads of nil", text).guessed());
+        let note = Note::new("reads of nil", text);
+        subject.notes.push(if args.drop_nil_reads {
+            note
+        } else {
+            note.stated_by("--drop-nil-reads")
+        });
     }
     if has_versions {
         let text = format!("with versions, [version value]; {checked}");
@@ -262,7 +271,7 @@ fn restore_reads(model: Option<&str>, subject: &mut Subject<'_>) {
 
 fn settle_initial(question: &mut Question<'_>, subject: &mut Subject<'_>) -> Result<(), CliError> {
     let (args, history) = (question.args, &subject.history);
-    if let Some(value @ (OwnedValue::Integer(_) | OwnedValue::Text(_) | OwnedValue::Other(_))) = &args.initial
+    if let Some(value @ (OwnedValue::Integer(_) | OwnedValue::Text(_) | OwnedValue::Other(_))) = args.initial_value()
         && question.model == Some("transactions")
     {
         question.options.initial = Some(fill_registers(history, value));
@@ -270,13 +279,15 @@ fn settle_initial(question: &mut Question<'_>, subject: &mut Subject<'_>) -> Res
     // The model starts at 0, and a reading has moved the totals there.
     if question.model == Some("counter")
         && args.consistency != Consistency::Eventual
-        && matches!(args.initial, Some(OwnedValue::Integer(_)))
+        && matches!(args.initial_value(), Some(OwnedValue::Integer(_)))
     {
         question.options.initial = None;
     }
-    let text = match question.model.filter(|_| args.initial.is_none()) {
-        Some("register" | "cas-register" | "orders" | "transactions") => "null".to_owned(),
-        Some(model @ ("bank" | "bank-overdraft")) => {
+    let text = match question.model.filter(|_| args.initial_value().is_none()) {
+        Some("register" | "cas-register" | "orders" | "transactions") if args.initial.is_none() && !args.no_guess => {
+            "null".to_owned()
+        }
+        Some(model @ ("bank" | "bank-overdraft")) if args.initial != Some(Initial::Empty) => {
             let memory_max = args.memory.saturating_sub(history.bytes());
             question.options.initial = balances::at_start(history, model, memory_max, question.should_stop);
             match &question.options.initial {
@@ -284,8 +295,8 @@ fn settle_initial(question: &mut Question<'_>, subject: &mut Subject<'_>) -> Res
                 None if model == "bank" && balances::are_overdrawn(history) => {
                     return Err(CliError::Usage(format!(
                         "{}: the first read shows an account below zero, which the model bank forbids but \
-                         bank-overdraft allows; choose that, or give the starting balances with --initial",
-                        args.history
+                         bank-overdraft allows; give `--model bank-overdraft`, or the starting balances with --initial",
+                        args.name()
                     )));
                 }
                 // The model will ask for them.
@@ -294,9 +305,13 @@ fn settle_initial(question: &mut Question<'_>, subject: &mut Subject<'_>) -> Res
         }
         _ => return Ok(()),
     };
-    subject
-        .notes
-        .push(Note::new("initial value", text + " (`--initial` overrides)").guessed());
+    let note = Note::new("initial value", text + " (`--initial` overrides)");
+    subject.notes.push(match (&args.initial, &question.options.initial) {
+        (Some(_), _) => note,
+        (None, Some(_)) => note.stated_by("--initial unknown"),
+        // Without guessing, that is the default.
+        (None, None) => note.guessed(),
+    });
     Ok(())
 }
 
@@ -335,7 +350,7 @@ fn measure(bound: &Bound, subject: &mut Subject<'_>) -> Result<u64, String> {
         (true, ..) => {
             return Err(format!(
                 "the file does not say in which unit its times are, so {text} cannot be measured on them; give `--unit` \
-                 with ns, us, ms or s"
+                 as one of `--unit ns`, `--unit us`, `--unit ms` and `--unit s`"
             ));
         }
         (false, _, None) => {

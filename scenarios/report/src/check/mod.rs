@@ -97,11 +97,16 @@ impl Checked<'_> {
         }
         text.extend(self.conclusion.reason().map(|reason| layout.fit(&reason, 2) + "\n"));
         text += details;
-        text.extend(
-            self.notes
-                .iter()
-                .map(|note| layout.fit(&plain::line(&note.to_string()), 2) + "\n"),
-        );
+        for note in self.notes {
+            let line = note.to_string();
+            // A command must stay on one line to be pasted.
+            if note.subject.starts_with("command") {
+                text += &plain::line(&line);
+            } else {
+                text += &layout.fit(&plain::line(&line), 2);
+            }
+            text.push('\n');
+        }
         text
     }
 }
@@ -109,7 +114,8 @@ impl Checked<'_> {
 /// One thing that was guessed about the history, or not read.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct NotePart {
-    /// What it is about, such as `model`, `keys`, `order`, `times`, `initial value` or `unknown fields`.
+    /// What it is about, such as `model`, `keys`, `order`, `times`, `initial value` or `unknown fields`. The text of
+    /// `command` is a command line that states every guess.
     subject: &'static str,
     /// What was assumed or left, and the option that overrides it.
     text: String,

@@ -1,13 +1,13 @@
 //! Reads capsules, results, lists and logs within their limits, through the one reader in `input`.
 
 use crate::error::LoadError;
-use crate::input::{self, Input, Kind, unpack};
+use crate::input::{self, Input, Kind};
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
 use squall_base::json_log::LogReader;
 use squall_engine::capsule::{BYTES_MAX, Capsule};
 use squall_engine::system::binding::{self, Origin};
-use std::io::BufRead;
+
 use std::path::{Path, PathBuf};
 
 pub use crate::input::open_file as open;
@@ -20,14 +20,6 @@ const PACKED_RESULTS_BYTES_MAX: usize = 256 << 20;
 
 /// The maximum length of a log's line, in bytes, if the log is compressed or in UTF-16.
 const PACKED_LINE_BYTES_MAX: u64 = 64 << 20;
-
-/// Opens a file and returns its text, as [`unpack`] does.
-///
-/// # Errors
-/// Fails if the file cannot be read, or is of a format that no command reads.
-pub fn open_unpacked(path: &Path) -> Result<Box<dyn BufRead + Send>, FileError> {
-    unpack(Box::new(open(path)?), path)
-}
 
 /// Returns the path of the file `name` in a directory, or else of what `gzip` or `zstd` has left in its place.
 pub fn find(folder: &Path, name: &str) -> Option<PathBuf> {

@@ -1,24 +1,15 @@
 //! Histories and their witnesses as files. A *history* lists the clients' operations and their results. A *witness* is
 //! an order of those operations that proves the history linearizable.
 
-use crate::error::LoadError;
 use crate::input::{Input, Kind};
 use crate::store::draft::Draft;
-use checker::history::{Format, History, ReadOptions, jsonl};
+use checker::history::{History, jsonl};
 use checker::linearizability::Witness;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
 use squall_base::program;
-use std::io::{BufRead, Read};
+use std::io::Read;
 use std::path::{Path, PathBuf};
-
-/// Reads a history from `text`. Errors cite `name`.
-pub fn read_history(name: &str, text: Box<dyn BufRead>, options: &ReadOptions) -> Result<(History, Format), LoadError> {
-    History::read_as(text, options).map_err(|error| LoadError::History {
-        path: name.to_owned(),
-        error: Box::new(error),
-    })
-}
 
 /// Reads a witness that `squall check --witness` has written.
 pub fn read_witness(path: &Path, history: &History) -> Result<Witness, FileError> {

@@ -1,8 +1,11 @@
 //! Reads a record as one of Jepsen's events.
 
+use crate::formats::builder::clients::Client;
 use crate::formats::edn::Form;
-use crate::formats::options::is_same_name;
-use crate::formats::records::{Client, Dialect, Problem, Record, Role, Spelling, word};
+use crate::formats::records::record::{Problem, Record, Spelling};
+use crate::formats::records::role::{Dialect, Role};
+use crate::formats::text::form::word;
+use crate::formats::text::name::is_same_name;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Type {
@@ -68,7 +71,13 @@ pub(super) fn parse<'f>(record: &'f Record<'f>) -> Result<Parsed<'f>, Problem> {
         return Err(problem.adding("; the type is one of :invoke, :ok, :fail and :info"));
     };
     let kind = word(kind).and_then(|kind| TYPES.iter().find(|(own, _)| kind == *own || is_same_name(kind, own)));
-    let no_type = || Problem::in_field(Role::Type, "`:type` is one of :invoke, :ok, :fail and :info");
+    let no_type = || {
+        Problem::in_field(
+            Role::Type,
+            "`:type` is one of :invoke, :ok, :fail and :info; `--invoke-if`, `--failed-if`, `--unknown-if` and \
+             `--skip-if` say what another word means",
+        )
+    };
     let no_name = || {
         Problem::in_field(
             Role::Op,

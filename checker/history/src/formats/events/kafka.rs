@@ -1,10 +1,13 @@
 //! Reads the operations of Jepsen's and Maelstrom's Kafka tests as the transactions that the module `kafka` checks.
 
-use super::accesses::{Accesses, pair};
 use super::event::{Event, Type};
+use crate::formats::accesses::{Accesses, pair};
+use crate::formats::builder::Builder;
 use crate::formats::edn::Form;
-use crate::formats::records::{Builder, Problem, Role, word};
-use crate::{Atom, Value};
+use crate::formats::records::record::Problem;
+use crate::formats::records::role::Role;
+use crate::formats::text::form::word;
+use crate::value::{Atom, Value};
 
 const WHAT: &str = "an operation of a Kafka test is a vector of [:send key value] and [:poll], completed as [:send key \
                     [offset value]] and [:poll {key [[offset value] …]}]; for a queue, give `--op enqueue=send --op \

@@ -6,13 +6,17 @@
 
 use std::ops::ControlFlow;
 
-use super::accesses::is_transaction;
-use super::event::{self, Parsed, Type};
-use super::kafka;
+use super::event::{Parsed, Type};
+use super::{event, kafka};
+use crate::formats::accesses::is_transaction;
+use crate::formats::builder::Builder;
 use crate::formats::edn::Form;
-use crate::formats::records::{Builder, Dialect, Function, Naming, Record};
-use crate::formats::{Keys, ReadOptions};
-use crate::{HistoryError, Note, Place};
+use crate::formats::error::{HistoryError, Place};
+use crate::formats::options::{Keys, ReadOptions};
+use crate::formats::records::naming::{Function, Naming};
+use crate::formats::records::record::Record;
+use crate::formats::records::role::Dialect;
+use crate::import::Note;
 
 /// The layout of a file's values.
 #[derive(Clone, Copy, Debug, Default)]
@@ -49,6 +53,7 @@ impl<'o> LayoutDetector<'o> {
         let event = match event::parse(record) {
             Ok(Parsed::Client(event)) => event,
             Ok(Parsed::Nemesis(_)) => return ControlFlow::Continue(()),
+            Err(_) if record.is_marker() => return ControlFlow::Continue(()),
             Err(_) => return ControlFlow::Break(()),
         };
         let is_invocation = event.kind == Type::Invoke;
@@ -133,7 +138,7 @@ impl<'o> LayoutDetector<'o> {
             builder.note(match keys {
                 Keys::Auto => {
                     let text = format!("in the values, [key value] ({why}; `--keys none` overrides)");
-                    Note::new("keys", text).guessed()
+                    Note::new("keys", text).stated_by("--keys in-value")
                 }
                 Keys::InValue | Keys::None => Note::new("keys", "in the values, [key value]"),
             });

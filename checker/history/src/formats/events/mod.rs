@@ -2,44 +2,61 @@
 //! completions.
 //!
 //! `event` reads a record, `layout` finds where the keys are, and `order` settles real time. `values` says what the
-//! values of an operation's two events mean, with `accesses` and `kafka`. `nemesis` records the faults.
+//! values of an operation's two events mean, with `kafka`. `nemesis` records the faults, and `skips` leaves out what is
+//! no part of the history.
 
-mod accesses;
 mod event;
 mod kafka;
 mod layout;
 mod nemesis;
 mod order;
+mod skips;
 mod values;
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
-use std::io::BufRead;
+
 use std::ops::ControlFlow;
 
-use super::TimeUnit;
+use super::accesses::{is_transaction, pair};
+use super::builder::Builder;
+use super::builder::clients::Client;
+use super::builder::unknown::{Step, Usage};
 use super::edn::Form;
+use super::error::{HistoryError, Place};
 use super::evidence::Sign;
-use super::records::{Builder, Client, Dialect, Function, Problem, Record, Role, Step, Tone, Usage, shorten};
+use super::files::Files;
+use super::options::{ReadOptions, TimeUnit};
+use super::records::mapper::Adapter;
+use super::records::naming::Function;
+use super::records::record::{Problem, Record};
+use super::records::role::{Dialect, Role};
 use super::syntax::Syntax;
-use crate::sort;
-use crate::{Atom, History, HistoryError, Note, Op, OperationId, Output, Place};
-
-pub(super) use accesses::{Accesses, is_transaction, name_access, read_transfer};
+use super::text::name::shorten;
+use super::text::tone::Tone;
+use crate::import::Note;
+use crate::op::{Op, Output};
+use crate::operation::OperationId;
+use crate::value::Atom;
+use crate::{History, sort};
 use event::{Event, Parsed, Type};
-pub(super) use layout::{Layout, LayoutDetector};
+use layout::{Layout, LayoutDetector};
 use order::Order;
 
 /// The most operations in flight in a file whose events name no process. Each completion is compared with all.
 const UNNAMED_MAX: usize = 1_024;
 
 pub(super) fn read(
-    source: &mut dyn BufRead,
-    syntax: Syntax,
-    layout: Layout,
-    builder: Builder<'_>,
+    files: &mut Files<'_>,
+    options: &ReadOptions,
+    adapter: Option<&dyn Adapter>,
 ) -> Result<History, HistoryError> {
+    let mut builder = Builder::new(Dialect::Events, options);
     let naming = builder.naming;
+    let mut detector = LayoutDetector::new(options);
+    files.look(naming, adapter, usize::MAX, &mut |record| detector.look(record))?;
+    let layout = detector.finish(&mut builder)?;
+    let syntax = files.syntax().ok_or(HistoryError::Empty)?;
     let mut importer = Importer {
         builder,
         layout,
@@ -47,14 +64,16 @@ pub(super) fn read(
         keep: Vec::new(),
         pending: HashMap::default(),
         drains: HashMap::default(),
+        skipping: HashSet::default(),
         signs: Signs::default(),
     };
     let evidence = &mut importer.builder.history.import.evidence;
+    evidence.has_events = true;
     evidence.has_typed_outcomes = true;
     evidence.is_table = matches!(syntax, Syntax::Table(_));
     evidence.has_foreign_events = !matches!(syntax, Syntax::Edn | Syntax::Log | Syntax::Text);
     importer.builder.times.is_of_one_machine = syntax == Syntax::Log;
-    let notes = syntax.read(source, &naming, &mut |record| {
+    let notes = files.import(naming, adapter, &mut |record| {
         importer.import(record).map(ControlFlow::Continue)
     })?;
     importer.builder.history.import.notes.extend(notes);
@@ -73,6 +92,8 @@ struct Importer<'o> {
     /// Each client's operation in flight, excluding drains.
     pending: HashMap<u32, Pending, FxBuildHasher>,
     drains: HashMap<u32, Drain, FxBuildHasher>,
+    /// The clients whose latest event was skipped.
+    skipping: HashSet<u32, FxBuildHasher>,
     signs: Signs,
 }
 
@@ -100,6 +121,8 @@ struct Drain {
 #[derive(Default)]
 struct Signs {
     has_invocations: bool,
+    /// What the first marker lacks. If all records seem to be markers, their names were not understood.
+    first_marker: Option<HistoryError>,
     /// The first completion of a file that began without an invocation, and its process.
     uninvoked: Option<(Place, u32)>,
     /// The first event without a process.
@@ -119,6 +142,9 @@ const NOT_INVOKED: &str = "completes an operation that it did not invoke; check 
 
 impl Importer<'_> {
     fn import(&mut self, record: &Record<'_>) -> Result<(), HistoryError> {
+        if self.skip(record) {
+            return Ok(());
+        }
         for other in &record.fields.others {
             self.builder.count_passed(&other.name);
         }
@@ -317,11 +343,7 @@ impl Importer<'_> {
         let asks = is_invocation && !info.arguments.is_empty() && info.name != "release";
         let (_, value) = self.split_key(event).unwrap_or((&Form::Nil, event.value));
         // A read needs no value, unless that holds its key.
-        let has_pair = record
-            .fields
-            .others
-            .iter()
-            .any(|other| accesses::pair(&other.value).is_some());
+        let has_pair = record.fields.others.iter().any(|other| pair(&other.value).is_some());
         let asks = asks || is_invocation && has_pair;
         if *value != Form::Nil {
             usage.set(Role::Value, false);
@@ -332,6 +354,9 @@ impl Importer<'_> {
             usage.set(Role::Output, answers && *value == Form::Nil);
         }
 
+        if !is_invocation && record.stated.answer(info).is_some() {
+            usage.lack_nothing();
+        }
         self.builder.watch(record, usage)
     }
 
@@ -424,6 +449,15 @@ impl Importer<'_> {
         let Some(id) = pending.id else { return Ok(()) };
         self.mark_final(id, event)?;
         let is_cas = pending.function.info().name == "cas";
+        let stated = event.record.stated;
+        // A `:fail` may be an answer too, as when its error is "not found".
+        if let Some(answer) = stated.answer(pending.function.info())
+            && event.kind != Type::Info
+            && !stated.lacks_answer()
+        {
+            self.builder.complete(id, now, answer);
+            return Ok(());
+        }
         match event.kind {
             Type::Ok => self.complete(id, pending, event)?,
             // A keyword, such as `:timed-out`, is a reason of its own.
@@ -442,7 +476,10 @@ impl Importer<'_> {
                     .iter()
                     .map(|other| &other.value)
                     .chain([event.value]);
-                if import.evidence.has_foreign_events && values.any(|value| Tone::of_value(value).0 == Tone::Timeout) {
+                if import.evidence.has_foreign_events
+                    && !stated.lacks_answer()
+                    && values.any(|value| Tone::of_value(value).0 == Tone::Timeout)
+                {
                     import
                         .evidence
                         .timeouts
@@ -457,8 +494,9 @@ impl Importer<'_> {
 
     fn finish(mut self, unit: Option<TimeUnit>) -> Result<History, HistoryError> {
         if self.order.position() == 0 {
-            return Err(HistoryError::Empty);
+            return Err(self.signs.first_marker.unwrap_or(HistoryError::Empty));
         }
+        self.finish_skips();
         self.builder.settle_unknown()?;
         if let Some(place) = self.signs.unordered_read.filter(|_| self.signs.has_appends) {
             return Err(place.refuse(

@@ -1,6 +1,6 @@
 //! Pairs the events of Jepsen's nemesis into faults with a start and an end.
 
-use crate::{DISTURBANCES_MAX, Disturbance};
+use crate::disturbance::{DISTURBANCES_MAX, Disturbance};
 
 /// Names are truncated to this many characters.
 const NAME_CHARS_MAX: usize = 60;

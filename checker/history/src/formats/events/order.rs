@@ -13,12 +13,15 @@ use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 
 use super::event::Type;
+use crate::formats::builder::Builder;
+use crate::formats::builder::times::Moment;
 use crate::formats::edn::Form;
-use crate::formats::error::PackedPlace;
-use crate::formats::records::{Builder, Moment, Problem, Record, Role};
-use crate::formats::{EventOrder, TimeUnit};
+use crate::formats::error::{HistoryError, PackedPlace, Place};
+use crate::formats::options::{EventOrder, TimeUnit};
+use crate::formats::records::record::{Problem, Record};
+use crate::formats::records::role::Role;
+use crate::import::Note;
 use crate::sort;
-use crate::{HistoryError, Note, Place};
 
 /// What one event says about its place in time.
 #[derive(Clone, Copy)]
@@ -50,6 +53,9 @@ impl Stamp {
 #[derive(Default)]
 pub(super) struct Order {
     stamps: Vec<Stamp>,
+    /// The file of the first event, and the first event of another.
+    first_file: Option<usize>,
+    second_file: Option<Place>,
 }
 
 impl Order {
@@ -99,6 +105,9 @@ impl Order {
             }
             time => time.and_then(Result::ok),
         };
+        if *self.first_file.get_or_insert(record.file) != record.file {
+            self.second_file.get_or_insert(record.place);
+        }
         let last = self.stamps.last();
         let position = u32::try_from(self.stamps.len() + 1);
         self.stamps.push(Stamp {
@@ -127,7 +136,16 @@ impl Order {
         let is_by_time = match options.order {
             EventOrder::File => false,
             EventOrder::Time => true,
+            // The order in which the user has named the files says nothing.
+            EventOrder::Auto if self.second_file.is_some() && untimed.is_none() => true,
             EventOrder::Auto => {
+                if let Some(place) = self.second_file
+                    && options.needs_real_time
+                    && !self.counting().all(|stamp| stamp.has_index)
+                {
+                    return Err(place.refuse("without a `time`, nothing orders the events of several files; name it with `--field time=NAME`, or \
+                         give `--consistency sequential`, or `--order file` if each file follows the one before"));
+                }
                 self.follow_index(builder, untimed.is_none())?;
                 self.compare_with_times(builder, untimed.is_none())?
             }
@@ -229,7 +247,7 @@ impl Order {
             let text = format!(
                 "by `time`; {descent}, and the file's own order shows nothing concurrent (`--order file` overrides)"
             );
-            builder.note(Note::new("order", text).guessed());
+            builder.note(Note::new("order", text).stated_by("--order time"));
             return Ok(true);
         }
         if !options.needs_real_time {
@@ -251,12 +269,15 @@ impl Order {
         }
         // A bound on staleness is measured on the times, so they must ascend.
         if options.needs_durations {
-            builder.note(Note::new("order", format!("by `time`; {descent} (`--order` overrides)")).guessed());
+            builder.note(
+                Note::new("order", format!("by `time`; {descent} (`--order` overrides)")).stated_by("--order time"),
+            );
             return Ok(true);
         }
         let places = self.number_positions(false);
         let mut other = Order {
             stamps: self.stamps.clone(),
+            ..Order::default()
         };
         other.sort_by_time();
         let mut by_time = vec![0; places.len()];
@@ -266,7 +287,9 @@ impl Order {
         builder.history.import.by_time = by_time;
         builder.history.import.evidence.disordered_line = line;
         let text = format!("the file's, although {descent} (`--order time` overrides)");
-        builder.note(Note::new("order", text).guessed());
+        // No option names the order of the indices.
+        let is_of_file = self.stamps.is_sorted_by_key(|stamp| stamp.position);
+        builder.note(Note::new("order", text).stated_by(if is_of_file { "--order file" } else { "" }));
         Ok(false)
     }
 

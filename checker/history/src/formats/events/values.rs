@@ -1,17 +1,24 @@
 //! Says what the values of an operation's two events mean: the key, the arguments and the answer.
 
-use super::accesses::{self, Accesses, fill_in, is_read, is_same_access, is_unordered, items, pair};
 use super::event::{Event, Type};
 use super::{Drain, Importer, Pending, kafka};
-use crate::formats::Keys;
+use crate::formats::accesses::{
+    Accesses, fill_in, is_read, is_same_access, is_unordered, items, pair, read_transfer, stepped,
+};
 use crate::formats::edn::Form;
+use crate::formats::error::Place;
 use crate::formats::evidence::Sign;
-use crate::formats::grammar::parse_flag;
-use crate::formats::operations::stepped;
-use crate::formats::records::{Function, Problem, Role, Tone, is_zero, word};
+use crate::formats::options::Keys;
+use crate::formats::records::naming::Function;
+use crate::formats::records::record::Problem;
+use crate::formats::records::role::Role;
+use crate::formats::text::form::{is_zero, word};
+use crate::formats::text::grammar::parse_flag;
+use crate::formats::text::tone::Tone;
 use crate::import::ReadVersion;
-use crate::op::ARGUMENTS_MAX;
-use crate::{Atom, Op, OperationId, Output, Place};
+use crate::op::{ARGUMENTS_MAX, Op, Output};
+use crate::operation::OperationId;
+use crate::value::Atom;
 
 fn wrong(what: impl Into<String>) -> Problem {
     Problem::in_field(Role::Value, what)
@@ -72,7 +79,7 @@ impl Importer<'_> {
                 let accesses = self.read_accesses(function, event, value)?;
                 self.builder.intern_list(&accesses.asked)
             }
-            _ if info.name == "transfer" => accesses::read_transfer(builder, value),
+            _ if info.name == "transfer" => read_transfer(builder, value),
             _ => match function {
                 Function::Step(steps) => stepped(steps, value),
                 _ => builder.intern(value),
@@ -181,7 +188,11 @@ impl Importer<'_> {
         } else {
             self.read_answer(id, pending, event, value)?
         };
-        let keeps_nil = event.is_exact() || self.builder.options.keeps_nil_reads;
+        let options = self.builder.options;
+        // Outside Jepsen's syntax, it would be a guess that null means anything but null.
+        let is_plain =
+            options.is_complete && !options.drops_nil_reads && self.builder.history.import.evidence.has_foreign_events;
+        let keeps_nil = event.is_exact() || options.keeps_nil_reads || is_plain;
         let (history, now) = (&mut self.builder.history, self.order.position());
         let mut operation = history.operation(id);
         let is_dropped = matches!(operation.op, Op::Read { .. }) && *value == Form::Nil && !keeps_nil;
@@ -249,7 +260,7 @@ impl Importer<'_> {
             }
             _ => None,
         };
-        if let Some(echo) = echo.filter(|_| self.builder.options.weighs_readings()) {
+        if let Some(echo) = echo.filter(|_| self.builder.options.weighs_readings) {
             self.builder.sign(id, Sign::Echo(echo));
             return Ok(acknowledged);
         }

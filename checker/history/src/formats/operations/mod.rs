@@ -2,37 +2,51 @@
 
 mod response;
 
-use std::io::BufRead;
 use std::ops::ControlFlow;
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::ReadOptions;
+use super::accesses::{Accesses, is_transaction, name_access, read_transfer, stepped};
+use super::builder::Builder;
+use super::builder::clients::Client;
+use super::builder::times::Moment;
+use super::builder::unknown::{Step, Usage};
 use super::edn::Form;
-use super::error::PackedPlace;
-use super::events::{Accesses, is_transaction, name_access, read_transfer};
+use super::error::{HistoryError, PackedPlace, Place};
 use super::evidence::Sign;
-use super::grammar::parse_text;
-use super::records::{Builder, Client, Dialect, Function, Moment, Problem, Record, Role, Step, Usage, word};
+use super::files::Files;
+use super::options::ReadOptions;
+use super::records::mapper::Adapter;
+use super::records::naming::Function;
+use super::records::record::{Problem, Record};
+use super::records::role::{Dialect, Role};
+use super::rules::Meaning;
 use super::syntax::Syntax;
-use crate::op::ARGUMENTS_MAX;
-use crate::sort;
-use crate::{Atom, History, HistoryError, Op, OpInfo, OperationId, Output, Place};
+use super::text::form::word;
+use crate::op::{ARGUMENTS_MAX, Op, OpInfo, Output};
+use crate::operation::OperationId;
+use crate::value::Atom;
+use crate::{History, sort};
 use response::{is_answer, is_unset, refuse_answer};
 
-pub(super) fn read(source: &mut dyn BufRead, syntax: Syntax, options: &ReadOptions) -> Result<History, HistoryError> {
+pub(super) fn read(
+    files: &mut Files<'_>,
+    options: &ReadOptions,
+    adapter: Option<&dyn Adapter>,
+) -> Result<History, HistoryError> {
     let mut importer = Importer {
         builder: Builder::new(Dialect::Operations, options),
         places: Vec::new(),
         exact: Vec::new(),
         keyless: None,
+        failed: Vec::new(),
         omitted: [None, None, None],
         is_given: [false; 3],
     };
-    importer.builder.history.import.evidence.is_table = matches!(syntax, Syntax::Table(_));
+    importer.builder.history.import.evidence.is_table = matches!(files.syntax(), Some(Syntax::Table(_)));
     let naming = importer.builder.naming;
-    let notes = syntax.read(source, &naming, &mut |record| {
+    let notes = files.import(naming, adapter, &mut |record| {
         importer.import(record).map(ControlFlow::Continue)
     })?;
     importer.builder.history.import.notes.extend(notes);
@@ -47,6 +61,8 @@ struct Importer<'o> {
     exact: Vec<Interval>,
     /// The first operation that needs a key and has no field for it.
     keyless: Option<Place>,
+    /// The operations that a rule calls failed. They stay in the history until their times are settled.
+    failed: Vec<OperationId>,
     /// For `return`, `output` and `ok`: the error for the first record that lacks it, and whether any has it.
     omitted: [Option<HistoryError>; 3],
     is_given: [bool; 3],
@@ -95,6 +111,16 @@ impl Importer<'_> {
     /// Adds the operation of `record`, unless it returns before its call: then returns those two times.
     #[inline]
     fn add(&mut self, record: &Record<'_>) -> Result<Option<(Moment, Moment)>, Problem> {
+        // What is left out needs neither a client nor times.
+        if !self.builder.options.ignored_operations.is_empty()
+            && record
+                .given(Role::Op)
+                .and_then(word)
+                .is_some_and(|name| self.builder.naming.function(name) == Ok(Function::Ignored))
+        {
+            self.builder.history.import.other_requests += 1;
+            return Ok(None);
+        }
         let (Some(client), Some(name), Some(call)) = (
             record.given(Role::Client),
             record.given(Role::Op),
@@ -102,7 +128,8 @@ impl Importer<'_> {
         ) else {
             return Err(describe_missing(record));
         };
-        if record.field(Role::Return).is_none() {
+        let lacks_answer = record.stated.lacks_answer();
+        if record.field(Role::Return).is_none() && !lacks_answer {
             self.omit(RETURN, record, || describe_missing(record))?;
         }
         let client =
@@ -124,8 +151,12 @@ impl Importer<'_> {
             .given(Role::Return)
             .filter(|end| !Moment::is_never(end, call) || record.given(Role::Output).is_some_and(is_answer));
         self.is_given[RETURN] |= returned.is_some();
+        let returned = returned.filter(|_| !lacks_answer);
         let id = OperationId::new(self.builder.history.len()).ok_or_else(|| Problem::whole("too many operations"))?;
         self.account(record, client, function, returned.is_some())?;
+        if record.stated.has(Meaning::Failed) && !record.stated.has(Meaning::Unknown) {
+            self.failed.push(id);
+        }
         let mut op = self.read_request(record, function)?;
         if let (
             Function::Step(..0),
@@ -139,8 +170,9 @@ impl Importer<'_> {
         }
         let mut output = match returned {
             Some(_) => Some(self.read_response(record, function.info(), id)?),
+            None if lacks_answer => None,
             None => {
-                refuse_answer(record)?;
+                refuse_answer(record, self.builder.options)?;
                 None
             }
         };
@@ -210,7 +242,7 @@ impl Importer<'_> {
     /// Notes that `record` lacks the field at `index` of `omitted`.
     fn omit(&mut self, index: usize, record: &Record<'_>, describe: impl Fn() -> Problem) -> Result<(), Problem> {
         let has_answer = index == RETURN && record.given(Role::Output).is_some_and(is_answer);
-        if has_answer || !self.builder.options.weighs_readings() {
+        if has_answer || !self.builder.options.weighs_readings {
             return Err(describe());
         }
         self.omitted[index].get_or_insert_with(|| self.builder.explain(describe(), record));
@@ -247,7 +279,7 @@ impl Importer<'_> {
         }
         let answers_in_value = info.arguments.is_empty() && record.given(Role::Value).is_some();
         // The readings judge what may be the total of an addition or the token of a lock.
-        let is_optional = self.builder.options.weighs_readings()
+        let is_optional = self.builder.options.weighs_readings
             && (info.name == "add" || record.given(Role::Ok).is_some() && info.answers_done);
         if has_result && !is_optional || !info.answers_value {
             set(
@@ -259,6 +291,10 @@ impl Importer<'_> {
         for other in &record.fields.others {
             self.builder.count_passed(&other.name);
         }
+        // The user has said why this record lacks an answer, so no other field stands for one.
+        if record.stated.lacks_answer() || record.stated.answer(info).is_some() {
+            usage.lack_nothing();
+        }
         self.builder.watch(record, usage)
     }
 
@@ -269,7 +305,11 @@ impl Importer<'_> {
         let key = intern(Role::Key, record.field(Role::Key).unwrap_or(&Form::Nil))?;
         let missing = |role| {
             let problem = record.describe_missing(&[role], Dialect::Operations);
-            problem.adding("; write null for no value")
+            problem.adding(if role == Role::From {
+                "; write null for no value, or give `--assume expected=omitted`"
+            } else {
+                "; write null for no value"
+            })
         };
         let require = |role| record.field(role).ok_or_else(|| missing(role));
         let mut arguments = [Atom::Null; ARGUMENTS_MAX];
@@ -317,11 +357,23 @@ impl Importer<'_> {
         };
         match unused
             .iter()
-            .find(|&&role| record.field(role).is_some_and(|form| !is_unset(form)))
+            .find(|&&role| record.field(role).is_some_and(|form| !is_unset(form)) && !self.may_ignore(record, role))
         {
             Some(&role) => Err(describe_unexpected(role, info)),
             None => Ok(Op::of(function.row(), key, arguments)),
         }
+    }
+
+    /// Returns whether `record` may have a `role` that its operation does not take: all is said, or the user has given
+    /// one field two roles.
+    fn may_ignore(&self, record: &Record<'_>, role: Role) -> bool {
+        let options = self.builder.options;
+        let is_named = options.find_field(Dialect::Operations.name(role)).is_some();
+        options.is_complete
+            || is_named
+                && [Role::Value, Role::Output]
+                    .iter()
+                    .any(|&other| other != role && record.field(other) == record.field(role))
     }
 
     fn finish(mut self) -> Result<History, HistoryError> {
@@ -362,9 +414,22 @@ impl Importer<'_> {
         }
         let places = self.places.iter().map(|&place| Place::from(place));
         history.import.evidence.lines = places.clone().map(|place| place.line as u32).collect();
+        leave_out_failed(history, &self.failed);
         self.builder
             .finish(&|line| places.clone().find(|place| place.line == line))
     }
+}
+
+fn leave_out_failed(history: &mut History, failed: &[OperationId]) {
+    if failed.is_empty() {
+        return;
+    }
+    let mut keep = vec![true; history.len()];
+    for &id in failed {
+        keep[id.index()] = false;
+        history.import.failed.push(history.operation(id));
+    }
+    history.retain_operations(&keep);
 }
 
 /// Returns whether a transaction is written as a history holds it, or else so that only a model can judge it.
@@ -380,22 +445,6 @@ fn is_canonical(accesses: &Form<'_>) -> bool {
         },
         _ => !matches!(access, Form::Map(_)),
     })
-}
-
-/// Returns `steps` times `value`, treating nil as 1.
-pub(super) fn stepped(steps: i64, value: &Form<'_>) -> Result<Atom, Problem> {
-    match word(value)
-        .map(|text| parse_text(text.trim_end_matches('-')))
-        .as_ref()
-        .unwrap_or(value)
-    {
-        Form::Nil => Ok(Atom::Integer(steps)),
-        Form::Integer(amount) if amount.checked_mul(steps).is_some() => Ok(Atom::Integer(steps * amount)),
-        _ => Err(Problem::in_field(
-            Role::Value,
-            "a counter goes up or down by an integer, or by one where the value is null",
-        )),
-    }
 }
 
 fn describe_missing(record: &Record<'_>) -> Problem {

@@ -3,9 +3,17 @@
 use super::{Importer, OK, OUTPUT, describe_unexpected};
 use crate::formats::edn::Form;
 use crate::formats::evidence::Sign;
-use crate::formats::grammar::parse_flag;
-use crate::formats::records::{Dialect, Problem, Record, Role, Tone, is_zero, word};
-use crate::{Atom, OpInfo, OperationId, Output};
+use crate::formats::options::ReadOptions;
+use crate::formats::records::record::{Problem, Record};
+use crate::formats::records::role::{Dialect, Role};
+use crate::formats::rules::Meaning;
+use crate::formats::text::form::{is_zero, spell, word};
+use crate::formats::text::grammar::parse_flag;
+use crate::formats::text::tone::Tone;
+use crate::import::Note;
+use crate::op::{OpInfo, Output};
+use crate::operation::OperationId;
+use crate::value::Atom;
 
 impl Importer<'_> {
     /// Returns whether a transaction that reads has returned with neither results nor `ok`, as one that aborted does.
@@ -14,7 +22,7 @@ impl Importer<'_> {
         let (Atom::List(accesses), Some(Output::Value(Atom::List(results)))) = (accesses, output) else {
             return false;
         };
-        self.builder.options.weighs_readings()
+        self.builder.options.weighs_readings
             && record.given(Role::Ok).is_none()
             && history.list(results).is_empty()
             && history
@@ -31,6 +39,9 @@ impl Importer<'_> {
         info: &OpInfo,
         id: OperationId,
     ) -> Result<Output<Atom>, Problem> {
+        if let Some(answer) = record.stated.answer(info) {
+            return Ok(answer);
+        }
         let takes_value = matches!(info.arguments, ["value"] | [_, _]);
         let (output, role) = match (
             record.field(Role::Output),
@@ -38,7 +49,15 @@ impl Importer<'_> {
         ) {
             (None, Some(value)) if info.answers_value => (Some(value), Role::Value),
 
-            (output, Some(value)) if !is_unset(value) && output != Some(value) => {
+            // Null beside a value is too unclear even if all is said, unless the user has named the answer.
+            (output, Some(value))
+                if !is_unset(value)
+                    && output != Some(value)
+                    && !(self.builder.options.is_complete
+                        && (output != Some(&Form::Nil)
+                            || !info.answers_value
+                            || self.builder.options.find_field("output").is_some())) =>
+            {
                 return Err(describe_unexpected(Role::Value, info));
             }
             (output, _) => (output, Role::Output),
@@ -49,6 +68,16 @@ impl Importer<'_> {
             given.is_some() || role == Role::Output && output.is_some() && info.arguments.is_empty();
         self.is_given[OK] |= info.answers_done && (done.is_some() || given.is_some());
         if let Some(done) = done.filter(|_| !info.answers_done) {
+            if !done
+                && info.answers_ok
+                && self.builder.options.is_complete
+                && !self.builder.options.assumes("errors", "stated")
+            {
+                self.builder.note(Note::new(
+                    "not read",
+                    "`ok` false on operations that cannot answer no (`--failed-if` or `--unknown-if` reads it)",
+                ));
+            }
             self.builder.keep("ok", &Form::Boolean(done), id)?;
             let evidence = &mut self.builder.history.import.evidence;
             evidence.has_needless_ok |= done && (given.is_none() || !info.arguments.is_empty());
@@ -62,7 +91,7 @@ impl Importer<'_> {
                 && done != Some(false)
                 && !others.any(|other| matches!(Tone::of_value(&other.value), (Tone::Denial, _) | (Tone::Number, 404)))
             {
-                self.omit(OUTPUT, record, || describe_unanswered(record, Role::Output))?;
+                self.omit(OUTPUT, record, || describe_unanswered(record, Role::Output, info))?;
                 self.builder.sign(id, Sign::NoOutput);
             }
             if done == Some(false) && given.is_some_and(is_zero) {
@@ -131,12 +160,14 @@ impl Importer<'_> {
             _ if info.answers_value && output.is_some() && given.is_none() && record.field(Role::Ok).is_none() => {
                 Output::Value(Atom::Null)
             }
-            _ if info.answers_value && output.is_some() && !self.builder.options.weighs_readings() => {
+            _ if info.answers_value && output.is_some() && !self.builder.options.weighs_readings => {
                 Output::Value(Atom::Null)
             }
-            _ if given.is_some_and(is_answer) => return Err(describe_unanswered(record, Role::Ok)),
+            // The user has said how a no is written, and this is none.
+            _ if self.builder.options.has_rule(Meaning::Refused) => Output::Done(true),
+            _ if given.is_some_and(is_answer) => return Err(describe_unanswered(record, Role::Ok, info)),
             _ => {
-                self.omit(OK, record, || describe_unanswered(record, Role::Ok))?;
+                self.omit(OK, record, || describe_unanswered(record, Role::Ok, info))?;
                 self.builder.sign(id, Sign::NoOutput);
                 Output::Done(false)
             }
@@ -166,17 +197,29 @@ pub(super) fn is_answer(output: &Form<'_>) -> bool {
 }
 
 /// Fails if a record whose outcome is unknown has one all the same.
-pub(super) fn refuse_answer(record: &Record<'_>) -> Result<(), Problem> {
+pub(super) fn refuse_answer(record: &Record<'_>, options: &ReadOptions) -> Result<(), Problem> {
     if record.given(Role::Output).is_some_and(is_answer) || record.given(Role::Ok).and_then(parse_flag) == Some(true) {
-        return Err(Problem::whole(
-            "the outcome is unknown (`return` is null), so there can be no `output` and no `ok`; remove it, or give \
-             the return",
-        ));
+        return Err(Problem::whole(format!(
+            "the outcome is unknown (`return` is null), so there can be no `output` and no `ok`; remove it, give the \
+             return, or give `--unknown-if {}={}`",
+            options.find_field("return").unwrap_or("return"),
+            record.field(Role::Return).and_then(spell).unwrap_or("null".into())
+        )));
     }
     Ok(())
 }
 
-fn describe_unanswered(record: &Record<'_>, role: Role) -> Problem {
+fn describe_unanswered(record: &Record<'_>, role: Role, info: &OpInfo) -> Problem {
     let problem = record.describe_missing(&[role], Dialect::Operations);
-    problem.adding("; an operation that has returned has an answer, which may be null")
+    let remedy = if role == Role::Ok {
+        format!(
+            "`--assume {}=succeeds` takes it for yes, unless `--refused-if` says no",
+            info.name
+        )
+    } else {
+        "`--assume reads=omitted` takes it for null".to_owned()
+    };
+    problem.adding(&format!(
+        "; an operation that has returned has an answer, which may be null; {remedy}"
+    ))
 }

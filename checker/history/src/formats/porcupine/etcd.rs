@@ -1,10 +1,10 @@
 //! Reads the requests and responses of etcd's robustness tests, in today's shape and in the flatter one of 2023.
 
-use super::Outcome;
-use super::object::{self, FieldError, Object};
+use super::object::{FieldError, Object};
+use super::{Outcome, object};
+use crate::formats::builder::Builder;
 use crate::formats::edn::Form;
-use crate::formats::records::Builder;
-use crate::{Atom, Value};
+use crate::value::{Atom, Value};
 
 const REQUEST: &str = "Type LeaseGrant LeaseRevoke Range Txn Defragment Compact";
 const RESPONSE: &str = "Txn Range LeaseGrant LeaseRevoke Defragment Compact ClientError Revision member-id Persisted \

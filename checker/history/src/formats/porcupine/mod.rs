@@ -9,17 +9,25 @@ mod etcd;
 mod object;
 mod translate;
 
-use std::io::BufRead;
+use std::ops::ControlFlow;
 
+use super::builder::Builder;
+use super::builder::clients::Client;
+use super::builder::times::Moment;
 use super::edn::Form;
+use super::error::{HistoryError, Place};
+use super::files::Files;
 use super::operations::find_overlap;
-use super::options::plain_name;
-use super::records::{Builder, Client, Dialect, Moment, Tone};
-use super::syntax::json;
-use super::syntax::objects::Objects;
-use super::{ReadOptions, TimeUnit};
-use crate::{Atom, History, HistoryError, Note, Op, OperationId, Output, Place, Value};
-
+use super::options::{ReadOptions, TimeUnit};
+use super::records::naming::Naming;
+use super::records::role::Dialect;
+use super::text::name::plain_name;
+use super::text::tone::Tone;
+use crate::History;
+use crate::import::Note;
+use crate::op::{Op, Output};
+use crate::operation::OperationId;
+use crate::value::{Atom, Value};
 use object::{FieldError, Object};
 
 /// One operation of the file.
@@ -45,21 +53,23 @@ enum Outcome {
     Unknown,
 }
 
-pub(super) fn read(source: &mut dyn BufRead, options: &ReadOptions) -> Result<History, HistoryError> {
+pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<History, HistoryError> {
     let mut builder = Builder::new(Dialect::Events, options);
-    let (mut objects, mut calls, mut bytes) = (Objects::new(source), Vec::new(), 0);
+    let mut calls = Vec::new();
+    let mut bytes = 0;
     let mut has_clients = false;
-    while let Some(object) = objects.next()? {
-        let form = json::parse(object.text, object.place)?;
+    let notes = files.import(Naming::new(None, options), None, &mut |record| {
+        let fields = record.fields.others.drain(..);
+        let form = Form::Map(fields.map(|field| (Form::Text(field.name), field.value)).collect());
         has_clients = has_clients || Object::of(&form).get("ClientId").is_some();
-        let call = read_call(&mut builder, &form, object.place);
-        let call = call.map_err(|error| error.locate(object.text, object.place))?;
+        let call = read_call(&mut builder, &form, record.place);
+        let call = call.map_err(|error| error.locate(record.text, record.place))?;
         // An operation that is left out takes time too.
         bytes += 2 * size_of::<Call>();
         match call {
             Some(call) => {
                 let kept = keep_others(&mut builder, &form, calls.len(), &call);
-                kept.map_err(|error| error.locate(object.text, object.place))?;
+                kept.map_err(|error| error.locate(record.text, record.place))?;
                 if let Request::Etcd(request) = &call.request {
                     bytes += request.bytes();
                 }
@@ -67,8 +77,9 @@ pub(super) fn read(source: &mut dyn BufRead, options: &ReadOptions) -> Result<Hi
             }
             None => builder.history.import.other_requests += 1,
         }
-        builder.limit(bytes, object.place)?;
-    }
+        builder.limit(bytes, record.place).map(ControlFlow::Continue)
+    })?;
+    builder.history.import.notes.extend(notes);
     if bytes == 0 {
         return Err(HistoryError::Empty);
     }

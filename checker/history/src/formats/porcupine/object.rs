@@ -2,9 +2,12 @@
 
 use std::borrow::Cow;
 
+use crate::formats::builder::Builder;
 use crate::formats::edn::Form;
-use crate::formats::records::{Builder, Problem, is_zero, shorten, word};
-use crate::{HistoryError, Place};
+use crate::formats::error::{HistoryError, Place};
+use crate::formats::records::record::Problem;
+use crate::formats::text::form::{is_zero, word};
+use crate::formats::text::name::shorten;
 
 /// What is wrong with a field, and how to mend it.
 pub(super) struct FieldError {

@@ -8,10 +8,16 @@
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::etcd::{self, Condition, Found, Range, Step};
-use super::{Call, Request};
-use crate::formats::records::{Builder, Problem, Scale};
-use crate::{Atom, History, HistoryError, Note, Op, Output, Place, Value};
+use super::etcd::{Condition, Found, Range, Step};
+use super::{Call, Request, etcd};
+use crate::History;
+use crate::formats::builder::Builder;
+use crate::formats::builder::times::Scale;
+use crate::formats::error::{HistoryError, Place};
+use crate::formats::records::record::Problem;
+use crate::import::Note;
+use crate::op::{Op, Output};
+use crate::value::{Atom, Value};
 
 /// Adds the operations of `calls`, which hold `bytes` of memory. Returns the place of each operation.
 pub(super) fn translate(

@@ -1,195 +1,10 @@
 //! What the names of fields and of operations mean, with the user's own names.
 
-use super::nearest::nearest;
-use super::{separate_words, shorten};
-use crate::formats::options::{ReadOptions, is_same_name, plain_name};
-use crate::formats::read::Adapter;
-use crate::{OPERATIONS, OpInfo};
-
-/// What a record stands for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Dialect {
-    /// A whole operation, with both of its times.
-    Operations,
-    /// An invocation or a completion, as in Jepsen.
-    Events,
-}
-
-/// The meaning of a field.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
-    Client,
-    Op,
-    Key,
-    Value,
-    From,
-    To,
-    Output,
-    Ok,
-    Call,
-    Return,
-    Type,
-    Index,
-    Time,
-    /// Marks a read that was made after the system had time to converge.
-    Final,
-    /// Marks a Kafka `assign` that starts at the first record.
-    Seek,
-}
-
-impl Role {
-    pub(super) const COUNT: usize = Role::Seek as usize + 1;
-
-    /// Returns the [stems](stem) of the names that recorders often have for the role, the plainest first.
-    fn other_names(self) -> &'static str {
-        match self {
-            Role::Client => {
-                "client thread tid goroutine worker task process proc session conn connection actor caller pid cid \
-                 vu fiber coroutine greenlet isolate spid backendpid sess owner holder"
-            }
-            Role::Op => "op operation f optype function fn cmd command action method verb kind type",
-            Role::Key => {
-                "key k rowkey register reg object obj entity var variable resource lock mutex queue counter set table tenant \
-                 namespace bucket db database keyspace collection"
-            }
-            Role::Value => {
-                "value val v arg args argument arguments params input payload element elem member item amount delta \
-                 amt written writevalue writtenvalue ops mops operand"
-            }
-            Role::From => {
-                "from old oldvalue oldval expected expectedvalue expect compare src source fromaccount \
-                 fromacct fromstate fromstatus oldstate oldstatus fromvalue payer ifvalue expectedval"
-            }
-            Role::To => {
-                "to new newvalue newval desired dst dest destination toaccount toacct tostate tostatus newstate \
-                 newstatus tovalue payee"
-            }
-            Role::Output => {
-                "output result res response resp reply out ret retval returned returnvalue readvalue observed got \
-                 results returnedvalue"
-            }
-            Role::Ok => "ok success succeeded swapped applied acquired granted accepted",
-            Role::Call => {
-                "call called start started begin began invoke invoked invocation inv sent send issued request req \
-                 before t0"
-            }
-            Role::Return => {
-                "return returned ret end ended finish finished complete completed completion done stop response \
-                 resp received recv after t1"
-            }
-            Role::Type => "event kind phase status",
-            Role::Time => "time when date",
-            Role::Index | Role::Final | Role::Seek => "",
-        }
-    }
-
-    /// Returns the place of `name` among the usual names for the role.
-    pub fn rank_name(self, name: &str) -> Option<usize> {
-        let stem = stem(&shorten(name));
-        let rank = self
-            .other_names()
-            .split_ascii_whitespace()
-            .position(|other| other == stem)?;
-        // A unit makes a time or a duration of any name.
-        let is_time = matches!(self, Role::Call | Role::Return | Role::Time);
-        let has_unit = separate_words(name).split(' ').any(is_of_time);
-        (is_time || !has_unit).then_some(rank)
-    }
-
-    /// Returns whether `name` is a usual name for the role, or a slip for its own.
-    pub(super) fn is_suggested_by(self, name: &str, dialect: Dialect) -> bool {
-        let is_answer = self == Role::Value && dialect == Dialect::Events && Role::Output.rank_name(name).is_some();
-        is_answer
-            || self.rank_name(name).is_some()
-            || nearest(dialect.name(self), std::iter::once(&*plain_name(name))).is_some()
-    }
-}
-
-fn is_of_time(word: &str) -> bool {
-    matches!(
-        word,
-        "t" | "ts" | "time" | "timestamp" | "stamp" | "mono" | "tick" | "at" | "utc" | "unix" | "epoch"
-    ) || matches!(
-        word,
-        "s" | "sec" | "secs" | "seconds" | "ms" | "millis" | "us" | "micros" | "ns" | "nano" | "nanos"
-    )
-}
-
-/// Returns the words of `name` that say what it is: `start` for `startTimeMs`, and `client` for `client_id`.
-pub fn stem(name: &str) -> String {
-    if let Some((outer, inner)) = name
-        .split_once('.')
-        .filter(|(_, inner)| !is_of_time(inner) && *inner != "id")
-    {
-        let is_answer = Role::Output.rank_name(outer).is_some() && Role::Value.rank_name(inner).is_some();
-        return if is_answer { "output".to_owned() } else { stem(inner) };
-    }
-    let words = separate_words(name);
-    // The number of a request is not its time.
-    let is_id = |word: &str| {
-        matches!(word, "id" | "name")
-            && !["req", "resp", "call", "inv"]
-                .iter()
-                .any(|start| words.starts_with(start))
-    };
-    let stem: String = words
-        .split(' ')
-        .filter(|word| !is_of_time(word) && !is_id(word))
-        .collect();
-    if stem.is_empty() && words.split(' ').any(is_of_time) {
-        "time".to_owned()
-    } else {
-        stem
-    }
-}
-
-impl Dialect {
-    #[inline]
-    fn role(self, name: &str) -> Option<Role> {
-        Some(match (self, name) {
-            (Dialect::Operations, "client") | (Dialect::Events, "process") => Role::Client,
-            (Dialect::Operations, "op") | (Dialect::Events, "f") => Role::Op,
-            (_, "key") => Role::Key,
-            (_, "value") => Role::Value,
-            (Dialect::Operations, "from") => Role::From,
-            (Dialect::Operations, "to") => Role::To,
-            (Dialect::Operations, "output") => Role::Output,
-            (Dialect::Operations, "ok") => Role::Ok,
-            (Dialect::Operations, "call") => Role::Call,
-            (Dialect::Operations, "return") => Role::Return,
-            (Dialect::Events, "type") => Role::Type,
-            (Dialect::Events, "index") => Role::Index,
-            (Dialect::Events, "time") => Role::Time,
-            (_, "final?" | "final") => Role::Final,
-            (Dialect::Events, "seek-to-beginning?") => Role::Seek,
-            _ => return None,
-        })
-    }
-
-    /// Returns the name of the field that has `role`.
-    pub fn name(self, role: Role) -> &'static str {
-        match (self, role) {
-            (Dialect::Operations, Role::Client) => "client",
-            (Dialect::Events, Role::Client) => "process",
-            (Dialect::Operations, Role::Op) => "op",
-            (Dialect::Events, Role::Op) => "f",
-            (_, Role::Key) => "key",
-            // A completion's value is its answer.
-            (_, Role::Value) | (Dialect::Events, Role::Output | Role::Ok) => "value",
-            (_, Role::From) => "from",
-            (_, Role::To) => "to",
-            (_, Role::Output) => "output",
-            (_, Role::Ok) => "ok",
-            (_, Role::Call) => "call",
-            (_, Role::Return) => "return",
-            (_, Role::Type) => "type",
-            (_, Role::Index) => "index",
-            (_, Role::Time) => "time",
-            (_, Role::Final) => "final?",
-            (_, Role::Seek) => "seek-to-beginning?",
-        }
-    }
-}
+use super::role::{Dialect, Role};
+use crate::formats::options::ReadOptions;
+use crate::formats::text::name::{is_same_name, plain_name, shorten};
+use crate::formats::text::nearest::nearest;
+use crate::op::{OPERATIONS, OpInfo};
 
 /// What an operation's name means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -258,58 +73,56 @@ impl Function {
 #[derive(Clone, Copy)]
 pub struct Naming<'o> {
     /// Without a dialect, no field has a role.
-    pub(super) dialect: Option<Dialect>,
-    pub(super) options: &'o ReadOptions,
-    has_own_fields: bool,
+    pub(crate) dialect: Option<Dialect>,
+    pub(crate) options: &'o ReadOptions,
 }
 
 impl<'o> Naming<'o> {
     pub fn new(dialect: Option<Dialect>, options: &'o ReadOptions) -> Self {
-        Naming {
-            dialect,
-            options,
-            has_own_fields: !options.fields.is_empty() || !options.ignored_fields.is_empty(),
-        }
+        Naming { dialect, options }
     }
 
-    /// Returns the role of the field `name`.
-    #[inline]
+    /// Returns the role of the field `name`, or the first if it has several.
     pub fn role(&self, name: &str) -> Option<Role> {
-        let dialect = self.dialect?;
-        if self.has_own_fields {
-            if self.options.ignores_field(name) {
-                return None;
-            }
-            if let Some(ours) = self.find_renamed(name) {
-                if self.options.ignores_field(ours) {
-                    return None;
-                }
-                // Both dialects' names for the client and the operation will do.
-                let shared = [Dialect::Operations, Dialect::Events].map(|dialect| dialect.role(ours));
-                let mut shared = shared.into_iter().flatten();
-                return dialect
-                    .role(ours)
-                    .or_else(|| shared.find(|role| matches!(role, Role::Client | Role::Op)));
-            }
+        self.list_named_roles(name).next().or_else(|| self.find_own_role(name))
+    }
+
+    /// Returns the role that `ours` stands for in `--field OURS=NAME`.
+    pub fn parse_role(&self, ours: &str) -> Option<Role> {
+        let dialect = self.dialect.filter(|_| !self.options.ignores_field(ours))?;
+        // Both dialects' names for the client and the operation will do.
+        match ours {
+            "client" | "process" => Some(Role::Client),
+            "op" | "f" => Some(Role::Op),
+            _ => dialect.role(ours),
         }
-        let is_plain = |byte: u8| byte.is_ascii_lowercase();
-        dialect
-            .role(name)
-            .or_else(|| dialect.role(&(!name.bytes().all(is_plain)).then(|| plain_name(name))?))
     }
 
-    pub(crate) fn adapter(&self) -> Option<&'o dyn Adapter> {
-        self.dialect.and(self.options.adapter.as_deref())
+    /// Returns the roles for which the user has named the field `name`.
+    pub(super) fn list_named_roles(&self, name: &str) -> impl Iterator<Item = Role> {
+        self.list_uses(name).filter_map(|ours| self.parse_role(ours))
     }
 
-    /// Returns our name for a field that the user has named.
-    pub(super) fn find_renamed(&self, name: &str) -> Option<&'o str> {
-        let pair = self
-            .options
+    /// Returns the role of a field that has one of our names, unless the user has another use for it.
+    pub(super) fn find_own_role(&self, name: &str) -> Option<Role> {
+        let dialect = self.dialect.filter(|_| !self.options.ignores_field(name))?;
+        let role = dialect.role(name).or_else(|| dialect.role(&plain_name(name)))?;
+        // `value` holds arguments even if it holds answers too, and `read.output` is about one operation only.
+        let stays = self.list_uses(name).all(|ours| {
+            ours.contains('.')
+                || role == Role::Value && matches!(ours, "output" | "to") && self.options.find_field("value").is_none()
+        });
+        stays.then_some(role)
+    }
+
+    /// Returns what stands before `=` in each `--field` that has `name` after it.
+    pub fn list_uses(&self, name: &str) -> impl Iterator<Item = &'o str> {
+        let options = self.options;
+        let pairs = options
             .fields
             .iter()
-            .find(|(_, theirs)| is_same_name(theirs, name));
-        pair.map(|(ours, _)| &**ours)
+            .filter(move |(_, theirs)| is_same_name(theirs, name) && !options.ignores_field(name));
+        pairs.map(|(ours, _)| &**ours)
     }
 
     /// Returns what the operation `name` means, or the words for an error.

@@ -2,11 +2,16 @@
 
 use std::borrow::Cow;
 
-use super::{Dialect, Naming, Role, Tone};
+use super::naming::Naming;
+use super::role::{Dialect, Role};
 use crate::formats::edn::{Form, Reader};
-use crate::formats::grammar::parse_flag;
-use crate::formats::value::number;
-use crate::{HistoryError, Place, SHOWN_CHARS_MAX};
+use crate::formats::error::{HistoryError, Place};
+use crate::formats::rules::Meanings;
+use crate::formats::text::form::{number, spell, word};
+use crate::formats::text::grammar::parse_flag;
+use crate::formats::text::json;
+use crate::formats::text::name::{is_same_name, path_below, shorten};
+use crate::formats::text::tone::Tone;
 
 /// How a record is written.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,6 +46,10 @@ pub struct Record<'t> {
     pub(crate) is_in_array: bool,
     /// The cells of a table that were read as null but have text, or quotes.
     pub(crate) null_words: Vec<(Role, &'t str)>,
+    /// What the user's rules say of it.
+    pub stated: Meanings,
+    /// The index of its file among those of the history.
+    pub(crate) file: usize,
 }
 
 #[derive(Clone, Default)]
@@ -68,12 +77,15 @@ impl<'t> Record<'t> {
             spelling,
             is_in_array: false,
             null_words: Vec::new(),
+            stated: Meanings::default(),
+            file: 0,
         }
     }
 
     /// Returns the fields and the place, without the text that they were read from.
     pub fn into_owned(self) -> Record<'static> {
         let mut record = Record::new("", self.place, self.spelling);
+        record.stated = self.stated;
         record.fields.by_role = self.fields.by_role.map(|form| form.map(Form::into_owned));
         for OtherField { name, value } in self.fields.others {
             record.fields.others.push(OtherField {
@@ -112,58 +124,96 @@ impl<'t> Record<'t> {
             .ok_or_else(|| Problem::in_field(role, format!("`{name}` is true or false; write it so, or as 1 or 0")))
     }
 
+    /// Returns whether the record only marks a moment of the test: it has nothing of an operation, and its type does
+    /// not say that one began or ended.
+    #[inline]
+    pub(crate) fn is_marker(&self) -> bool {
+        let roles = [
+            Role::Client,
+            Role::Op,
+            Role::Key,
+            Role::Value,
+            Role::Output,
+            Role::Return,
+        ];
+        roles.iter().all(|&role| self.given(role).is_none())
+            && self
+                .given(Role::Type)
+                .and_then(word)
+                .is_none_or(|kind| !["invoke", "ok", "fail"].iter().any(|own| is_same_name(kind, own)))
+    }
+
     pub fn slot(&mut self, role: Role) -> &mut Option<Form<'t>> {
         &mut self.fields.by_role[role as usize]
     }
 
     /// Removes the field `name`, which has no role.
     pub fn take_other(&mut self, name: Option<&str>) -> Option<Form<'t>> {
-        let place = self.fields.others.iter().position(|other| Some(&*other.name) == name)?;
+        let name = name?;
+        let place = self
+            .fields
+            .others
+            .iter()
+            .position(|other| is_same_name(&other.name, name))?;
         Some(self.fields.others.remove(place).value)
     }
 
-    /// Adds a field, or the fields that a driver has folded into it.
+    /// Adds a field without a role.
     #[inline]
-    pub fn put(&mut self, naming: &Naming<'_>, name: Cow<'t, str>, value: Form<'t>) -> Result<(), HistoryError> {
-        if let Some(adapter) = &naming.options.adapter
-            && adapter.unfold(self, naming, &name, &value)?
-        {
-            return Ok(());
-        }
-        self.put_whole(naming, name, value)
+    pub fn push(&mut self, name: Cow<'t, str>, value: Form<'t>) {
+        self.fields.others.push(OtherField { name, value });
     }
 
-    /// Adds a field as it is.
+    /// Returns the value at `path`, such as `reply.error`, among the fields without a role.
+    pub(crate) fn find_path(&self, path: &str) -> Option<&Form<'t>> {
+        self.fields
+            .others
+            .iter()
+            .find_map(|field| follow_path(&field.name, &field.value, path))
+    }
+
+    /// Gives `role` a value, in place of any that it has.
+    pub fn put(&mut self, role: Role, value: Form<'t>) {
+        *self.slot(role) = Some(self.settle_number(role, value));
+    }
+
     #[inline]
-    pub fn put_whole(
-        &mut self,
-        naming: &Naming<'_>,
-        name: Cow<'t, str>,
-        mut value: Form<'t>,
-    ) -> Result<(), HistoryError> {
-        let Some(role) = naming.role(&name) else {
-            self.fields.others.push(OtherField { name, value });
-            return Ok(());
-        };
+    fn settle_number(&self, role: Role, value: Form<'t>) -> Form<'t> {
         // Only a time needs all the digits that JSON leaves to a fraction. In a table `1.10` may be a name, but a data
         // frame writes 1 as `1.0` in a column that has nulls.
         if let Form::Other(Cow::Borrowed(text)) = value
             && (self.spelling == Spelling::Json || self.spelling == Spelling::Table && text.ends_with(".0"))
             && !matches!(role, Role::Call | Role::Return | Role::Time)
         {
-            value = number(text);
+            return number(text);
         }
-        let bit = u16::from(naming.find_renamed(&name).is_some()) << role as u16;
+        value
+    }
+
+    /// Gives `role` the value of `field`. `is_named` says whether the user has named that field for it.
+    #[inline]
+    pub(super) fn assign(
+        &mut self,
+        role: Role,
+        is_named: bool,
+        field: OtherField<'t>,
+        dialect: Dialect,
+    ) -> Result<(), HistoryError> {
+        let OtherField { name, value } = field;
+        let value = self.settle_number(role, value);
+        let bit = u16::from(is_named) << role as u16;
         let slot = &mut self.fields.by_role[role as usize];
         let is_new_better = match slot {
             None => true,
             Some(old) if *old == value => false,
+            // Null is a time of return like any other. The file's own `return` may be the value that was returned.
+            Some(_) if role == Role::Return && bit != self.fields.renamed & (1 << role as u16) => is_named,
             // Of two fields for one role, the one that the user named counts, unless it is null.
             Some(old) if bit != 0 && *old == Form::Nil => true,
             Some(_) if bit != 0 && value == Form::Nil => false,
             // A completion's yes or no is its answer, and the named field only repeats the argument.
             Some(old)
-                if naming.dialect == Some(Dialect::Events)
+                if dialect == Dialect::Events
                     && role == Role::Value
                     && bit != self.fields.renamed & (1 << role as u16)
                     && matches!(
@@ -187,13 +237,14 @@ impl<'t> Record<'t> {
     }
 
     /// Adds a process, a type, a function and a value.
-    pub(crate) fn put_in_order(&mut self, naming: &Naming<'_>, parts: Vec<Form<'t>>) -> Result<(), HistoryError> {
-        let mut parts = IN_ORDER.iter().zip(parts);
-        parts.try_for_each(|((name, _), part)| self.put(naming, Cow::Borrowed(name), part))
+    pub(crate) fn push_in_order(&mut self, parts: Vec<Form<'t>>) {
+        for ((name, _), part) in IN_ORDER.iter().zip(parts) {
+            self.push(Cow::Borrowed(name), part);
+        }
     }
 
     /// Turns a problem with this record into an error that points at it.
-    pub(super) fn locate(&self, problem: Problem, naming: &Naming<'_>) -> HistoryError {
+    pub(crate) fn locate(&self, problem: Problem, naming: &Naming<'_>) -> HistoryError {
         let offset = problem.field.and_then(|role| self.find_field(role, naming));
         let find_item = |offset, &item| self.find_item(offset, item).unwrap_or(offset);
         let offset = offset.map_or(0, |offset| problem.path.iter().fold(offset, find_item));
@@ -218,26 +269,18 @@ impl<'t> Record<'t> {
             }
             return reader.peek().ok()?.map(|_| reader.offset());
         }
-        // Apart from its colons, JSON reads as EDN.
+        if self.spelling == Spelling::Json {
+            return json::find_value(self.text, &|name| naming.role(name) == Some(role));
+        }
         reader.skip_to(self.text.find('{')? + 1);
         loop {
             let name = reader.read().ok()?;
-            if self.spelling == Spelling::Json {
-                reader.take(':').ok()?;
-            }
+
             reader.peek().ok()?;
             if word(&name).and_then(|name| naming.role(name)) == Some(role) {
                 return Some(reader.offset());
             }
-            match self.spelling {
-                Spelling::Json => {
-                    let rest = &self.text[reader.offset()..];
-                    let mut values = serde_json::Deserializer::from_str(rest).into_iter::<serde::de::IgnoredAny>();
-                    values.next()?.ok()?;
-                    reader.skip_to(reader.offset() + values.byte_offset());
-                }
-                _ => drop(reader.read().ok()?),
-            }
+            reader.read().ok()?;
         }
     }
 
@@ -338,31 +381,23 @@ impl Problem {
     }
 }
 
-/// Returns the name of a keyword, or of a string used as one.
-#[inline]
-pub fn word<'f>(form: &'f Form<'_>) -> Option<&'f str> {
-    match form {
-        Form::Keyword(word) => Some(word),
-        Form::Text(text) => Some(text.strip_prefix(':').unwrap_or(text)),
+/// Returns the part of `value`, which is that of the field `name`, to which `path` leads.
+fn follow_path<'f, 't>(name: &str, value: &'f Form<'t>, path: &str) -> Option<&'f Form<'t>> {
+    if is_same_name(name, path) {
+        return Some(value);
+    }
+    match value {
+        Form::Map(entries) => {
+            let rest = path_below(path, name)?;
+            entries
+                .iter()
+                .find_map(|(inner, part)| follow_path(&spell(inner)?, part, rest))
+        }
+        Form::Sequence(items) => {
+            let rest = path_below(path, name)?;
+            let index = rest.split('.').next()?;
+            follow_path(index, items.get(index.parse::<usize>().ok()?)?, rest)
+        }
         _ => None,
     }
-}
-
-/// Returns whether `form` is what a program writes for a field that it never set.
-pub fn is_zero(form: &Form<'_>) -> bool {
-    match form {
-        Form::Nil | Form::Boolean(false) | Form::Integer(0) => true,
-        Form::Text(text) => text.is_empty(),
-        Form::Sequence(items) | Form::Set(items) => items.is_empty(),
-        Form::Map(entries) => entries.iter().all(|(_, value)| is_zero(value)),
-        _ => false,
-    }
-}
-
-/// Returns a name from a file as a message shows it: short, and on one line.
-pub fn shorten(name: &str) -> String {
-    let letters = name.chars().take(SHOWN_CHARS_MAX);
-    letters
-        .map(|letter| if letter.is_control() { '\u{fffd}' } else { letter })
-        .collect()
 }

@@ -3,14 +3,13 @@
 use std::borrow::Cow;
 use std::io::BufRead;
 
-use super::lines::Lines;
-use super::table::is_decoration;
+use super::lines::{LINE_BYTES_MAX, Lines, is_decoration};
 use super::{Filler, Visit};
 use crate::formats::edn::Form;
-use crate::formats::grammar::parse_text;
-use crate::formats::records::{Naming, Record, Spelling};
-use crate::jsonl::LINE_BYTES_MAX;
-use crate::{HistoryError, Place};
+use crate::formats::error::{HistoryError, Place};
+use crate::formats::records::naming::Naming;
+use crate::formats::records::record::{Record, Spelling};
+use crate::formats::text::grammar::parse_text;
 
 /// If `line` begins a row, returns what separates the names of its cells from their values.
 pub(super) fn find_separator(line: &str) -> Option<u8> {
@@ -33,7 +32,7 @@ pub(super) fn read(
     while let Some(line) = lines.next()? {
         if find_separator(line.text).is_some() {
             if let Some(place) = start.replace(line.place)
-                && visit(&record(&cells, separator, place, naming)?)?.is_break()
+                && visit(&mut record(&cells, separator, place, naming)?)?.is_break()
             {
                 return Ok(());
             }
@@ -50,7 +49,7 @@ pub(super) fn read(
         }
     }
     match start {
-        Some(place) => visit(&record(&cells, separator, place, naming)?).map(drop),
+        Some(place) => visit(&mut record(&cells, separator, place, naming)?).map(drop),
         None => Ok(()),
     }
 }
@@ -69,7 +68,7 @@ fn record<'t>(cells: &'t str, separator: u8, place: Place, naming: &Naming<'_>) 
                 .null_words
                 .extend(naming.role(name).map(|role| (role, text.trim())));
         }
-        record.put(naming, Cow::Borrowed(name), value)?;
+        record.push(Cow::Borrowed(name), value);
     }
     Ok(record)
 }

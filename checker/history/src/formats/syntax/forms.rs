@@ -7,8 +7,8 @@ use std::io::{BufRead, Read};
 
 use super::{Filler, Visit, skip_filler};
 use crate::formats::edn::{FORM_BYTES_MAX, Form, Reader};
-use crate::formats::records::{Naming, Record, Spelling};
-use crate::{HistoryError, Place};
+use crate::formats::error::{HistoryError, Place};
+use crate::formats::records::record::{Record, Spelling};
 
 /// The minimum size of a read, in bytes.
 const PIECE_BYTES: usize = 1 << 18;
@@ -46,7 +46,7 @@ struct Window {
     filler: Filler,
 }
 
-pub(super) fn read(source: &mut dyn BufRead, naming: &Naming<'_>, visit: &mut Visit<'_>) -> Result<(), HistoryError> {
+pub(super) fn read(source: &mut dyn BufRead, visit: &mut Visit<'_>) -> Result<(), HistoryError> {
     let mut window = Window {
         bytes: Vec::new(),
         place: Place::START,
@@ -64,14 +64,14 @@ pub(super) fn read(source: &mut dyn BufRead, naming: &Naming<'_>, visit: &mut Vi
         // Double the window, so that a long form is not parsed too often.
         let more = window.bytes.len().max(PIECE_BYTES);
         window.is_whole = source.take(more as u64).read_to_end(&mut window.bytes)? < more;
-        window.consume_forms(naming, visit)?;
+        window.consume_forms(visit)?;
     }
     Ok(())
 }
 
 impl Window {
     /// Shows `visit` the complete forms in the window, and drops them.
-    fn consume_forms(&mut self, naming: &Naming<'_>, visit: &mut Visit<'_>) -> Result<(), HistoryError> {
+    fn consume_forms(&mut self, visit: &mut Visit<'_>) -> Result<(), HistoryError> {
         let text = match std::str::from_utf8(&self.bytes) {
             // The rest of the last character is still to be read.
             Err(error) if !self.is_whole && error.error_len().is_none() => &self.bytes[..error.valid_up_to()],
@@ -98,7 +98,7 @@ impl Window {
                     let place = self.place.after(&text.as_bytes()[used..start]);
                     self.filler.count_record();
                     self.filler.skip(start - used, place)?;
-                    if visit(&record(form, &text[start..reader.offset()], place, naming)?)?.is_break() {
+                    if visit(&mut record(form, &text[start..reader.offset()], place)?)?.is_break() {
                         self.frame = Frame::Over;
                     }
                 }
@@ -112,7 +112,7 @@ impl Window {
 }
 
 /// Makes a record of a map, or of an event that is written as `[process type function value]`.
-fn record<'t>(form: Form<'t>, text: &'t str, place: Place, naming: &Naming<'_>) -> Result<Record<'t>, HistoryError> {
+fn record<'t>(form: Form<'t>, text: &'t str, place: Place) -> Result<Record<'t>, HistoryError> {
     match form {
         Form::Map(entries) => {
             let mut record = Record::new(text, place, Spelling::Edn);
@@ -122,7 +122,7 @@ fn record<'t>(form: Form<'t>, text: &'t str, place: Place, naming: &Naming<'_>) 
                     Form::Text(name) => name,
                     _ => Cow::Borrowed("(a key of another type)"),
                 };
-                record.put(naming, name, value)?;
+                record.push(name, value);
             }
             Ok(record)
         }
@@ -130,7 +130,7 @@ fn record<'t>(form: Form<'t>, text: &'t str, place: Place, naming: &Naming<'_>) 
             if matches!(parts[..], [_, Form::Keyword(_), Form::Keyword(_), ..]) && parts.len() <= 4 =>
         {
             let mut record = Record::new(text, place, Spelling::EdnVector);
-            record.put_in_order(naming, parts)?;
+            record.push_in_order(parts);
             Ok(record)
         }
         _ => Err(place.refuse("an event is a map {:process …, :type …, :f …, :value …}")),

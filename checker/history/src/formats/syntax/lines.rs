@@ -3,8 +3,10 @@
 use std::io::{BufRead, Read};
 
 use super::MARK;
-use crate::jsonl::LINE_BYTES_MAX;
-use crate::{HistoryError, Place};
+use crate::formats::error::{HistoryError, Place};
+
+/// The maximum length of a line, in bytes.
+pub const LINE_BYTES_MAX: usize = 16 << 20;
 
 /// A line, with its newline and without a byte order mark.
 pub(crate) struct Line<'t> {
@@ -51,4 +53,20 @@ impl<'s> Lines<'s> {
         }
         Ok(Some(Line { text, place }))
     }
+}
+
+/// Returns whether `line` is what an SQL shell prints around rows: a rule, their number, or the time that they took.
+pub(super) fn is_decoration(line: &str, delimiter: u8) -> bool {
+    let line = line.trim();
+    if line
+        .chars()
+        .all(|letter| matches!(letter, '-' | '+' | '=' | '|' | ':' | ' ' | '─'..='╿'))
+    {
+        return true;
+    }
+    if line.as_bytes().contains(&delimiter) {
+        return false;
+    }
+    let after_count = line.trim_start_matches(|letter: char| letter == '(' || letter.is_ascii_digit());
+    after_count.starts_with(" row") || line.starts_with("Time: ") || line == "Bye"
 }

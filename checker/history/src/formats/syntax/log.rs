@@ -10,8 +10,9 @@ use std::io::BufRead;
 use super::lines::{Line, Lines};
 use super::{Filler, Syntax, Visit, skip_filler};
 use crate::formats::edn::{Form, Reader};
-use crate::formats::records::{Naming, Record, Spelling};
-use crate::{HistoryError, Note, Place};
+use crate::formats::error::{HistoryError, Place};
+use crate::formats::records::record::{Record, Spelling};
+use crate::import::Note;
 
 /// The log levels, which appear at the start of a log line or after its date.
 const LEVELS: [&str; 4] = ["INFO", "WARN", "ERROR", "DEBUG"];
@@ -102,12 +103,7 @@ fn find_other_logger(line: &str) -> Option<&str> {
     (message.contains('\t') && is_event(message)).then(|| before.rsplit(char::is_whitespace).next())?
 }
 
-pub(super) fn read(
-    source: &mut dyn BufRead,
-    syntax: Syntax,
-    naming: &Naming<'_>,
-    visit: &mut Visit<'_>,
-) -> Result<Vec<Note>, HistoryError> {
+pub(super) fn read(source: &mut dyn BufRead, syntax: Syntax, visit: &mut Visit<'_>) -> Result<Vec<Note>, HistoryError> {
     let (mut lines, mut filler) = (Lines::new(source), Filler::for_log());
     let (mut has_events, mut has_old_events) = (false, false);
     let mut other_logger: Option<(Place, String)> = None;
@@ -128,7 +124,7 @@ pub(super) fn read(
         filler.count_record();
         has_events = true;
         has_old_events |= logged.is_old;
-        if visit(&record(&line, &logged, naming)?)?.is_break() {
+        if visit(&mut record(&line, &logged)?)?.is_break() {
             break;
         }
     }
@@ -158,7 +154,7 @@ pub(super) fn read(
     Ok(notes)
 }
 
-fn record<'t>(line: &Line<'t>, logged: &Logged<'t>, naming: &Naming<'_>) -> Result<Record<'t>, HistoryError> {
+fn record<'t>(line: &Line<'t>, logged: &Logged<'t>) -> Result<Record<'t>, HistoryError> {
     let event = logged.event.trim_start();
     let place = line.place.after(&line.text.as_bytes()[..line.text.len() - event.len()]);
     let mut reader = Reader::of(event, place)?;
@@ -170,9 +166,9 @@ fn record<'t>(line: &Line<'t>, logged: &Logged<'t>, naming: &Naming<'_>) -> Resu
     let has_error = !event[reader.offset()..].trim().is_empty();
     let is_exact = logged.is_old && !has_error;
     let mut record = Record::new(event, place, Spelling::Log { is_exact });
-    record.put_in_order(naming, parts)?;
+    record.push_in_order(parts);
     if let Some(time) = logged.time {
-        record.put(naming, Cow::Borrowed("time"), Form::Text(Cow::Borrowed(time)))?;
+        record.push(Cow::Borrowed("time"), Form::Text(Cow::Borrowed(time)));
     }
     Ok(record)
 }

@@ -2,18 +2,22 @@
 
 mod expanded;
 mod forms;
-pub(super) mod json;
+mod json;
 pub(super) mod lines;
 pub(super) mod log;
 pub(super) mod objects;
-mod quick;
+
+pub(super) mod plume;
 pub(super) mod table;
 
 use std::io::BufRead;
 use std::ops::ControlFlow;
 
-use super::records::{Naming, Record};
-use crate::{HistoryError, Note, Place};
+use super::error::{HistoryError, Place};
+use super::records::naming::Naming;
+use super::records::record::{Record, Spelling};
+use crate::import::Note;
+use lines::Lines;
 use objects::Objects;
 
 /// How the records of a file are written.
@@ -30,12 +34,14 @@ pub(super) enum Syntax {
     Log,
     /// Jepsen's `history.txt`.
     Text,
+    /// Plume's text. Each line is a record without fields.
+    Plume,
     /// CSV or TSV.
     Table(table::Header),
 }
 
 /// Takes a record, and says whether it wants more.
-pub(super) type Visit<'v> = dyn FnMut(&Record<'_>) -> Result<ControlFlow<()>, HistoryError> + 'v;
+pub(super) type Visit<'v> = dyn FnMut(&mut Record<'_>) -> Result<ControlFlow<()>, HistoryError> + 'v;
 
 impl Syntax {
     /// Shows `visit` the records of `source`. Returns notes on what was skipped or assumed.
@@ -45,43 +51,38 @@ impl Syntax {
         naming: &Naming<'_>,
         visit: &mut Visit<'_>,
     ) -> Result<Vec<Note>, HistoryError> {
-        let Some(adapter) = naming.adapter() else {
-            return self.cut(source, naming, visit);
-        };
-        let mut flow = ControlFlow::Continue(());
-        let notes = self.cut(source, naming, &mut |record| {
-            if let Some(record) = adapter.apply(record, naming)? {
-                flow = visit(&record)?;
-            }
-            Ok(flow)
-        })?;
-        match adapter.finish() {
-            Some(last) if flow.is_continue() => visit(&last).map(|_| notes),
-            _ => Ok(notes),
-        }
-    }
-
-    fn cut(
-        self,
-        source: &mut dyn BufRead,
-        naming: &Naming<'_>,
-        visit: &mut Visit<'_>,
-    ) -> Result<Vec<Note>, HistoryError> {
         match self {
-            Syntax::JsonLines => json::read_lines(source, naming, visit).map(|()| Vec::new()),
-            Syntax::JsonObjects => json::read_objects(Objects::new(source), naming, visit).map(|()| Vec::new()),
+            Syntax::JsonLines => json::read_lines(source, visit).map(|()| Vec::new()),
+            Syntax::JsonObjects => json::read_objects(Objects::new(source), visit).map(|()| Vec::new()),
             Syntax::JsonInside(place) => {
-                json::read_objects(Objects::inside(source, place)?, naming, visit)?;
+                json::read_objects(Objects::inside(source, place)?, visit)?;
                 Ok(vec![Note::new(
                     "skipped",
                     format!("the fields around the array in line {}", place.line),
                 )])
             }
-            Syntax::Edn => forms::read(source, naming, visit).map(|()| Vec::new()),
-            Syntax::Log | Syntax::Text => log::read(source, self, naming, visit),
+            Syntax::Plume => read_bare_lines(source, visit).map(|()| Vec::new()),
+            Syntax::Edn => forms::read(source, visit).map(|()| Vec::new()),
+            Syntax::Log | Syntax::Text => log::read(source, self, visit),
             Syntax::Table(header) => table::read(source, header, naming, visit),
         }
     }
+}
+
+fn read_bare_lines(source: &mut dyn BufRead, visit: &mut Visit<'_>) -> Result<(), HistoryError> {
+    let mut lines = Lines::new(source);
+    let mut filler = Filler::new();
+    while let Some(line) = lines.next()? {
+        if skip_filler(line.text).is_empty() {
+            filler.skip(line.text.len(), line.place)?;
+            continue;
+        }
+        filler.count_record();
+        if visit(&mut Record::new(line.text, line.place, Spelling::Table))?.is_break() {
+            break;
+        }
+    }
+    Ok(())
 }
 
 /// The byte order mark. Joined files have one before each part.

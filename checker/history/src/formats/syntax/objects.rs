@@ -5,7 +5,7 @@ use std::io::{BufRead, Read};
 
 use super::{Filler, skip_filler};
 use crate::formats::edn::FORM_BYTES_MAX;
-use crate::{HistoryError, Place};
+use crate::formats::error::{HistoryError, Place};
 
 /// The minimum size of a read, in bytes.
 const PIECE_BYTES: usize = 1 << 18;

@@ -7,14 +7,16 @@ use std::io::BufRead;
 
 use csv_core::{ReadRecordResult, ReaderBuilder};
 
-use super::lines::Lines;
+use super::lines::{LINE_BYTES_MAX, Lines, is_decoration};
 use super::{Filler, MARK, Visit, expanded, skip_filler};
-use crate::formats::ReadOptions;
 use crate::formats::edn::Form;
-use crate::formats::grammar::parse_text;
-use crate::formats::records::{Dialect, Naming, Record, Role, Spelling};
-use crate::jsonl::LINE_BYTES_MAX;
-use crate::{HistoryError, Note, Place};
+use crate::formats::error::{HistoryError, Place};
+use crate::formats::options::ReadOptions;
+use crate::formats::records::naming::Naming;
+use crate::formats::records::record::{Record, Spelling};
+use crate::formats::records::role::{Dialect, Role};
+use crate::formats::text::grammar::parse_text;
+use crate::import::Note;
 
 const DELIMITERS: [u8; 4] = *b",\t;|";
 
@@ -33,6 +35,7 @@ const LINES_BEFORE_MAX: usize = 50;
 /// Where a table's header is, and what separates its cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Header {
+    /// 0 if there is none. The columns are then called 1, 2 and so on.
     line: u64,
     delimiter: u8,
     /// Whether each cell has a line of its own, with its name.
@@ -99,6 +102,17 @@ pub(crate) fn first_line_as_header(line: &str, place: Place) -> Option<Header> {
         delimiter,
         is_expanded: false,
     })
+}
+
+/// Describes a table whose first row is `line`.
+pub(crate) fn without_header(line: &str) -> Header {
+    let count = |delimiter: &u8| line.bytes().filter(|byte| byte == delimiter).count();
+    let delimiter = DELIMITERS.into_iter().max_by_key(count).filter(|most| count(most) >= 2);
+    Header {
+        line: 0,
+        delimiter: delimiter.unwrap_or(b' '),
+        is_expanded: false,
+    }
 }
 
 /// The cells of one row, which may span lines.
@@ -189,6 +203,7 @@ pub(super) fn read(
     }
     let (mut lines, mut filler, mut row) = (Lines::new(source), Filler::new(), Row::new(header.delimiter));
     let (mut names, mut notes) = (Vec::<String>::new(), Vec::new());
+    let is_ragged = header.line == 0 || naming.options.assumes("rows", "ragged");
     let mut starts = Vec::new();
     let mut place = Place::START;
     while let Some(line) = lines.next()? {
@@ -202,7 +217,7 @@ pub(super) fn read(
             // A row whose first cell begins with `#` is no comment.
             let cells = line.text.split(char::from(header.delimiter)).count();
             let has_space = line.text.trim_start().trim_start_matches(['#', '/']).starts_with(' ');
-            let is_row = cells > 1 && (cells == names.len() || !has_space);
+            let is_row = cells > 1 && header.line > 0 && (cells == names.len() || !has_space);
             if place.line < header.line && !is_filler && notes.is_empty() {
                 notes.push(Note::new(
                     "skipped",
@@ -216,6 +231,8 @@ pub(super) fn read(
         }
         if header.delimiter == COLUMNS {
             row.add(&delimit(line.text, &mut starts, place)?, place)?;
+        } else if header.delimiter == b' ' {
+            row.add(&squeeze_spaces(line.text), place)?;
         } else if header.delimiter == BOX {
             row.add(&unbox(line.text), place)?;
         } else {
@@ -225,10 +242,13 @@ pub(super) fn read(
             continue;
         }
         let cells = || row.cells().map(str::trim);
+        if header.line == 0 || is_ragged && !names.is_empty() {
+            names.extend((names.len() + 1..=row.cells).map(|column| column.to_string()));
+        }
         if names.is_empty() {
             names = cells().map(str::to_owned).collect();
         } else if cells().all(str::is_empty)
-            || cells().eq(&names)
+            || header.line > 0 && cells().eq(&names)
             || place.line == header.line + 1 && cells().all(is_sql_type)
         {
             // Joined files repeat their header, and DuckDB prints the types below it.
@@ -240,7 +260,8 @@ pub(super) fn read(
             return Err(place.refuse("this line only continues a cell of the row above; write the table as CSV"));
         } else {
             filler.count_record();
-            if visit(&record(&row, &names, place, naming)?)?.is_break() {
+            let own_names = if is_ragged { &names[..row.cells] } else { &names };
+            if visit(&mut record(&row, own_names, place, naming)?)?.is_break() {
                 break;
             }
         }
@@ -249,6 +270,21 @@ pub(super) fn read(
         return Err(place.refuse("a quote in this row is never closed; close it, or double a quote inside a cell"));
     }
     Ok(notes)
+}
+
+/// Leaves one space between the cells of `line`.
+fn squeeze_spaces(line: &str) -> String {
+    let mut squeezed = String::new();
+    let mut is_quoted = false;
+    for letter in line.trim().chars() {
+        is_quoted ^= letter == '"';
+        if is_quoted || !letter.is_ascii_whitespace() {
+            squeezed.push(letter);
+        } else if !squeezed.ends_with(' ') {
+            squeezed.push(' ');
+        }
+    }
+    squeezed
 }
 
 fn unbox(line: &str) -> String {
@@ -282,22 +318,6 @@ fn delimit(line: &str, starts: &mut Vec<usize>, place: Place) -> Result<String, 
     Ok(cells.join(&char::from(COLUMNS).to_string()))
 }
 
-/// Returns whether `line` is what an SQL shell prints around rows: a rule, their number, or the time that they took.
-pub(super) fn is_decoration(line: &str, delimiter: u8) -> bool {
-    let line = line.trim();
-    if line
-        .chars()
-        .all(|letter| matches!(letter, '-' | '+' | '=' | '|' | ':' | ' ' | '─'..='╿'))
-    {
-        return true;
-    }
-    if line.as_bytes().contains(&delimiter) {
-        return false;
-    }
-    let after_count = line.trim_start_matches(|letter: char| letter == '(' || letter.is_ascii_digit());
-    after_count.starts_with(" row") || line.starts_with("Time: ") || line == "Bye"
-}
-
 fn record<'t>(
     row: &'t Row,
     names: &'t [String],
@@ -312,7 +332,7 @@ fn record<'t>(
     if row.cells < named || row.cells().skip(names.len()).any(|cell| !cell.trim().is_empty()) {
         return Err(place.refuse(format!(
             "this row has {} cells, but the header has {named}; give every row all cells, and quote a cell that holds \
-             the delimiter",
+             the delimiter, or give `--assume rows=ragged` if rows differ in length",
             row.cells
         )));
     }
@@ -342,7 +362,7 @@ fn record<'t>(
         if matches!(value, Form::Nil) && (is_quoted || !trimmed.is_empty()) {
             record.null_words.extend(naming.role(name).map(|role| (role, trimmed)));
         }
-        record.put(naming, Cow::Borrowed(name), value)?;
+        record.push(Cow::Borrowed(name), value);
     }
     Ok(record)
 }

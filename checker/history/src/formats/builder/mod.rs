@@ -1,14 +1,26 @@
 //! Builds the history of one import: interns its values, keeps it within its memory, and ends it with its notes.
 
-use super::clients::Clients;
-use super::times::Times;
-use super::unknown::Unknown;
-use super::{Dialect, Naming, Problem, Record, Role, Scale, Usage, shorten};
-use crate::formats::edn::Form;
-use crate::formats::evidence::Sign;
-use crate::formats::{ReadOptions, TimeUnit, doubts};
-use crate::sort;
-use crate::{Atom, History, HistoryError, LIST_DEPTH_MAX, Note, Op, OperationId, Output, Place, Value};
+pub(super) mod clients;
+pub(super) mod times;
+pub(super) mod unknown;
+
+use super::doubts;
+use super::edn::Form;
+use super::error::{HistoryError, Place};
+use super::evidence::Sign;
+use super::options::{ReadOptions, TimeUnit};
+use super::records::naming::Naming;
+use super::records::record::{Problem, Record};
+use super::records::role::{Dialect, Role};
+use super::text::name::shorten;
+use crate::import::Note;
+use crate::op::{Op, Output};
+use crate::operation::OperationId;
+use crate::value::{Atom, LIST_DEPTH_MAX, Value};
+use crate::{History, sort};
+use clients::Clients;
+use times::{Scale, Times};
+use unknown::{Unknown, Usage};
 
 /// The maximum number of distinct ignored field names to count one by one.
 const PASSED_NAMES_MAX: usize = 16;
@@ -21,6 +33,8 @@ pub(crate) struct Builder<'o> {
     pub(crate) times: Times,
     pub(crate) unknown: Unknown,
     dialect: Dialect,
+    /// The line of the first marker, and their number.
+    markers: Option<(u64, usize)>,
 }
 
 impl<'o> Builder<'o> {
@@ -33,6 +47,7 @@ impl<'o> Builder<'o> {
             times: Times::default(),
             unknown: Unknown::new(dialect),
             dialect,
+            markers: None,
         }
     }
 
@@ -170,6 +185,11 @@ impl<'o> Builder<'o> {
         Ok(())
     }
 
+    /// Counts a record that only marks a moment of the test.
+    pub(crate) fn count_marker(&mut self, record: &Record<'_>) {
+        self.markers.get_or_insert((record.place.line, 0)).1 += 1;
+    }
+
     /// Counts a field that was not read.
     pub(crate) fn count_passed(&mut self, name: &str) {
         let import = &mut self.history.import;
@@ -220,8 +240,7 @@ impl<'o> Builder<'o> {
 
     /// Chooses the scale of the times that were read. `unit` is the format's own, if it has one.
     pub(crate) fn settle_times(&mut self, unit: Option<TimeUnit>) -> Result<Scale, HistoryError> {
-        let of_sums = self.options.adapter.as_ref().and_then(|adapter| adapter.unit());
-        let (scale, note) = self.times.settle(of_sums.or(self.options.unit).or(unit))?;
+        let (scale, note) = self.times.settle(self.options.unit.or(unit))?;
         let import = &mut self.history.import;
         import.notes.extend(note);
         import.ticks_per_unit = (!scale.has_dates).then_some(scale.ticks);
@@ -231,12 +250,18 @@ impl<'o> Builder<'o> {
 
     /// Returns the history. `place_of` finds the record in a line.
     pub(crate) fn finish(mut self, place_of: &dyn Fn(u64) -> Option<Place>) -> Result<History, HistoryError> {
-        if !self.options.weighs_readings() {
+        if !self.options.weighs_readings {
             doubts::keep(&mut self.history, self.unknown.has_key_field)
                 .map_err(|(line, what)| place_of(line).unwrap_or(Place::START).refuse(what))?;
         }
+        if let Some((line, count)) = self.markers {
+            self.note(Note::new(
+                "skipped",
+                format!("records with neither a client nor an operation: {count}, the first in line {line}"),
+            ));
+        }
         self.history.import.client_names = self.clients.names();
-        self.history.import.notes.extend(self.unknown.note());
+        self.history.import.notes.extend(self.unknown.note(self.options));
         Ok(self.history)
     }
 }

@@ -1,72 +1,18 @@
 //! Gives a driver's record the shape of ours, where other names alone do not.
 
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::cell::{Cell, RefCell};
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::replies::Reply;
-use super::sources::Source;
+use super::shape::{Duration, Reshape};
 use super::statements::Statements;
-use super::transactions::Accesses;
-use super::verbs;
+use crate::verbs;
 use checker_core::history::edn::Form;
-use checker_core::history::{HistoryError, OpInfo, TimeUnit};
+use checker_core::history::{HistoryError, OpInfo};
 use checker_core::internal::formats::{
-    Adapter, Evidence, Function, Moment, Naming, Record, Role, Tone, is_outcome, is_zero, parse_flag, word,
+    Adapter, Function, Moment, Naming, Record, Role, Tone, is_outcome, is_same_name, is_zero, parse_flag, word,
 };
-
-/// How the records of a file differ from ours. [`describe`](Self::describe) says what each field means.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Reshape {
-    /// The fields whose parts count as the record's own, under names such as `request.key`.
-    pub(super) folded: Vec<String>,
-    pub(super) has_own_events: bool,
-    pub(super) accesses: Option<Accesses>,
-    pub(super) transaction_id: Option<String>,
-    pub(super) has_no_clients: bool,
-    pub(super) has_no_times: bool,
-    pub(super) has_elements_as_keys: bool,
-    pub(super) pops_greatest: bool,
-    pub(super) marks_peeks: bool,
-    pub(super) marks_finals: bool,
-    pub(super) has_null_dashes: bool,
-    pub(super) answer_previous: Vec<String>,
-    pub(super) reply: Option<Reply>,
-    pub(super) duration: Option<Duration>,
-    pub(super) skips_remarks: bool,
-    pub(super) has_guessed_flags: bool,
-    pub(super) expects_value: bool,
-    pub(super) omits_from: bool,
-    pub(super) omits_answers: bool,
-    pub(super) sources: Vec<Source>,
-    pub(super) joins_ends: bool,
-    pub(super) lists_arguments: bool,
-    pub(super) swaps_in_value: bool,
-    pub(super) fetches_first: bool,
-    pub(super) sets_if_absent: bool,
-    pub(super) answers_in_value: bool,
-    pub(super) unwraps_results: bool,
-    pub(super) found: Option<String>,
-    pub(super) unanswered: Vec<&'static str>,
-    /// The fields of an event that belong into its value.
-    pub(super) ends: [Option<String>; 2],
-    pub(super) answer: Option<String>,
-}
-
-/// A field that says how long an operation took, in a file that has one time for each.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Duration {
-    pub(super) name: String,
-    /// The units of the time and of the field, in nanoseconds.
-    pub(super) time_unit: u64,
-    pub(super) unit: u64,
-    /// Whether the time is that of the return.
-    pub(super) is_before: bool,
-    /// If not, only the ratio of the units is known, and the times keep theirs.
-    pub(super) is_in_seconds: bool,
-}
 
 fn verb(record: &Record<'_>) -> String {
     verbs::strip(record.given(Role::Op).and_then(word).unwrap_or_default())
@@ -95,133 +41,100 @@ fn amount(record: &Record<'_>) -> i64 {
 }
 
 /// Applies a [`Reshape`] to the records of a file, in their order.
-#[derive(Debug)]
-pub(super) struct Reshaper {
+pub(crate) struct Reshaper {
     shape: Reshape,
     /// The name and the amount of each client's operation in flight, which its completion need not repeat.
-    calls: Mutex<HashMap<i64, (String, i64), FxBuildHasher>>,
-    statements: Mutex<Statements>,
+    calls: RefCell<HashMap<i64, (String, i64), FxBuildHasher>>,
+    statements: RefCell<Statements>,
     /// The client of the next operation, in a file that names none.
-    next_client: AtomicI64,
+    next_client: Cell<i64>,
 }
 
 impl Reshaper {
-    pub(super) fn new(shape: Reshape) -> Self {
+    pub(crate) fn new(shape: Reshape) -> Self {
         Reshaper {
             shape,
-            calls: Mutex::default(),
-            statements: Mutex::default(),
-            next_client: AtomicI64::new(0),
+            calls: RefCell::default(),
+            statements: RefCell::default(),
+            next_client: Cell::new(0),
         }
     }
 
-    fn add_client<'t>(&self, mut record: Record<'t>) -> Record<'t> {
+    fn add_client(&self, record: &mut Record<'_>) {
         if self.shape.has_no_clients {
-            record
-                .slot(Role::Client)
-                .get_or_insert(Form::Integer(self.next_client.fetch_add(1, Ordering::Relaxed)));
+            let client = self.next_client.replace(self.next_client.get() + 1);
+            *record.slot(Role::Client) = Some(Form::Integer(client));
         }
-        record
     }
 }
 
 impl Adapter for Reshaper {
-    fn unfold<'t>(
-        &self,
-        record: &mut Record<'t>,
-        naming: &Naming<'_>,
-        name: &str,
-        value: &Form<'t>,
-    ) -> Result<bool, HistoryError> {
-        if !self.shape.folded.iter().any(|own| own == name) {
-            return Ok(false);
-        }
-        let Some(parts) = super::folded::split(name, value) else {
-            return Ok(false);
-        };
-        for (name, value) in parts {
-            record.put_whole(naming, name.into(), value)?;
-        }
-        Ok(true)
+    fn unfold<'t>(&self, name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'t>)>> {
+        self.shape.folded.iter().find(|own| is_same_name(own, name))?;
+        super::folded::split(name, value)
     }
 
-    fn apply<'t>(&self, record: &Record<'t>, naming: &Naming<'_>) -> Result<Option<Record<'t>>, HistoryError> {
+    fn is_invocation(&self, word: &str) -> bool {
+        verbs::find_type(word) == Some("invoke")
+    }
+
+    fn apply(&self, record: &mut Record<'_>, naming: &Naming<'_>) -> Result<bool, HistoryError> {
         let roles = [Role::Client, Role::Key, Role::Value, Role::Output];
         if self.shape.skips_remarks
             && roles.iter().all(|&role| record.given(role).is_none())
-            && super::sample::is_remark(record)
+            && super::remarks::is_remark(record)
             && !verbs::is_verb(&verb(record))
             && event_type(record).is_none()
         {
-            return Ok(None);
+            return Ok(false);
         }
-        let mut record = record.clone();
-        let Some(client) = event_type(&record)
+        let Some(client) = event_type(record)
             .and(record.given(Role::Client))
             .map(|it| Tone::of_value(it).1)
         else {
-            let record = self.shape.reshape(record, naming, None)?;
-            let whole = match &self.shape.transaction_id {
-                Some(id) => self
-                    .statements
-                    .lock()
-                    .expect("one thread reads a file")
-                    .add(record, id, naming)?,
-                None => Some(record),
-            };
-            return Ok(whole.map(|record| self.add_client(record)));
+            self.shape.reshape(record, naming, None)?;
+            if let Some(id) = &self.shape.transaction_id {
+                match self.statements.borrow_mut().add(record.clone(), id, naming)? {
+                    Some(whole) => *record = whole,
+                    None => return Ok(false),
+                }
+            }
+            self.add_client(record);
+            return Ok(true);
         };
-        let mut calls = self.calls.lock().expect("one thread reads a file");
-        if event_type(&record) == Some("invoke") {
-            record = self.shape.reshape(record, naming, None)?;
+        let mut calls = self.calls.borrow_mut();
+        if event_type(record) == Some("invoke") {
+            self.shape.reshape(record, naming, None)?;
             let name = record
                 .given(Role::Op)
                 .and_then(word)
                 .filter(|name| naming.function(name).is_ok());
-            calls.extend(name.map(|name| (client, (name.to_owned(), amount(&record)))));
-            return Ok(Some(record));
+            calls.extend(name.map(|name| (client, (name.to_owned(), amount(record)))));
+            return Ok(true);
         }
         let (name, asked) = calls.remove(&client).unzip();
         if record.given(Role::Op).is_none() {
             *record.slot(Role::Op) = name.map(|name| Form::Text(name.into()));
         }
-        self.shape.reshape(record, naming, asked).map(Some)
+        self.shape.reshape(record, naming, asked)?;
+        Ok(true)
     }
 
     fn finish(&self) -> Option<Record<'static>> {
-        let last = self.statements.lock().expect("one thread reads a file").finish()?;
-        Some(self.add_client(last))
-    }
-
-    fn unit(&self) -> Option<TimeUnit> {
-        self.shape
-            .duration
-            .as_ref()
-            .filter(|duration| duration.is_in_seconds)
-            .map(|_| TimeUnit::Seconds)
-    }
-
-    fn annotate(&self, evidence: &mut Evidence) {
-        evidence.has_typed_outcomes &= !self.shape.has_own_events;
-        evidence.has_no_times = self.shape.has_no_times;
-        evidence.pops_greatest = self.shape.pops_greatest;
-        evidence.has_guessed_flags = self.shape.has_guessed_flags;
+        let mut last = self.statements.borrow_mut().finish()?;
+        self.add_client(&mut last);
+        Some(last)
     }
 }
 
 impl Reshape {
     /// `asked` is the amount in the invocation that `record` completes.
-    fn reshape<'t>(
-        &self,
-        mut record: Record<'t>,
-        naming: &Naming<'_>,
-        asked: Option<i64>,
-    ) -> Result<Record<'t>, HistoryError> {
+    fn reshape(&self, record: &mut Record<'_>, naming: &Naming<'_>, asked: Option<i64>) -> Result<(), HistoryError> {
         if let Some(accesses) = &self.accesses {
             if let Some(answer) = record.take_other(self.answer.as_deref()) {
                 *record.slot(Role::Output) = Some(answer);
             }
-            accesses.apply(&mut record)?;
+            accesses.apply(record)?;
         }
         for role in [Role::Value, Role::Output] {
             if self.has_null_dashes && record.given(role).and_then(word) == Some("-") {
@@ -233,11 +146,11 @@ impl Reshape {
             .and_then(word)
             .and_then(|name| naming.function(name).ok());
         let info = function.map(Function::info);
-        self.add_implied(&mut record, naming)?;
-        self.add_duration(&mut record)?;
-        self.move_sources(&mut record, naming, function)?;
+        self.add_implied(record);
+        self.add_duration(record)?;
+        self.move_sources(record, naming, function);
         if let Some(info) = info {
-            self.move_arguments(&mut record, naming, info)?;
+            self.move_arguments(record, info)?;
         }
         let mut answer = record
             .take_other(self.answer.as_deref())
@@ -248,7 +161,13 @@ impl Reshape {
             .filter(|_| self.unwraps_results)
             .and_then(super::results::split)
         {
-            answer = Some(super::results::apply(result, &mut record, naming)?);
+            answer = Some(super::results::apply(result, record));
+        }
+        if asked.is_some()
+            && info.is_some_and(|info| info.answers_done)
+            && let Some(flag) = record.take_other(self.flag.as_deref()).or(record.slot(Role::Ok).take())
+        {
+            answer = parse_flag(&flag).map(Form::Boolean).or(answer);
         }
         // Where requests are objects, an empty one is a response without a value.
         if !self.folded.is_empty() && answer == Some(Form::Map(Vec::new())) {
@@ -264,26 +183,26 @@ impl Reshape {
             answer = answer.or(record.slot(Role::Value).take());
         }
         if self.fetches_first
-            && verbs::FETCHING.contains(&&*verb(&record))
+            && verbs::FETCHING.contains(&&*verb(record))
             && let Some(Form::Integer(total)) = &mut answer
         {
-            *total = total.saturating_add(asked.unwrap_or(amount(&record)));
+            *total = total.saturating_add(asked.unwrap_or(amount(record)));
         }
         if let Some(said) = &mut answer
             && asked.is_some()
             && matches!(name, "cas" | "acquire")
         {
             // Any other 0 or 1 may be a token, or the value that was found.
-            let flag = parse_flag(said).filter(|_| self.is_if_absent(&record) || has_source(Role::Output));
+            let flag = parse_flag(said).filter(|_| self.is_if_absent(record) || has_source(Role::Output));
             if let Some(flag) = flag.or((Tone::of_value(said).0 == Tone::Denial).then_some(false)) {
                 *said = Form::Boolean(flag);
             }
         }
         if asked.is_some()
-            && event_type(&record) == Some("ok")
+            && event_type(record) == Some("ok")
             && (self.answer.is_some() || record.field(Role::Value) == Some(&Form::Nil))
             && answer.is_none()
-            && verb(&record) == "compareexchange"
+            && verb(record) == "compareexchange"
         {
             return Err(record
                 .place
@@ -296,15 +215,22 @@ impl Reshape {
                 .take_if(|value| Some(&*value) == asked.map(Form::Integer).as_ref());
         }
         let is_read = info.is_none_or(|info| info.arguments.is_empty() && !info.answers_done);
-        let is_question = name == "contains" || name == "read" && self.has_own_events && shows_nothing(&record);
+        let is_question = name == "contains" || name == "read" && self.has_own_events && shows_nothing(record);
         match record.given(Role::Type).and_then(word).map(verbs::find_type) {
             None if self.answers_in_value && is_read && answer == Some(Form::Nil) => {}
-            None if self.omits_answers && is_read => *record.slot(Role::Output) = Some(Form::Nil),
+            None if self.omits_answers
+                && is_read
+                && answer.is_none()
+                && record.given(Role::Value).is_none_or(is_zero) =>
+            {
+                *record.slot(Role::Output) = Some(Form::Nil)
+            }
             None => *record.slot(Role::Output) = answer,
             Some(None) => {}
+            Some(Some(_)) if info.is_some_and(|info| record.stated.answer(info).is_some()) => {}
             // A question that got an error for its answer shows nothing.
             Some(Some(kind @ ("ok" | verbs::ERROR)))
-                if answer.is_none() && (name == "contains" && kind != "ok" || is_question && has_error(&record)) =>
+                if answer.is_none() && (name == "contains" && kind != "ok" || is_question && has_error(record)) =>
             {
                 *record.slot(Role::Type) = Some(Form::Keyword("info"));
             }
@@ -319,44 +245,44 @@ impl Reshape {
             }
             Some(Some(verbs::ERROR)) => {
                 *record.slot(Role::Type) = Some(Form::Keyword("ok"));
-                record.put(naming, "failed".into(), Form::Boolean(true))?;
+                record.push("failed".into(), Form::Boolean(true));
             }
             Some(Some(kind)) => {
                 *record.slot(Role::Type) = Some(Form::Keyword(kind));
                 if let Some(answer) = answer.filter(|answer| kind == "ok" && *answer != Form::Nil) {
-                    *record.slot(Role::Value) = None;
-                    record.put_whole(naming, "value".into(), answer)?;
+                    record.put(Role::Value, answer);
                 }
             }
         }
-        self.apply_found(&mut record, is_read);
-        let has_returned = record
-            .given(Role::Return)
-            .zip(record.given(Role::Call))
-            .is_some_and(|(end, call)| !Moment::is_never(end, call));
+        self.apply_found(record, is_read);
+        let has_returned = !record.stated.lacks_answer()
+            && record
+                .given(Role::Return)
+                .zip(record.given(Role::Call))
+                .is_some_and(|(end, call)| !Moment::is_never(end, call));
         if has_returned {
-            super::previous::apply(&mut record, &self.answer_previous, naming);
+            super::previous::apply(record, &self.answer_previous, naming);
             if let Some(reply) = self.reply {
-                reply.apply(&mut record, name)?;
+                reply.apply(record, name)?;
             }
         }
         if has_returned
             && record.given(Role::Ok).is_none()
             && self.unanswered.contains(&name)
-            && verb(&record) != "compareexchange"
+            && verb(record) != "compareexchange"
         {
             *record.slot(Role::Ok) = Some(Form::Boolean(true));
         }
-        Ok(record)
+        Ok(())
     }
 
     /// Adds the fields that follow from a record's verb or key, or from its place in the file.
-    fn add_implied(&self, record: &mut Record<'_>, naming: &Naming<'_>) -> Result<(), HistoryError> {
+    fn add_implied(&self, record: &mut Record<'_>) {
         if self.marks_peeks
             && matches!(event_type(record), None | Some("invoke"))
             && verbs::PEEKS.contains(&&*verb(record))
         {
-            record.put(naming, "peek".into(), Form::Boolean(true))?;
+            record.push("peek".into(), Form::Boolean(true));
         }
         if self.marks_finals && verbs::FINAL.contains(&&*verb(record)) {
             *record.slot(Role::Final) = Some(Form::Boolean(true));
@@ -369,16 +295,14 @@ impl Reshape {
             *record.slot(Role::Call) = Some(Form::Integer(time));
             *record.slot(Role::Return) = Some(Form::Integer(time + 1));
         }
-        Ok(())
     }
 
-    fn move_sources(
-        &self,
-        record: &mut Record<'_>,
-        naming: &Naming<'_>,
-        function: Option<Function>,
-    ) -> Result<(), HistoryError> {
+    fn move_sources(&self, record: &mut Record<'_>, naming: &Naming<'_>, function: Option<Function>) {
         for source in self.sources.iter().filter(|source| Some(source.function) == function) {
+            // One column may hold the argument in an invocation, and the answer in its completion.
+            if source.role == Role::Output && event_type(record) == Some("invoke") {
+                continue;
+            }
             let value = match naming.role(&source.name) {
                 Some(role) => record.slot(role).take(),
                 None => record.take_other(Some(&source.name)),
@@ -393,19 +317,17 @@ impl Reshape {
                     {
                         record.slot(Role::Output).get_or_insert(total);
                     }
-                    record.put_whole(naming, "value".into(), value)?;
+                    record.put(Role::Value, value);
                 }
                 // A completion only repeats the argument.
                 (Role::Value, _) => {}
-                (Role::From, _) => *record.slot(Role::From) = Some(value),
+                (Role::From | Role::To | Role::Key | Role::Ok, _) => record.put(source.role, value),
                 (_, None) => {
-                    record.slot(Role::Output).take_if(|output| *output == Form::Nil);
-                    record.put_whole(naming, "output".into(), value)?;
+                    record.put(Role::Output, value);
                 }
                 _ => *record.slot(Role::Output) = Some(value),
             }
         }
-        Ok(())
     }
 
     fn apply_found(&self, record: &mut Record<'_>, is_read: bool) {
@@ -413,7 +335,7 @@ impl Reshape {
             .fields
             .others
             .iter()
-            .find(|other| Some(&*other.name) == self.found.as_deref());
+            .find(|other| self.found.as_ref().is_some_and(|name| is_same_name(name, &other.name)));
         let role = if record.field(Role::Output).is_some()
             || record.field(Role::Value).is_none() && record.field(Role::Type).is_none()
         {
@@ -452,7 +374,12 @@ impl Reshape {
             let time = Moment::parse(form).map(|time| time.in_seconds(unit));
             time.ok_or_else(|| place.refuse(format!("the call or `{name}` is not a time; write it as a number")))
         };
-        let time = in_seconds(record.field(Role::Call).unwrap_or(&Form::Nil), *time_unit)?;
+        let time = in_seconds(
+            record
+                .field(if *is_before { Role::Return } else { Role::Call })
+                .unwrap_or(&Form::Nil),
+            *time_unit,
+        )?;
         let written = time.write_after(Moment::whole(0));
         let (call, end) = match record.take_other(Some(name)) {
             None | Some(Form::Nil | Form::Integer(-1)) if *is_before => {
@@ -467,7 +394,7 @@ impl Reshape {
         Ok(())
     }
 
-    fn move_arguments(&self, record: &mut Record<'_>, naming: &Naming<'_>, info: &OpInfo) -> Result<(), HistoryError> {
+    fn move_arguments(&self, record: &mut Record<'_>, info: &OpInfo) -> Result<(), HistoryError> {
         if self.lists_arguments
             && !matches!(info.name, "txn" | "transfer")
             && let Some(Form::Sequence(mut items)) = record.field(Role::Value).cloned()
@@ -483,7 +410,7 @@ impl Reshape {
                 items.remove(0);
             }
             if info.name == "write" {
-                super::folded::take_option(record, naming, &mut items)?;
+                super::folded::take_option(record, &mut items);
             }
             if items.len() > info.arguments.len() {
                 return Err(record.place.refuse(format!(
@@ -522,6 +449,12 @@ impl Reshape {
             *record.slot(Role::To) = record.slot(Role::Value).take();
         } else if self.swaps_in_value && record.field(Role::To).is_none() {
             *record.slot(Role::To) = record.slot(Role::Value).take();
+        }
+        if event_type(record).is_some()
+            && let Some(from) = record.slot(Role::From).take()
+            && let Some(to) = record.slot(Role::To).take().or_else(|| record.slot(Role::Value).take())
+        {
+            *record.slot(Role::Value) = Some(Form::Sequence(vec![from, to]));
         }
         // An event may leave out that it expects no value.
         let may_omit = event_type(record).is_some() && (self.ends[0].is_some() || self.is_if_absent(record));

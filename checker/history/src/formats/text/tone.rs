@@ -5,9 +5,10 @@
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{is_zero, word};
+use super::form::{is_zero, word};
+use super::grammar::{NULLS, parse_flag};
+use super::name::separate_words;
 use crate::formats::edn::Form;
-use crate::formats::grammar::{NULLS, parse_flag};
 
 pub const LIFETIMES: [&str; 8] = [
     "lifetime",
@@ -228,7 +229,7 @@ pub fn is_circumstance(name: &str) -> bool {
 }
 
 /// Returns whether `text` names a machine, as `n1`, `replica-b`, `10.0.0.7` and `db.local:5432` do.
-pub(super) fn is_address(text: &str) -> bool {
+pub(crate) fn is_address(text: &str) -> bool {
     let host = text.split_once("://").map_or(text, |(_, host)| host);
     let has_port = host.rsplit_once(':').is_some_and(|(name, port)| {
         port.len() > 3 && port.parse::<u16>().is_ok() && (name.contains('.') || name == "localhost")
@@ -280,22 +281,6 @@ pub fn is_outcome(name: &str) -> bool {
                     "status" | "state" | "sqlstate" | "code" | "outcome" | "result" | "output" | "value"
                 )
         })
-}
-
-/// Returns the first words of `text` in lower case, with spaces between them: `ErrNo_key` becomes `err no key`.
-pub fn separate_words(text: &str) -> String {
-    let mut words = String::with_capacity(64);
-    let mut previous = b' ';
-    for byte in text.bytes().take(200) {
-        if !byte.is_ascii_alphanumeric() || byte.is_ascii_uppercase() && previous.is_ascii_lowercase() {
-            words.push(' ');
-        }
-        if byte.is_ascii_alphanumeric() {
-            words.push(byte.to_ascii_lowercase().into());
-        }
-        previous = byte;
-    }
-    words
 }
 
 /// Returns a number that stands for `text`.

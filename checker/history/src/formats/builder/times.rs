@@ -4,9 +4,12 @@
 
 use chrono::{DateTime, NaiveDateTime, Utc};
 
-use crate::formats::TimeUnit;
+use crate::clock::Clock;
 use crate::formats::edn::Form;
-use crate::{Clock, HistoryError, Note, Place};
+use crate::formats::error::{HistoryError, Place};
+use crate::formats::options::TimeUnit;
+use crate::formats::text::form::word;
+use crate::import::Note;
 
 /// The decimal places of a [`Moment`].
 const PLACES: i32 = 18;
@@ -331,7 +334,7 @@ fn parse(form: &Form<'_>) -> Option<(Moment, Kind)> {
             let [(first, Form::Integer(seconds)), (second, Form::Integer(nanos))] = &parts[..] else {
                 return None;
             };
-            let is_time = super::word(first)?.starts_with("sec") && super::word(second)?.starts_with("nanos");
+            let is_time = word(first)?.starts_with("sec") && word(second)?.starts_with("nanos");
             return is_time.then(|| {
                 (
                     Moment(i128::from(*seconds) * ONE + i128::from(*nanos) * i128::from(BILLION)),

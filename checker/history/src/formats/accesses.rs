@@ -1,9 +1,13 @@
-//! Reads the `:value` of an event as a transaction or a transfer.
+//! Reads the value of a record as a transaction, a transfer or the step of a counter.
 
-use crate::formats::edn::Form;
-use crate::formats::records::{Builder, Problem, Role, word};
-use crate::sort;
-use crate::{Atom, History, Value};
+use super::builder::Builder;
+use super::edn::Form;
+use super::records::record::Problem;
+use super::records::role::Role;
+use super::text::form::word;
+use super::text::grammar::parse_text;
+use crate::value::{Atom, Value};
+use crate::{History, sort};
 
 /// A transaction as a history holds it.
 #[derive(Default)]
@@ -201,4 +205,20 @@ pub(crate) fn read_transfer(builder: &mut Builder<'_>, value: &Form<'_>) -> Resu
         builder.count_unknown(name)?;
     }
     builder.intern_list(&parts)
+}
+
+/// Returns `steps` times `value`, treating nil as 1.
+pub(super) fn stepped(steps: i64, value: &Form<'_>) -> Result<Atom, Problem> {
+    match word(value)
+        .map(|text| parse_text(text.trim_end_matches('-')))
+        .as_ref()
+        .unwrap_or(value)
+    {
+        Form::Nil => Ok(Atom::Integer(steps)),
+        Form::Integer(amount) if amount.checked_mul(steps).is_some() => Ok(Atom::Integer(steps * amount)),
+        _ => Err(Problem::in_field(
+            Role::Value,
+            "a counter goes up or down by an integer, or by one where the value is null",
+        )),
+    }
 }

@@ -5,22 +5,22 @@ use checker_core::internal::formats::{Naming, separate_words};
 use checker_core::history::ReadOptions;
 
 /// What a driver records between its operations.
-pub(super) const IDLE: [&str; 7] = ["ping", "noop", "sleep", "connect", "reconnect", "partition", "heal"];
+pub(crate) const IDLE: [&str; 7] = ["ping", "noop", "sleep", "connect", "reconnect", "partition", "heal"];
 
 /// The additions that answer with the total before them.
-pub(super) const FETCHING: [&str; 3] = ["fetchadd", "getandincrement", "getandadd"];
+pub(crate) const FETCHING: [&str; 3] = ["fetchadd", "getandincrement", "getandadd"];
 
 /// The verbs that look at the element which would be removed next.
-pub(super) const PEEKS: [&str; 5] = ["peek", "top", "front", "peekmin", "findmin"];
+pub(crate) const PEEKS: [&str; 5] = ["peek", "top", "front", "peekmin", "findmin"];
 
 /// The reads that are made after the system had time to converge.
-pub(super) const FINAL: [&str; 3] = ["finalread", "readfinal", "finalget"];
+pub(crate) const FINAL: [&str; 3] = ["finalread", "readfinal", "finalget"];
 
 /// The writes that answer with the value before them.
-pub(super) const SWAPPING: [&str; 5] = ["swap", "getset", "getandset", "exchange", "xchg"];
+pub(crate) const SWAPPING: [&str; 5] = ["swap", "getset", "getandset", "exchange", "xchg"];
 
 /// The compare-and-sets that expect no value.
-pub(super) const IF_ABSENT: [&str; 4] = ["setnx", "putifabsent", "setifabsent", "insertifabsent"];
+pub(crate) const IF_ABSENT: [&str; 4] = ["setnx", "putifabsent", "setifabsent", "insertifabsent"];
 
 /// The nouns that say what kind of thing an operation is about, so that two of them may be two objects.
 const SUBJECTS: &str = "state status balance account order user profile config secret file blob document record entry \
@@ -34,7 +34,7 @@ const CONDITIONAL: &str = "replace,updateif,putif,setif,writeif,conditionalput,c
 const POSITIONS: &str = "field offset,field lsn,field position,field pos";
 
 const POP_MIN: &str = "popmin,extractmin,deletemin,delmin,removemin,pollmin,takemin,dequeuemin,heappop";
-pub(super) const POP_MAX: &str = "popmax,extractmax,deletemax,removemax,pollmax";
+pub(crate) const POP_MAX: &str = "popmax,extractmax,deletemax,removemax,pollmax";
 
 /// The reads that have a field `from`.
 const READS_FROM: &str = "expecting read,expecting readfrom,expecting fetch,expecting consume";
@@ -71,7 +71,7 @@ const TAKES: [&str; 2] = [
     "rpop,brpop,popback,polllast,removelast,takelast",
 ];
 
-pub(super) fn is_among(verb: &str, words: &str) -> bool {
+pub(crate) fn is_among(verb: &str, words: &str) -> bool {
     words.split(',').any(|word| word == verb)
 }
 
@@ -80,7 +80,7 @@ fn has_any(company: &[String], words: &str) -> bool {
 }
 
 /// Returns the one of [`SUBJECTS`] that the operation `name` is about.
-pub(super) fn find_subject(name: &str) -> Option<&'static str> {
+pub(crate) fn find_subject(name: &str) -> Option<&'static str> {
     separate_words(name).split(' ').find_map(|word| {
         SUBJECTS
             .split(' ')
@@ -128,7 +128,7 @@ fn find_ends(company: &[String]) -> Option<[&'static str; 2]> {
 }
 
 /// Returns `word` in lower case, with only its letters.
-pub(super) fn squeeze(word: &str) -> String {
+pub(crate) fn squeeze(word: &str) -> String {
     word.chars()
         .filter(char::is_ascii_alphabetic)
         .map(|letter| letter.to_ascii_lowercase())
@@ -136,7 +136,7 @@ pub(super) fn squeeze(word: &str) -> String {
 }
 
 /// Returns the verb of the operation `name`, without the nouns around it: `get` for `KV.GetObject`.
-pub(super) fn strip(name: &str) -> String {
+pub(crate) fn strip(name: &str) -> String {
     const NOUNS: &str = "kv,db,op,map,cache,key,value,item,object,row,doc,message,job,register,counter,queue,lock,\
                          async,nowait,data,one,try,string,basic,pg,advisory";
     let words = separate_words(name.rsplit(['.', '/', ':']).next().unwrap_or(name));
@@ -158,7 +158,7 @@ pub(super) fn strip(name: &str) -> String {
 }
 
 /// Returns whether `word` names an operation in any company.
-pub(super) fn is_verb(word: &str) -> bool {
+pub(crate) fn is_verb(word: &str) -> bool {
     let options = ReadOptions::default();
     !word.contains(' ')
         && (find(word, &["add".to_owned()]).is_some() || Naming::new(None, &options).function(&strip(word)).is_ok())
@@ -166,7 +166,7 @@ pub(super) fn is_verb(word: &str) -> bool {
 
 /// Returns our name for the operation `word`. `company` has the file's other operations and fields, on which the
 /// meaning of some words depends.
-pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
+pub(crate) fn find(word: &str, company: &[String]) -> Option<&'static str> {
     let has = |words| has_any(company, words);
     let verb = strip(word);
     let model = find_model(company);
@@ -278,10 +278,10 @@ pub(super) fn find(word: &str, company: &[String]) -> Option<&'static str> {
 }
 
 /// The type of an event that may or may not have had an effect, which is left to the readings.
-pub(super) const ERROR: &str = "an error";
+pub(crate) const ERROR: &str = "an error";
 
 /// Returns Jepsen's name for the type `word`, or [`ERROR`].
-pub(super) fn find_type(word: &str) -> Option<&'static str> {
+pub(crate) fn find_type(word: &str) -> Option<&'static str> {
     // A log's message may be "request started".
     let word = match word.split_once([' ', '_', '.']) {
         Some(("request" | "op" | "operation" | "call", rest)) => rest,

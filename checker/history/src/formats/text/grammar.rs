@@ -5,10 +5,11 @@
 
 use std::borrow::Cow;
 
-use super::edn::{Form, Reader};
-use super::records::word;
-use super::syntax::json;
-use crate::{LIST_DEPTH_MAX, Place};
+use super::form::word;
+use super::json;
+use crate::formats::edn::{Form, Reader};
+use crate::formats::error::Place;
+use crate::value::LIST_DEPTH_MAX;
 
 /// How languages, databases and data frames print null.
 pub const NULLS: [&str; 15] = [
@@ -58,7 +59,7 @@ fn parse_nested(text: &str, depth: usize) -> Form<'_> {
         [b'0'] | [b'1'..=b'9', ..] if text.len() < 19 && text.bytes().all(|byte| byte.is_ascii_digit()) => {
             text.parse().ok().map(Form::Integer)
         }
-        [b'-' | b'0'..=b'9', ..] => json::form(text).ok().map(|number| match text.parse() {
+        [b'-' | b'0'..=b'9', ..] => json::form(text).map(|number| match text.parse() {
             Ok(_) => number,
             // As in a JSON object, a fraction keeps its digits.
             Err::<i64, _>(_) => Form::Other(Cow::Borrowed(text)),
@@ -68,14 +69,14 @@ fn parse_nested(text: &str, depth: usize) -> Form<'_> {
         }
         _ if text.eq_ignore_ascii_case("true") => Some(Form::Boolean(true)),
         _ if text.eq_ignore_ascii_case("false") => Some(Form::Boolean(false)),
-        [b'"', ..] => json::form(text).ok(),
+        [b'"', ..] => json::form(text),
         [b'\'', inside @ .., b'\''] if depth > 0 && inside.contains(&b'\\') => unescape(&text[1..text.len() - 1]),
         [b'\'', inside @ .., b'\''] | [b'b', b'\'', inside @ .., b'\''] if !inside.contains(&b'\'') => {
             let end = text.len() - 1;
             Some(Form::Text(Cow::Borrowed(&text[end - inside.len()..end])))
         }
         [.., b']' | b'}' | b')'] if depth <= LIST_DEPTH_MAX => {
-            let as_json = json::form(text).ok().map(json::settle_numbers);
+            let as_json = json::form(text).map(json::settle_numbers);
             as_json.or_else(|| parse_collection(text, depth + 1))
         }
         _ => None,

@@ -3,12 +3,19 @@
 //! One case cannot wait for those: a field that is one of ours under another name, without which there is no history to
 //! read. It is there where ours is missing, never beside it, and its values would fit.
 
-use super::tone::{is_address, is_circumstance, is_outcome};
-use super::{Dialect, Moment, Problem, Record, Role, Tone, shorten, word};
-use crate::formats::ReadOptions;
+use super::times::Moment;
 use crate::formats::edn::Form;
+use crate::formats::error::{HistoryError, Place};
 use crate::formats::evidence::{Cell, Column};
-use crate::{HistoryError, Note, OperationId, Place};
+use crate::formats::options::ReadOptions;
+use crate::formats::records::record::{Problem, Record};
+use crate::formats::records::role::{Dialect, Role};
+use crate::formats::rules::Meaning;
+use crate::formats::text::form::word;
+use crate::formats::text::name::{is_same_name, shorten};
+use crate::formats::text::tone::{Tone, is_address, is_circumstance, is_outcome};
+use crate::import::Note;
+use crate::operation::OperationId;
 
 /// The most names that are watched. A file with more is refused.
 const NAMES_MAX: usize = 256;
@@ -57,6 +64,10 @@ impl Usage {
     /// Notes that the record lacks `role`, or else that no other field of it can stand for that.
     pub(crate) fn set(&mut self, role: Role, is_lacking: bool) {
         *(if is_lacking { &mut self.lacks } else { &mut self.has }) |= 1 << role as u16;
+    }
+
+    pub(crate) fn lack_nothing(&mut self) {
+        self.lacks = 0;
     }
 
     fn lacks(self, role: Role) -> bool {
@@ -168,6 +179,15 @@ impl Unknown {
 
     /// Watches the other fields of a client's record.
     pub(super) fn watch(&mut self, record: &Record<'_>, usage: Usage, options: &ReadOptions) -> Result<(), Problem> {
+        if !keeps_columns(options) {
+            for other in &record.fields.others {
+                // The names are only for the note, so a file may have any number of them.
+                if self.fields.len() < NAMES_MAX / 2 {
+                    self.find(&other.name, true)?;
+                }
+            }
+            return Ok(());
+        }
         for other in &record.fields.others {
             let (name, value) = (&*other.name, &other.value);
             self.null_errors +=
@@ -176,7 +196,10 @@ impl Unknown {
                 continue;
             }
             let place = self.find(name, true)?;
-            if self.fields[place].is_irrelevant {
+            // The user has said what this field means. Only an error that no rule covers is still open.
+            let is_settled = is_described(name, options)
+                && (!record.stated.is_empty() || !Tone::of_field(self.fields[place].tone, value).0.is_adverse());
+            if self.fields[place].is_irrelevant || is_settled {
                 continue;
             }
             if let Some(id) = usage.id {
@@ -247,6 +270,7 @@ impl Unknown {
                 number,
                 is_late,
             });
+            field.column.keep_spelling(number, value);
             self.watched += 1;
         }
         Ok(())
@@ -319,6 +343,7 @@ impl Unknown {
 
                 is_named_as_outcome: is_outcome(own_name),
                 cells: Vec::new(),
+                spellings: Vec::new(),
             },
             tone: Tone::of_text(own_name),
             is_irrelevant,
@@ -335,6 +360,9 @@ impl Unknown {
     /// Returns the refusal for a field that may be one of ours under another name, going by the records so far.
     /// What only the whole file shows, a key or a time, counts if `is_at_end`.
     pub(super) fn find_stand_in(&self, options: &ReadOptions, is_at_end: bool) -> Option<HistoryError> {
+        if options.is_complete {
+            return None;
+        }
         let roles = OPTIONAL.into_iter().enumerate();
         let roles = roles.filter(|(_, role)| is_at_end || !matches!(role, Role::Key | Role::Time));
         let found = roles.flat_map(|(index, role)| {
@@ -378,9 +406,11 @@ impl Unknown {
     }
 
     /// Returns the note that names the fields that were neither read nor known to be irrelevant.
-    pub(super) fn note(&self) -> Option<Note> {
+    pub(super) fn note(&self, options: &ReadOptions) -> Option<Note> {
         const SHOWN_MAX: usize = 16;
-        let fields = self.fields.iter().filter(|field| field.is_noted);
+        let fields = self.fields.iter().filter(|field| {
+            field.is_noted && !options.ignores_field(&field.column.name) && !is_described(&field.column.name, options)
+        });
         let mut names: Vec<String> = fields.map(|field| format!("`{}`", field.column.name)).collect();
         if names.len() > SHOWN_MAX {
             let more = names.drain(SHOWN_MAX..).count();
@@ -388,6 +418,21 @@ impl Unknown {
         }
         (!names.is_empty()).then(|| Note::new("unknown fields", format!("{}; not read", names.join(", "))))
     }
+}
+
+/// Returns whether a reading may need the values of the fields without a role.
+fn keeps_columns(options: &ReadOptions) -> bool {
+    !options.is_complete || options.assumes_readings
+}
+
+/// Returns whether a rule on outcomes tests the field `name`, or a `--field` joins it to another.
+fn is_described(name: &str, options: &ReadOptions) -> bool {
+    let rules = options.rules.iter().filter(|rule| rule.meaning != Meaning::Skip);
+    let joined = options.fields.iter().filter(|(_, theirs)| theirs.contains('+'));
+    rules
+        .flat_map(|rule| rule.condition.paths())
+        .chain(joined.flat_map(|(_, theirs)| theirs.split('+')))
+        .any(|path| is_same_name(path, name))
 }
 
 fn has_accesses(value: &Form<'_>) -> bool {

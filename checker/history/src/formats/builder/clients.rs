@@ -3,8 +3,8 @@
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 
-use super::shorten;
 use crate::formats::edn::Form;
+use crate::formats::text::name::shorten;
 use crate::sort;
 
 /// A client as a file writes it.

@@ -2,13 +2,12 @@
 
 use std::borrow::Cow;
 
-use checker_core::internal::formats::{Naming, Record, Role, parse_text, word};
+use checker_core::internal::formats::{Record, Role, parse_text, word};
 
-use super::verbs;
-use checker_core::history::HistoryError;
+use crate::verbs;
 use checker_core::history::edn::Form;
 
-pub(super) fn split<'t>(form: &Form<'t>) -> Option<Result<Form<'t>, Form<'t>>> {
+pub(crate) fn split<'t>(form: &Form<'t>) -> Option<Result<Form<'t>, Form<'t>>> {
     let (name, inside) = match form {
         Form::Map(entries) if entries.len() == 1 => (word(&entries[0].0)?, entries[0].1.clone()),
         Form::Text(Cow::Borrowed(text)) => {
@@ -25,14 +24,10 @@ pub(super) fn split<'t>(form: &Form<'t>) -> Option<Result<Form<'t>, Form<'t>>> {
 }
 
 /// Returns the answer in `result`. An error goes into the field `error` of `record`, unless it is the answer no.
-pub(super) fn apply<'t>(
-    result: Result<Form<'t>, Form<'t>>,
-    record: &mut Record<'t>,
-    naming: &Naming<'_>,
-) -> Result<Form<'t>, HistoryError> {
+pub(crate) fn apply<'t>(result: Result<Form<'t>, Form<'t>>, record: &mut Record<'t>) -> Form<'t> {
     let verb = verbs::strip(record.given(Role::Op).and_then(word).unwrap_or_default());
     let expected = super::previous::find_expected(record);
-    Ok(match (&*verb, result) {
+    match (&*verb, result) {
         // An atomic answers with the value that it found, either way.
         ("compareexchange", Ok(found)) if expected == Some(&found) => Form::Boolean(true),
         ("compareexchange", Err(found)) if expected == Some(&found) => Form::Boolean(false),
@@ -42,8 +37,8 @@ pub(super) fn apply<'t>(
         }
         (_, Ok(answer)) => answer,
         (_, Err(error)) => {
-            record.put(naming, "error".into(), error)?;
+            record.push("error".into(), error);
             Form::Nil
         }
-    })
+    }
 }

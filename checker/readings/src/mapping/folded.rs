@@ -1,13 +1,12 @@
 //! Fields that hold several of ours: an object, a variant of a Rust enum, or a command such as `SET x 1`.
 
-use checker_core::internal::formats::{Naming, Record, Role, parse_text, stem, word};
+use checker_core::internal::formats::{Record, Role, parse_text, stem, word};
 
-use super::verbs;
-use checker_core::history::HistoryError;
+use crate::verbs;
 use checker_core::history::edn::Form;
 
 /// Returns the parts of an object that have a usual name for `role`.
-pub(super) fn list_parts<'f, 't>(value: &'f Form<'t>, role: Role) -> impl Iterator<Item = &'f Form<'t>> {
+pub(crate) fn list_parts<'f, 't>(value: &'f Form<'t>, role: Role) -> impl Iterator<Item = &'f Form<'t>> {
     let entries = if let Form::Map(entries) = value {
         &entries[..]
     } else {
@@ -19,13 +18,13 @@ pub(super) fn list_parts<'f, 't>(value: &'f Form<'t>, role: Role) -> impl Iterat
 }
 
 /// Returns whether an object names an operation, perhaps in an object inside it.
-pub(super) fn has_verb(value: &Form<'_>) -> bool {
+pub(crate) fn has_verb(value: &Form<'_>) -> bool {
     let Form::Map(entries) = value else { return false };
     list_parts(value, Role::Op).filter_map(word).any(verbs::is_verb) || entries.iter().any(|(_, inner)| has_verb(inner))
 }
 
 /// Returns whether a field called `name` may hold the operation with its arguments.
-pub(super) fn names_request(name: &str) -> bool {
+pub(crate) fn names_request(name: &str) -> bool {
     matches!(&*stem(name), "request" | "req" | "input" | "args" | "params") || Role::Op.rank_name(name).is_some()
 }
 
@@ -36,7 +35,7 @@ fn is_variant(name: &str, tag: &str) -> bool {
             || names_request(name) && tag.starts_with(char::is_uppercase) && Role::Value.rank_name(tag).is_none())
 }
 
-pub(super) fn has_parts(name: &str, value: &Form<'_>) -> bool {
+pub(crate) fn has_parts(name: &str, value: &Form<'_>) -> bool {
     let Form::Map(entries) = value else {
         return split_command(name, value).is_some();
     };
@@ -49,7 +48,7 @@ pub(super) fn has_parts(name: &str, value: &Form<'_>) -> bool {
 }
 
 /// Returns the parts of the field `name`, under names such as `request.key`. The operation keeps the field's name.
-pub(super) fn split<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'t>)>> {
+pub(crate) fn split<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'t>)>> {
     let Form::Map(entries) = value else {
         return split_command(name, value);
     };
@@ -101,29 +100,24 @@ fn split_command<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'
 }
 
 /// Takes Redis's `NX`, or a lifetime such as `EX 10`, off the `arguments` of a write, which begin with its value.
-pub(super) fn take_option<'t>(
-    record: &mut Record<'t>,
-    naming: &Naming<'_>,
-    arguments: &mut Vec<Form<'t>>,
-) -> Result<(), HistoryError> {
+pub(crate) fn take_option<'t>(record: &mut Record<'t>, arguments: &mut Vec<Form<'t>>) {
     let option = arguments.get(1).and_then(word).unwrap_or_default().to_ascii_lowercase();
     match (&*option, &arguments[..]) {
         // The readings judge whether the value has expired.
-        ("ex" | "px", [_, _, lifetime]) => record.put_whole(naming, option.into(), lifetime.clone())?,
+        ("ex" | "px", [_, _, lifetime]) => record.push(option.into(), lifetime.clone()),
         // Only the reply says whether it was set: an `ok`, as a field or as an event, may mean "no error".
         ("nx", [value, _]) if record.field(Role::Ok).is_none() && record.field(Role::Type).is_none() => {
             *record.slot(Role::Op) = Some(Form::Keyword("cas"));
             *record.slot(Role::From) = Some(Form::Nil);
             *record.slot(Role::To) = Some(value.clone());
         }
-        _ => return Ok(()),
+        _ => return,
     }
     arguments.truncate(1);
-    Ok(())
 }
 
 /// Splits the two values of a compare-and-set, written as `1->2`, `1:2` or `{"old": 1, "new": 2}`.
-pub(super) fn split_ends<'t>(value: &Form<'t>) -> Option<[Form<'t>; 2]> {
+pub(crate) fn split_ends<'t>(value: &Form<'t>) -> Option<[Form<'t>; 2]> {
     match value {
         Form::Map(entries) if entries.len() == 2 => Some([
             list_parts(value, Role::From).next()?.clone(),

@@ -1,0 +1,174 @@
+//! One attempt to get a verdict with given arguments: reads, decides, and weighs the other readings.
+
+use crate::check::answer::Answer;
+use crate::check::args::{AUTO, CheckArgs, Initial};
+use crate::check::doubts;
+use crate::check::inputs::Inputs;
+use crate::check::question::{self, Question, Subject};
+use crate::check::reading::{self, Source};
+use crate::check::start::{self, Part, Started};
+use crate::error::CliError;
+use checker::history::{History, Note};
+use checker_readings::readings::{self, Weighed};
+use squall_base::file_error::FileError;
+use squall_report::check::Conclusion;
+use std::path::Path;
+
+/// What all attempts of one command share.
+pub(super) struct Session<'a> {
+    pub(super) inputs: Inputs<'a>,
+    pub(super) should_stop: &'a dyn Fn() -> bool,
+    pub(super) is_verbose: bool,
+}
+
+/// A verdict, with all that its report needs.
+pub(super) struct Decided<'a> {
+    pub(super) question: &'a Question<'a>,
+    pub(super) source: &'a Source,
+    pub(super) history: &'a History,
+    pub(super) started: Started,
+    pub(super) conclusion: Conclusion,
+    pub(super) notes: Vec<Note>,
+    pub(super) warning: Option<String>,
+}
+
+/// Why an attempt has no verdict.
+pub(super) struct Refused {
+    pub(super) error: CliError,
+    /// The arguments, with what had been guessed until then.
+    pub(super) stated: CheckArgs,
+    pub(super) was_read: bool,
+    /// Whether the history was checked too, and only its meaning is in doubt.
+    pub(super) is_doubt: bool,
+}
+
+impl Session<'_> {
+    /// Returns what `finish` makes of the verdict for `args`.
+    pub(super) fn attempt<T>(
+        &self,
+        args: &CheckArgs,
+        finish: impl FnOnce(Decided<'_>) -> T,
+    ) -> Result<T, Box<Refused>> {
+        let mut args = args.clone();
+        let mut source = reading::read(&mut args, &self.inputs).map_err(|error| Refused {
+            was_read: false,
+            ..*refuse(error, &args)
+        })?;
+        question::prepare(&args, &mut source, self.is_verbose);
+        let mut context = args.context();
+        source.notes.extend(readings::settle(&mut source.history, &mut context));
+        // Each replacement closes a reading, so this ends.
+        loop {
+            if let (None, Some(value)) = (&args.initial, &context.initial) {
+                args.initial = Some(Initial::Value {
+                    text: value.to_string(),
+                    value: value.clone(),
+                });
+            }
+            let mut subject = Subject::new(&source.history, source.format);
+            let question =
+                question::settle(&args, &mut subject, self.should_stop).map_err(|error| refuse(error, &args))?;
+            let history = &*subject.history;
+            let started = start::answer(&question, history, source.history.bytes() + subject.bytes());
+            if started.is_err() && !args.no_guess && question::needs_relative(&args, &source.history) {
+                let text = format!("`--model {}`, since only its near relative fits", args.model);
+                source.notes.push(Note::unused(text).guessed());
+                args.model = AUTO.to_owned();
+                context.model = None;
+                continue;
+            }
+            let started = started.map_err(|error| refuse(error, &args))?;
+            let mut notes = list_notes(&source, &subject, &question, &started);
+            if args.no_guess
+                && let Some(guess) = notes.iter().find(|note| !note.options.is_empty())
+            {
+                let what = format!(
+                    "guessing is off, and this would be a guess: {guess}; give `{}` if it is right",
+                    guess.options
+                );
+                return Err(doubt(what, &args, &notes));
+            }
+            let conclusion = started.answer.conclude(history);
+            let mut weighed = Weighed::Stands(0);
+            if args.verify.is_none() && !matches!(conclusion, Conclusion::Unknown(_)) {
+                let mut open = args.clone();
+                if started.part == Part::HidesFailure {
+                    // From an empty start every reading would fail, and so seem to agree.
+                    open.initial = Some(Initial::Unknown);
+                }
+                weighed = readings::weigh(
+                    &source.history,
+                    &mut context,
+                    started.answer.outcome(),
+                    &|reading, variation| doubts::decide(&open, &source, reading, variation, self.should_stop),
+                );
+            }
+            let excuse = started.note.as_ref().filter(|_| started.part == Part::Excuses);
+            let mut warning = None;
+            match (weighed, excuse) {
+                (Weighed::Replaced(history, note), _) => {
+                    source.history = *history;
+                    source.notes.push(note);
+                    continue;
+                }
+                (Weighed::Depends(mut what), _) => {
+                    if matches!(started.part, Part::Excuses | Part::MayExcuse) {
+                        what += ". It also passes with `--initial unknown`";
+                    }
+                    return Err(doubt(what, &args, &notes));
+                }
+                (_, Some(excuse)) => return Err(doubt(excuse.text.clone(), &args, &notes)),
+                (Weighed::Warns(what), _) => warning = Some(what),
+                (Weighed::Stands(count @ 1..), _) if self.is_verbose => {
+                    notes.push(Note::new("other readings", format!("{count}, with the same verdict")))
+                }
+                _ => {}
+            }
+            return Ok(finish(Decided {
+                question: &question,
+                source: &source,
+                history,
+                started,
+                conclusion,
+                notes,
+                warning,
+            }));
+        }
+    }
+}
+
+fn refuse(error: CliError, args: &CheckArgs) -> Box<Refused> {
+    Box::new(Refused {
+        error,
+        stated: args.stating(&[]),
+        was_read: true,
+        is_doubt: false,
+    })
+}
+
+fn doubt(what: String, args: &CheckArgs, notes: &[Note]) -> Box<Refused> {
+    Box::new(Refused {
+        error: FileError::bad(Path::new(&args.name()), what).into(),
+        stated: args.stating(notes),
+        was_read: true,
+        is_doubt: true,
+    })
+}
+
+fn list_notes(source: &Source, subject: &Subject<'_>, question: &Question<'_>, started: &Started) -> Vec<Note> {
+    let mut notes = [&source.notes[..], &subject.notes].concat();
+    if notes.iter().any(|note| note.subject == "reading")
+        && let Some(unknown) = notes.iter_mut().find(|note| note.subject == "unknown fields")
+    {
+        unknown.text += ", unless a reading names them";
+    }
+    if let Answer::Findings(report) = &started.answer {
+        notes.extend(question.model.is_none().then(|| question::note_model(report.model)));
+        notes.extend(report.notes.iter().map(|note| Note::new("assumed", note)));
+    }
+    if started.part == Part::HidesFailure {
+        notes.retain(|note| note.subject != "initial value");
+    }
+    notes.extend(started.note.clone());
+    notes
+}

@@ -1,0 +1,269 @@
+//! Finds whole commands for a history that was refused.
+//!
+//! It does what the user would: follows the advice of the error, tries again, and follows the next. A command is
+//! offered with its verdict only after it has been run as it is printed.
+
+use crate::check::args::{AUTO, CheckArgs};
+use crate::check::attempt::{Refused, Session};
+use crate::error::CliError;
+use checker::history::HistoryError;
+use checker_readings::names::{self, Draft};
+use squall_base::plain;
+use squall_report::check::Conclusion;
+use squall_search::error::LoadError;
+use std::path::PathBuf;
+
+/// The search ends after so many attempts, or once it has read so many bytes.
+const ATTEMPTS_MAX: usize = 48;
+const BYTES_MAX: u64 = 48 << 20;
+
+/// The most commands that are offered for one way out of the first refusal, and in all.
+const EACH_MAX: usize = 3;
+const OFFERS_MAX: usize = 6;
+
+struct Offer {
+    /// The options that were added on the way.
+    added: String,
+    verdict: &'static str,
+    command: String,
+}
+
+struct Search<'s> {
+    session: &'s Session<'s>,
+    tried: Vec<String>,
+    offers: Vec<Offer>,
+}
+
+/// Returns the text that follows the error of `refused`. There is none if no option can help.
+pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -> Option<String> {
+    if !may_be_mended(refused) {
+        return None;
+    }
+    let mut search = Search {
+        session,
+        tried: vec![args.command_line()],
+        offers: Vec::new(),
+    };
+    let mut args = args.clone();
+    args.verify = None;
+    if args.no_guess {
+        // The detection may know what the options leave out.
+        let mut guessing = args.clone();
+        guessing.no_guess = false;
+        search.follow(&guessing, "", "", OFFERS_MAX);
+    }
+    let draft = search.draft(&args, refused);
+    if search.offers.is_empty() {
+        search.branch(&args, refused, &draft, "", OFFERS_MAX);
+    }
+    let mut lines = Vec::new();
+    if !draft.fields.is_empty() {
+        lines.push(format!("The file has {}.", draft.fields.join(", ")));
+    }
+    if search.offers.is_empty() {
+        lines.push(
+            "No command with a verdict was found. This one says how the file was read; complete or correct it:"
+                .to_owned(),
+        );
+        let mut stated = refused.stated.clone();
+        stated.no_guess = stated.model != AUTO;
+        lines.push(format!("  {}", stated.command_line()));
+    } else {
+        lines.push("Run the command that says what the file means, or correct it:".to_owned());
+    }
+    for Offer {
+        added,
+        verdict,
+        command,
+    } in &search.offers
+    {
+        let with = if added.is_empty() {
+            String::new()
+        } else {
+            format!(" with{added}")
+        };
+        lines.push(format!("  # {verdict}{with}"));
+        lines.push(format!("  {command}"));
+    }
+    let lines: Vec<_> = lines.iter().map(|line| plain::line(line)).collect();
+    Some(lines.join("\n"))
+}
+
+fn find_history_error(refused: &Refused) -> Option<&HistoryError> {
+    match &refused.error {
+        CliError::Load(LoadError::History { error, .. }) => Some(error),
+        _ => None,
+    }
+}
+
+/// No option helps with a file that is missing, damaged or past a limit.
+fn may_be_mended(refused: &Refused) -> bool {
+    match find_history_error(refused) {
+        Some(HistoryError::Syntax { what, .. }) => !what.starts_with("this is not JSON"),
+        Some(error) => matches!(
+            error,
+            HistoryError::UnknownFormat { .. }
+                | HistoryError::Overlap { .. }
+                | HistoryError::Pairing { .. }
+                | HistoryError::ReturnBeforeCall { .. }
+        ),
+        None => refused.was_read,
+    }
+}
+
+/// Returns the options that the error has between backticks.
+fn list_advice(refused: &Refused) -> Vec<String> {
+    let message = refused.error.to_string();
+    let spans = message.split("`--").skip(1).filter_map(|rest| rest.split_once('`'));
+    spans.map(|(options, _)| format!("--{options}")).collect()
+}
+
+/// Returns the options to try if neither the draft nor the error's own advice leads to a verdict.
+fn list_last_resorts(refused: &Refused) -> Vec<String> {
+    let args = &refused.stated;
+    let mut resorts = Vec::new();
+    let error = find_history_error(refused);
+    if args.paths.len() > 1 && matches!(error, Some(HistoryError::Overlap { .. } | HistoryError::Pairing { .. })) {
+        // Each file may number its own clients.
+        let named = args
+            .field
+            .iter()
+            .find(|(ours, _)| ours == "client" || ours == "process");
+        let own = if matches!(error, Some(HistoryError::Overlap { .. })) {
+            "client"
+        } else {
+            "process"
+        };
+        resorts.push(format!(
+            "--field client=@file+{}",
+            named.map_or(own, |(_, theirs)| theirs)
+        ));
+    }
+    resorts.push(
+        match error {
+            Some(HistoryError::Overlap { .. }) => "--assume clients=none",
+            Some(HistoryError::UnknownFormat { .. }) => "--assume header=none",
+            None if !refused.is_doubt => "--model auto",
+            _ => "--no-guess",
+        }
+        .to_owned(),
+    );
+    resorts
+}
+
+impl Search<'_> {
+    fn may_go_on(&self) -> bool {
+        let inputs = &self.session.inputs;
+        self.tried.len() < ATTEMPTS_MAX
+            && inputs.bytes_read.get() < BYTES_MAX
+            && inputs.can_repeat()
+            && !(self.session.should_stop)()
+    }
+
+    fn draft(&self, args: &CheckArgs, refused: &Refused) -> Draft {
+        if refused.was_read || !self.session.inputs.can_repeat() {
+            return Draft::default();
+        }
+        // Of what was detected, keep only where the records and their fields are.
+        let mut options = args.read_options();
+        options.fields.extend(
+            refused
+                .stated
+                .field
+                .iter()
+                .filter(|(ours, _)| ours == "records")
+                .cloned(),
+        );
+        options.assumed.extend(
+            refused
+                .stated
+                .assume
+                .iter()
+                .filter(|(_, meaning)| meaning == "parts")
+                .cloned(),
+        );
+        let paths: Vec<PathBuf> = args.paths.iter().map(PathBuf::from).collect();
+        self.session
+            .inputs
+            .read(&paths, |files| names::draft(files, &options))
+            .unwrap_or_default()
+    }
+
+    /// Tries the ways out of `refused`, until there are `offers_max` offers.
+    fn branch(&mut self, args: &CheckArgs, refused: &Refused, draft: &Draft, added: &str, offers_max: usize) {
+        let before = self.offers.len();
+        let message = refused.error.to_string();
+        // A draft may need several steps before the error changes.
+        let mut choices: Vec<(&str, &str)> = draft.choices.iter().map(|choice| (&**choice, "")).collect();
+        let advice = list_advice(refused);
+        choices.extend(advice.iter().map(|choice| (&**choice, &*message)));
+        for (choice, stale) in choices {
+            let added = format!("{added} {choice}");
+            let room = offers_max.min(self.offers.len() + EACH_MAX);
+            if self.may_go_on() {
+                if let Some(next) = args.with(choice) {
+                    self.follow(&next, &added, stale, room);
+                }
+            } else if refused.is_doubt
+                && self.offers.len() < room
+                && let Some(next) = refused.stated.with(choice)
+            {
+                self.offer(&added, "not tried", &next);
+            }
+        }
+        for choice in list_last_resorts(refused) {
+            if self.offers.len() == before
+                && let Some(next) = args.with(&choice)
+            {
+                self.follow(&next, &format!("{added} {choice}"), &message, offers_max);
+            }
+        }
+    }
+
+    /// Tries `args`, and goes on from its refusal unless that is the `stale` one.
+    fn follow(&mut self, args: &CheckArgs, added: &str, stale: &str, offers_max: usize) {
+        let command = args.command_line();
+        if self.offers.len() >= offers_max || !self.may_go_on() || self.tried.contains(&command) {
+            return;
+        }
+        self.tried.push(command);
+        match self
+            .session
+            .attempt(args, |decided| decided.question.args.stating(&decided.notes))
+        {
+            Ok(stated) => {
+                // A command that leaves nothing to check is no help.
+                let verdict = self.session.attempt(&stated, |decided| match decided.conclusion {
+                    Conclusion::Holds => Some("passes"),
+                    Conclusion::Fails => Some("fails"),
+                    Conclusion::Unknown(_) => (!decided.history.is_empty()).then_some("is inconclusive"),
+                });
+                if let Ok(Some(verdict)) = verdict {
+                    self.offer(added, verdict, &stated);
+                }
+            }
+            Err(refused) if may_be_mended(&refused) && refused.error.to_string() != stale => {
+                let draft = self.draft(args, &refused);
+                self.branch(args, &refused, &draft, added, offers_max);
+            }
+            Err(_) => {}
+        }
+    }
+
+    fn offer(&mut self, added: &str, verdict: &'static str, args: &CheckArgs) {
+        let command = args.command_line();
+        // Two ways may find the same options in another order.
+        let words = checker::sort::distinct(command.split(" --"));
+        if self
+            .offers
+            .iter()
+            .all(|offer| checker::sort::distinct(offer.command.split(" --")) != words)
+        {
+            self.offers.push(Offer {
+                added: added.to_owned(),
+                verdict,
+                command,
+            });
+        }
+    }
+}
