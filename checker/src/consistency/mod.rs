@@ -20,7 +20,7 @@ mod accesses;
 mod conflict;
 mod execution;
 mod interleavings;
-mod sequential;
+pub(crate) mod sequential;
 mod waits;
 
 use std::fmt;

@@ -55,13 +55,8 @@ pub(super) fn decide<M: Model>(
         u64::MAX => check_guided(history, model, &unexplained, guide)?,
         memory_max => check_within(history, model, &unexplained, guide, memory_max)?.report,
     };
-    if let Verdict::Linearizable(witness) = report.verdict {
-        let order = merge_by_time(history, &mut witness.orders());
-        // In real-time order, a call made at the same instant as the client's previous response is concurrent with that
-        // operation.
-        if preserves_program_order(history, &order) {
-            return Ok(Decision::Order(order));
-        }
+    if let Some(order) = order_of_linearizable(history, report.verdict) {
+        return Ok(Decision::Order(order));
     }
     let check = Check {
         history,
@@ -73,6 +68,17 @@ pub(super) fn decide<M: Model>(
         should_stop,
     };
     check.decide(memory)
+}
+
+/// Returns the sequential order that a `verdict` on linearizability gives, if any.
+pub(crate) fn order_of_linearizable(history: &History, verdict: Verdict) -> Option<Vec<OperationId>> {
+    let Verdict::Linearizable(witness) = verdict else {
+        return None;
+    };
+    let order = merge_by_time(history, &mut witness.orders());
+    // In real-time order, a call made at the same instant as the client's previous response is concurrent with that
+    // operation.
+    preserves_program_order(history, &order).then_some(order)
 }
 
 /// Returns whether `order` has every completed operation once, keeps each client's order, and agrees with `model`.

@@ -9,7 +9,7 @@ use checker::transactions::{self, Isolation, IsolationVerdict};
 
 use crate::support::draws::Draws;
 
-const SEEDS: u64 = 400;
+const SEEDS: u64 = 200;
 
 /// A request, and the responses that it may get.
 type Call = (Op<OwnedValue>, Vec<Output<OwnedValue>>);

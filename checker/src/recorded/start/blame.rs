@@ -46,7 +46,9 @@ pub(super) fn blame(
             .filter(|touch| core.contains(&touch.id))
             .copied()
             .collect();
-        if loses_addition(survey, &touches, &bound, refusal.stuck.id) {
+        if loses_addition(survey, &touches, &bound, refusal.stuck.id)
+            || survey.object == Object::Counter && totals_disagree(&touches, &bound, refusal.stuck.id)
+        {
             return Some(Blame::default());
         }
         let index = unknowns.binary_search_by_key(&cell, |unknown| unknown.cell).ok();
@@ -127,6 +129,37 @@ fn loses_addition(survey: &Survey<'_>, touches: &[Touch], bound: &[Touch], stuck
             Leaves::Value(value) => survey.object == Object::Set && value != Atom::Null,
             Leaves::Same | Leaves::More(_) => true,
         })
+}
+
+/// Returns whether the additions between an earlier total of the core and that of `stuck` cannot make up their
+/// difference, in which the start cancels out.
+fn totals_disagree(touches: &[Touch], bound: &[Touch], stuck: OperationId) -> bool {
+    let Some(last) = bound
+        .iter()
+        .find(|touch| touch.id == stuck && bound.len() <= PAIRED_MAX)
+    else {
+        return false;
+    };
+    bound.iter().filter(|first| first.precedes(last)).any(|first| {
+        let (Sees::Value(Atom::Integer(from)), Sees::Value(Atom::Integer(to))) = (first.sees, last.sees) else {
+            return false;
+        };
+        let mut least = i128::from(from);
+        let mut most = least;
+        for touch in touches
+            .iter()
+            .filter(|touch| touch.id != first.id && !touch.precedes(first) && !last.precedes(touch))
+        {
+            let Leaves::More(Atom::Integer(amount)) = touch.leaves else {
+                continue;
+            };
+            let is_between = first.precedes(touch) && touch.precedes(last);
+            let is_counted = touch.id == stuck || is_between && bound.iter().any(|other| other.id == touch.id);
+            least += i128::from(if is_counted { amount } else { amount.min(0) });
+            most += i128::from(if is_counted { amount } else { amount.max(0) });
+        }
+        !(least..=most).contains(&i128::from(to))
+    })
 }
 
 fn text(history: &History, value: Atom) -> &str {

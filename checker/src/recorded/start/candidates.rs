@@ -360,7 +360,7 @@ pub(super) fn list_values<'u>(survey: &Survey<'_>, unknowns: impl IntoIterator<I
         match (survey.object, &mut start.value) {
             (Object::Set, OwnedValue::List(elements)) => elements.push(history.value(unknown.cell).into()),
             (Object::Versioned, OwnedValue::List(pair)) => {
-                pair[usize::from(unknown.cell != VERSION)] = candidate.value(history)
+                pair[usize::from(unknown.cell != VERSION)] = candidate.value(history);
             }
             (_, value) => *value = candidate.value(history),
         }

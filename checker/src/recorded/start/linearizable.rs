@@ -15,7 +15,7 @@ use super::{Guarantee, Solved, expect_supported};
 use crate::history::{History, OperationId, OwnedValue};
 use crate::linearizability::one_key::{KeyChecks, restate};
 use crate::linearizability::{
-    CheckError, Guide, Metered, Options, Refusal, Report, Spent, Unfinished, Verdict, Witness, WitnessError,
+    CheckError, Guide, Metered, Method, Options, Refusal, Report, Spent, Unfinished, Verdict, Witness, WitnessError,
 };
 use crate::models::{
     self, AppendList, CasRegister, Counter, KeyValue, ModelMismatch, Orders, Register, Set, Transactions,
@@ -249,18 +249,36 @@ fn start_model<'u>(survey: &Survey<'_>, name: &str, unknowns: &'u [Unknown]) -> 
     }
 }
 
+/// Returns a core for every start, or the method that has refused one of them without a core.
+fn unite_cores(history: &History, failures: &[Failure]) -> Result<BTreeSet<OperationId>, Method> {
+    let mut core = BTreeSet::new();
+    for Failure { refusal, anchors, .. } in failures {
+        core.extend(refusal.core.iter().map(|line| line.id));
+        core.extend(anchors);
+        if let Some(method) = refusal.said_by {
+            // All that was called by then is a core too, and a small one if the start has failed at once.
+            let of_key = history
+                .ids()
+                .filter(|&id| history.key_place(id) == history.key_place(refusal.stuck.id));
+            let called: Vec<OperationId> = of_key
+                .filter(|&id| Some(history.call(id)) <= refusal.stuck.returned)
+                .collect();
+            if called.len() > PROBED {
+                return Err(method);
+            }
+            core.extend(called);
+        }
+    }
+    Ok(core)
+}
+
 /// Makes one refusal of `failures`, which rule out every start by the return of `stuck`.
 fn merge(survey: &Survey<'_>, model: &str, stuck: OperationId, failures: Vec<Failure>) -> Box<Refusal> {
     let history = survey.history;
-    let said_by = failures.iter().find_map(|failure| failure.refusal.said_by);
-    let mut core = BTreeSet::new();
-    // If one start has no core, the cores of the others prove nothing.
-    if said_by.is_none() {
-        for failure in &failures {
-            core.extend(failure.refusal.core.iter().map(|line| line.id));
-            core.extend(&failure.anchors);
-        }
-    }
+    let (core, said_by) = match unite_cores(history, &failures) {
+        Ok(core) => (core, None),
+        Err(method) => (BTreeSet::new(), Some(method)),
+    };
     let is_single = failures.len() == 1;
     let furthest = failures
         .into_iter()

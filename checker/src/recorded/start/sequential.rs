@@ -5,14 +5,16 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use super::candidates::{EMPTY, Unknown, list_unknowns, list_values};
+use super::linearizable::check_history_within;
 use super::rebase::Rebased;
 use super::search::{Meter, Search};
 use super::strings::Strings;
 use super::touches::{Object, Precedence, Survey};
 use super::{Guarantee, Solved, expect_supported};
+use crate::consistency::sequential::order_of_linearizable;
 use crate::consistency::{self, Conflict, SequentialOutcome};
 use crate::history::{Atom, History, Op, OperationId, OwnedValue};
-use crate::linearizability::{CheckError, Options};
+use crate::linearizability::{CheckError, Guide, Options};
 use checker_core::linearizability::partition::Partitions;
 
 /// The most initial values that a reason names.
@@ -20,7 +22,8 @@ const VALUES_SHOWN_MAX: usize = 8;
 
 /// Like [`consistency::decide_sequential_history`], from any start. It ignores `options.initial`.
 ///
-/// A conflict says that no start has an order, and gives the reason for the likeliest one, which it names.
+/// A conflict says that no start has an order, and gives the reason for the likeliest one, which it names. If the
+/// history is linearizable from some start, that start is returned, although one with fewer values might do.
 ///
 /// # Errors
 ///
@@ -37,6 +40,22 @@ pub fn decide_sequential_history(
     should_stop: Option<&dyn Fn() -> bool>,
 ) -> Result<Solved<SequentialOutcome>, CheckError> {
     let object = expect_supported(model, Guarantee::Sequential);
+    // Real time leaves far fewer candidates, and lets each key be solved alone.
+    let unexplained = Options {
+        core_steps_max: 0,
+        ..options.clone()
+    };
+    let guide = Guide {
+        should_stop,
+        order: None,
+    };
+    let Solved { answer, start } = check_history_within(history, model, &unexplained, guide, memory_max)?;
+    if let Some(order) = order_of_linearizable(history, answer.report.verdict) {
+        return Ok(Solved {
+            answer: SequentialOutcome::Consistent(order),
+            start,
+        });
+    }
     let survey = Survey {
         history,
         object,
