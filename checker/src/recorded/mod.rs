@@ -3,3 +3,4 @@
 pub mod balances;
 pub mod start;
 pub mod test_directory;
+pub mod unseen;

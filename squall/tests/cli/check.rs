@@ -109,9 +109,15 @@ fn refused_transactions_have_their_anomaly_by_its_name() {
         "{found:?}"
     );
     assert_eq!(
-        found.out.matches("--initial").count(),
-        1,
-        "only the note names it: {found:?}"
+        found
+            .out
+            .split("\ninitial value:")
+            .next()
+            .unwrap()
+            .matches("--initial")
+            .count(),
+        0,
+        "only the notes name it: {found:?}"
     );
 }
 

@@ -85,7 +85,15 @@ fn a_file_with_two_meanings_is_refused_and_each_option_gives_the_verdict_that_wa
         assert_ends(&refused, 3, &format!("at line {line}:"));
         let said = refused.err.split_whitespace().collect::<Vec<_>>().join(" ");
         let options = said.split('`').filter(|part| part.starts_with("--"));
-        let found: Vec<_> = options.map(|option| check(&format!("{call} {option}")).code).collect();
+        let found: Vec<_> = options
+            .map(|option| {
+                super::run_printed(&format!(
+                    "squall check '{}/tests/cases/drivers/{call}' {option}",
+                    env!("CARGO_MANIFEST_DIR")
+                ))
+                .code
+            })
+            .collect();
         assert_eq!(found, codes.map(Some), "{said}");
     }
 }
@@ -286,7 +294,10 @@ fn each_operation_may_have_fields_of_its_own() {
             "event,op,value,offset,entries call,append,1,, return,,,0, call,read,,, return,,,,[@]",
             "",
         ),
-        ("event,id,op,value call,7,put,1 call,8,get, return,8,,@", ""),
+        (
+            "event,id,op,value call,7,put,1 call,8,get, return,8,,@",
+            "--initial null",
+        ),
         (
             "event,op,arg,reply call,SETNX,1, return,,,1 call,SETNX,3, return,,,0 call,GET,, return,,,@",
             "",

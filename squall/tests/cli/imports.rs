@@ -340,8 +340,8 @@ fn a_failure_that_another_key_or_initial_value_would_excuse_is_no_verdict() {
     };
     assert_ends(
         &tenants(r#""op":"get","output":2,"tenant":"b""#),
-        0,
-        "`tenant` is a part of the key",
+        3,
+        "passes if `tenant` is a part of the key",
     );
     assert_ends(
         &tenants(r#""op":"get","output":7,"tenant":"b""#),

@@ -386,5 +386,5 @@ fn the_value_of_a_step_may_be_its_total_or_have_its_sign() {
 #[test]
 fn a_doubt_is_weighed_after_the_word_for_no_value_is_settled() {
     let text = "@,op,value,zq\n@,get,-,0\n@,get,-,0\n@,put,v1,0\n@,get,v1,0\n@,put,v2,7\n@,get,-,7\n@,get,v1,0";
-    assert_refused(text, "", "--assume zq=");
+    assert_refused(text, "", "--unknown-if zq=7");
 }

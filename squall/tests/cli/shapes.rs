@@ -35,7 +35,7 @@ fn one_of_our_names_may_mean_something_else() {
         9,2,start,op started,get,
         9,1,end,op finished,put,11
         9,2,end,op finished,get,?",
-        "",
+        "--initial null",
     );
 }
 

@@ -169,7 +169,10 @@ pub(super) fn first_record(record: &Record<'_>, options: &ReadOptions) -> FirstR
 fn is_left_to_porcupine(record: &Record<'_>, options: &ReadOptions) -> bool {
     let is_described = !options.operations.is_empty()
         || !options.ignored_operations.is_empty()
-        || options.rules.iter().any(|rule| rule.meaning != Meaning::Skip)
+        || options
+            .rules
+            .iter()
+            .any(|rule| !matches!(rule.meaning, Meaning::Skip | Meaning::Unknown | Meaning::Failed))
         || options.fields.iter().any(|(ours, theirs)| {
             ours != RECORDS_FIELD && !is_same_name(ours, theirs) && !is_same_name(theirs, "ClientId")
         });

@@ -103,8 +103,8 @@ impl Column {
         const SPELLINGS_MAX: usize = 16;
         if self.spellings.len() < SPELLINGS_MAX
             && self.spellings.iter().all(|(own, _)| *own != number)
-            && let Some(text) =
-                spell(value).filter(|text| text.len() <= SHOWN_CHARS_MAX && !text.contains(['&', '*', '|', '`', '\n']))
+            && let Some(text) = spell(value)
+                .filter(|text| text.len() <= SHOWN_CHARS_MAX && !text.contains(['&', '*', '|', '`', '\'', '\n']))
         {
             self.spellings.push((number, text.into_owned()));
         }

@@ -31,6 +31,9 @@ pub struct Draft {
 /// Looks at the start of `files`, which `options` do not suffice to read.
 pub fn draft(files: &mut Files<'_>, options: &ReadOptions) -> Result<Draft, HistoryError> {
     let sample = take_sample(files, options, &Flattener(options))?;
+    if sample.records == 0 {
+        return Ok(Draft::default());
+    }
     let mut finder = Finder::new(&sample, options, files.count());
     if finder.find_all().is_none() {
         finder.functions = vec![None; sample.records];
@@ -275,7 +278,7 @@ impl<'s> Finder<'s> {
         let mut choices = together(&options);
         // Beside operations that write and read, the others may be those of the test itself.
         if self.count(is_read) > 0 && self.count(takes_value) > 0 && ignored != options {
-            choices.extend(together(&ignored));
+            choices.splice(..0, together(&ignored));
         }
         choices
     }

@@ -268,7 +268,15 @@ impl<'s> Field<'s> {
                 .spellings
                 .iter()
                 .find(|(number, _)| *number == value.number)?;
-            rules.push(format!("{option} {}={text}", self.column.name));
+            let condition = format!("{}={text}", self.column.name);
+            let is_plain = condition
+                .chars()
+                .all(|letter| letter.is_alphanumeric() || "_.=:-".contains(letter));
+            rules.push(if is_plain {
+                format!("{option} {condition}")
+            } else {
+                format!("{option} '{condition}'")
+            });
         }
         Some(rules.join(" "))
     }

@@ -224,21 +224,21 @@ impl Reading {
         }
         (self.edit)(history);
         history.import_mut().evidence.is_partial |= self.is_partial;
-        if self.variation.initial.is_some() {
+        if context.initial.is_none() {
             context.initial.clone_from(&self.variation.initial);
         }
         context.assumed.push((self.subject.clone(), LITERAL.to_owned()));
-        if is_assumed || context.is_complete {
-            return Note::new("reading", &self.clauses[1]);
+        let is_guess = !is_assumed && !context.is_complete;
+        let mut note = Note::new("reading", &self.clauses[1]);
+        if is_guess {
+            note.text += &format!(" (`{}` overrides)", self.options[0]);
+            note.is_guess = true;
         }
-        Note::new(
-            "reading",
-            format!("{} (`{}` overrides)", self.clauses[1], self.options[0]),
-        )
-        .stated_by(match &self.variation.initial {
-            Some(_) => self.options[1].clone(),
-            None => format!("--assume {}={}", self.subject, self.meaning),
-        })
+        // Those of the user are stated again, since the order of readings matters. An initial value states itself.
+        if self.variation.initial.is_none() && (is_guess || is_assumed) {
+            note.options = format!("--assume {}={}", self.subject, self.meaning);
+        }
+        note
     }
 }
 
@@ -373,23 +373,36 @@ fn list_open(survey: &Survey<'_>, sources: &[Source]) -> Vec<Reading> {
     readings
 }
 
-/// Applies each reading that the user assumes, in the user's order. Some are listed only against one outcome.
+fn find_reading(history: &History, context: &Context, subject: &str, meaning: &str) -> Option<Reading> {
+    let shapes = Shapes::of(history);
+    // Some readings are listed only against one outcome.
+    [None, Some(Outcome::Fails), Some(Outcome::Passes)]
+        .into_iter()
+        .find_map(|outcome| {
+            let survey = Survey::new(history, context, shapes, outcome);
+            let mut open = SETTLING
+                .iter()
+                .chain(&OTHERS)
+                .flat_map(|&source| list_open(&survey, &[source]));
+            open.find(|reading| reading.subject == subject && reading.meaning == meaning)
+        })
+}
+
+/// Applies each reading that the user assumes, in the user's order.
 fn adopt_assumed(history: &mut History, context: &mut Context, notes: &mut Vec<Note>) {
     for (subject, meaning) in context.assumed.clone() {
         if context.assumes(&subject, LITERAL) {
             continue;
         }
-        let shapes = Shapes::of(history);
-        let found = [None, Some(Outcome::Fails), Some(Outcome::Passes)]
-            .into_iter()
-            .find_map(|outcome| {
-                let survey = Survey::new(history, context, shapes, outcome);
-                let mut open = SETTLING
-                    .iter()
-                    .chain(&OTHERS)
-                    .flat_map(|&source| list_open(&survey, &[source]));
-                open.find(|reading| reading.subject == subject && reading.meaning == meaning)
-            });
+        // A stated model or start closes some readings, but not one that is stated too.
+        let unstated = Context {
+            model: None,
+            initial: None,
+            has_stated_start: false,
+            ..context.clone()
+        };
+        let found = find_reading(history, context, &subject, &meaning)
+            .or_else(|| find_reading(history, &unstated, &subject, &meaning));
         notes.extend(found.map(|reading| reading.adopt(history, context)));
     }
 }

@@ -10,6 +10,7 @@ use checker::linearizability::{
     verify_history,
 };
 use checker::models::{Model, ModelError, Transactions};
+use checker::recorded::unseen;
 use checker::transactions::{Isolation, IsolationFindings, IsolationVerdict, check_isolation};
 use checker::{eventual, findings, kafka};
 use checker_readings::readings::Outcome;
@@ -60,13 +61,19 @@ impl Question<'_> {
                     should_stop: Some(self.should_stop),
                     ..Guide::default()
                 };
-                Answer::Linearizability(Box::new(check_history_within(
-                    history,
-                    model,
-                    &self.options,
-                    guide,
-                    memory_max,
-                )?))
+                let mut checked = check_history_within(history, model, &self.options, guide, memory_max)?;
+                if model == "transactions"
+                    && matches!(checked.report.verdict, Verdict::Unknown(_))
+                    && let Some(order) = unseen::find_order(history, &self.options, guide, memory_max)
+                {
+                    // The order counts only once it has been replayed on the whole history.
+                    let guide = Guide {
+                        order: Some(&order),
+                        ..guide
+                    };
+                    checked = check_history_within(history, model, &self.options, guide, memory_max)?;
+                }
+                Answer::Linearizability(Box::new(checked))
             }
         })
     }

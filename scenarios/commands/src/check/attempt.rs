@@ -80,7 +80,7 @@ impl Session<'_> {
             let started = started.map_err(|error| refuse(error, &args))?;
             let mut notes = list_notes(&source, &subject, &question, &started);
             if args.no_guess
-                && let Some(guess) = notes.iter().find(|note| !note.options.is_empty())
+                && let Some(guess) = notes.iter().find(|note| note.is_guess && !note.options.is_empty())
             {
                 let what = format!(
                     "guessing is off, and this would be a guess: {guess}; give `{}` if it is right",
@@ -89,10 +89,11 @@ impl Session<'_> {
                 return Err(doubt(what, &args, &notes));
             }
             let conclusion = started.answer.conclude(history);
+            let is_start_open = started.part == Part::HidesFailure && !history.import().evidence.is_of_jepsen();
             let mut weighed = Weighed::Stands(0);
             if args.verify.is_none() && !matches!(conclusion, Conclusion::Unknown(_)) {
                 let mut open = args.clone();
-                if started.part == Part::HidesFailure {
+                if is_start_open {
                     // From an empty start every reading would fail, and so seem to agree.
                     open.initial = Some(Initial::Unknown);
                 }
@@ -112,6 +113,9 @@ impl Session<'_> {
                     continue;
                 }
                 (Weighed::Depends(mut what), _) => {
+                    if is_start_open {
+                        what += ", which also needs a start that is not empty";
+                    }
                     if matches!(started.part, Part::Excuses | Part::MayExcuse) {
                         what += ". It also passes with `--initial unknown`";
                     }

@@ -33,10 +33,10 @@ use checker::history::Note;
 use checker::linearizability::Metered;
 use checker::transactions::Isolation;
 use squall_base::clock::Stopwatch;
+use squall_report::check::Checked;
 use squall_report::check::document::{CheckResult, SequentialResult, VerifyResult};
 use squall_report::check::findings::{FindingsResult, render_findings};
 use squall_report::check::isolation::{IsolationResult, count_anomalies, list_anomalies, render_anomalies};
-use squall_report::check::Checked;
 
 /// Runs `squall check`.
 pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {

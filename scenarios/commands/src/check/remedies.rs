@@ -6,7 +6,7 @@
 use crate::check::args::{AUTO, CheckArgs};
 use crate::check::attempt::{Refused, Session};
 use crate::error::CliError;
-use checker::history::HistoryError;
+use checker::history::{Atom, History, HistoryError, Op, Output};
 use checker_readings::names::{self, Draft};
 use squall_base::plain;
 use squall_report::check::Conclusion;
@@ -30,6 +30,8 @@ struct Offer {
 
 struct Search<'s> {
     session: &'s Session<'s>,
+    /// Whether the file could not be read as the user asked, so that fields may still be missing.
+    is_drafting: bool,
     tried: Vec<String>,
     offers: Vec<Offer>,
 }
@@ -41,6 +43,7 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
     }
     let mut search = Search {
         session,
+        is_drafting: !refused.was_read,
         tried: vec![args.command_line()],
         offers: Vec::new(),
     };
@@ -52,7 +55,7 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
         guessing.no_guess = false;
         search.follow(&guessing, "", "", OFFERS_MAX);
     }
-    let draft = search.draft(&args, refused);
+    let draft = search.draft(&args, &refused.stated);
     if search.offers.is_empty() {
         search.branch(&args, refused, &draft, "", OFFERS_MAX);
     }
@@ -87,6 +90,22 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
     }
     let lines: Vec<_> = lines.iter().map(|line| plain::line(line)).collect();
     Some(lines.join("\n"))
+}
+
+/// Returns whether all writes or all reads have null, as they do if the field with their values was not found.
+fn lacks_values(history: &History) -> bool {
+    let mut written = Vec::new();
+    let mut read = Vec::new();
+    for operation in history.operations() {
+        match (operation.op, operation.output) {
+            (Op::Write { value, .. }, _) => written.push(value),
+            (Op::Read { .. }, Some(Output::Value(value))) => read.push(value),
+            _ => {}
+        }
+    }
+    [written, read]
+        .iter()
+        .any(|values| !values.is_empty() && values.iter().all(|value| *value == Atom::Null))
 }
 
 fn find_history_error(refused: &Refused) -> Option<&HistoryError> {
@@ -139,6 +158,10 @@ fn list_last_resorts(refused: &Refused) -> Vec<String> {
             named.map_or(own, |(_, theirs)| theirs)
         ));
     }
+    // Operations without times can still be held to each client's order.
+    if refused.error.to_string().contains("`call`, `return` are missing") {
+        resorts.push("--consistency sequential".to_owned());
+    }
     resorts.push(
         match error {
             Some(HistoryError::Overlap { .. }) => "--assume clients=none",
@@ -160,28 +183,18 @@ impl Search<'_> {
             && !(self.session.should_stop)()
     }
 
-    fn draft(&self, args: &CheckArgs, refused: &Refused) -> Draft {
-        if refused.was_read || !self.session.inputs.can_repeat() {
+    fn draft(&self, args: &CheckArgs, stated: &CheckArgs) -> Draft {
+        if !self.is_drafting || !self.session.inputs.can_repeat() {
             return Draft::default();
         }
         // Of what was detected, keep only where the records and their fields are.
         let mut options = args.read_options();
-        options.fields.extend(
-            refused
-                .stated
-                .field
-                .iter()
-                .filter(|(ours, _)| ours == "records")
-                .cloned(),
-        );
-        options.assumed.extend(
-            refused
-                .stated
-                .assume
-                .iter()
-                .filter(|(_, meaning)| meaning == "parts")
-                .cloned(),
-        );
+        options
+            .fields
+            .extend(stated.field.iter().filter(|(ours, _)| ours == "records").cloned());
+        options
+            .assumed
+            .extend(stated.assume.iter().filter(|(_, meaning)| meaning == "parts").cloned());
         let paths: Vec<PathBuf> = args.paths.iter().map(PathBuf::from).collect();
         self.session
             .inputs
@@ -193,16 +206,15 @@ impl Search<'_> {
     fn branch(&mut self, args: &CheckArgs, refused: &Refused, draft: &Draft, added: &str, offers_max: usize) {
         let before = self.offers.len();
         let message = refused.error.to_string();
-        // A draft may need several steps before the error changes.
-        let mut choices: Vec<(&str, &str)> = draft.choices.iter().map(|choice| (&**choice, "")).collect();
-        let advice = list_advice(refused);
-        choices.extend(advice.iter().map(|choice| (&**choice, &*message)));
-        for (choice, stale) in choices {
+        if self.follow_draft(args, draft, added, offers_max) {
+            return;
+        }
+        for choice in &list_advice(refused) {
             let added = format!("{added} {choice}");
             let room = offers_max.min(self.offers.len() + EACH_MAX);
             if self.may_go_on() {
                 if let Some(next) = args.with(choice) {
-                    self.follow(&next, &added, stale, room);
+                    self.follow(&next, &added, &message, room);
                 }
             } else if refused.is_doubt
                 && self.offers.len() < room
@@ -220,6 +232,24 @@ impl Search<'_> {
         }
     }
 
+    /// Returns whether a choice of `draft` has led to an offer.
+    fn follow_draft(&mut self, args: &CheckArgs, draft: &Draft, added: &str, offers_max: usize) -> bool {
+        let before = self.offers.len();
+        for choice in &draft.choices {
+            let room = if self.offers.len() == before { EACH_MAX } else { 1 };
+            // A draft may need several steps before the error changes, so none is stale.
+            if let Some(next) = args.with(choice) {
+                self.follow(
+                    &next,
+                    &format!("{added} {choice}"),
+                    "",
+                    offers_max.min(self.offers.len() + room),
+                );
+            }
+        }
+        self.offers.len() > before
+    }
+
     /// Tries `args`, and goes on from its refusal unless that is the `stale` one.
     fn follow(&mut self, args: &CheckArgs, added: &str, stale: &str, offers_max: usize) {
         let command = args.command_line();
@@ -227,11 +257,16 @@ impl Search<'_> {
             return;
         }
         self.tried.push(command);
-        match self
-            .session
-            .attempt(args, |decided| decided.question.args.stating(&decided.notes))
-        {
-            Ok(stated) => {
+        match self.session.attempt(args, |decided| {
+            (
+                decided.question.args.stating(&decided.notes),
+                lacks_values(decided.history),
+            )
+        }) {
+            Ok((stated, lacks_values)) => {
+                if lacks_values && self.follow_draft(args, &self.draft(args, &stated), added, offers_max) {
+                    return;
+                }
                 // A command that leaves nothing to check is no help.
                 let verdict = self.session.attempt(&stated, |decided| match decided.conclusion {
                     Conclusion::Holds => Some("passes"),
@@ -243,7 +278,7 @@ impl Search<'_> {
                 }
             }
             Err(refused) if may_be_mended(&refused) && refused.error.to_string() != stale => {
-                let draft = self.draft(args, &refused);
+                let draft = self.draft(args, &refused.stated);
                 self.branch(args, &refused, &draft, added, offers_max);
             }
             Err(_) => {}

@@ -8,6 +8,7 @@ use checker::consistency::SequentialOutcome;
 use checker::history::{History, Note};
 use checker::linearizability::{CheckError, Guide};
 use checker::recorded::start::{self, Guarantee, StartValue};
+use checker::transactions::IsolationFindings;
 use checker_readings::readings::{LITERAL, Outcome};
 use squall_search::store::history::read_witness;
 
@@ -80,7 +81,7 @@ impl Started {
     /// Holds a failure from an empty start against the answer for an `open` one, which has found `values`.
     fn compare(&mut self, open: Answer, values: &[StartValue], question: &Question<'_>, history: &History) {
         let text = match open.outcome() {
-            Outcome::Fails if blames_alike(&self.answer, &open) => return,
+            Outcome::Fails if !blames_innocent(&self.answer, &open) => return,
             Outcome::Fails => {
                 self.answer = open;
                 self.part = Part::HidesFailure;
@@ -101,8 +102,7 @@ impl Started {
                     describe(history, values)
                 )
             }
-            _ => "this failure is from an empty start; `--initial unknown` cannot be decided within the limits"
-                .to_owned(),
+            _ => "this failure is from an empty start; whether another would pass could not be decided".to_owned(),
         };
         self.note = Some(Note::new("initial values", text));
     }
@@ -151,19 +151,29 @@ pub(super) fn solve(
     }))
 }
 
-/// Returns whether two failures are about the same operations.
-fn blames_alike(one: &Answer, other: &Answer) -> bool {
-    match (one, other) {
-        (Answer::Linearizability(one), Answer::Linearizability(other)) => {
-            one.report.refusal().map(|it| &it.core) == other.report.refusal().map(|it| &it.core)
+/// Returns whether the failure from an `empty` start blames an operation that an `open` one explains.
+fn blames_innocent(empty: &Answer, open: &Answer) -> bool {
+    match (empty, open) {
+        (Answer::Linearizability(empty), Answer::Linearizability(open)) => {
+            empty.report.refusal().map(|it| it.stuck.id) != open.report.refusal().map(|it| it.stuck.id)
         }
         (
-            Answer::Sequential(SequentialOutcome::Inconsistent(one)),
-            Answer::Sequential(SequentialOutcome::Inconsistent(other)),
-        ) => one == other,
-        (Answer::Isolation(one), Answer::Isolation(other)) => one.verdict == other.verdict,
+            Answer::Sequential(SequentialOutcome::Inconsistent(empty)),
+            Answer::Sequential(SequentialOutcome::Inconsistent(open)),
+        ) => empty != open,
+        // An aborted read may be of an initial value too, but is too likely to be dropped from the list.
+        (Answer::Isolation(empty), Answer::Isolation(open)) => count_unwritten(empty) > count_unwritten(open),
         _ => false,
     }
+}
+
+/// Counts the anomalies that are reads of a value which nobody wrote.
+fn count_unwritten(findings: &IsolationFindings) -> usize {
+    let unwritten = findings
+        .counts
+        .iter()
+        .filter(|counted| counted.name == "unwritten-read");
+    unwritten.map(|counted| counted.count).sum()
 }
 
 /// Returns whether one of `values` is the argument of no operation. Any other may have come from the future, from

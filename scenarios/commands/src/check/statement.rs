@@ -45,7 +45,7 @@ impl CheckArgs {
         stated
     }
 
-    /// Adds `options`, which are written as in a message: without quotes. Returns `None` if one is incomplete, is there
+    /// Adds `options`, which are written as in a message. Returns `None` if one is incomplete, is there
     /// already, or is not about how the history is read.
     pub(super) fn with(&self, options: &str) -> Option<CheckArgs> {
         let mut args = self.clone();
@@ -54,7 +54,8 @@ impl CheckArgs {
             if value.ends_with("=NAME") || value.starts_with("OPERATION=") {
                 return None;
             }
-            args.set(name, value)?;
+            let unquoted = value.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
+            args.set(name, unquoted.unwrap_or(value))?;
         }
         Some(args)
     }
@@ -83,7 +84,11 @@ impl CheckArgs {
                 push_new(&mut self.field, pair)?;
             }
             "op" => push_new(&mut self.op, args::renaming(value).ok()?)?,
-            "assume" => push_new(&mut self.assume, args::renaming(value).ok()?)?,
+            "assume" => {
+                let pair = args::renaming(value).ok()?;
+                self.assume.retain(|own| *own != pair);
+                self.assume.push(pair);
+            }
             "ignore-field" => push_new(&mut self.ignore_field, value.to_owned())?,
             "ignore-op" => push_new(&mut self.ignore_op, value.to_owned())?,
             "skip-if" => push_new(&mut self.skip_if, Condition::parse(value).ok()?)?,

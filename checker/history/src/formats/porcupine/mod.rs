@@ -21,6 +21,7 @@ use super::operations::find_overlap;
 use super::options::{ReadOptions, TimeUnit};
 use super::records::naming::Naming;
 use super::records::role::Dialect;
+use super::rules::Meaning;
 use super::text::name::plain_name;
 use super::text::tone::Tone;
 use crate::History;
@@ -62,7 +63,12 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
         let fields = record.fields.others.drain(..);
         let form = Form::Map(fields.map(|field| (Form::Text(field.name), field.value)).collect());
         has_clients = has_clients || Object::of(&form).get("ClientId").is_some();
-        let call = read_call(&mut builder, &form, record.place);
+        let is_unknown = record.stated.has(Meaning::Unknown);
+        let call = if record.stated.has(Meaning::Failed) && !is_unknown {
+            Ok(None)
+        } else {
+            read_call(&mut builder, &form, record.place, is_unknown)
+        };
         let call = call.map_err(|error| error.locate(record.text, record.place))?;
         // An operation that is left out takes time too.
         bytes += 2 * size_of::<Call>();
@@ -129,7 +135,12 @@ fn keep_others(builder: &mut Builder<'_>, form: &Form<'_>, index: usize, call: &
 }
 
 /// Reads an operation. Returns `None` if it neither reads nor writes the current state.
-fn read_call(builder: &mut Builder<'_>, form: &Form<'_>, place: Place) -> Result<Option<Call>, FieldError> {
+fn read_call(
+    builder: &mut Builder<'_>,
+    form: &Form<'_>,
+    place: Place,
+    is_unknown: bool,
+) -> Result<Option<Call>, FieldError> {
     let record = Object::of(form);
     if record.get("Kind").is_some() && record.get("Input").is_none() {
         return Err(FieldError::new(
@@ -155,10 +166,11 @@ fn read_call(builder: &mut Builder<'_>, form: &Form<'_>, place: Place) -> Result
     };
     let call = read_time("Call")?;
     // Porcupine has no unknown outcome, so its users let such an operation return at the end of time.
-    let is_endless = record
-        .get("Return")
-        .zip(record.get("Call"))
-        .is_some_and(|(end, call)| Moment::is_never(end, call));
+    let is_endless = is_unknown
+        || record
+            .get("Return")
+            .zip(record.get("Call"))
+            .is_some_and(|(end, call)| Moment::is_never(end, call));
     let returned = (!is_endless).then(|| read_time("Return")).transpose()?;
     if returned.is_some_and(|returned| returned < call) {
         return Err(FieldError::new(
