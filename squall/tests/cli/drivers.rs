@@ -1,6 +1,7 @@
 //! Tests of `squall check` on files as test drivers write them: a verdict holds under every reading.
 
 use super::imports::{assert_ends, check_in_turn};
+use super::stated::check_and_paste;
 use super::{Called, file, folder, squall};
 
 /// Checks a file of `tests/cases/drivers`. `call` is its name and then the options.
@@ -11,7 +12,7 @@ fn check(call: &str) -> Called {
         env!("CARGO_MANIFEST_DIR"),
         words.next().unwrap()
     );
-    squall(&["check", &path].into_iter().chain(words).collect::<Vec<_>>())
+    check_and_paste(&["check", &path].into_iter().chain(words).collect::<Vec<_>>())
 }
 
 #[test]
@@ -122,7 +123,7 @@ fn a_driver_may_have_its_own_names_and_shapes() {
     ] {
         for (value, code) in [("1", 0), ("3", 100)] {
             let path = file("check-names", "history", text.replace('@', value));
-            assert_ends(&squall(&["check", &path]), code, "names: ");
+            assert_ends(&check_and_paste(&["check", &path]), code, "names: ");
         }
     }
 }
@@ -245,7 +246,7 @@ fn check_rows(test: &str, rows: &str, options: &str) -> Called {
             (_, false) => format!("1,{at}0,{at}5,{row}"),
         });
     let path = file(test, "history", lines.collect::<Vec<_>>().join("\n"));
-    squall(
+    check_and_paste(
         &["check", &path]
             .into_iter()
             .chain(options.split_whitespace())

@@ -1,5 +1,6 @@
 //! Tests of what `squall check` makes of other people's files: no verdict rests on a guess.
 
+use super::stated::check_and_paste;
 use super::{Called, file, folder, squall};
 use serde_json::Value;
 
@@ -11,7 +12,7 @@ fn check(call: &str) -> Called {
         env!("CARGO_MANIFEST_DIR"),
         words.next().unwrap()
     );
-    squall(&["check", &path].into_iter().chain(words).collect::<Vec<_>>())
+    check_and_paste(&["check", &path].into_iter().chain(words).collect::<Vec<_>>())
 }
 
 #[track_caller]
@@ -289,7 +290,11 @@ fn a_read_of_null_in_json_decides_no_verdict_unasked() {
             .concat()
             .concat(),
     );
-    assert_ends(&squall(&["check", &path]), 3, "the reads of null match any value");
+    assert_ends(
+        &check_and_paste(&["check", &path]),
+        3,
+        "the reads of null match any value",
+    );
     assert_ends(&squall(&["check", &path, "--keep-nil-reads"]), 100, "not linearizable");
     assert_ends(
         &squall(&["check", &path, "--drop-nil-reads"]),

@@ -47,6 +47,7 @@ mod shapes;
 mod shards;
 mod skip;
 #[cfg(target_os = "linux")]
+mod stated;
 mod stop;
 mod sweep;
 mod traces;

@@ -1,7 +1,8 @@
 //! Tests that `squall check` finds operations under a driver's own names and shapes, where the file settles them.
 
 use super::imports::assert_ends;
-use super::{Called, file, squall};
+use super::stated::check_and_paste;
+use super::{Called, file};
 
 /// Checks `text` without its indentation. `@` stands for a client and times, each line's after those before.
 pub(super) fn check(text: &str, options: &str) -> Called {
@@ -19,7 +20,7 @@ pub(super) fn check(text: &str, options: &str) -> Called {
         .expect("a test has a name")
         .replace("::", "-");
     let path = file(&test, "history", history);
-    squall(
+    check_and_paste(
         &["check", &path]
             .into_iter()
             .chain(options.split_whitespace())

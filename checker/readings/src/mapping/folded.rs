@@ -25,7 +25,12 @@ pub(crate) fn has_verb(value: &Form<'_>) -> bool {
 
 /// Returns whether a field called `name` may hold the operation with its arguments.
 pub(crate) fn names_request(name: &str) -> bool {
-    matches!(&*stem(name), "request" | "req" | "input" | "args" | "params") || Role::Op.rank_name(name).is_some()
+    matches!(&*stem(name), "request" | "req" | "input" | "args" | "params") || may_name_operation(name)
+}
+
+/// A column of a table without a header has only a number.
+fn may_name_operation(name: &str) -> bool {
+    Role::Op.rank_name(name).is_some() || name.parse::<u16>().is_ok()
 }
 
 /// Returns whether `tag`, the only name in the field `name`, is an operation. An argument may be called `member` too.
@@ -89,7 +94,7 @@ fn split_command<'t>(name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'
         return None;
     };
     let (verb, rest) = text.strip_suffix(')').unwrap_or(text).split_once([' ', '('])?;
-    if rest.contains(['"', '\'', '[', '{', '(', '=']) || Role::Op.rank_name(name).is_none() || !verbs::is_verb(verb) {
+    if rest.contains(['"', '\'', '[', '{', '(', '=']) || !may_name_operation(name) || !verbs::is_verb(verb) {
         return None;
     }
     let arguments = rest.split([' ', ',']).filter(|part| !part.is_empty()).map(parse_text);

@@ -112,6 +112,15 @@ impl Adapter for Reshaper {
             calls.extend(name.map(|name| (client, (name.to_owned(), amount(record)))));
             return Ok(true);
         }
+        // As in `call pop` and `return 7`, the answer may stand where the invocation had the operation.
+        if self
+            .shape
+            .answer
+            .as_ref()
+            .is_some_and(|name| naming.role(name) == Some(Role::Op))
+        {
+            *record.slot(Role::Output) = record.slot(Role::Op).take();
+        }
         let (name, asked) = calls.remove(&client).unzip();
         if record.given(Role::Op).is_none() {
             *record.slot(Role::Op) = name.map(|name| Form::Text(name.into()));

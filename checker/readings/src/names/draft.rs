@@ -48,6 +48,7 @@ pub fn draft(files: &mut Files<'_>, options: &ReadOptions) -> Result<Draft, Hist
         Finder::draft_client,
         Finder::draft_verbs,
         Finder::draft_values,
+        Finder::draft_key,
     ];
     let choices = steps
         .iter()
@@ -167,6 +168,7 @@ impl<'s> Finder<'s> {
             Some(field) if field.given().all(|seen| seen.word.is_empty()) && !self.is_stated(Role::Op) => {
                 vec![format!("--field op={}", field.name)]
             }
+            Some(field) if self.has_answers_in(field) => vec![format!("--field op={0} --field output={0}", field.name)],
             Some(_) => Vec::new(),
             None => {
                 let mut fields = self.list_free();
@@ -184,6 +186,16 @@ impl<'s> Finder<'s> {
                 offer("op", Role::Op, fields)
             }
         }
+    }
+
+    /// Returns whether completions have something in the field of `operations`, but never what an invocation has.
+    fn has_answers_in(&self, operations: &SeenField) -> bool {
+        let (asked, answered): (Vec<&Seen>, Vec<&Seen>) =
+            operations.given().partition(|seen| self.is_request(seen.record));
+        !answered.is_empty()
+            && answered
+                .iter()
+                .all(|seen| asked.iter().all(|own| own.number != seen.number))
     }
 
     /// Some records may be about the test, as a fault or a summary is.
@@ -217,6 +229,9 @@ impl<'s> Finder<'s> {
         if self.reshape.duration.is_some() || self.reshape.has_no_times {
             return Vec::new();
         }
+        if self.options.assumes("header", "none") && self.field(Role::Call).is_none() {
+            return self.draft_columns_of_times();
+        }
         let mut times = self.list_times();
         match (self.field(Role::Call), self.field(Role::Return)) {
             (None, _) => {
@@ -241,6 +256,37 @@ impl<'s> Finder<'s> {
         }
     }
 
+    /// Without names, the times are two columns side by side, of which the second is never less.
+    fn draft_columns_of_times(&self) -> Vec<String> {
+        let mut choices = Vec::new();
+        for pair in self.list_free().windows(2).rev() {
+            let is_later = |end: &Seen| pair[0].at(end.record).is_some_and(|call| call.time <= end.time);
+            if pair[0].is_time() && pair[1].is_time() && pair[1].given().all(is_later) {
+                choices.push(format!("--field call={} --field return={}", pair[0].name, pair[1].name));
+            }
+        }
+        choices
+    }
+
+    /// Joins a field to the file or the operation, where it does not pair the events alone.
+    fn draft_joined_client(&self) -> Vec<String> {
+        let mut fields = self.list_candidates(Role::Client);
+        fields.retain(|field| !field.is_constant() && field.given().len() == self.sample.records && field.repeats());
+        let file = if self.has_several_files { "@file+" } else { "" };
+        let mut choices = Vec::new();
+        for field in fields.iter().take(2).filter(|field| !field.name.contains('+')) {
+            choices.extend(
+                self.has_several_files
+                    .then(|| format!("--field client={file}{}", field.name)),
+            );
+            choices.extend(
+                self.field(Role::Op)
+                    .map(|op| format!("--field client={file}{}+{}", field.name, op.name)),
+            );
+        }
+        choices
+    }
+
     fn draft_client(&self) -> Vec<String> {
         let mut fields = self.list_free();
         if self.dialect == Dialect::Events {
@@ -248,7 +294,13 @@ impl<'s> Finder<'s> {
                 return Vec::new();
             }
             fields.retain(|field| self.pairs_events(field));
-            return offer("client", Role::Client, fields);
+            // A time or a value may pair the events by chance, and clients recur more often.
+            sort::by_key(&mut fields, |field| field.count_distinct() as u64);
+            return if fields.is_empty() {
+                self.draft_joined_client()
+            } else {
+                offer("client", Role::Client, fields)
+            };
         }
         if self.field(Role::Client).is_some() || self.reshape.has_no_clients || self.has_several_files {
             return Vec::new();
@@ -341,11 +393,6 @@ impl<'s> Finder<'s> {
 
     fn draft_values(&self) -> Vec<String> {
         let is_swap: fn(&OpInfo) -> bool = |info| info.arguments.len() == 2;
-        let mut keys = self.list_free();
-        keys.retain(|field| hints_at(field, Role::Key) && self.field(Role::Key).is_none() && field.repeats());
-        if !keys.is_empty() {
-            return offer("key", Role::Key, keys);
-        }
         for (role, wanted) in [
             (Role::Value, takes_value as fn(&OpInfo) -> bool),
             (Role::Output, is_read),
@@ -364,15 +411,53 @@ impl<'s> Finder<'s> {
                 || role != Role::From && self.field(Role::Value).is_some_and(is_borne);
             let mut fields = self.list_free();
             fields.retain(|field| is_borne(field) && (!is_outcome(&field.name) || hints_at(field, role)));
-            // What every record has is rather a number or a time.
+            // What reads are invoked with is rather their key.
+            fields.retain(|field| {
+                role != Role::Value
+                    || self.types.is_none()
+                    || !self
+                        .list_values(field, is_read)
+                        .iter()
+                        .any(|seen| seen.is_data() && self.is_request(seen.record))
+            });
+            // A value is one that reads find again. What every record has is rather a key, which has fewer values.
+            if role == Role::Value
+                && fields.iter().any(|field| self.is_found_again(field))
+                && !fields.iter().any(|field| hints_at(field, role))
+            {
+                fields.retain(|field| self.is_found_again(field));
+            }
             sort::by_key(&mut fields, |field| {
-                field.given().filter(|seen| seen.is_data()).count() as u64
+                (
+                    field.given().filter(|seen| seen.is_data()).count() as u64,
+                    u64::MAX - field.count_distinct() as u64,
+                )
             });
             if !is_there && !fields.is_empty() {
                 return offer(ours, role, fields);
             }
         }
         Vec::new()
+    }
+
+    fn is_found_again(&self, field: &SeenField) -> bool {
+        let written = self.list_values(field, takes_value);
+        let read = self.list_values(field, is_read);
+        let found = read
+            .iter()
+            .filter(|seen| written.iter().any(|own| own.number == seen.number));
+        !field.is_constant() && 2 * found.count() > read.len()
+    }
+
+    /// A key has a fitting name, or else is a column that values do not cross.
+    fn draft_key(&self) -> Vec<String> {
+        let mut keys = self.list_free();
+        keys.retain(|field| {
+            let [within, across] = self.count_travel(field);
+            let behaves = self.options.assumes("header", "none") && !field.is_constant() && within > 0 && across == 0;
+            self.field(Role::Key).is_none() && field.repeats() && (hints_at(field, Role::Key) || behaves)
+        });
+        offer("key", Role::Key, keys)
     }
 }
 

@@ -62,9 +62,8 @@ pub fn propose(files: &mut Files<'_>, options: &mut ReadOptions) -> Result<Optio
     let mut folded = sample.list_folded();
     // An object that the user has named as a value is data. A name for the operation may have its arguments in it.
     folded.retain(|name| {
-        Naming::new(None, options)
-            .list_uses(name)
-            .all(|ours| matches!(ours, "op" | "f"))
+        let uses: Vec<&str> = Naming::new(None, options).list_uses(name).collect();
+        uses.is_empty() || uses.contains(&"op") || uses.contains(&"f")
     });
     if !folded.is_empty() {
         reshape.folded.extend_from_slice(&folded);
@@ -90,7 +89,12 @@ fn take_sample(files: &mut Files<'_>, options: &ReadOptions, adapter: &dyn Adapt
         sample.add(record)
     })?;
     sample.is_cut |= sample.records >= each_max;
-    sample.spell_codes(options.find_field("op").or(options.find_field("f")).unwrap_or("op"));
+    let operations = options.find_field("op").or(options.find_field("f")).unwrap_or("op");
+    if options.find_field("output") == Some(operations) {
+        let requests = Finder::new(&sample, options, 1).list_requests();
+        sample.confine(operations, &requests);
+    }
+    sample.spell_codes(operations);
     Ok(sample)
 }
 

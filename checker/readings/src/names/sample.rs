@@ -7,7 +7,7 @@ use crate::mapping::{folded, results, transactions};
 use checker_core::history::SHOWN_CHARS_MAX;
 use checker_core::history::edn::Form;
 use checker_core::internal::formats::{
-    Meaning, Moment, Record, Role, Tone, is_same_name, parse_flag, separate_words, shorten, stem, word,
+    Meaning, Moment, Record, Role, Tone, identify, is_same_name, parse_flag, separate_words, shorten, stem, word,
 };
 
 /// The name under which a sample has what `--invoke-if` says of each record.
@@ -92,6 +92,13 @@ impl Sample {
     /// Returns the field that has the records, if each of the `files` is one object around them.
     pub(super) fn find_wrapped(&self, files: usize) -> Option<&str> {
         self.array.as_deref().filter(|_| self.records <= files)
+    }
+
+    /// Keeps the values of the field `name` only in `records`, which are in order.
+    pub(super) fn confine(&mut self, name: &str, records: &[usize]) {
+        for field in self.fields.iter_mut().filter(|field| is_same_name(&field.name, name)) {
+            field.values.retain(|seen| records.binary_search(&seen.record).is_ok());
+        }
     }
 
     /// Lets the numbers in the field `name` count as words, as the codes of operations do.
@@ -199,6 +206,12 @@ impl Sample {
                     Some(Ok(answer)) => answer,
                     _ => value,
                 });
+                // Fields that the user has joined differ if any of them does.
+                let number = if other.name.contains('+') {
+                    identify(&format!("{value:?}"))
+                } else {
+                    number
+                };
                 let text = word(value).unwrap_or_default();
                 let may_be_time = text.is_empty() || text.len() < 64 && !matches!(tone, Tone::Word | Tone::Success);
                 field.values.push(Seen {

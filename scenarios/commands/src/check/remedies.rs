@@ -6,7 +6,7 @@
 use crate::check::args::{AUTO, CheckArgs};
 use crate::check::attempt::{Refused, Session};
 use crate::error::CliError;
-use checker::history::{Atom, History, HistoryError, Op, Output};
+use checker::history::HistoryError;
 use checker_readings::names::{self, Draft};
 use squall_base::plain;
 use squall_report::check::Conclusion;
@@ -34,6 +34,8 @@ struct Search<'s> {
     is_drafting: bool,
     tried: Vec<String>,
     offers: Vec<Offer>,
+    /// The first attempt from which no way led on, and its error.
+    dead_end: Option<(CheckArgs, String)>,
 }
 
 /// Returns the text that follows the error of `refused`. There is none if no option can help.
@@ -46,6 +48,7 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
         is_drafting: !refused.was_read,
         tried: vec![args.command_line()],
         offers: Vec::new(),
+        dead_end: None,
     };
     let mut args = args.clone();
     args.verify = None;
@@ -64,13 +67,12 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
         lines.push(format!("The file has {}.", draft.fields.join(", ")));
     }
     if search.offers.is_empty() {
-        lines.push(
-            "No command with a verdict was found. This one says how the file was read; complete or correct it:"
-                .to_owned(),
-        );
-        let mut stated = refused.stated.clone();
+        lines.push("No command with a verdict was found. Complete or correct this one:".to_owned());
+        let (stated, error) = search.dead_end.unzip();
+        let mut stated = stated.unwrap_or_else(|| refused.stated.clone());
         stated.no_guess = stated.model != AUTO;
         lines.push(format!("  {}", stated.command_line()));
+        lines.extend(error.map(|error| format!("It stops at: {error}")));
     } else {
         lines.push("Run the command that says what the file means, or correct it:".to_owned());
     }
@@ -90,22 +92,6 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
     }
     let lines: Vec<_> = lines.iter().map(|line| plain::line(line)).collect();
     Some(lines.join("\n"))
-}
-
-/// Returns whether all writes or all reads have null, as they do if the field with their values was not found.
-fn lacks_values(history: &History) -> bool {
-    let mut written = Vec::new();
-    let mut read = Vec::new();
-    for operation in history.operations() {
-        match (operation.op, operation.output) {
-            (Op::Write { value, .. }, _) => written.push(value),
-            (Op::Read { .. }, Some(Output::Value(value))) => read.push(value),
-            _ => {}
-        }
-    }
-    [written, read]
-        .iter()
-        .any(|values| !values.is_empty() && values.iter().all(|value| *value == Atom::Null))
 }
 
 fn find_history_error(refused: &Refused) -> Option<&HistoryError> {
@@ -165,6 +151,8 @@ fn list_last_resorts(refused: &Refused) -> Vec<String> {
     resorts.push(
         match error {
             Some(HistoryError::Overlap { .. }) => "--assume clients=none",
+            // A row may begin with a bracket, and so pass for EDN.
+            Some(HistoryError::Syntax { what, .. }) if what.starts_with("an event is a map") => "--assume header=none",
             Some(HistoryError::UnknownFormat { .. }) => "--assume header=none",
             None if !refused.is_doubt => "--model auto",
             _ => "--no-guess",
@@ -257,14 +245,13 @@ impl Search<'_> {
             return;
         }
         self.tried.push(command);
-        match self.session.attempt(args, |decided| {
-            (
-                decided.question.args.stating(&decided.notes),
-                lacks_values(decided.history),
-            )
-        }) {
-            Ok((stated, lacks_values)) => {
-                if lacks_values && self.follow_draft(args, &self.draft(args, &stated), added, offers_max) {
+        match self
+            .session
+            .attempt(args, |decided| decided.question.args.stating(&decided.notes))
+        {
+            Ok(stated) => {
+                // A file can have a verdict before its keys or its answers are found.
+                if self.follow_draft(args, &self.draft(args, &stated), added, offers_max) {
                     return;
                 }
                 // A command that leaves nothing to check is no help.
@@ -278,8 +265,12 @@ impl Search<'_> {
                 }
             }
             Err(refused) if may_be_mended(&refused) && refused.error.to_string() != stale => {
+                let error = self.session.inputs.locate(&refused.error.to_string());
                 let draft = self.draft(args, &refused.stated);
                 self.branch(args, &refused, &draft, added, offers_max);
+                if !args.no_guess {
+                    self.dead_end.get_or_insert((refused.stated, error));
+                }
             }
             Err(_) => {}
         }

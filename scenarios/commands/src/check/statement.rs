@@ -80,7 +80,9 @@ impl CheckArgs {
             "field" => {
                 let pair = args::field(value).ok()?;
                 // An event may have its argument and its answer in two fields. Any other name replaces a wrong one.
-                self.field.retain(|own| own.0 != pair.0 || own.0 == "value");
+                let is_client = |ours: &str| ours == "client" || ours == "process";
+                self.field
+                    .retain(|own| own.0 == "value" || own.0 != pair.0 && !(is_client(&own.0) && is_client(&pair.0)));
                 push_new(&mut self.field, pair)?;
             }
             "op" => push_new(&mut self.op, args::renaming(value).ok()?)?,

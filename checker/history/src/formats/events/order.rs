@@ -137,7 +137,20 @@ impl Order {
             EventOrder::File => false,
             EventOrder::Time => true,
             // The order in which the user has named the files says nothing.
-            EventOrder::Auto if self.second_file.is_some() && untimed.is_none() => true,
+            EventOrder::Auto if self.second_file.is_some() && untimed.is_none() => {
+                if let Some([before, stamp]) = Order::find_descent(self.counting(), true, |stamp| stamp.time) {
+                    let name = options
+                        .find_field("client")
+                        .or(options.find_field("process"))
+                        .unwrap_or("process");
+                    return Err(stamp.place().refuse(format!(
+                        "this client's `time` runs backwards from line {}; give `--field client=@file+{name}` if each \
+                         file numbers its own clients, or else name the files in their order",
+                        before.place().line
+                    )));
+                }
+                true
+            }
             EventOrder::Auto => {
                 if let Some(place) = self.second_file
                     && options.needs_real_time

@@ -59,6 +59,8 @@ pub(crate) struct Mapper<'o> {
     pub(crate) naming: Naming<'o>,
     pub(crate) adapter: Option<&'o dyn Adapter>,
     has_several_files: bool,
+    /// Whether one field is named for the operation and for the answer, whose numbers must stay numbers.
+    may_answer_in_op: bool,
     /// Each `--field` that joins several, or is the number of the file.
     joined: Vec<&'o str>,
     plans: Vec<Plan>,
@@ -74,6 +76,10 @@ impl<'o> Mapper<'o> {
             naming,
             adapter,
             has_several_files,
+            may_answer_in_op: naming
+                .options
+                .find_field("output")
+                .is_some_and(|name| naming.role(name) == Some(Role::Op)),
             joined: names.filter(|name| name.contains('+') || *name == FILE_FIELD).collect(),
             plans: Vec::new(),
             latest: 0,
@@ -102,11 +108,13 @@ impl<'o> Mapper<'o> {
         let Some(dialect) = self.naming.dialect else {
             return Ok(true);
         };
-        if let Some(Form::Integer(_) | Form::Boolean(_)) = record.field(Role::Op) {
+        if let Some(Form::Integer(_) | Form::Boolean(_)) = record.field(Role::Op)
+            && !self.may_answer_in_op
+        {
             *record.slot(Role::Op) = record.field(Role::Op).map(spell_name);
         }
         if let Some(Form::Sequence(_)) = record.field(Role::Client)
-            && !self.joined.is_empty()
+            && !self.naming.options.fields.is_empty()
         {
             *record.slot(Role::Client) = record.field(Role::Client).map(spell_name);
         }
@@ -304,7 +312,7 @@ fn join_fields(record: &mut Record<'_>, name: &str) {
             record.find_path(path).cloned()
         });
     }
-    if parts.iter().any(Option::is_some) {
+    if name == FILE_FIELD || name.split('+').any(|path| record.find_path(path).is_some()) {
         let parts = parts.into_iter().map(|part| part.unwrap_or(Form::Nil));
         record.push(name.to_owned().into(), Form::Sequence(parts.collect()));
     }
