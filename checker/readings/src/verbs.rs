@@ -1,89 +1,29 @@
-//! The words that languages and client libraries have for our operations, and for the types of events.
+//! Tells which of our operations or types of events a word stands for, in the company that it has in its file.
 
-use checker_core::internal::formats::{Naming, separate_words};
+use checker_core::internal::formats::{Naming, Words, separate_words, words};
 
 use checker_core::history::ReadOptions;
-
-/// What a driver records between its operations.
-pub(crate) const IDLE: [&str; 7] = ["ping", "noop", "sleep", "connect", "reconnect", "partition", "heal"];
-
-/// The additions that answer with the total before them.
-pub(crate) const FETCHING: [&str; 3] = ["fetchadd", "getandincrement", "getandadd"];
-
-/// The verbs that look at the element which would be removed next.
-pub(crate) const PEEKS: [&str; 5] = ["peek", "top", "front", "peekmin", "findmin"];
-
-/// The reads that are made after the system had time to converge.
-pub(crate) const FINAL: [&str; 3] = ["finalread", "readfinal", "finalget"];
-
-/// The writes that answer with the value before them.
-pub(crate) const SWAPPING: [&str; 5] = ["swap", "getset", "getandset", "exchange", "xchg"];
-
-/// The compare-and-sets that expect no value.
-pub(crate) const IF_ABSENT: [&str; 4] = ["setnx", "putifabsent", "setifabsent", "insertifabsent"];
-
-/// The nouns that say what kind of thing an operation is about, so that two of them may be two objects.
-const SUBJECTS: &str = "state status balance account order user profile config secret file blob document record entry \
-                        event msg element task lease permit";
-
-/// Compare-and-sets, if they have an expected value. Without one they ask that the key exists, or compare a version.
-const CONDITIONAL: &str = "replace,updateif,putif,setif,writeif,conditionalput,conditionalwrite,conditionalupdate,\
-                           condput,cput,checkandset,checkandput,testandset,compareandput";
 
 /// The fields that say where a record of a log is.
 const POSITIONS: &str = "field offset,field lsn,field position,field pos";
 
-const POP_MIN: &str = "popmin,extractmin,deletemin,delmin,removemin,pollmin,takemin,dequeuemin,heappop";
-pub(crate) const POP_MAX: &str = "popmax,extractmax,deletemax,removemax,pollmax";
-
 /// The reads that have a field `from`.
 const READS_FROM: &str = "expecting read,expecting readfrom,expecting fetch,expecting consume";
 
-/// For a model and one of its operations, the verbs that can mean nothing else there.
-const IN_MODEL: [(&str, &str, &str); 18] = [
-    ("queue", "enqueue", "push,put,add,insert,append,submit"),
-    ("queue", "dequeue", "pop,get,pull,poll,take,recv,receive,consume"),
-    ("stack", "push", "put,add,offer,insert,append"),
-    ("stack", "pop", "take,poll,get"),
-    ("priority-queue", "insert", "push,put,add,offer,enqueue,enq,heappush"),
-    ("priority-queue", "pop-min", "pop,poll,take,get,dequeue,deq,extract"),
-    ("event-log", "append", "produce,publish,send,emit,add,xadd"),
-    ("append-list", "append", "push,rpush,pushback,add,publish"),
-    ("set", "add", "insert"),
-    ("set", "remove", "delete,del,erase"),
-    ("unique-ids", "generate", "next,allocate,alloc,issue,mint,gen,getid"),
-    ("semaphore", "acquire", "wait,down,take,checkout,borrow"),
-    ("semaphore", "release", "post,signal,up,give,checkin,return"),
-    ("lock", "guard", "validate,fence,fencedwrite"),
-    ("orders", "transition", "advance,move,change"),
-    ("bank", "read", "audit,snapshot,balance"),
-    ("bank", "transfer", "pay,move,xfer"),
-    ("counter", "read", "sum"),
-];
-
-/// The verbs that put at and take from one end of a list: the front, then the back.
-const PUTS: [&str; 2] = [
-    "lpush,pushfront,addfirst,offerfirst,appendleft,unshift",
-    "rpush,pushback,addlast,offerlast",
-];
-const TAKES: [&str; 2] = [
-    "lpop,blpop,popfront,popleft,pollfirst,removefirst,takefirst,shift",
-    "rpop,brpop,popback,polllast,removelast,takelast",
-];
-
-pub(crate) fn is_among(verb: &str, words: &str) -> bool {
-    words.split(',').any(|word| word == verb)
+/// Returns whether `company` has one of the `facts` that a rule asks for, which have commas between them.
+fn has_any(company: &[String], facts: &str) -> bool {
+    company.iter().any(|own| facts.split(',').any(|fact| fact == own))
 }
 
-fn has_any(company: &[String], words: &str) -> bool {
-    company.iter().any(|own| is_among(own, words))
+fn has_verb(company: &[String], verbs: Words) -> bool {
+    company.iter().any(|own| verbs.contains(own))
 }
 
-/// Returns the one of [`SUBJECTS`] that the operation `name` is about.
+/// Returns the one of [`words::SUBJECTS`] that the operation `name` is about.
 pub(crate) fn find_subject(name: &str) -> Option<&'static str> {
     separate_words(name).split(' ').find_map(|word| {
-        SUBJECTS
-            .split(' ')
+        words::SUBJECTS
+            .iter()
             .find(|&noun| word == noun || word.strip_suffix('s') == Some(noun))
     })
 }
@@ -99,7 +39,9 @@ fn find_model(company: &[String]) -> Option<&str> {
         Some("bank-overdraft") => Some("bank"),
         Some(model) => Some(model),
         // Beside `pop_min`, a plain `pop` takes something else.
-        None if (has(POP_MIN) || has("peekmin") || has(POP_MAX)) && !has("pop,poll,take,get,dequeue,deq,extract") => {
+        None if (has_verb(company, words::POP_MIN) || has("peekmin") || has_verb(company, words::POP_MAX))
+            && !has("pop,poll,take,get,dequeue,deq,extract") =>
+        {
             Some("priority-queue")
         }
         None if has(POSITIONS) && has("fetch,read,readall,readat,readfrom") && !has("add,poll,consume") => {
@@ -113,7 +55,7 @@ fn find_model(company: &[String]) -> Option<&str> {
 
 /// Returns what puts and takes are called, if each keeps to one end of a list: a stack's if that is the same end.
 fn find_ends(company: &[String]) -> Option<[&'static str; 2]> {
-    match [PUTS, TAKES].map(|ends| ends.map(|words| has_any(company, words))) {
+    match [words::PUTS, words::TAKES].map(|ends| ends.map(|words| has_verb(company, words))) {
         [[true, true], _] | [_, [true, true]] => None,
         // A plain verb beside these may use the other end.
         [[true, _], _] | [_, [_, true]]
@@ -137,20 +79,18 @@ pub(crate) fn squeeze(word: &str) -> String {
 
 /// Returns the verb of the operation `name`, without the nouns around it: `get` for `KV.GetObject`.
 pub(crate) fn strip(name: &str) -> String {
-    const NOUNS: &str = "kv,db,op,map,cache,key,value,item,object,row,doc,message,job,register,counter,queue,lock,\
-                         async,nowait,data,one,try,string,basic,pg,advisory";
     let words = separate_words(name.rsplit(['.', '/', ':']).next().unwrap_or(name));
     // To add one is no plain `add`, to update a balance may be to add to it, and `get_lease` is no read.
-    if matches!(&*words, "add one" | "update balance")
-        || words.starts_with("get ") && matches!(find_subject(name), Some("lease" | "permit" | "task" | "msg"))
+    if words::VERB_PHRASES.contains(&words)
+        || words.starts_with("get ") && find_subject(name).is_some_and(|noun| words::PENDING_SUBJECTS.contains(noun))
     {
         return squeeze(&words);
     }
     let verb: String = words
         .split(' ')
-        .filter(|word| !is_among(word, NOUNS) && find_subject(word).is_none())
+        .filter(|word| !words::VERB_FILLERS.contains(word) && find_subject(word).is_none())
         .collect();
-    if matches!(&*verb, "" | "un" | "get" | "read" | "write") && words.contains("lock") || verb.is_empty() {
+    if words::LOCK_PREFIXES.contains(&verb) && words.contains("lock") || verb.is_empty() {
         squeeze(&words)
     } else {
         verb
@@ -170,21 +110,21 @@ pub(crate) fn find(word: &str, company: &[String]) -> Option<&'static str> {
     let has = |words| has_any(company, words);
     let verb = strip(word);
     let model = find_model(company);
-    if let Some((_, ours, words)) = IN_MODEL
+    if let Some((_, ours, words)) = words::IN_MODEL
         .iter()
-        .find(|(own, _, words)| Some(*own) == model && is_among(&verb, words))
+        .find(|(own, _, words)| Some(*own) == model && words.contains(&verb))
     {
         // Of two such verbs one does something else, as a `get` beside a `pop` may only look.
         let has_rival = company
             .iter()
-            .any(|own| *own != verb && (is_among(own, words) || *own == squeeze(ours)));
+            .any(|own| *own != verb && (words.contains(own) || *own == squeeze(ours)));
         if !has_rival {
             return Some(ours);
         }
     }
-    if let Some(index) = [PUTS, TAKES]
+    if let Some(index) = [words::PUTS, words::TAKES]
         .iter()
-        .position(|ends| ends.iter().any(|words| is_among(&verb, words)))
+        .position(|ends| ends.iter().any(|words| words.contains(&verb)))
     {
         return Some(find_ends(company)?[index]);
     }
@@ -192,16 +132,21 @@ pub(crate) fn find(word: &str, company: &[String]) -> Option<&'static str> {
     let inserts_values = has("insert")
         && has("get,select,bare lookup,bare find,bare fetch")
         && !has("any lists,contains")
-        && !has(POP_MIN);
+        && !has_verb(company, words::POP_MIN);
     let is_queue = has("field queue,take,poll,dequeue,enqueue,offer,shift");
     let has_writes = has("put,set,write,store,save,update,upsert,upload");
     // If nothing else can create a value, a `replace` does not ask for one.
     let only_replaces = has("replace") && !has_writes && !has("insert,add,create,putifabsent,expecting replace");
     let is_store = has_writes || inserts_values || only_replaces;
     Some(match &*verb {
-        verb if is_among(verb, POP_MIN) => "pop-min",
+        verb if words::POP_MIN.contains(verb) => "pop-min",
         // A reading turns the order round.
-        verb if is_among(verb, POP_MAX) && !has(POP_MIN) && !has("peekmin,findmin,pop,poll,take,dequeue") => "pop-min",
+        verb if words::POP_MAX.contains(verb)
+            && !has_verb(company, words::POP_MIN)
+            && !has("peekmin,findmin,pop,poll,take,dequeue") =>
+        {
+            "pop-min"
+        }
         // An event has no role for `from`, so there the readings apply it.
         "read" | "readfrom" | "fetch" | "consume"
             if model == Some("event-log") && company.contains(&format!("expecting {verb}")) =>
@@ -213,9 +158,10 @@ pub(crate) fn find(word: &str, company: &[String]) -> Option<&'static str> {
             }
         }
         // A peek is imported as a removal with a mark. In a list with two ends, it may look at the other one.
-        "peekmin" | "findmin" if !has(POP_MIN) && model != Some("priority-queue") => return None,
-        verb if PEEKS.contains(&verb) && !has(TAKES[1]) && !has("append") => {
-            if has(POP_MIN) || has(POP_MAX) || model == Some("priority-queue") {
+        "peekmin" | "findmin" if !has_verb(company, words::POP_MIN) && model != Some("priority-queue") => return None,
+        verb if words::PEEKS.contains(verb) && !has_verb(company, words::TAKES[1]) && !has("append") => {
+            if has_verb(company, words::POP_MIN) || has_verb(company, words::POP_MAX) || model == Some("priority-queue")
+            {
                 "pop-min"
             } else if has("pop") && !has("field queue") {
                 "pop"
@@ -223,8 +169,8 @@ pub(crate) fn find(word: &str, company: &[String]) -> Option<&'static str> {
                 "dequeue"
             }
         }
-        verb if FINAL.contains(&verb) => "read",
-        verb if SWAPPING.contains(&verb) && company.contains(&format!("replacing {verb}")) => "write",
+        verb if words::FINAL_READS.contains(verb) => "read",
+        verb if words::SWAPPING.contains(verb) && company.contains(&format!("replacing {verb}")) => "write",
         // The readings give these their position, and their limit.
         "readat" | "readfrom" if has(POSITIONS) => "read",
         "fetch"
@@ -237,8 +183,7 @@ pub(crate) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         "replace" if only_replaces => "write",
         // Beside a plain write, an insert needs the key to be absent.
         "insert" if inserts_values && !has_writes => "write",
-        "nextid" | "nextval" | "nextticket" | "issueid" | "newuuid" | "generateuuid" | "newid" | "genid"
-        | "generateid" | "allocid" | "allocateid" | "getnextid" => "generate",
+        verb if words::GENERATE_VERBS.contains(verb) => "generate",
         "lrange" if !has("field stop,field limit,field count,field range") => "read",
         "append" if has("popleft") && !has("pop,appendleft") => "enqueue",
         "append" if has("pop") && !has("push,popleft,appendleft") => "push",
@@ -256,22 +201,22 @@ pub(crate) fn find(word: &str, company: &[String]) -> Option<&'static str> {
         "insert" if has("remove,read,members") && !has("get,popmin,update,numeric read") && !is_store => "add",
         "delete" | "erase" | "del" if has("add,insert") && !is_store && !has("get,select") => "remove",
         "send" | "poll" if has("lists") => return None,
-        "load" | "select" | "rd" | "hget" | "smembers" | "members" | "listmembers" | "readall" | "balances" => "read",
-        "store" | "update" | "upsert" | "upload" | "save" | "wr" | "hset" => "write",
-        "hdel" | "unset" | "rm" => "delete",
-        "compareandset" | "compareandswap" | "compareexchange" | "cmpxchg" => "cas",
-        verb if is_among(verb, CONDITIONAL) && company.contains(&format!("expecting {verb}")) => "cas",
-        word if IF_ABSENT.contains(&word) => "cas",
-        "incrementandget" | "addandget" | "incrby" | "hincrby" | "incrementby" | "bump" => "increment",
-        word if FETCHING.contains(&word) => "increment",
-        "decrementandget" | "decrby" | "decrementby" | "sub" | "subtract" => "decrement",
-        "sadd" | "addmember" => "add",
-        "srem" | "discard" | "removemember" => "remove",
-        "sismember" | "ismember" | "includes" | "has" | "member" => "contains",
-        "enq" | "offer" | "send" | "produce" | "publish" => "enqueue",
-        "deq" | "poll" | "take" | "recv" | "receive" | "consume" => "dequeue",
-        "transaction" | "tx" => "txn",
-        "trylock" | "pgadvisorylock" | "pgtryadvisorylock" => "acquire",
+        verb if words::READ_VERBS.contains(verb) => "read",
+        verb if words::WRITE_VERBS.contains(verb) => "write",
+        verb if words::DELETE_VERBS.contains(verb) => "delete",
+        verb if words::CAS_VERBS.contains(verb) => "cas",
+        verb if words::CONDITIONAL.contains(verb) && company.contains(&format!("expecting {verb}")) => "cas",
+        word if words::IF_ABSENT.contains(word) => "cas",
+        verb if words::INCREMENT_VERBS.contains(verb) => "increment",
+        word if words::FETCHING.contains(word) => "increment",
+        verb if words::DECREMENT_VERBS.contains(verb) => "decrement",
+        verb if words::ADD_VERBS.contains(verb) => "add",
+        verb if words::REMOVE_VERBS.contains(verb) => "remove",
+        verb if words::CONTAINS_VERBS.contains(verb) => "contains",
+        verb if words::ENQUEUE_VERBS.contains(verb) => "enqueue",
+        verb if words::DEQUEUE_VERBS.contains(verb) => "dequeue",
+        verb if words::TXN_VERBS.contains(verb) => "txn",
+        verb if words::ACQUIRE_VERBS.contains(verb) => "acquire",
         "getlock" | "obtain" if has("release,unlock") && !has("acquire,lock,trylock") => "acquire",
         _ => return None,
     })
@@ -284,19 +229,15 @@ pub(crate) const ERROR: &str = "an error";
 pub(crate) fn find_type(word: &str) -> Option<&'static str> {
     // A log's message may be "request started".
     let word = match word.split_once([' ', '_', '.']) {
-        Some(("request" | "op" | "operation" | "call", rest)) => rest,
+        Some((first, rest)) if words::TYPE_PREFIXES.contains(first) => rest,
         _ => word,
     };
     Some(match &*squeeze(word) {
-        "invoke" | "inv" | "invocation" | "call" | "start" | "begin" | "request" | "req" | "send" | "sent"
-        | "enter" | "started" | "invoked" | "before" | "submit" | "issue" => "invoke",
-        "ok" | "return" | "ret" | "end" | "finish" | "complete" | "done" | "response" | "resp" | "res" | "reply"
-        | "success" | "recv" | "exit" | "completed" | "finished" | "returned" | "stop" | "after" | "ack" | "result"
-        | "received" | "commit" | "committed" => "ok",
+        word if words::INVOKE_TYPES.contains(word) => "invoke",
+        word if words::OK_TYPES.contains(word) => "ok",
         "fail" => "fail",
-        "info" | "timeout" | "unknown" => "info",
-        "error" | "err" | "exception" | "failed" | "failure" | "refused" | "rejected" | "aborted" | "abort"
-        | "rollback" | "rolledback" => ERROR,
+        word if words::INFO_TYPES.contains(word) => "info",
+        word if words::ERROR_TYPES.contains(word) => ERROR,
         _ => return None,
     })
 }

@@ -6,6 +6,7 @@ use super::records::record::Problem;
 use super::records::role::Role;
 use super::text::form::word;
 use super::text::grammar::parse_text;
+use super::words;
 use crate::value::{Atom, Value};
 use crate::{History, sort};
 
@@ -43,8 +44,8 @@ pub(super) fn is_unordered(form: &Form<'_>) -> bool {
 /// Returns the canonical name of a transaction access.
 pub(crate) fn name_access(name: &str) -> Option<&'static str> {
     match name {
-        "r" | "read" | "get" => Some("r"),
-        "w" | "write" | "put" | "set" => Some("w"),
+        word if words::PLAIN_ACCESS_READS.contains(word) => Some("r"),
+        word if words::PLAIN_ACCESS_WRITES.contains(word) => Some("w"),
         "append" => Some("append"),
         _ if name.len() <= 6 && name.bytes().any(|byte| byte.is_ascii_uppercase()) => {
             name_access(&name.to_ascii_lowercase())
@@ -135,9 +136,9 @@ fn list_parts<'f>(entries: &[(Form<'f>, Form<'f>)]) -> Option<Vec<Form<'f>>> {
     let mut parts = vec![None; entries.len()];
     for (name, value) in entries {
         let place = match word(name)? {
-            "op" | "f" | "type" => 0,
-            "key" | "k" => 1,
-            "value" | "v" | "output" => 2,
+            word if words::PLAIN_ACCESS_KINDS.contains(word) => 0,
+            word if words::PLAIN_KEYS.contains(word) => 1,
+            word if words::PLAIN_ACCESS_VALUES.contains(word) => 2,
             _ => return None,
         };
         *parts.get_mut(place)? = Some(value.clone());

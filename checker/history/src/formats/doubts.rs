@@ -5,25 +5,12 @@
 
 use super::evidence::{Cell, Column};
 use super::text::tone::Tone;
+use super::words;
 use crate::History;
 use crate::import::Doubt;
 use crate::op::{OPERATIONS, Op, Output};
 use crate::operation::OperationId;
 use crate::value::Atom;
-
-/// Words for fields that may group operations as a key does, but seldom name an object. They only raise a doubt.
-const SETTINGS: [&str; 10] = [
-    "region",
-    "zone",
-    "dc",
-    "level",
-    "seq",
-    "sequence",
-    "timeout",
-    "consistency",
-    "revision",
-    "version",
-];
 
 /// Gives `history` its doubts, or returns the line and the words for a field that is likely to mean something.
 pub(super) fn keep(history: &mut History, has_key_field: bool) -> Result<(), (u64, String)> {
@@ -47,7 +34,7 @@ pub(super) fn keep(history: &mut History, has_key_field: bool) -> Result<(), (u6
         }
         let parts = list_parts(history, column);
         let lacks_keys = history.keys() == [Atom::Null] && !matches!(history.operation(first.id).op, Op::Txn { .. });
-        let is_like_key = !has_key_field && parts.len() == history.len() && !column.is_named(&SETTINGS);
+        let is_like_key = !has_key_field && parts.len() == history.len() && !column.is_named(words::SETTINGS);
         if lacks_keys && (is_like_key || column.is_named_as_key && !parts.is_empty()) {
             let what = format!(
                 "it may be that `{name}` is a part of the key, which would change the verdict; give \
@@ -78,14 +65,14 @@ fn contradicts(history: &History, column: &Column, cell: &Cell) -> bool {
         (Tone::Denial | Tone::NoSuccess | Tone::Void, Output::Done(false))
         | (Tone::Denial, Output::Value(Atom::Null)) => false,
         (Tone::Failure, Output::Done(false)) => !matches!(operation.op, Op::Txn { .. }),
-        (Tone::Terms, _) => matches!(operation.op, Op::Write { .. }) && column.is_named(&["if", "expect", "expected"]),
+        (Tone::Terms, _) => matches!(operation.op, Op::Write { .. }) && column.is_named(words::CONDITIONS),
         // A struct has its `ok` unset on every kind of operation that does not use it.
         (Tone::NoSuccess, _) if column.name == "ok" => {
             history.import.evidence.has_needless_ok
                 || history.import.evidence.has_ok_on_reads
                 || column.cells.len() == history.len()
         }
-        (tone, _) => tone.is_adverse() && (column.is_named_as_outcome || column.is_named(&["response", "type"])),
+        (tone, _) => tone.is_adverse() && (column.is_named_as_outcome || column.is_named(words::POSSIBLE_OUTCOMES)),
     }
 }
 

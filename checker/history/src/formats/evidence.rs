@@ -4,7 +4,8 @@ use super::edn::Form;
 use super::records::role::Role;
 use super::text::form::spell;
 use super::text::name::separate_words;
-use super::text::tone::{LIFETIMES, Tone, is_circumstance};
+use super::text::tone::{Tone, is_circumstance};
+use super::words::{self, Words};
 use crate::op::Output;
 use crate::operation::OperationId;
 use crate::value::{Atom, SHOWN_CHARS_MAX};
@@ -121,12 +122,17 @@ impl Column {
     }
 
     pub fn is_named_as_lifetime(&self) -> bool {
-        self.is_named(&LIFETIMES)
+        self.is_named(words::LIFETIMES)
     }
 
     /// Returns whether its name has one of `words`.
-    pub fn is_named(&self, words: &[&str]) -> bool {
-        separate_words(&self.name).split(' ').any(|word| words.contains(&word))
+    pub fn is_named(&self, words: Words) -> bool {
+        separate_words(&self.name).split(' ').any(|word| words.contains(word))
+    }
+
+    /// Returns whether its name has `word`.
+    pub fn has_word(&self, word: &str) -> bool {
+        separate_words(&self.name).split(' ').any(|own| own == word)
     }
 }
 

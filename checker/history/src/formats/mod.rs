@@ -43,6 +43,8 @@ mod syntax;
 #[doc(hidden)]
 mod text;
 mod value;
+#[doc(hidden)]
+mod words;
 mod write;
 
 pub use detect::Format;
@@ -63,8 +65,14 @@ pub mod internal {
     pub use super::records::role::{Dialect, Role, stem};
     pub use super::rules::{Condition, Meaning, Rule};
     pub use super::text::form::{is_zero, number, spell, word};
-    pub use super::text::grammar::{NULLS, parse_flag, parse_text};
+    pub use super::text::grammar::{parse_flag, parse_text};
     pub use super::text::name::{is_same_name, path_below, separate_words, shorten};
     pub use super::text::tone::{Tone, identify, is_circumstance, is_outcome};
     pub use super::value::to_value;
+    pub use super::words::Words;
+
+    /// The lists of words.
+    pub mod words {
+        pub use crate::formats::words::*;
+    }
 }

@@ -1,6 +1,6 @@
 //! Fields that hold several of ours: an object, a variant of a Rust enum, or a command such as `SET x 1`.
 
-use checker_core::internal::formats::{Record, Role, parse_text, stem, word};
+use checker_core::internal::formats::{Record, Role, parse_text, stem, word, words};
 
 use crate::verbs;
 use checker_core::history::edn::Form;
@@ -25,7 +25,7 @@ pub(crate) fn has_verb(value: &Form<'_>) -> bool {
 
 /// Returns whether a field called `name` may hold the operation with its arguments.
 pub(crate) fn names_request(name: &str) -> bool {
-    matches!(&*stem(name), "request" | "req" | "input" | "args" | "params") || may_name_operation(name)
+    words::REQUESTS.contains(&stem(name)) || may_name_operation(name)
 }
 
 /// A column of a table without a header has only a number.
@@ -46,7 +46,7 @@ pub(crate) fn has_parts(name: &str, value: &Form<'_>) -> bool {
     };
     let mut names = entries.iter().filter_map(|(name, _)| word(name));
     names.any(|inner| {
-        matches!(&*inner.to_ascii_lowercase(), "op" | "type" | "key" | "value")
+        words::REQUEST_PARTS.contains(&inner.to_ascii_lowercase())
             || Role::Call.rank_name(inner).is_some()
             || entries.len() == 1 && is_variant(name, inner)
     })

@@ -2,10 +2,10 @@
 
 use crate::verbs;
 use checker_core::history::edn::Form;
-use checker_core::internal::formats::{Naming, Record, Role, Tone, word};
+use checker_core::internal::formats::{Naming, Record, Role, Tone, word, words};
 
 pub(crate) fn is_if_absent(word: &str) -> bool {
-    verbs::IF_ABSENT.contains(&&*verbs::strip(word))
+    words::IF_ABSENT.contains(&verbs::strip(word))
 }
 
 /// If the operation of `record`, which has returned, is one of `words`, makes it one that must find what it answered.

@@ -2,7 +2,7 @@
 
 use super::transactions;
 use checker_core::history::edn::Form;
-use checker_core::internal::formats::{Record, Role, stem, word};
+use checker_core::internal::formats::{Record, Role, stem, word, words};
 
 /// Returns whether the fields without a role have nothing of an operation, as in a title or a summary.
 pub(crate) fn is_remark(record: &Record<'_>) -> bool {
@@ -16,21 +16,17 @@ pub(crate) fn is_remark(record: &Record<'_>) -> bool {
                 .iter()
                 .any(|role| role.rank_name(&other.name).is_some())
                 // A summary counts `ops`, and a logger adds its `caller` and `pid` to every line.
-&& !matches!(&*other.name, "ops" | "caller" | "pid");
+&& !words::SUMMARY_AND_LOGGER_FIELDS.contains(&other.name);
             let is_verb = word(&other.value).is_some_and(|word| {
                 crate::verbs::is_verb(word) || crate::verbs::find_type(word).is_some() && other.name != "level"
             });
+            let is_access_set = matches!(other.value, Form::Map(_) | Form::Sequence(_))
+                && words::ACCESS_SETS.contains(&stem(&other.name));
             !is_ours
                 && !is_verb
                 && !has_accesses(&other.value)
                 && !super::folded::has_verb(&other.value)
-                && !matches!(
-                    (&*stem(&other.name), &other.value),
-                    (
-                        "reads" | "writes" | "readset" | "writeset",
-                        Form::Map(_) | Form::Sequence(_)
-                    )
-                )
+                && !is_access_set
                 && !matches!(&*other.name, "op" | "f")
                 && !super::folded::has_parts(&other.name, &other.value)
         })

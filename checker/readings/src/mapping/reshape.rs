@@ -11,7 +11,7 @@ use crate::verbs;
 use checker_core::history::edn::Form;
 use checker_core::history::{HistoryError, OpInfo};
 use checker_core::internal::formats::{
-    Adapter, Function, Moment, Naming, Record, Role, Tone, is_outcome, is_same_name, is_zero, parse_flag, word,
+    Adapter, Function, Moment, Naming, Record, Role, Tone, is_outcome, is_same_name, is_zero, parse_flag, word, words,
 };
 
 fn verb(record: &Record<'_>) -> String {
@@ -192,7 +192,7 @@ impl Reshape {
             answer = answer.or(record.slot(Role::Value).take());
         }
         if self.fetches_first
-            && verbs::FETCHING.contains(&&*verb(record))
+            && words::FETCHING.contains(&verb(record))
             && let Some(Form::Integer(total)) = &mut answer
         {
             *total = total.saturating_add(asked.unwrap_or(amount(record)));
@@ -232,7 +232,7 @@ impl Reshape {
                 && answer.is_none()
                 && record.given(Role::Value).is_none_or(is_zero) =>
             {
-                *record.slot(Role::Output) = Some(Form::Nil)
+                *record.slot(Role::Output) = Some(Form::Nil);
             }
             None => *record.slot(Role::Output) = answer,
             Some(None) => {}
@@ -289,11 +289,11 @@ impl Reshape {
     fn add_implied(&self, record: &mut Record<'_>) {
         if self.marks_peeks
             && matches!(event_type(record), None | Some("invoke"))
-            && verbs::PEEKS.contains(&&*verb(record))
+            && words::PEEKS.contains(&verb(record))
         {
             record.push("peek".into(), Form::Boolean(true));
         }
-        if self.marks_finals && verbs::FINAL.contains(&&*verb(record)) {
+        if self.marks_finals && words::FINAL_READS.contains(&verb(record)) {
             *record.slot(Role::Final) = Some(Form::Boolean(true));
         }
         if self.has_elements_as_keys {
@@ -364,7 +364,7 @@ impl Reshape {
     }
 
     fn is_if_absent(&self, record: &Record<'_>) -> bool {
-        self.sets_if_absent && verbs::IF_ABSENT.contains(&&*verb(record))
+        self.sets_if_absent && words::IF_ABSENT.contains(&verb(record))
     }
 
     fn add_duration(&self, record: &mut Record<'_>) -> Result<(), HistoryError> {

@@ -271,7 +271,7 @@ impl Reshape {
         }
         match &self.accesses {
             Some(Accesses::List { joins_tables: true }) if !options.assumes("accesses", "listed") => {
-                assume(options, "accesses", "with-tables")
+                assume(options, "accesses", "with-tables");
             }
             Some(Accesses::List { .. }) => assume(options, "accesses", "listed"),
             Some(Accesses::Sets { reads, writes }) => {

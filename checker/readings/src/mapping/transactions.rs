@@ -6,7 +6,7 @@ use crate::verbs;
 use checker_core::history::HistoryError;
 use checker_core::history::edn::Form;
 use checker_core::internal::formats::{
-    Record, Role, Tone, is_circumstance, is_zero, parse_flag, parse_text, stem, word,
+    Record, Role, Tone, is_circumstance, is_zero, parse_flag, parse_text, stem, word, words,
 };
 use checker_core::sort;
 
@@ -29,9 +29,9 @@ fn unquote<'t>(form: &Form<'t>) -> Form<'t> {
 
 fn name_access(verb: &Form<'_>) -> Option<&'static str> {
     match &*verbs::strip(word(verb)?) {
-        "r" | "rd" | "read" | "get" | "select" | "load" | "find" | "lookup" => Some("r"),
-        "w" | "wr" | "write" | "put" | "set" | "update" | "upsert" | "store" => Some("w"),
-        "a" | "append" | "push" | "rpush" => Some("append"),
+        word if words::ACCESS_READS.contains(word) => Some("r"),
+        word if words::ACCESS_WRITES.contains(word) => Some("w"),
+        word if words::ACCESS_APPENDS.contains(word) => Some("append"),
         _ => None,
     }
 }
@@ -82,13 +82,12 @@ fn read_object<'t>(
     for (name, part) in entries {
         let name = word(name)?;
         let slot = match &*stem(name) {
-            "table" | "collection" | "bucket" if joins_tables => &mut table,
-            // `id` and `name` have no stem.
-            "" | "row" | "pk" | "account" | "doc" | "path" => &mut key,
-            "found" | "exists" => &mut found,
-            "values" | "list" => &mut output,
+            word if words::ACCESS_TABLES.contains(word) && joins_tables => &mut table,
+            word if words::ACCESS_KEYS.contains(word) => &mut key,
+            word if words::ACCESS_FOUND_FLAGS.contains(word) => &mut found,
+            word if words::ACCESS_LISTS.contains(word) => &mut output,
             // To write an amount may be to add it.
-            "delta" | "amount" | "amt" => return None,
+            word if words::ACCESS_AMOUNTS.contains(word) => return None,
             _ if Role::Key.rank_name(name).is_some() => &mut key,
             _ if Role::Value.rank_name(name).is_some() => &mut value,
             _ if Role::Output.rank_name(name).is_some() => &mut output,

@@ -6,7 +6,7 @@
 use checker_core::history::edn::Form;
 use checker_core::history::{HistoryError, OpInfo, ReadOptions};
 use checker_core::internal::formats::{
-    Adapter, Dialect, Files, Function, Naming, Record, Role, Tone, is_outcome, separate_words, spell,
+    Adapter, Dialect, Files, Function, Moment, Naming, Record, Role, Tone, is_outcome, separate_words, spell,
 };
 use checker_core::sort;
 
@@ -242,7 +242,7 @@ impl<'s> Finder<'s> {
                             .given()
                             .last()
                             .and_then(|seen| seen.time)
-                            .map_or(0, |time| time.billionths())
+                            .map_or(0, Moment::billionths)
                             .leading_zeros(),
                     )
                 });

@@ -1,6 +1,6 @@
 //! Finds arguments and answers whose names say nothing: by which operations have them, and by what is read back.
 
-use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, separate_words, stem};
+use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, separate_words, stem, words};
 
 use super::sample::{Seen, SeenField};
 use super::{Finder, only};
@@ -75,7 +75,7 @@ impl<'s> Finder<'s> {
                     .sample
                     .fields
                     .iter()
-                    .any(|field| Role::Output.rank_name(&field.name).is_some() || field.is_named("balances"));
+                    .any(|field| Role::Output.rank_name(&field.name).is_some() || field.has_stem("balances"));
             if has_answers && own.iter().all(is_unset) && self.find_named(roles[roles.len() - 1], &is_used).is_some() {
                 // To ignore `value` would also ignore the field that takes its role, so it gets a name without one.
                 self.options
@@ -95,7 +95,7 @@ impl<'s> Finder<'s> {
         let mut fields = self.list_unnamed();
         fields.retain(|field| {
             Role::Output.rank_name(&field.name).is_none()
-                && !field.is_named("offset lsn position pos index")
+                && !field.is_named(words::POSITIONS_OR_INDEX)
                 && copies * self.list_values(field, takes_value).len() >= writes
         });
         let travelling = fields.iter().copied().filter(|field| {
@@ -115,19 +115,19 @@ impl<'s> Finder<'s> {
         // The amounts of a counter do not travel. An increment needs none, so there a field is no proof of one.
         let add = self.naming().function("add").ok();
         let amounts = fields.iter().copied().filter(|field| {
-            (self.functions.contains(&add) || matches!(&*stem(&field.name), "by" | "step"))
+            (self.functions.contains(&add) || words::STEPS.contains(&stem(&field.name)))
                 && self.count(is_read) > 0
                 && self.list_data(field, is_read).is_empty()
                 && field.given().all(|seen| matches!(seen.tone, Tone::Zero | Tone::Number))
         });
         // Nor need the elements of a set. These names may also be those of a log's text, which reads would have too.
-        let named = fields.iter().copied().filter(|field| {
-            matches!(&*stem(&field.name), "data" | "body" | "content" | "job")
-                && self.list_data(field, is_read).is_empty()
-        });
+        let named = fields
+            .iter()
+            .copied()
+            .filter(|field| words::CONTENTS.contains(&stem(&field.name)) && self.list_data(field, is_read).is_empty());
         // What goes through a queue or a log is often put and taken in one field.
         let queued = fields.iter().copied().filter(|field| {
-            field.is_named("data body job task msg message record entry")
+            field.is_named(words::ELEMENT_PAYLOADS)
                 && self.count(|info| matches!(info.name, "enqueue" | "append" | "push" | "insert")) > 0
                 && copies * field.count_distinct() >= writes.max(2 * copies)
                 && (self.is_read_back(field, field) || self.list_data(field, is_read).is_empty())
@@ -152,7 +152,7 @@ impl<'s> Finder<'s> {
             && self.field(Role::Value).is_none()
             && self
                 .field(Role::Key)
-                .is_some_and(|field| field.is_named("key k") && !field.is_constant())
+                .is_some_and(|field| field.is_named(words::PLAIN_KEYS) && !field.is_constant())
             && self.count(|info| matches!(info.name, "contains" | "remove")) > 0
             && self.count(|info| !matches!(info.name, "add" | "contains" | "remove")) == 0
             && self.list_unnamed().iter().all(|field| {
@@ -274,19 +274,22 @@ impl<'s> Finder<'s> {
     /// Returns whether `field` is named as the identifier of what the operations work on, as `pk` and `order_id` are.
     fn names_object(&self, field: &SeenField) -> bool {
         let words = separate_words(&field.name);
-        let Some((noun, "id" | "name" | "key" | "path")) = words.rsplit_once(' ') else {
-            let is_memory = field.is_named("addr address") && field.given().all(|seen| seen.word.starts_with("0x"));
-            return (is_memory || matches!(&*words, "pk" | "sku")) && self.count(has_elements) == 0;
+        let Some((noun, _)) = words
+            .rsplit_once(' ')
+            .filter(|(_, last)| words::KEY_SUFFIXES.contains(last))
+        else {
+            let is_memory = field.is_named(words::ADDRESSES) && field.given().all(|seen| seen.word.starts_with("0x"));
+            return (is_memory || words::PRIMARY_KEYS.contains(&words)) && self.count(has_elements) == 0;
         };
         match noun {
-            "stack" | "list" | "semaphore" | "topic" => true,
+            word if words::KEYED_OBJECTS.contains(word) => true,
             // As an ID, this numbers the requests.
-            "sequence" | "seq" => words.ends_with("name"),
+            word if words::SEQUENCES.contains(word) => words.ends_with("name"),
             // In a collection these are the elements, and under a lock they are what its holder works on.
-            "order" | "account" | "doc" | "document" | "row" | "record" | "product" | "cart" | "file" | "metric" => {
+            word if words::ENTITIES.contains(word) => {
                 self.count(has_elements) == 0 && self.count(|info| matches!(info.name, "acquire" | "generate")) == 0
             }
-            "cache" | "primary" | "redis" | "map" => words.ends_with("key"),
+            word if words::STORES.contains(word) => words.ends_with("key"),
             _ => Role::Key.rank_name(noun).is_some(),
         }
     }
@@ -300,8 +303,7 @@ impl<'s> Finder<'s> {
         let is_store = self.count(|info| !matches!(info.name, "read" | "write" | "cas" | "delete")) == 0;
         let key = only(self.list_free().into_iter().filter(|field| {
             // `name` and `id` have no stem.
-            let is_named = stem(&field.name).is_empty()
-                || field.is_named("path url uri file field doc cell row account topic channel stream log znode");
+            let is_named = stem(&field.name).is_empty() || field.is_named(words::POSSIBLE_KEYS);
             let names_object = self.names_object(field);
             if !is_named && !names_object
                 || requests.iter().any(|&record| {

@@ -1,6 +1,6 @@
 //! Finds the times and the client of operations by one rule: a client has one operation in flight at a time.
 
-use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, is_outcome, stem};
+use checker_core::internal::formats::{Dialect, Role, Tone, is_circumstance, is_outcome, stem, words};
 
 use super::sample::SeenField;
 use super::{Finder, only};
@@ -10,7 +10,6 @@ use checker_core::history::TimeUnit;
 use checker_core::sort;
 
 /// The units of time, in nanoseconds.
-
 const UNITS: [u64; 4] = [SECOND, 1_000_000, 1_000, 1];
 
 /// The call and the return of the operation in a record of the sample.
@@ -107,9 +106,7 @@ impl<'s> Finder<'s> {
         let has_other_order = others
             .iter()
             .filter(|field| {
-                !field.is_named("offset position token fence fencingtoken partition limit priority")
-                    && !is_circumstance(&field.name)
-                    || field.unit(true).is_some()
+                !field.is_named(words::OPERATION_DETAILS) && !is_circumstance(&field.name) || field.unit(true).is_some()
             })
             .any(|field| {
                 let times = sort::distinct(
@@ -124,7 +121,7 @@ impl<'s> Finder<'s> {
                         .any(|pair| pair[0].0 == pair[1].0 && pair[0].2 >= pair[1].2)
             });
         let has_rows =
-            self.reshape.accesses.is_none() && others.iter().any(|field| field.is_named("txn tx txid xid transaction"));
+            self.reshape.accesses.is_none() && others.iter().any(|field| field.is_named(words::COMMON_TRANSACTION_IDS));
         self.reshape.has_no_times =
             !has_other_order && !has_rows && self.field(Role::Call).or(self.field(Role::Return)).is_none();
         self.reshape.has_no_times.then_some(())
@@ -184,27 +181,23 @@ impl<'s> Finder<'s> {
 
     /// Returns the only two times that are named as the ends of one thing, as `txn_start` and `txn_end` are.
     fn find_qualified_times(&self) -> Option<[&'s SeenField; 2]> {
-        only(
-            ["txn", "tx", "xact", "transaction", "query", "op"]
-                .into_iter()
-                .filter_map(|thing| {
-                    let [call, end] = [Role::Call, Role::Return].map(|role| {
-                        only(self.list_candidates(role).into_iter().filter(|field| {
-                            stem(&field.name)
-                                .strip_prefix(thing)
-                                .is_some_and(|rest| role.rank_name(rest).is_some())
-                        }))
-                    });
-                    Some([call?, end?]).filter(|[call, end]| call.is_time() && end.follows(call))
-                }),
-        )
+        only(words::TIMED_THINGS.iter().filter_map(|thing| {
+            let [call, end] = [Role::Call, Role::Return].map(|role| {
+                only(self.list_candidates(role).into_iter().filter(|field| {
+                    stem(&field.name)
+                        .strip_prefix(thing)
+                        .is_some_and(|rest| role.rank_name(rest).is_some())
+                }))
+            });
+            Some([call?, end?]).filter(|[call, end]| call.is_time() && end.follows(call))
+        }))
     }
 
     /// Finds one time and a duration. Where names leave the unit open, or whether the time is the call or the return,
     /// the one choice is taken under which no client overlaps itself.
     fn find_duration(&mut self) -> Option<()> {
         let mut lengths = self.list_free();
-        lengths.retain(|field| field.is_named("duration dur latency lat elapsed took rtt"));
+        lengths.retain(|field| field.is_named(words::DURATIONS));
         // Fields that always agree are no rivals.
         lengths.dedup_by(|one, other| {
             one.given()
@@ -318,7 +311,7 @@ impl<'s> Finder<'s> {
         let Some(process) = self.field(Role::Client) else {
             return;
         };
-        if process.is_named("process")
+        if process.has_stem("process")
             && !self.is_stated(Role::Client)
             && process.is_constant()
             && !self.pairs_events(process)
@@ -352,11 +345,11 @@ impl<'s> Finder<'s> {
     fn choose_session(&self, mut serial: Vec<&'s SeenField>) -> Option<&'s SeenField> {
         // A user who reads what another wrote is no part of the key.
         let is_user = |field: &SeenField| {
-            self.field(Role::Key).is_some() && field.is_named("user") && self.count_travel(field)[1] > 0
+            self.field(Role::Key).is_some() && field.has_stem("user") && self.count_travel(field)[1] > 0
         };
-        let is_named = |field: &SeenField| Role::Client.rank_name(&field.name).is_some() || field.is_named("sid");
+        let is_named = |field: &SeenField| Role::Client.rank_name(&field.name).is_some() || field.has_stem("sid");
         let has_named = serial.iter().any(|field| is_named(field));
-        serial.retain(|field| is_named(field) || !has_named && (is_user(field) || field.is_named("cpu core hart")));
+        serial.retain(|field| is_named(field) || !has_named && (is_user(field) || field.is_named(words::PROCESSORS)));
         serial.dedup_by(|one, other| sorts_alike(one, other));
         let session = only(serial.into_iter())?;
         // A process may have several sessions, but a thread that borrows connections leaves open which is meant.
@@ -383,7 +376,7 @@ impl<'s> Finder<'s> {
             is_name
                 && !field.is_constant()
                 && Role::Key.rank_name(&field.name).is_none()
-                && (across > 0 || within < 2 && (has_keys || field.is_named("sid backend host")))
+                && (across > 0 || within < 2 && (has_keys || field.is_named(words::SERVER_SESSIONS)))
         });
         // A field with more values is serial by accident, as a number of the request is.
         let fewest = clients.iter().map(|field| field.count_distinct()).min();

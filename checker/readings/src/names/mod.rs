@@ -21,7 +21,7 @@ mod values;
 
 use checker_core::history::{HistoryError, Note, OpInfo, ReadOptions};
 use checker_core::internal::formats::{
-    Adapter, Dialect, Files, Function, Meaning, Naming, RECORDS_FIELD, Role, find_format, path_below,
+    Adapter, Dialect, Files, Function, Meaning, Naming, RECORDS_FIELD, Role, find_format, path_below, words,
 };
 
 use crate::mapping::reshape::Reshaper;
@@ -148,8 +148,7 @@ fn find_types<'s>(sample: &'s Sample, options: &ReadOptions) -> Option<&'s SeenF
     };
     let fields = sample.fields.iter().filter(|field| {
         // As operations, `send` and `recv` are those of a channel.
-        let is_of_channel =
-            field.given().all(|seen| verbs::is_verb(&seen.word)) && field.is_named("op operation method action");
+        let is_of_channel = field.given().all(|seen| verbs::is_verb(&seen.word)) && field.is_named(words::VERB_FIELDS);
         let kinds = kinds(field);
         !is_of_channel
             && naming.list_uses(&field.name).next().is_none()
@@ -222,7 +221,7 @@ impl<'s> Finder<'s> {
             && self
                 .list_free()
                 .iter()
-                .any(|field| field.is_named("offset position pos lsn from"));
+                .any(|field| field.is_named(words::POSITIONS_OR_FROM));
         let is_of_map = self.types.is_some() && (self.field(Role::Key).is_some() || has_deletes || is_of_log);
         self.options.keeps_nil_reads |= (self.reshape.has_own_events || is_of_map) && !self.options.drops_nil_reads;
         // A path into a plain object opens it without another option. A command or a variant leaves a field of its name.
@@ -336,7 +335,7 @@ impl<'s> Finder<'s> {
             .filter_map(|field| Some((Role::Client.rank_name(&field.name)?, field)));
         // A logger's `caller` is a line of source code.
         let clients: Vec<_> = clients
-            .filter(|(_, field)| !(field.is_named("caller") && field.given().all(|seen| seen.word.contains(".go:"))))
+            .filter(|(_, field)| !(field.has_stem("caller") && field.given().all(|seen| seen.word.contains(".go:"))))
             .collect();
         if clients.len() == 1 || !self.options.needs_sessions {
             let best = clients

@@ -1,6 +1,6 @@
 //! Finds the field that names the operations, and what each of its words means in this file.
 
-use checker_core::internal::formats::{Function, Role, Tone, is_outcome, is_same_name, stem};
+use checker_core::internal::formats::{Function, Role, Tone, is_outcome, is_same_name, stem, words};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
@@ -13,7 +13,7 @@ impl Finder<'_> {
         // A `call` may say what was called, and not when.
         let call = self
             .field(Role::Call)
-            .filter(|field| field.is_named("call") && self.naming().list_uses(&field.name).next().is_none());
+            .filter(|field| field.has_stem("call") && self.naming().list_uses(&field.name).next().is_none());
         let verbs = self.list_free().into_iter().chain(call).filter(|field| {
             let is_verb = |seen: &&Seen| self.naming().function(&seen.word).is_ok() || verbs::is_verb(&seen.word);
             // A level of isolation may be called "snapshot".
@@ -59,7 +59,7 @@ impl Finder<'_> {
             company.push("any lists".to_owned());
         }
         // Only queues have Python's `put_nowait` and `get_nowait`.
-        if words.iter().any(|word| matches!(*word, "put_nowait" | "get_nowait")) {
+        if words.iter().any(|word| words::PYTHON_QUEUE_VERBS.contains(word)) {
             company.push("field queue".to_owned());
         }
         // `get_user` and `get_order` read different things, even under one key.
@@ -105,8 +105,8 @@ impl Finder<'_> {
             company.extend(is_replacing.then(|| format!("replacing {verb}")));
             company.extend(says(Tone::Number).then(|| format!("numeric {verb}")));
         }
-        self.reshape.fetches_first = company.iter().any(|word| verbs::FETCHING.contains(&&**word));
-        self.reshape.sets_if_absent = company.iter().any(|word| verbs::IF_ABSENT.contains(&&**word));
+        self.reshape.fetches_first = company.iter().any(|word| words::FETCHING.contains(word));
+        self.reshape.sets_if_absent = company.iter().any(|word| words::IF_ABSENT.contains(word));
         let meanings: Vec<_> = words
             .iter()
             .map(|word| {
@@ -128,7 +128,7 @@ impl Finder<'_> {
                 .any(|(_, theirs)| is_same_name(theirs, word));
             let known = self.naming().function(word).ok();
             let verb = verbs::strip(word);
-            if known.is_none() && verbs::IDLE.contains(&&*verb) {
+            if known.is_none() && words::IDLE.contains(&verb) {
                 self.options.ignored_operations.push(word.to_owned());
             }
             if let Some(ours) = verbs::find(word, &company)
@@ -138,9 +138,9 @@ impl Finder<'_> {
                 && !self.options.ignored_operations.iter().any(|own| own == word)
             {
                 self.options.operations.push((ours.to_owned(), word.to_owned()));
-                self.reshape.pops_greatest |= verbs::is_among(&verb, verbs::POP_MAX);
-                self.reshape.marks_peeks |= verbs::PEEKS.contains(&&*verb);
-                self.reshape.marks_finals |= verbs::FINAL.contains(&&*verb);
+                self.reshape.pops_greatest |= words::POP_MAX.contains(&verb);
+                self.reshape.marks_peeks |= words::PEEKS.contains(&verb);
+                self.reshape.marks_finals |= words::FINAL_READS.contains(&verb);
             }
         }
         self.functions = vec![None; self.sample.records];

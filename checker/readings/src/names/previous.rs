@@ -1,6 +1,6 @@
 //! Finds the changes that answer with the value that was there before.
 
-use checker_core::internal::formats::{Role, Tone};
+use checker_core::internal::formats::{Role, Tone, words};
 
 use super::Finder;
 use crate::mapping::previous::is_if_absent;
@@ -18,7 +18,7 @@ impl Finder<'_> {
         let changes = self.list_values(operations, |info| matches!(info.name, "write" | "delete" | "cas"));
         let mut words = checker_core::sort::distinct(changes.iter().map(|seen| &*seen.word));
         let mut swaps = words.clone();
-        swaps.retain(|word| verbs::SWAPPING.contains(&&*verbs::strip(word)));
+        swaps.retain(|word| words::SWAPPING.contains(&verbs::strip(word)));
         words.retain(|word| {
             let own = changes.iter().filter(|seen| seen.word == *word);
             let own_count = own.clone().count();

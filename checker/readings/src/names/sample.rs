@@ -7,7 +7,8 @@ use crate::mapping::{folded, results, transactions};
 use checker_core::history::SHOWN_CHARS_MAX;
 use checker_core::history::edn::Form;
 use checker_core::internal::formats::{
-    Meaning, Moment, Record, Role, Tone, identify, is_same_name, parse_flag, separate_words, shorten, stem, word,
+    Meaning, Moment, Record, Role, Tone, Words, identify, is_same_name, parse_flag, separate_words, shorten, stem,
+    word, words,
 };
 
 /// The name under which a sample has what `--invoke-if` says of each record.
@@ -128,12 +129,7 @@ impl Sample {
         names
             .into_iter()
             .filter(|name| {
-                is_request(name)
-                    || matches!(
-                        &*stem(name),
-                        "time" | "times" | "timing" | "span" | "interval" | "context" | "extra" | "fields"
-                    )
-                    || Role::Output.rank_name(name).is_some()
+                is_request(name) || words::WRAPPERS.contains(&stem(name)) || Role::Output.rank_name(name).is_some()
             })
             .map(str::to_owned)
             .collect()
@@ -143,7 +139,7 @@ impl Sample {
     fn find_envelope(&self) -> Option<&SeenField> {
         let has_verbs = self.fields.iter().any(|field| {
             !field.is_constant() && field.given().any(|seen| crate::verbs::is_verb(&seen.word))
-                || field.is_named("op f")
+                || matches!(&*stem(&field.name), "op" | "f")
         });
         let has_keys = self
             .fields
@@ -153,7 +149,7 @@ impl Sample {
         super::only(self.fields.iter().filter(|field| {
             field.given().len() == self.records
                 && field.given().any(|seen| {
-                    seen.has_verb && (!has_verbs || field.is_named("attributes") && !has_keys)
+                    seen.has_verb && (!has_verbs || field.has_stem("attributes") && !has_keys)
                         || seen.has_bare_key && !has_keys
                 })
         }))
@@ -281,9 +277,12 @@ impl SeenField {
     }
 
     /// Returns whether the [`stem`] of its name is one of the words in `stems`.
-    pub(super) fn is_named(&self, stems: &str) -> bool {
-        let own = stem(&self.name);
-        stems.split(' ').any(|stem| stem == own)
+    pub(super) fn is_named(&self, stems: Words) -> bool {
+        stems.contains(&stem(&self.name))
+    }
+
+    pub(super) fn has_stem(&self, wanted: &str) -> bool {
+        stem(&self.name) == wanted
     }
 
     pub(super) fn at(&self, record: usize) -> Option<&Seen> {
@@ -345,10 +344,10 @@ impl SeenField {
             return Some(1_000_000_000);
         }
         let named = separate_words(&self.name).split(' ').find_map(|word| match word {
-            "ns" | "nano" | "nanos" => Some(1),
-            "us" | "micros" | "usec" => Some(1_000),
-            "ms" | "millis" | "msec" => Some(1_000_000),
-            "s" | "sec" | "secs" | "seconds" if self.name.is_ascii() => Some(1_000_000_000),
+            word if words::NANOSECONDS.contains(word) => Some(1),
+            word if words::MICROSECONDS.contains(word) => Some(1_000),
+            word if words::MILLISECONDS.contains(word) => Some(1_000_000),
+            word if words::SECONDS.contains(word) && self.name.is_ascii() => Some(1_000_000_000),
             _ => None,
         });
         named.or_else(|| first.time.filter(|_| is_moment)?.unit_since_1970())

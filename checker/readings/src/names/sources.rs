@@ -2,7 +2,7 @@
 //!
 //! This runs last, and only for an operation to which the fields of the whole file give none.
 
-use checker_core::internal::formats::{Dialect, Function, Role, Tone, is_outcome, stem};
+use checker_core::internal::formats::{Dialect, Function, Role, Tone, is_outcome, stem, words};
 
 use super::flows::{is_read, takes_value};
 use super::sample::{Seen, SeenField};
@@ -67,11 +67,11 @@ impl<'s> Finder<'s> {
         fields.retain(|field| !self.list_own(field, function).is_empty());
         if fields
             .iter()
-            .any(|field| field.is_named("limit count batch batchsize") || stem(&field.name).starts_with("max"))
+            .any(|field| field.is_named(words::BATCH_SIZES) || stem(&field.name).starts_with("max"))
         {
             return None;
         }
-        fields.retain(|field| field.is_named("offset fromoffset startoffset position fromposition"));
+        fields.retain(|field| field.is_named(words::FETCH_STARTS));
         fields.extend(self.field(Role::Value));
         only(fields.into_iter().filter(|field| {
             let own = self.list_own(field, function);
@@ -88,7 +88,7 @@ impl<'s> Finder<'s> {
         only(self.list_free().into_iter().filter(|field| {
             is_fenced
                 && !is_given
-                && field.is_named("token fence fencingtoken fencetoken")
+                && field.is_named(words::TOKEN_STEMS)
                 && field.given().all(is_integer)
                 && !self.list_own(field, function).is_empty()
         }))
@@ -103,7 +103,7 @@ impl<'s> Finder<'s> {
             .given()
             .all(|seen| (0..=self.sample.records as i64).contains(&seen.number))
             && !field.repeats();
-        let is_named = stem(&field.name).is_empty() || field.is_named("uid uuid ulid generated issued new ticket val");
+        let is_named = stem(&field.name).is_empty() || field.is_named(words::GENERATED_IDS);
         (is_named && !is_row_number).then_some(field)
     }
 
@@ -137,9 +137,10 @@ impl<'s> Finder<'s> {
             && self.dialect == Dialect::Events
             && matches!(function, Function::Row(_))
             && matches!(function.info().name, "add" | "remove" | "contains")
-            && let Some(element) = only(self.list_free().into_iter().filter(|field| {
-                field.is_named("member element elem item") && own.iter().all(|&record| field.at(record).is_some())
-            }))
+            && let Some(element) =
+                only(self.list_free().into_iter().filter(|field| {
+                    field.is_named(words::MEMBERS) && own.iter().all(|&record| field.at(record).is_some())
+                }))
         {
             return Some(element);
         }
@@ -149,7 +150,7 @@ impl<'s> Finder<'s> {
             takes_value(function.info())
                 && !(field.is_unset() && field.mentions == self.sample.records && self.field(Role::Value).is_some())
                 && own.iter().all(|&record| field.at(record).is_some())
-                && (field.is_named("delta")
+                && (field.has_stem("delta")
                     || others
                         .iter()
                         .any(|&record| field.at(record).is_none_or(|seen| !seen.is_data())))
@@ -160,8 +161,7 @@ impl<'s> Finder<'s> {
         // Beside an amount, a `value` is the total. An `n` that is always the same may count rows.
         let amount = only(fields.iter().copied().filter(|field| {
             function.info().name == "add"
-                && (field.is_named("delta amount by step increment")
-                    || field.is_named("n") && field.given().any(|seen| seen.number > 1))
+                && (field.is_named(words::AMOUNTS) || field.has_stem("n") && field.given().any(|seen| seen.number > 1))
                 && self.list_data(field, is_read).is_empty()
                 && field.given().chain(values.iter().copied()).all(is_integer)
                 && (values.is_empty()
@@ -177,7 +177,7 @@ impl<'s> Finder<'s> {
         }
         only(fields.into_iter().filter(|field| {
             Role::Value.rank_name(&field.name).is_some()
-                || field.is_named("data body requestbody content job msg message record entry")
+                || field.is_named(words::PAYLOADS)
                 || self
                     .field(Role::Value)
                     .is_some_and(|answers| self.is_read_back(field, answers))
@@ -211,7 +211,7 @@ impl<'s> Finder<'s> {
     /// Returns whether `own`, the values of `field` in the records of `function`, are what that operation answers.
     fn is_answer(&self, field: &SeenField, own: &[&Seen], function: Function) -> bool {
         let are_integers = own.iter().all(|seen| is_integer(seen));
-        let is_total = are_integers && field.is_named("total newvalue count balance");
+        let is_total = are_integers && field.is_named(words::TOTALS);
         let has_lists = self.sample.fields.iter().any(|field| {
             self.list_values(field, |info| is_read(info) || info.name == "fetch")
                 .iter()
@@ -225,19 +225,17 @@ impl<'s> Finder<'s> {
                 own.len() == field.given().len()
                     && own
                         .iter()
-                        .all(|seen| !seen.entries.is_empty() || seen.items.is_some() && field.is_named("balances"))
+                        .all(|seen| !seen.entries.is_empty() || seen.items.is_some() && field.has_stem("balances"))
             }
-            "cas" | "transition" | "transfer"
-                if field.is_named("rows rowcount rowsaffected affectedrows matchedcount") =>
-            {
+            "cas" | "transition" | "transfer" if field.is_named(words::AFFECTED_ROWS) => {
                 own.iter().all(|seen| seen.is_flag)
             }
-            "remove" => field.is_named("removed") && own.iter().all(|seen| seen.is_flag) && !field.is_constant(),
+            "remove" => field.has_stem("removed") && own.iter().all(|seen| seen.is_flag) && !field.is_constant(),
             // A flag that reads and writes have too says whether there was an error.
             "cas" | "contains" | "acquire" | "transition" | "transfer" | "guard" => {
                 (Role::Ok.rank_name(&field.name).is_some()
-                    || field.is_named("inserted stored")
-                    || function.info().name == "contains" && field.is_named("found exists present"))
+                    || field.is_named(words::STORED_FLAGS)
+                    || function.info().name == "contains" && field.is_named(words::FOUND_FLAGS))
                     && own.iter().all(|seen| matches!(seen.tone, Tone::True | Tone::False))
                     && self.list_values(field, |info| !info.answers_done).is_empty()
             }
@@ -246,11 +244,11 @@ impl<'s> Finder<'s> {
             "add" => {
                 is_total
                     && !has_lists
-                    && !field.is_named("count")
+                    && !field.has_stem("count")
                     && self.count(|info| matches!(info.name, "contains" | "remove")) == 0
             }
             "append" => {
-                has_lists && are_integers && field.is_named("offset") && own.iter().any(|seen| seen.number == 0)
+                has_lists && are_integers && field.has_stem("offset") && own.iter().any(|seen| seen.number == 0)
             }
             "read" if self.count(|info| matches!(info.name, "add" | "append")) > 0 => {
                 is_total && !has_lists

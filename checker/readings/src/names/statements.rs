@@ -1,6 +1,6 @@
 //! Finds the field that joins the rows of a transaction.
 
-use checker_core::internal::formats::Role;
+use checker_core::internal::formats::{Role, words};
 
 use super::{Finder, only};
 
@@ -8,10 +8,7 @@ impl Finder<'_> {
     /// Returns the field that says to which transaction a row belongs.
     pub(super) fn find_transaction_id(&self) -> Option<String> {
         let free = self.list_free();
-        let id = only(
-            free.iter()
-                .filter(|field| field.is_named("txn tx trx txid txnid xid xact transaction")),
-        )?;
+        let id = only(free.iter().filter(|field| field.is_named(words::TRANSACTION_IDS)))?;
         // The readings cannot add a further part to the keys inside a transaction.
         if free
             .iter()

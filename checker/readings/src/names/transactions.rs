@@ -1,6 +1,6 @@
 //! Finds transactions by their accesses.
 
-use checker_core::internal::formats::{Dialect, Function, Role};
+use checker_core::internal::formats::{Dialect, Function, Role, words};
 
 use super::sample::SeenField;
 use super::{Finder, only};
@@ -47,18 +47,12 @@ impl Finder<'_> {
             return None;
         }
         let free = self.list_free();
-        let reads = only(
-            free.iter()
-                .filter(|field| field.is_named("reads read readset rset gets")),
-        )?;
-        let writes = only(
-            free.iter()
-                .filter(|field| field.is_named("writes write wrote writeset wset puts")),
-        )?;
+        let reads = only(free.iter().filter(|field| field.is_named(words::READ_SETS)))?;
+        let writes = only(free.iter().filter(|field| field.is_named(words::WRITE_SETS)))?;
         // A third set, such as of deletes, has accesses too.
         let mut sets = free
             .iter()
-            .filter(|field| field.given().any(|seen| seen.items.is_some()) || field.is_named("deletes appends"));
+            .filter(|field| field.given().any(|seen| seen.items.is_some()) || field.is_named(words::OTHER_CHANGE_SETS));
         if sets.any(|field| field.name != reads.name && field.name != writes.name) {
             return None;
         }

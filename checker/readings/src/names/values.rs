@@ -1,7 +1,7 @@
 //! Finds the key, the arguments and the answers.
 
 use checker_core::history::OpInfo;
-use checker_core::internal::formats::{Dialect, Meaning, Role, Tone, is_circumstance, is_outcome, stem};
+use checker_core::internal::formats::{Dialect, Meaning, Role, Tone, is_circumstance, is_outcome, stem, words};
 
 use super::flows::is_read;
 use super::sample::{Seen, SeenField};
@@ -43,7 +43,7 @@ impl Finder<'_> {
             let field = field.or_else(|| {
                 only(self.list_free().into_iter().filter(|field| {
                     let is_named = match &*stem(&field.name) {
-                        "update" | "next" => role == Role::To,
+                        word if words::NEXT_VALUES.contains(word) => role == Role::To,
                         // Rust's atomics call it so. Elsewhere it is the value that was found.
                         "current" => {
                             role == Role::From
@@ -52,7 +52,7 @@ impl Finder<'_> {
                                 })
                         }
                         // Only an invocation shows that this is no answer.
-                        "prev" | "prevvalue" => {
+                        word if words::EXPECTED_VALUES.contains(word) => {
                             role == Role::From
                                 && self.types.is_some()
                                 && field.given().any(|seen| self.is_request(seen.record))
@@ -67,7 +67,7 @@ impl Finder<'_> {
                 Dialect::Events => {
                     self.reshape.ends[index] = self.reshape.ends[index]
                         .take()
-                        .or(field.map(|field| field.name.clone()))
+                        .or(field.map(|field| field.name.clone()));
                 }
             }
         }
@@ -92,7 +92,7 @@ impl Finder<'_> {
         self.reshape.has_elements_as_keys = self.has_elements_as_keys();
         if let Some(field) = self
             .field(Role::Value)
-            .filter(|field| matches!(&*stem(&field.name), "args" | "arguments" | "params"))
+            .filter(|field| words::ARGUMENT_LISTS.contains(&stem(&field.name)))
             && field.given().all(|seen| seen.items.is_some())
         {
             self.reshape.lists_arguments = true;
@@ -142,7 +142,7 @@ impl Finder<'_> {
         let found = only(
             self.list_free()
                 .into_iter()
-                .filter(|field| matches!(&*stem(&field.name), "found" | "exists" | "present") && is_flag(field)),
+                .filter(|field| words::FOUND_FLAGS.contains(&stem(&field.name)) && is_flag(field)),
         );
         self.reshape.found = found
             .filter(|_| !self.options.has_rule(Meaning::Absent))
@@ -194,7 +194,7 @@ impl Finder<'_> {
         {
             let flag = self.infer_flag();
             // These names say which value is yes.
-            self.reshape.has_guessed_flags = flag.is_some_and(|flag| !flag.is_named("inserted stored created"));
+            self.reshape.has_guessed_flags = flag.is_some_and(|flag| !flag.is_named(words::CREATED_FLAGS));
             self.assign(Role::Ok, flag);
         }
         let answers = [Role::Ok, Role::Output]
@@ -218,7 +218,7 @@ impl Finder<'_> {
     /// would hide a replica that gets no write, so the readings must weigh it.
     fn may_be_replica(&self, field: &SeenField) -> bool {
         let written = self.list_values(field, |info| !info.arguments.is_empty());
-        field.is_named("table tenant namespace bucket db database keyspace collection")
+        field.is_named(words::NAMESPACES)
             && self
                 .list_values(field, is_read)
                 .iter()

@@ -5,13 +5,13 @@
 //! had an effect. Anything less plain is left to `marks`.
 
 use super::edits::Edits;
-use super::field::{EXIT_CODES, Field};
+use super::field::Field;
 use super::marks::{Suspects, add_stated};
 use super::meanings::fail;
 use super::survey::{Ending, LIST, NULL, Survey, TEXT};
 use super::{Outcome, Reading, Sign};
 use checker_core::history::{Atom, Op, Output};
-use checker_core::internal::formats::{Tone, identify};
+use checker_core::internal::formats::{Tone, identify, words};
 
 /// Returns whether an outcome may say that a condition did not hold. An `output` of false is kept as "refused".
 pub(super) fn is_no(tone: Tone, number: i64) -> bool {
@@ -25,7 +25,7 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
     let evidence = &history.import().evidence;
     let columns = evidence.columns.iter().filter(|column| {
         column.is_named_as_outcome && !column.is_circumstance
-            || column.is_named(&EXIT_CODES)
+            || column.is_named(words::EXIT_CODES)
                 && (column.cells.iter().any(|cell| cell.number == 124) || survey.shapes.arguments("release") != 0)
     });
     let is_adverse = columns
@@ -54,7 +54,7 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
                     .iter()
                     .all(|&id| field.value(id).tone == Tone::NoSuccess && survey.ending(id).is_negative());
         // A dry run succeeds, and yet has no effect.
-        let is_dry = field.column.is_named(&["dry", "dryrun", "validate"]);
+        let is_dry = field.column.is_named(words::DRY_RUNS);
         let is_contradicted = !is_dry
             && ids.iter().any(|&id| {
                 survey.ending(id) == Ending::Found && field.value(id).tone != Tone::Void
@@ -77,7 +77,9 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
             let has_unknowns = field.counts.keys().any(|value| value.tone == Tone::Timeout);
             for id in ids {
                 let is_void = has_unknowns
-                    && ["fail", "failed"].map(identify).contains(&field.value(id).number)
+                    && words::PLAIN_FAILURES
+                        .iter()
+                        .any(|word| identify(word) == field.value(id).number)
                     && history.operation(id).op.info().answers_ok;
                 let tone = if is_void { Tone::Void } else { field.value(id).tone };
                 tones[id.index()] = tone.max(tones[id.index()]);

@@ -3,7 +3,7 @@
 use super::survey::{Map, Survey};
 use super::{Column, Reading};
 use checker_core::history::{History, Op, OperationId, Value};
-use checker_core::internal::formats::{Tone, identify};
+use checker_core::internal::formats::{Tone, Words, identify, words};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct FieldValue {
@@ -17,9 +17,6 @@ impl FieldValue {
         number: 0,
     };
 }
-
-/// The names for the exit code of a command.
-pub(super) const EXIT_CODES: [&str; 4] = ["rc", "exit", "exitcode", "returncode"];
 
 /// The most values of a field that are told apart when they are counted.
 const COUNTED_MAX: usize = 1 << 16;
@@ -51,19 +48,35 @@ fn list_refusals_of_writes(history: &History, column: &Column) -> Vec<i64> {
 }
 
 /// Returns the numbers that stand for `words` in the usual letter cases.
-fn spell(words: &[&str]) -> Vec<i64> {
+fn spell(words: Words) -> Vec<i64> {
     let mut numbers = Vec::new();
-    for word in words {
+    for word in words.iter() {
         let capitalised = word[..1].to_uppercase() + &word[1..];
-        numbers.extend([*word, &word.to_uppercase(), &capitalised].map(identify));
+        numbers.extend([word, &word.to_uppercase(), &capitalised].map(identify));
     }
     numbers
 }
 
 /// Returns whether the name or any value of `column` has one of `words`. That costs less than making its [`Field`].
-pub(super) fn may_say(column: &Column, words: &[&str]) -> bool {
+pub(super) fn may_say(column: &Column, words: Words) -> bool {
     let numbers = spell(words);
     column.is_named(words) || column.cells.iter().any(|cell| numbers.contains(&cell.number))
+}
+
+impl Survey<'_> {
+    /// Lists what `read` makes of the fields that are `wanted`, where that leaves no doubt.
+    pub(super) fn list_certain(
+        &self,
+        wanted: &dyn Fn(&Column) -> bool,
+        read: fn(&Field<'_>) -> Option<Reading>,
+    ) -> Vec<Reading> {
+        let columns = self.history.import().evidence.columns.iter();
+        columns
+            .filter(|column| !column.cells.is_empty() && wanted(column))
+            .filter_map(|column| read(&Field::new(self, column)))
+            .filter(|reading| reading.is_certain)
+            .collect()
+    }
 }
 
 impl<'s> Field<'s> {
@@ -74,7 +87,7 @@ impl<'s> Field<'s> {
                 .iter()
                 .any(|cell| matches!(cell.number, 200 | 201 | 204 | 404 | 503 | 504))
             && !column.is_circumstance;
-        let is_exit_code = column.is_named(&EXIT_CODES);
+        let is_exit_code = column.is_named(words::EXIT_CODES);
         let mut values = vec![FieldValue::ABSENT; history.len()];
         let mut is_of_request = true;
         let has_amounts = cells.iter().any(|cell| cell.tone == Tone::Number);
@@ -140,11 +153,11 @@ impl<'s> Field<'s> {
     }
 
     /// Returns whether `value` is one of `words`, or is a flag that is set under such a name.
-    pub(super) fn says(&self, value: FieldValue, words: &[&str]) -> bool {
+    pub(super) fn says(&self, value: FieldValue, words: Words) -> bool {
         // SQL has 1 for true.
         let is_bit = value.number == 1 && self.counts.keys().all(|other| matches!(other.number, 0 | 1));
         if value.tone == Tone::True || is_bit {
-            return self.column.is_named(words) && !self.column.is_named(&["no", "not"]);
+            return self.column.is_named(words) && !self.column.is_named(words::NEGATIONS);
         }
         spell(words).contains(&value.number)
     }

@@ -6,14 +6,12 @@ use super::numbering::integer_answer;
 use super::survey::{EMPTY, Ending, LIST, Map, Survey};
 use super::{Column, Outcome, Reading};
 use checker_core::history::{Atom, History, Op, OperationId, Output};
-
-/// The names that mean a record's position, and those that may also be the position of a request in Raft's log.
-const POSITIONS: [&str; 4] = ["offset", "position", "pos", "lsn"];
-const INDICES: [&str; 5] = ["index", "idx", "seq", "seqno", "slot"];
+use checker_core::internal::formats::words;
 
 /// Lists the positions that leave no doubt.
 pub(super) fn list_named_positions(survey: &Survey<'_>) -> Vec<Reading> {
-    let is_named = |column: &Column| column.is_named(&POSITIONS) || column.is_named(&INDICES) || column.name == "from";
+    let is_named =
+        |column: &Column| column.is_named(words::POSITIONS) || column.is_named(words::INDICES) || column.name == "from";
     survey.list_certain(&|column| has_records(survey) && is_named(column), find_positions)
 }
 
@@ -98,14 +96,14 @@ pub(super) fn find_positions(field: &Field<'_>) -> Option<Reading> {
             && checker_core::sort::distinct(positions.into_iter()).len() > field.history.keys().len()
     };
     let is_shown = are_telling(matched);
-    let is_suggested = are_telling(untold) || reads > 0 && column.is_named(&INDICES);
+    let is_suggested = are_telling(untold) || reads > 0 && column.is_named(words::INDICES);
     let is_named = if reads == 0 {
         // What a struct never sets is 0 everywhere, and an append to a string has no position to check.
-        column.is_named(&POSITIONS)
+        column.is_named(words::POSITIONS)
             && (field.counts.len() > 1 || given.len() < 4)
             && !survey.shapes.appends_to_strings()
     } else {
-        column.is_named(&POSITIONS) || column.name == "from" && reads == given.len()
+        column.is_named(words::POSITIONS) || column.name == "from" && reads == given.len()
     };
     let may_be_meant = is_named || !is_queue && (is_shown || is_suggested);
     let &(first, _) = given.first().filter(|_| may_be_meant)?;
@@ -123,7 +121,7 @@ pub(super) fn find_positions(field: &Field<'_>) -> Option<Reading> {
             .all(|id| survey.ending(id) != Ending::Nothing || field.value(id) != FieldValue::ABSENT)
         || survey.shapes.all_answers() & LIST != 0;
     let is_certain =
-        is_log && is_asked && (is_named && 3 * known >= 2 * found || is_shown && column.is_named(&INDICES));
+        is_log && is_asked && (is_named && 3 * known >= 2 * found || is_shown && column.is_named(words::INDICES));
     // As a doubt, this reading is checked alone, so it must allow any numbering.
     // Where only reads have positions, they count the appends, and whoever assumes them means that.
     let is_settled = |subject: &str| subject == "offsets" || subject == column.name && reads == given.len();
@@ -217,7 +215,7 @@ pub(super) fn list_limits(survey: &Survey<'_>) -> Vec<Reading> {
     });
     let any = ids.first().copied();
     let mut columns = history.import().evidence.columns.iter();
-    let stated = columns.find(|column| column.is_named(&["limit", "max"]) && !column.is_circumstance);
+    let stated = columns.find(|column| column.is_named(words::LIMITS) && !column.is_circumstance);
     let limits = stated.map(|column| Field::new(survey, column));
     let longest = ids.iter().map(|&id| list_found(history, id).len() as i64).max();
     ids.retain(|&id| {

@@ -7,6 +7,7 @@ use super::numbering::integer_answer;
 use super::survey::{INTEGER, Survey, visit_reads};
 use super::{Outcome, Reading};
 use checker_core::history::{Atom, History, Op, OperationId, TextId, Value};
+use checker_core::internal::formats::words;
 use checker_core::sort;
 
 pub(super) fn list(survey: &Survey<'_>) -> Vec<Reading> {
@@ -54,14 +55,9 @@ fn is_rounded(text: &str) -> bool {
     })
 }
 
-/// Returns whether `text` stands for something that was left out, if it is in brackets.
-fn is_placeholder(text: &str) -> bool {
-    matches!(text, "..." | "Object" | "Array")
-}
-
 fn read_as_cut(history: &History) -> Option<Reading> {
     let mut texts = (0..history.texts() as u32).map(|index| history.text(TextId::at(index)));
-    if !history.import().evidence.is_table || !texts.any(|text| is_cut(text) || is_placeholder(text)) {
+    if !history.import().evidence.is_table || !texts.any(|text| is_cut(text) || words::PLACEHOLDERS.contains(text)) {
         return None;
     }
     let first = history.ids().find(|&id| {
@@ -72,7 +68,7 @@ fn read_as_cut(history: &History) -> Option<Reading> {
             .chain(history.packed()[id.index()].last_argument_and_answer().1);
         atoms.any(|atom| {
             has_text(history, atom, &|item, text| {
-                is_cut(text) || item != atom && is_placeholder(text)
+                is_cut(text) || item != atom && words::PLACEHOLDERS.contains(text)
             })
         })
     })?;

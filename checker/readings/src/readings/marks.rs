@@ -11,7 +11,7 @@ use super::meanings::{may_be_lifetime, read_as_altered, read_as_failed, read_as_
 use super::survey::Ending;
 use super::{Outcome, Reading};
 use checker_core::history::{OPERATIONS, Op, OperationId};
-use checker_core::internal::formats::{Tone, identify};
+use checker_core::internal::formats::{Tone, identify, words};
 
 /// A field with more different words than this holds names, not codes.
 pub(super) const CODES_MAX: usize = 8;
@@ -50,7 +50,7 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     let mut inverse = Vec::new();
     add_stated(field, &mut suspects);
     // A coarse clock gives many records one time, which marks none of them.
-    if !field.column.is_circumstance && !matches!(&*field.column.name, "ok" | "time" | "asctime" | "@timestamp") {
+    if !field.column.is_circumstance && !words::NON_MARKS.contains(&field.column.name) {
         inverse = add_unusual(field, &mut suspects).unwrap_or_default();
     }
     if field.survey.may_be(Outcome::Fails) && may_be_lifetime(field) {
@@ -186,11 +186,10 @@ pub(super) fn add_stated(field: &Field<'_>, suspects: &mut Suspects) {
 
 /// Returns whether a value that denies the effect of `id` may be its answer, as `"swapped": false` and "rejected" may.
 fn may_be_no(field: &Field<'_>, id: OperationId) -> bool {
-    const WORDS: [&str; 6] = ["rejected", "Rejected", "REJECTED", "aborted", "Aborted", "ABORTED"];
     let number = field.value(id).number;
     number == 0
-        || WORDS.map(identify).contains(&number)
-        || field.column.is_named(&WORDS)
+        || words::REJECTIONS.iter().any(|word| identify(word) == number)
+        || field.column.is_named(words::REJECTIONS)
         || matches!(field.history.operation(id).op, Op::Txn { .. })
 }
 

@@ -7,7 +7,7 @@ use super::survey::{Ending, Map, visit_reads};
 
 use super::{Outcome, Reading};
 use checker_core::history::{Atom, History, Op, OperationId, Output};
-use checker_core::internal::formats::Tone;
+use checker_core::internal::formats::{Tone, words};
 
 /// Returns whether the field is an amount that only writes or locks are given, and that nothing else explains.
 pub(super) fn may_be_lifetime(field: &Field<'_>) -> bool {
@@ -18,20 +18,17 @@ pub(super) fn may_be_lifetime(field: &Field<'_>) -> bool {
     };
     let is_round = field.counts.keys().all(|value| value.number % 5 == 0);
     // A 1 is more often the number of rows that a write changed.
-    let is_count = field.column.is_of_known_field()
-        || field.column.is_named(&[
-            "n", "rows", "rowcount", "count", "affected", "modified", "changed", "changes",
-        ]);
+    let is_count = field.column.is_of_known_field() || field.column.is_named(words::CHANGE_COUNTS);
     // A time that was measured is not round, and one for which a client waits does not outlast the call.
-    let is_time = field.column.is_named(&["ms", "us"]) && (is_round || field.counts.len() == 1)
+    let is_time = field.column.is_named(words::SHORT_UNITS) && (is_round || field.counts.len() == 1)
         || field.column.is_named_as_lifetime()
-        || field.column.is_named(&["lease"]);
-    if field.column.is_named(&["wait", "waited", "timeout", "latency"]) {
+        || field.column.has_word("lease");
+    if field.column.is_named(words::WAITS) {
         return false;
     }
     // A lock file has few other operations, so a number on all of them shows nothing.
     let is_everywhere = field.bearers.len() == field.history.len() && field.counts.keys().all(|value| value.number > 0);
-    if is_everywhere && !field.column.is_named_as_lifetime() && !field.column.is_named(&["lease"]) {
+    if is_everywhere && !field.column.is_named_as_lifetime() && !field.column.has_word("lease") {
         return false;
     }
     if is_everywhere {

@@ -1,6 +1,6 @@
 //! Readings of what the object is, where operations of different objects have the same names.
 
-use checker_core::internal::formats::separate_words;
+use checker_core::internal::formats::{separate_words, words};
 
 use super::edits::Edits;
 use super::survey::{INTEGER, Map, NULL, Survey};
@@ -50,7 +50,7 @@ fn names_queue(key: Value<'_>) -> bool {
     let words = separate_words(key);
     words
         .split(|letter: char| !letter.is_ascii_alphabetic())
-        .any(|word| matches!(word, "q" | "queue" | "fifo" | "jobs" | "tasks"))
+        .any(|word| words::QUEUES.contains(word))
 }
 
 fn as_of_queue(op: Op<Atom>) -> Op<Atom> {

@@ -4,7 +4,7 @@
 //! the kinds that take it, and is unset on the others. An operation with an option may do anything to its key. So a
 //! failure stands only if it comes before the first of them, and a pass does not show that they did what they should.
 
-use checker_core::internal::formats::Tone;
+use checker_core::internal::formats::{Tone, words};
 
 use super::edits::Edits;
 use super::field::{Field, FieldValue};
@@ -15,27 +15,6 @@ use checker_core::history::{History, Op, OperationId};
 
 /// So many operations without an option show that their kinds do not take it.
 const WITNESSES_MIN: usize = 3;
-
-/// The words in the names of options that say how fresh a read must be.
-const FRESHNESS: [&str; 17] = [
-    "consistency",
-    "consistent",
-    "level",
-    "cl",
-    "stale",
-    "cache",
-    "cached",
-    "hit",
-    "serializable",
-    "linearizable",
-    "quorum",
-    "follower",
-    "local",
-    "lease",
-    "concern",
-    "preference",
-    "source",
-];
 
 pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     let history = field.history;
@@ -48,7 +27,7 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
             Op::Read { .. } | Op::Contains { .. } | Op::Fetch { .. }
         )
     });
-    let is_freshness = is_of_reads && field.column.is_named(&FRESHNESS);
+    let is_freshness = is_of_reads && field.column.is_named(words::FRESHNESS);
     // Beside "strong", the weak level may be the one that is unset, or is called "none".
     if !(is_freshness && tone == Tone::Word) {
         marked.retain(|&id| !is_unset(field.value(id)));

@@ -7,39 +7,10 @@ use super::field::{Field, FieldValue};
 use super::survey::{Ending, INTEGER, Map, Survey};
 use super::{Column, Outcome, Reading};
 use checker_core::history::{Atom, OperationId};
-use checker_core::internal::formats::Tone;
+use checker_core::internal::formats::{Tone, words};
 
 /// A history of at most so many operations is too short to show what chance would do.
 const SHORT: usize = 8;
-
-/// Words that may name a part of the key, or something else.
-const PARTS: [&str; 25] = [
-    "stream",
-    "doc",
-    "env",
-    "environment",
-    "org",
-    "project",
-    "workspace",
-    "customer",
-    "qualifier",
-    "cf",
-    "col",
-    "attribute",
-    "subkey",
-    "field",
-    "row",
-    "column",
-    "pk",
-    "sk",
-    "partition",
-    "topic",
-    "channel",
-    "room",
-    "schema",
-    "family",
-    "document",
-];
 
 /// The reads of values that some operation wrote.
 #[derive(Default)]
@@ -57,11 +28,11 @@ struct Travel {
 /// Returns whether `column` says which partition of a log is meant.
 pub(super) fn is_partition(survey: &Survey<'_>, column: &Column) -> bool {
     let mut columns = survey.history.import().evidence.columns.iter();
-    column.is_named(&["partition"])
+    column.has_word("partition")
         && !column.is_circumstance
-        && !column.is_named(&["offset", "epoch", "count"])
+        && !column.is_named(words::PARTITION_DETAILS)
         && survey.shapes.arguments("append") != 0
-        && (survey.shapes.answers("append") & INTEGER != 0 || columns.any(|other| other.is_named(&["offset"])))
+        && (survey.shapes.answers("append") & INTEGER != 0 || columns.any(|other| other.has_word("offset")))
 }
 
 pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
@@ -111,10 +82,10 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     reading.against = (!may_hide).then_some(Outcome::Fails);
     let is_evident = column.is_named_as_key && 4 * travel.across < travel.expected.max(1) && travel.within > 0;
     // A name that only suggests a part is enough if no value leaves its part, and the parts then pass.
-    let is_named = column.is_named(&PARTS) || lacks_keys && (column.is_named(&["key"]) || column.name == "name");
+    let is_named = column.is_named(words::KEY_PARTS) || lacks_keys && (column.has_word("key") || column.name == "name");
     let is_long = history.len() > 2 * SHORT;
     // In a short file, parts may follow one another by chance. A `partition` that is on or off is a fault.
-    let may_be_phase = !is_interleaved(field) && (is_long || column.is_named(&["partition"]));
+    let may_be_phase = !is_interleaved(field) && (is_long || column.has_word("partition"));
     let is_suggested = column.is_named_as_key && is_long || is_named && !is_of_client && !may_be_phase;
     let may_be_confirmed = is_suggested && field.survey.is_checked() && field.survey.has_failed() && travel.across == 0;
     reading = reading.certain_if(is_partition || is_evident || may_be_confirmed);
@@ -144,7 +115,7 @@ fn may_split(field: &Field<'_>) -> bool {
         return false;
     }
     if column.is_named_as_key
-        || column.is_named(&PARTS)
+        || column.is_named(words::KEY_PARTS)
             && is_everywhere
             && history.len() <= 2 * SHORT
             && field.survey.has_failed()

@@ -5,13 +5,12 @@ use super::edits::Edits;
 use super::field::Field;
 use super::survey::{INTEGER, Map, Survey};
 use checker_core::history::{Atom, History, Op, OperationId, Output};
+use checker_core::internal::formats::words;
 use checker_core::sort;
-
-const NAMES: [&str; 6] = ["priority", "prio", "pri", "urgent", "rank", "score"];
 
 /// Lists the priorities that leave no doubt.
 pub(super) fn list_named(survey: &Survey<'_>) -> Vec<Reading> {
-    survey.list_certain(&|column| column.is_named(&NAMES), |field| {
+    survey.list_certain(&|column| column.is_named(words::PRIORITIES), |field| {
         list(field).into_iter().next()
     })
 }
@@ -19,7 +18,7 @@ pub(super) fn list_named(survey: &Survey<'_>) -> Vec<Reading> {
 pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     let (survey, history) = (field.survey, field.history);
     // Under any other name it takes a failure to suggest one. With few values, nearly any order would be excused.
-    let is_named = field.column.is_named(&NAMES);
+    let is_named = field.column.is_named(words::PRIORITIES);
     let may_excuse = survey.has_failed() && field.is_numeric && field.counts.len() > 2 && !field.column.is_circumstance;
     if !is_named && !may_excuse {
         return Vec::new();
@@ -100,7 +99,7 @@ pub(super) fn list_heaps(survey: &Survey<'_>) -> Vec<Reading> {
     let history = survey.history;
     let evidence = &history.import().evidence;
     let puts = survey.shapes.arguments("push") | survey.shapes.arguments("enqueue");
-    let has_priorities = evidence.columns.iter().any(|column| column.is_named(&NAMES));
+    let has_priorities = evidence.columns.iter().any(|column| column.is_named(words::PRIORITIES));
     // Only the verb that takes says that this is a heap, or it takes the greatest.
     let is_stated = is_heap(survey)
         && !has_priorities

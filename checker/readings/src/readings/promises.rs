@@ -1,6 +1,6 @@
 //! Reads an unknown field as a promise that the model does not check, so that a pass may be too kind.
 
-use checker_core::internal::formats::{Tone, identify};
+use checker_core::internal::formats::{Tone, identify, words};
 
 use super::edits::Edits;
 use super::errors::is_no;
@@ -30,12 +30,11 @@ pub(super) fn list_named_conditions(survey: &Survey<'_>) -> Vec<Reading> {
 
 /// Returns whether the name or the value of a field says that a write applies only to a key without a value.
 fn says_if_absent(column: &Column) -> bool {
-    let words = ["nx", "NX", "if_absent", "if_not_exists"].map(identify);
-    column.is_named(&["nx"])
-        || column.is_named(&["unless"]) && column.is_named(&["exist", "exists"])
-        || column.is_named(&["if"])
-            && (column.is_named(&["absent"]) || column.is_named(&["not"]) && column.is_named(&["exists"]))
-        || column.cells.iter().any(|cell| words.contains(&cell.number))
+    let numbers: Vec<i64> = words::IF_ABSENT_OPTIONS.iter().map(identify).collect();
+    column.has_word("nx")
+        || column.has_word("unless") && column.is_named(words::EXISTENCE)
+        || column.has_word("if") && (column.has_word("absent") || column.has_word("not") && column.has_word("exists"))
+        || column.cells.iter().any(|cell| numbers.contains(&cell.number))
 }
 
 /// A write that says `nx` or `append` leaves its bare value only where there was none.
@@ -104,7 +103,7 @@ fn read_as_if_absent(field: &Field<'_>) -> Option<Reading> {
         .columns
         .iter()
         .flat_map(|column| &column.cells);
-    let is_redis = unacknowledged.is_some() && field.column.is_named(&["nx"]);
+    let is_redis = unacknowledged.is_some() && field.column.has_word("nx");
     let is_certain = says_if_absent(field.column)
         && field.counts.keys().all(|value| value.tone != Tone::Word || !has_terms)
         && (refused.values().any(Option::is_some) || is_redis)
@@ -153,7 +152,7 @@ fn read_as_deadline(field: &Field<'_>) -> Option<Reading> {
     {
         return None;
     }
-    let milliseconds = if field.column.is_named(&["ms", "millis", "px"]) {
+    let milliseconds = if field.column.is_named(words::LIFETIMES_IN_MILLISECONDS) {
         1
     } else {
         1_000
@@ -195,7 +194,7 @@ fn read_as_deadline(field: &Field<'_>) -> Option<Reading> {
 }
 
 pub(super) fn is_named_as_token(field: &Field<'_>) -> bool {
-    field.survey.shapes.arguments("release") != 0 && field.column.is_named(&["token", "fence", "fencing"])
+    field.survey.shapes.arguments("release") != 0 && field.column.is_named(words::TOKENS)
 }
 
 /// A number that mostly rises with each grant of a lock, and that its release repeats, may be a fencing token.
@@ -236,8 +235,7 @@ fn read_as_token(field: &Field<'_>) -> Option<Reading> {
     }
     let mostly_rises = rises >= 3 * stale.len() && field.follows_client().is_none();
     // A plain `token` may be a random number that only names the holder.
-    let is_certain =
-        field.column.is_named(&["fence", "fencing"]) || is_named_as_token(field) && mostly_rises && rises > 4;
+    let is_certain = field.column.is_named(words::FENCES) || is_named_as_token(field) && mostly_rises && rises > 4;
     let &first = stale
         .first()
         .filter(|_| is_certain || mostly_rises || is_named_as_token(field) && stale.len() <= 2.max(rises / 2))?;

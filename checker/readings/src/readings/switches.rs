@@ -1,6 +1,6 @@
 //! Reads a value of an unknown field as a switch, which turns one kind of operation into a related one.
 
-use checker_core::internal::formats::Tone;
+use checker_core::internal::formats::{Tone, words};
 
 use super::Reading;
 use super::edits::Edits;
@@ -28,8 +28,7 @@ pub(super) fn list(field: &Field<'_>) -> Vec<Reading> {
     let (survey, history) = (field.survey, field.history);
     let mut readings = Vec::new();
     // `GET` beside `POST` only repeats the operation.
-    let is_everywhere =
-        field.bearers.len() == history.len() && !field.column.is_named(&["permits", "capacity", "slots"]);
+    let is_everywhere = field.bearers.len() == history.len() && !field.column.is_named(words::CAPACITIES);
     if field.counts.len() > MEANINGS.len()
         || is_everywhere && !field.counts.keys().any(|it| it.tone == Tone::False) && field.follows_answer().is_some()
     {
@@ -96,17 +95,6 @@ impl Switch<'_> {
 
     /// Returns the meaning that the switch states in words, if the history fails without it.
     fn read_as_named(&self, value: FieldValue) -> Option<Reading> {
-        const INVERSES: [&str; 9] = [
-            "debit",
-            "down",
-            "dec",
-            "decr",
-            "decrement",
-            "sub",
-            "subtract",
-            "minus",
-            "withdraw",
-        ];
         let field = self.field;
         if !field.survey.has_failed() || field.counts.len() > 2 {
             return None;
@@ -116,9 +104,9 @@ impl Switch<'_> {
             Op::Add {
                 value: Atom::Integer(1..),
                 ..
-            } if field.says(value, &INVERSES) => self.read_as_inverse()?.certain_if(true),
+            } if field.says(value, words::INVERSES) => self.read_as_inverse()?.certain_if(true),
             // This leaves operations unchecked, so it can confirm a failure, but a pass needs the user's word.
-            Op::Acquire { .. } if field.says(value, &["shared", "read"]) => self.read_as_shared()?,
+            Op::Acquire { .. } if field.says(value, words::SHARED_MODES) => self.read_as_shared()?,
             _ => return None,
         };
         reading.is_named = true;

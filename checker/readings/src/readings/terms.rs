@@ -1,7 +1,7 @@
 //! Exact meanings of an unknown field. Each says what the operations did, so a history seldom fits one by accident, and
 //! even a field that is constant on one kind of operation may be tried.
 
-use checker_core::internal::formats::{Tone, identify};
+use checker_core::internal::formats::{Tone, identify, words};
 
 use super::edits::Edits;
 use super::field::{Field, FieldValue};
@@ -141,16 +141,13 @@ fn read_as_stamp(field: &Field<'_>) -> Option<Reading> {
 
 /// Only its name tells the error of a client's clock from any other number that the client has.
 fn read_as_skew(field: &Field<'_>) -> Option<Reading> {
-    if !field.column.is_named(&["skew", "drift", "offset", "clock"])
-        || field.counts.len() < 2
-        || field.survey.context.ignores_real_time
-    {
+    if !field.column.is_named(words::CLOCK_SKEWS) || field.counts.len() < 2 || field.survey.context.ignores_real_time {
         return None;
     }
     // Where no client has two operations, an `offset` is rather that of a log.
     field
         .follows_client()
-        .filter(|&recurring| recurring > 0 || !field.column.is_named(&["offset"]))?;
+        .filter(|&recurring| recurring > 0 || !field.column.has_word("offset"))?;
     let mut reading = field.read_as("skew", "says that the clients' clocks differ", field.bearers[0], |_| {});
     reading.variation.lacks_real_time = true;
     "--consistency sequential".clone_into(&mut reading.options[1]);
@@ -282,9 +279,7 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
         return Vec::new();
     }
     // What is 1 on many writes counts rows.
-    if field.counts.keys().all(|value| matches!(value.number, 0 | 1))
-        && field.column.is_named(&["rows", "rowcount", "count"])
-    {
+    if field.counts.keys().all(|value| matches!(value.number, 0 | 1)) && field.column.is_named(words::ROW_COUNTS) {
         return Vec::new();
     }
     let written = index_written(field);
@@ -309,7 +304,7 @@ fn read_as_previous(field: &Field<'_>) -> Vec<Reading> {
     // A write's answer is no condition. Where it has none, the key had no value.
     let is_answer =
         field.column.name == "output" && field.counts.len() > 3 && 3 * swaps.len() >= field.survey.flows().writes.len();
-    let is_named = field.column.is_named(&["prev", "previous", "replaced"]) && !field.survey.has_failed();
+    let is_named = field.column.is_named(words::PREVIOUS_VALUES) && !field.survey.has_failed();
     if is_answer || is_named || field.survey.context.assumes(&field.column.name, "previous") {
         for id in history
             .ids()
@@ -437,8 +432,5 @@ fn read_as_final(field: &Field<'_>) -> Option<Reading> {
     if mark.tone == Tone::True && !field.column.name.contains('.') {
         reading.options[1] = format!("--field final={}", field.column.name);
     }
-    Some(reading.certain_if(field.says(
-        mark,
-        &["final", "final_read", "final-read", "converged", "quiescent", "settled"],
-    )))
+    Some(reading.certain_if(field.says(mark, words::FINAL_MARKS)))
 }

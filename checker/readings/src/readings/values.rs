@@ -6,7 +6,7 @@ use super::{Outcome, Reading, Sign};
 
 use checker_core::history::edn::Form;
 use checker_core::history::{Atom, History, Op, Output, OwnedValue, Value};
-use checker_core::internal::formats::{NULLS, Role, number, parse_text, to_value};
+use checker_core::internal::formats::{Role, number, parse_text, to_value, words};
 
 /// Returns the value that `atom` spells, if that is another one and not null: 1 for `"1"`, `1.0` or `b'1'`.
 fn respell(history: &History, atom: Atom) -> Option<OwnedValue> {
@@ -58,8 +58,8 @@ pub(super) fn list_printed_nulls(survey: &Survey<'_>) -> Vec<Reading> {
     // The model of strings has its own rule for the empty one.
     let is_of_strings = (shapes.arguments("write") | shapes.arguments("append") | shapes.arguments("cas")) & TEXT != 0;
     let empty = (!is_of_strings && shapes.all_arguments() != 0).then_some("");
-    let words = NULLS
-        .into_iter()
+    let words = words::NULLS
+        .iter()
         .chain(empty)
         .filter_map(|word| history.atom(Value::Text(word)));
     let readings = words.filter_map(|word| read_as_absent(survey, word).filter(|_| !survey.is_written(word)));

@@ -2,6 +2,7 @@
 //!
 //! The models check these variants in full, so the words settle them. `switches` tries the values that say nothing.
 
+use checker_core::internal::formats::{Words, words};
 use checker_core::models::Collection;
 
 use super::edits::Edits;
@@ -10,25 +11,18 @@ use super::survey::{EMPTY, Survey};
 use super::{Reading, Sign};
 use checker_core::history::{Atom, History, Op, OperationId, Output};
 
-const PEEKS: [&str; 2] = ["peek", "browse"];
-const DELETES: [&str; 3] = ["tombstone", "deleted", "delete"];
-
 pub(super) const STAYS: &str = "says that the element stays where it is";
 
 pub(super) fn list(survey: &Survey<'_>) -> Vec<Reading> {
-    let mut readings = survey.list_certain(&|column| may_say(column, &PEEKS), read_as_peek);
-    readings.extend(survey.list_certain(&|column| may_say(column, &DELETES), read_as_delete));
+    let mut readings = survey.list_certain(&|column| may_say(column, words::PEEK_MARKS), read_as_peek);
+    readings.extend(survey.list_certain(&|column| may_say(column, words::DELETE_MARKS), read_as_delete));
     readings
 }
 
 /// Returns the operations on which the field says one of `words`, if all of them are of a kind that `takes` it.
-fn list_marked(field: &Field<'_>, words: &[&str], takes: fn(Op<Atom>) -> bool) -> Option<Vec<OperationId>> {
+fn list_marked(field: &Field<'_>, words: Words, takes: fn(Op<Atom>) -> bool) -> Option<Vec<OperationId>> {
     // A third value may select something else, and `peek_lock` or `delete_after` is another thing.
-    if field.counts.len() > 2
-        || field
-            .column
-            .is_named(&["lock", "after", "on", "if", "was", "prev", "old", "count"])
-    {
+    if field.counts.len() > 2 || field.column.is_named(words::MARK_QUALIFIERS) {
         return None;
     }
     let &mark = field.counts.keys().find(|&&value| field.says(value, words))?;
@@ -40,7 +34,7 @@ fn list_marked(field: &Field<'_>, words: &[&str], takes: fn(Op<Atom>) -> bool) -
 }
 
 fn read_as_peek(field: &Field<'_>) -> Option<Reading> {
-    let ids = list_marked(field, &PEEKS, |op| {
+    let ids = list_marked(field, words::PEEK_MARKS, |op| {
         matches!(op, Op::Dequeue { .. } | Op::Pop { .. } | Op::PopMin { .. })
     })?;
     let reading = field.read_as("peek", STAYS, ids[0], move |history| make_peeks(history, &ids));
@@ -55,7 +49,7 @@ pub(super) fn make_peeks(history: &mut History, ids: &[OperationId]) {
 }
 
 fn read_as_delete(field: &Field<'_>) -> Option<Reading> {
-    let ids = list_marked(field, &DELETES, |op| matches!(op, Op::Write { .. }))?;
+    let ids = list_marked(field, words::DELETE_MARKS, |op| matches!(op, Op::Write { .. }))?;
     // A value that is still read may only have been marked as deleted.
     let is_soft = ids.iter().any(|&id| {
         field.survey.flows().is_seen[id.index()] == Some(true)
@@ -71,11 +65,12 @@ fn read_as_delete(field: &Field<'_>) -> Option<Reading> {
 
 /// Beside an `ok` that only means "no error", another flag may be the answer of a compare-and-set or of a lock.
 pub(super) fn list_answers(survey: &Survey<'_>) -> Vec<Reading> {
-    const NAMES: [&str; 8] = [
-        "applied", "updated", "swapped", "matched", "granted", "acquired", "obtained", "won",
-    ];
     survey.list_certain(
-        &|column| NAMES.iter().any(|name| column.name.eq_ignore_ascii_case(name)),
+        &|column| {
+            words::GRANTED_FLAGS
+                .iter()
+                .any(|name| column.name.eq_ignore_ascii_case(name))
+        },
         read_as_answer,
     )
 }

@@ -14,6 +14,7 @@ use crate::formats::rules::Meaning;
 use crate::formats::text::form::word;
 use crate::formats::text::name::{is_same_name, shorten};
 use crate::formats::text::tone::{Tone, is_address, is_circumstance, is_outcome};
+use crate::formats::words;
 use crate::import::Note;
 use crate::operation::OperationId;
 
@@ -22,10 +23,6 @@ const NAMES_MAX: usize = 256;
 
 /// So many values show whether a field names machines.
 const ADDRESSES_MAX: usize = 64;
-
-/// The fields that Jepsen and its libraries add to an event. The first say nothing about its outcome.
-const JEPSEN_REMARKS: [&str; 3] = ["node", "debug", "poll-ms"];
-const JEPSEN_ERRORS: [&str; 2] = ["error", "exception"];
 
 /// What a record stands for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -116,14 +113,6 @@ fn explains_no_answer(column: &Column, value: &Form<'_>, record: &Record<'_>) ->
         && Role::Output.rank_name(&column.name).is_none()
 }
 
-/// Returns whether a field called `name` holds the message of an error.
-fn is_message(name: &str) -> bool {
-    matches!(
-        name,
-        "error" | "err" | "exception" | "exc" | "error_message" | "error_msg"
-    )
-}
-
 /// Whether a field behaves as a time, and would then change the order.
 #[derive(Default)]
 struct TimeSigns {
@@ -190,8 +179,9 @@ impl Unknown {
         }
         for other in &record.fields.others {
             let (name, value) = (&*other.name, &other.value);
-            self.null_errors +=
-                usize::from(*value == Form::Nil && is_message(name) && record.given(Role::Return).is_some());
+            self.null_errors += usize::from(
+                *value == Form::Nil && words::ERROR_MESSAGES.contains(name) && record.given(Role::Return).is_some(),
+            );
             if *value == Form::Nil || options.ignores_field(name) {
                 continue;
             }
@@ -206,9 +196,11 @@ impl Unknown {
                 self.keep(name, value, id, usage.step == Step::Completion, options)?;
             }
             let field = &mut self.fields[place];
-            field
-                .blanks
-                .extend(usage.id.filter(|_| word(value) == Some("") && is_message(name)));
+            field.blanks.extend(
+                usage
+                    .id
+                    .filter(|_| word(value) == Some("") && words::ERROR_MESSAGES.contains(name)),
+            );
             field.beside |= usage.has;
             for (first, role) in field.stands_in.iter_mut().zip(OPTIONAL) {
                 if first.is_none()
@@ -333,7 +325,7 @@ impl Unknown {
         }
         let has_events = self.dialect == Dialect::Events;
         // A data frame writes the number of each row under no name.
-        let is_irrelevant = name.is_empty() || has_events && JEPSEN_REMARKS.contains(&name);
+        let is_irrelevant = name.is_empty() || has_events && words::JEPSEN_REMARKS.contains(name);
         let own_name = name.rsplit('.').next().unwrap_or(name);
         self.fields.push(Watched {
             column: Column {
@@ -347,7 +339,7 @@ impl Unknown {
             },
             tone: Tone::of_text(own_name),
             is_irrelevant,
-            is_noted: is_noted && !is_irrelevant && !(has_events && JEPSEN_ERRORS.contains(&name)),
+            is_noted: is_noted && !is_irrelevant && !(has_events && words::JEPSEN_ERRORS.contains(name)),
             stands_in: [None; OPTIONAL.len()],
             beside: 0,
             blanks: Vec::new(),

@@ -10,6 +10,7 @@ use crate::formats::rules::Meaning;
 use crate::formats::text::form::{is_zero, spell, word};
 use crate::formats::text::grammar::parse_flag;
 use crate::formats::text::tone::Tone;
+use crate::formats::words;
 use crate::import::Note;
 use crate::op::{OpInfo, Output};
 use crate::operation::OperationId;
@@ -178,10 +179,11 @@ impl Importer<'_> {
 /// Reads a word that is yes or no only for some operations: `EXISTS` denies a compare-and-set and affirms a lookup.
 fn parse_reply(info: &OpInfo, output: &Form<'_>) -> Option<bool> {
     match (info.name, &*word(output)?.to_ascii_lowercase()) {
-        ("cas", "stored" | "updated" | "update 1")
-        | ("add", "added")
-        | ("contains", "exists" | "present" | "found") => Some(true),
-        ("cas", "exists" | "update 0") | ("add", "exists") | ("contains", "absent") => Some(false),
+        ("cas", reply) if words::SWAPPED_REPLIES.contains(reply) => Some(true),
+        ("cas", reply) if words::UNSWAPPED_REPLIES.contains(reply) => Some(false),
+        ("contains", reply) if words::PRESENT_REPLIES.contains(reply) => Some(true),
+        ("add", "added") => Some(true),
+        ("add", "exists") | ("contains", "absent") => Some(false),
         _ => None,
     }
 }

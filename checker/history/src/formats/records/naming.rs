@@ -4,6 +4,7 @@ use super::role::{Dialect, Role};
 use crate::formats::options::ReadOptions;
 use crate::formats::text::name::{is_same_name, plain_name, shorten};
 use crate::formats::text::nearest::nearest;
+use crate::formats::words;
 use crate::op::{OPERATIONS, OpInfo};
 
 /// What an operation's name means.
@@ -44,16 +45,16 @@ impl Function {
 
     fn find(name: &str) -> Option<Self> {
         let name = match &*plain_name(name) {
-            "get" | "r" => "read",
-            "put" | "w" | "set" => "write",
-            "compare-and-set" | "compare-and-swap" => "cas",
+            word if words::READ_ALIASES.contains(word) => "read",
+            word if words::WRITE_ALIASES.contains(word) => "write",
+            word if words::CAS_ALIASES.contains(word) => "cas",
             "lock" => "acquire",
             "unlock" => "release",
             "broadcast" => "add",
             "del" => "delete",
             "contains?" => "contains",
-            "increment" | "inc" | "incr" => return Some(Function::Step(1)),
-            "decrement" | "dec" | "decr" => return Some(Function::Step(-1)),
+            word if words::INCREMENT_ALIASES.contains(word) => return Some(Function::Step(1)),
+            word if words::DECREMENT_ALIASES.contains(word) => return Some(Function::Step(-1)),
             "drain" => return Some(Function::Drain),
             "debug-topic-partitions" => return Some(Function::Ignored),
             name => {
@@ -157,7 +158,7 @@ impl<'o> Naming<'o> {
             format!("no operation is called `{name}`; there are {}{near}", names.join(", "))
         };
         // Without these, the statements between them would be judged one by one.
-        if matches!(&*plain_name(&name), "begin" | "commit" | "rollback") {
+        if words::TRANSACTION_BOUNDS.contains(&plain_name(&name)) {
             return format!(
                 r#"{what}. Write one record for each transaction, with accesses as [["r","x",1],["w","x",2]]"#
             );

@@ -2,6 +2,7 @@
 
 use crate::formats::text::name::{plain_name, separate_words, shorten};
 use crate::formats::text::nearest::nearest;
+use crate::formats::words::{self, Words};
 
 /// What a record stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,55 +39,28 @@ impl Role {
     pub(crate) const COUNT: usize = Role::Seek as usize + 1;
 
     /// Returns the [stems](stem) of the names that recorders often have for the role, the plainest first.
-    fn other_names(self) -> &'static str {
+    fn other_names(self) -> Words {
         match self {
-            Role::Client => {
-                "client thread tid goroutine worker task process proc session conn connection actor caller pid cid \
-                 vu fiber coroutine greenlet isolate spid backendpid sess owner holder"
-            }
-            Role::Op => "op operation f optype function fn cmd command action method verb kind type",
-            Role::Key => {
-                "key k rowkey register reg object obj entity var variable resource lock mutex queue counter set table tenant \
-                 namespace bucket db database keyspace collection"
-            }
-            Role::Value => {
-                "value val v arg args argument arguments params input payload element elem member item amount delta \
-                 amt written writevalue writtenvalue ops mops operand"
-            }
-            Role::From => {
-                "from old oldvalue oldval expected expectedvalue expect compare src source fromaccount \
-                 fromacct fromstate fromstatus oldstate oldstatus fromvalue payer ifvalue expectedval"
-            }
-            Role::To => {
-                "to new newvalue newval desired dst dest destination toaccount toacct tostate tostatus newstate \
-                 newstatus tovalue payee"
-            }
-            Role::Output => {
-                "output result res response resp reply out ret retval returned returnvalue readvalue observed got \
-                 results returnedvalue"
-            }
-            Role::Ok => "ok success succeeded swapped applied acquired granted accepted",
-            Role::Call => {
-                "call called start started begin began invoke invoked invocation inv sent send issued request req \
-                 before t0"
-            }
-            Role::Return => {
-                "return returned ret end ended finish finished complete completed completion done stop response \
-                 resp received recv after t1"
-            }
-            Role::Type => "event kind phase status",
-            Role::Time => "time when date",
-            Role::Index | Role::Final | Role::Seek => "",
+            Role::Client => words::CLIENT_FIELDS,
+            Role::Op => words::OP_FIELDS,
+            Role::Key => words::KEY_FIELDS,
+            Role::Value => words::VALUE_FIELDS,
+            Role::From => words::FROM_FIELDS,
+            Role::To => words::TO_FIELDS,
+            Role::Output => words::OUTPUT_FIELDS,
+            Role::Ok => words::OK_FIELDS,
+            Role::Call => words::CALL_FIELDS,
+            Role::Return => words::RETURN_FIELDS,
+            Role::Type => words::TYPE_FIELDS,
+            Role::Time => words::TIME_FIELDS,
+            Role::Index | Role::Final | Role::Seek => Words::NONE,
         }
     }
 
     /// Returns the place of `name` among the usual names for the role.
     pub fn rank_name(self, name: &str) -> Option<usize> {
         let stem = stem(&shorten(name));
-        let rank = self
-            .other_names()
-            .split_ascii_whitespace()
-            .position(|other| other == stem)?;
+        let rank = self.other_names().iter().position(|other| other == stem)?;
         // A unit makes a time or a duration of any name.
         let is_time = matches!(self, Role::Call | Role::Return | Role::Time);
         let has_unit = separate_words(name).split(' ').any(is_of_time);
@@ -103,13 +77,7 @@ impl Role {
 }
 
 fn is_of_time(word: &str) -> bool {
-    matches!(
-        word,
-        "t" | "ts" | "time" | "timestamp" | "stamp" | "mono" | "tick" | "at" | "utc" | "unix" | "epoch"
-    ) || matches!(
-        word,
-        "s" | "sec" | "secs" | "seconds" | "ms" | "millis" | "us" | "micros" | "ns" | "nano" | "nanos"
-    )
+    words::TIMES.contains(word) || words::TIME_UNITS.contains(word)
 }
 
 /// Returns the words of `name` that say what it is: `start` for `startTimeMs`, and `client` for `client_id`.
@@ -124,10 +92,7 @@ pub fn stem(name: &str) -> String {
     let words = separate_words(name);
     // The number of a request is not its time.
     let is_id = |word: &str| {
-        matches!(word, "id" | "name")
-            && !["req", "resp", "call", "inv"]
-                .iter()
-                .any(|start| words.starts_with(start))
+        words::ID_SUFFIXES.contains(word) && !words::REQUEST_PREFIXES.iter().any(|start| words.starts_with(start))
     };
     let stem: String = words
         .split(' ')

@@ -16,6 +16,7 @@ use crate::formats::records::naming::Naming;
 use crate::formats::records::record::{Record, Spelling};
 use crate::formats::records::role::{Dialect, Role};
 use crate::formats::text::grammar::parse_text;
+use crate::formats::words;
 use crate::import::Note;
 
 const DELIMITERS: [u8; 4] = *b",\t;|";
@@ -293,10 +294,7 @@ fn unbox(line: &str) -> String {
 
 /// Returns whether `cell` is the type of a column, or the empty edge of a frame.
 fn is_sql_type(cell: &str) -> bool {
-    const TYPES: [&str; 10] = [
-        "varchar", "int", "uint", "double", "float", "boolean", "time", "decimal", "json", "uuid",
-    ];
-    cell.is_empty() || TYPES.iter().any(|name| cell.starts_with(name))
+    cell.is_empty() || words::COLUMN_TYPES.iter().any(|name| cell.starts_with(name))
 }
 
 /// Puts [`COLUMNS`] between the cells of `line`, which begin where the names do. The header sets `starts`.

@@ -9,26 +9,8 @@ use super::form::word;
 use super::json;
 use crate::formats::edn::{Form, Reader};
 use crate::formats::error::Place;
+use crate::formats::words;
 use crate::value::LIST_DEPTH_MAX;
-
-/// How languages, databases and data frames print null.
-pub const NULLS: [&str; 15] = [
-    "null",
-    "NULL",
-    "nil",
-    "None",
-    "NaN",
-    "NA",
-    "N/A",
-    "NaT",
-    "\\N",
-    "<nil>",
-    "(nil)",
-    "(null)",
-    "<null>",
-    "<NA>",
-    "undefined",
-];
 
 /// The starts of the names that Python puts around a plain value, as in `np.int64(1)`.
 const PYTHON_TYPES: [&str; 6] = ["np.int", "np.uint", "np.float", "np.str_(", "UUID(", "Decimal("];
@@ -39,8 +21,8 @@ pub fn parse_flag(form: &Form<'_>) -> Option<bool> {
         Form::Boolean(flag) => Some(*flag),
         Form::Integer(number @ (0 | 1)) => Some(*number == 1),
         _ => match &*word(form)?.trim().to_ascii_lowercase() {
-            "true" | "t" | "yes" | "y" | "1" | "ok" | "+ok" | "(integer) 1" => Some(true),
-            "false" | "f" | "no" | "n" | "0" | "(integer) 0" => Some(false),
+            word if words::YES.contains(word) => Some(true),
+            word if words::NO.contains(word) => Some(false),
             _ => None,
         },
     }
@@ -64,7 +46,9 @@ fn parse_nested(text: &str, depth: usize) -> Form<'_> {
             // As in a JSON object, a fraction keeps its digits.
             Err::<i64, _>(_) => Form::Other(Cow::Borrowed(text)),
         }),
-        [b'n' | b'N' | b'u' | b'\\' | b'<' | b'(', ..] if NULLS.iter().any(|null| text.eq_ignore_ascii_case(null)) => {
+        [b'n' | b'N' | b'u' | b'\\' | b'<' | b'(', ..]
+            if words::NULLS.iter().any(|null| text.eq_ignore_ascii_case(null)) =>
+        {
             Some(Form::Nil)
         }
         _ if text.eq_ignore_ascii_case("true") => Some(Form::Boolean(true)),

@@ -6,20 +6,10 @@
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::form::{is_zero, word};
-use super::grammar::{NULLS, parse_flag};
+use super::grammar::parse_flag;
 use super::name::separate_words;
 use crate::formats::edn::Form;
-
-pub const LIFETIMES: [&str; 8] = [
-    "lifetime",
-    "ephemeral",
-    "ttl",
-    "ex",
-    "px",
-    "expires",
-    "expire",
-    "expiry",
-];
+use crate::formats::words;
 
 /// The kind of a value. A text with words of several tones has the last of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -104,12 +94,12 @@ impl Tone {
         if let Ok(number) = text.parse() {
             return Tone::of_value(&Form::Integer(number));
         }
-        if text == "-" || NULLS.iter().any(|null| text.eq_ignore_ascii_case(null)) {
+        if text == "-" || words::NULLS.iter().any(|null| text.eq_ignore_ascii_case(null)) {
             return (Tone::Absent, 0);
         }
         // A fraction or a duration may have a unit, as in "1.5ms" and "5s".
         let amount = text.trim_end_matches(char::is_alphabetic);
-        let is_duration = matches!(&text[amount.len()..], "ns" | "us" | "µs" | "ms" | "s" | "m" | "h");
+        let is_duration = words::DURATION_SUFFIXES.contains(&text[amount.len()..]);
         if amount != text && (amount.contains('.') || is_duration) && amount.trim().parse::<f64>().is_ok() {
             return (Tone::Measure, identify(text));
         }
@@ -131,27 +121,13 @@ impl Tone {
         let is_sentence = words.split_whitespace().nth(3).is_some();
         for word in words.split_whitespace() {
             tone = tone.max(match (previous, word) {
-                ("no", "error" | "err") | ("err", "none") => return Tone::Success,
+                pair if words::is_success_pair(pair) => return Tone::Success,
                 ("such", "host") => return Tone::Void,
                 // In "Empty reply from server" or "the node is busy", these are not about the key.
-                (_, "nil" | "missing" | "empty" | "busy") if is_sentence && !names_object(&words) => Tone::Failure,
-                ("conditional", "check")
-                | ("already", "exists")
-                | ("not" | "no", "found" | "exist" | "key" | "such" | "rows")
-                | ("key", "error") => Tone::Denial,
-                ("connection" | "conn", "aborted" | "reset" | "lost" | "closed")
-                | ("lost", "connection")
-                | ("server", "closed")
-                | ("hang", "up")
-                | ("broken", "pipe")
-                | ("abort", "error") => Tone::Timeout,
-                ("connection" | "conn", "refused")
-                | ("permission", "denied")
-                | ("deadlock", "found" | "detected")
-                | ("serialization", "failure")
-                | ("dry", "run")
-                | ("validate", "only")
-                | ("not", "stored" | "sent" | "applied") => Tone::Void,
+                _ if words::WEAK_DENIALS.contains(word) && is_sentence && !names_object(&words) => Tone::Failure,
+                pair if words::is_denial_pair(pair) => Tone::Denial,
+                pair if words::is_timeout_pair(pair) => Tone::Timeout,
+                pair if words::is_void_pair(pair) => Tone::Void,
                 ("not", _) => Tone::Failure,
                 _ => Tone::of_word(word),
             });
@@ -162,20 +138,14 @@ impl Tone {
 
     fn of_word(word: &str) -> Tone {
         match word {
-            "ok" | "okay" | "success" | "succeeded" | "successful" | "done" | "completed" | "acked"
-            | "acknowledged" => Tone::Success,
-            "committed" | "applied" | "swapped" | "granted" | "acquired" | "released" | "accepted" => Tone::Effect,
-            _ if LIFETIMES.contains(&word) => Tone::Terms,
-            "nx" | "xx" | "unless" | "if" | "expected" | "expect" | "append" | "incr" | "merge" => Tone::Terms,
-            "error" | "errors" | "err" | "errno" | "exception" | "fail" | "failed" | "failure" | "refused" | "exc"
-            | "denied" | "unavailable" => Tone::Failure,
-            "abort" | "aborted" | "rollback" | "rolled" | "rejected" | "reverted" | "econnrefused" | "dryrun" => {
-                Tone::Void
-            }
-            "notfound" | "enoent" | "nil" | "missing" | "empty" | "mismatch" | "conflict" | "precondition"
-            | "insufficient" | "busy" => Tone::Denial,
-            "timeout" | "timed" | "timedout" | "etimedout" | "deadline" | "unknown" | "indeterminate" | "cancelled"
-            | "canceled" | "econnreset" | "epipe" | "eof" | "doubt" | "ambiguous" => Tone::Timeout,
+            _ if words::SUCCESSES.contains(word) => Tone::Success,
+            _ if words::EFFECTS.contains(word) => Tone::Effect,
+            _ if words::LIFETIMES.contains(word) => Tone::Terms,
+            _ if words::TERMS.contains(word) => Tone::Terms,
+            _ if words::FAILURES.contains(word) => Tone::Failure,
+            _ if words::VOIDS.contains(word) => Tone::Void,
+            _ if words::DENIALS.contains(word) => Tone::Denial,
+            _ if words::TIMEOUTS.contains(word) => Tone::Timeout,
             _ => Tone::Absent,
         }
     }
@@ -201,31 +171,18 @@ impl Tone {
 }
 
 fn names_object(words: &str) -> bool {
-    words
-        .split(' ')
-        .any(|word| matches!(word, "key" | "value" | "queue" | "stack" | "list" | "deque" | "lock"))
+    words.split(' ').any(|word| words::OBJECTS.contains(word))
 }
 
 /// Returns whether `name` says where an operation was served, how often it was tried or how long it took.
 ///
 /// No data can say that: replicas that lose each other's writes look exactly like separate tables that work.
 pub fn is_circumstance(name: &str) -> bool {
-    const NOUNS: &str = "node host hostname server replica leader coordinator machine endpoint addr address port \
-                         peer pod broker gateway backend via thread tid goroutine worker client process pid session \
-                         conn connection cpu core term phase stage attempt attempts try tries retry retries hops \
-                         inflight latency duration elapsed took rtt ms us bytes size trace span dial reused \
-                         member served instance upstream proxy zone az rack dc datacenter colo role fault \
-                         nemesis agent sdk retried restarts length proposer rounds";
     // The last noun says what a field is: `conn_id` is a connection, and `conn_lost` is not.
     let words = separate_words(name);
     let mut words = words.split_whitespace().rev();
-    let noun = words.find(|word| {
-        !matches!(
-            *word,
-            "id" | "name" | "no" | "num" | "count" | "s" | "ns" | "in" | "out" | "by"
-        )
-    });
-    NOUNS.split(' ').any(|known| Some(known) == noun)
+    let noun = words.find(|word| !words::CIRCUMSTANCE_SUFFIXES.contains(word));
+    noun.is_some_and(|noun| words::CIRCUMSTANCES.contains(noun))
 }
 
 /// Returns whether `text` names a machine, as `n1`, `replica-b`, `10.0.0.7` and `db.local:5432` do.
@@ -240,7 +197,7 @@ pub(crate) fn is_address(text: &str) -> bool {
         .unwrap_or(host);
     let is_numbered = kind.len() < host.len()
         && host.len() - kind.len() <= 3
-        && (matches!(kind, "n" | "srv") || is_circumstance(kind));
+        && (words::HOST_PREFIXES.contains(kind) || is_circumstance(kind));
     has_port || is_numbered || host.parse::<std::net::IpAddr>().is_ok()
 }
 
@@ -248,38 +205,17 @@ pub(crate) fn is_address(text: &str) -> bool {
 pub fn is_outcome(name: &str) -> bool {
     let words = separate_words(name);
     // Neither word of these says so alone.
-    if matches!(&*words, "dry run" | "validate only" | "in doubt") {
+    if words::OUTCOME_PHRASES.contains(&words) {
         return true;
     }
     let mut words = words
         .split_whitespace()
-        .filter(|word| {
-            !matches!(
-                *word,
-                "is" | "was"
-                    | "out"
-                    | "back"
-                    | "msg"
-                    | "message"
-                    | "type"
-                    | "kind"
-                    | "class"
-                    | "info"
-                    | "http"
-                    | "grpc"
-                    | "txn"
-                    | "tx"
-            )
-        })
+        .filter(|word| !words::OUTCOME_FILLERS.contains(word))
         .peekable();
     words.peek().is_some()
         && words.all(|word| {
             let tone = Tone::of_word(word);
-            tone >= Tone::Success && tone != Tone::Terms
-                || matches!(
-                    word,
-                    "status" | "state" | "sqlstate" | "code" | "outcome" | "result" | "output" | "value"
-                )
+            tone >= Tone::Success && tone != Tone::Terms || words::OUTCOMES.contains(word)
         })
 }
 

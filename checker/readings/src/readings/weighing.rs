@@ -1,0 +1,128 @@
+//! Holds a verdict against the readings that are still open.
+
+use checker_core::history::{History, Note};
+
+use super::settling::settle;
+use super::sources::{IMPLIED, OTHERS, SETTLING, list_open};
+use super::survey::{Shapes, Survey};
+use super::{Context, Outcome, Reading, Variation, describe};
+
+/// The most readings that are checked for one verdict.
+pub const READINGS_MAX: usize = 32;
+
+/// What the open readings make of a verdict.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Weighed {
+    /// It holds under all of them, of which there are so many.
+    Stands(usize),
+    /// It holds, but only by a convention of the file's format. This says what [`Weighed::Depends`] would.
+    Warns(String),
+    /// It does not hold. This says where the doubt is, its two meanings, and the options that decide.
+    Depends(String),
+    /// It overlooked something that the file records. This history has that, and is to be checked instead.
+    Replaced(Box<History>, Note),
+}
+
+/// Holds `outcome`, that of the settled `history`, against each open reading. `check` returns `None` for a history
+/// that fits no model, which rules its reading out.
+pub fn weigh(
+    history: &History,
+    context: &mut Context,
+    outcome: Outcome,
+    check: &dyn Fn(&History, Variation) -> Option<Outcome>,
+) -> Weighed {
+    if outcome == Outcome::Passes
+        && let Some(before) = context.before_guess.take()
+    {
+        let (mut plain, mut cautious, refusal) = *before;
+        cautious.is_cautious = true;
+        settle(&mut plain, &mut cautious);
+        if check(&plain, Variation::default()) == Some(Outcome::Fails) {
+            return Weighed::Depends(refusal);
+        }
+    }
+    let survey = Survey::new(history, context, Shapes::of(history), Some(outcome));
+    let sources = if context.is_complete {
+        IMPLIED.to_vec()
+    } else {
+        [&OTHERS[..], &SETTLING].concat()
+    };
+    let (warning, mut open): (Vec<Reading>, Vec<Reading>) = list_open(&survey, &sources)
+        .into_iter()
+        .filter(|reading| reading.is_certain || !context.is_complete)
+        .partition(|reading| reading.only_warns);
+    drop(survey);
+    // What the file means comes before what it may mean, and an exact meaning before an unknown one.
+    checker_core::sort::by_key(&mut open, |reading| {
+        u64::from(!reading.is_certain) + u64::from(reading.is_partial)
+    });
+    for (count, trial) in list_trials(&open, outcome).iter().enumerate() {
+        if count == READINGS_MAX {
+            let [clause, option] = [&trial[0].clauses[0], &trial[0].options[0]];
+            return Weighed::Depends(format!(
+                "the file has more than {READINGS_MAX} readings; rule some out, as with `{option}` if {clause}"
+            ));
+        }
+        if outcome == Outcome::Passes && trial[0].is_partial {
+            return Weighed::Depends(describe(trial, [outcome, Outcome::Undecided]));
+        }
+        let mut other = history.clone();
+        let mut variation = Variation::default();
+        for reading in trial {
+            (reading.edit)(&mut other);
+            variation.initial = variation.initial.or_else(|| reading.variation.initial.clone());
+            variation.lacks_real_time |= reading.variation.lacks_real_time;
+        }
+        // Even if both fail, the other doubts are to be weighed in the history that the file means.
+        // An initial value would close the other doubts about the start, so it is adopted only if it passes.
+        let is_stated = outcome == Outcome::Fails
+            && variation.initial.is_none()
+            && matches!(trial[..], [reading] if reading.is_certain);
+        // What a partial reading leaves may fit no model, which does not rule that reading out.
+        let unchecked = matches!(trial[..], [reading] if reading.is_partial).then_some(Outcome::Undecided);
+        match (
+            check(&other, variation)
+                .or(unchecked)
+                .filter(|found| *found != outcome || is_stated),
+            &trial[..],
+        ) {
+            (None, _) => {}
+            (Some(_), [reading]) if reading.is_certain => {
+                other.clone_from(history);
+                let note = reading.adopt(&mut other, context);
+                return Weighed::Replaced(Box::new(other), note);
+            }
+            (Some(found), _) => return Weighed::Depends(describe(trial, [outcome, found])),
+        }
+    }
+    // These come last and apart, so that they neither hide a refusal nor count towards `READINGS_MAX`.
+    for reading in &warning {
+        let mut other = history.clone();
+        (reading.edit)(&mut other);
+        if let Some(found) = check(&other, reading.variation.clone()).filter(|found| *found != outcome) {
+            return Weighed::Warns(describe(&[reading], [outcome, found]));
+        }
+    }
+    Weighed::Stands(open.len() + warning.len())
+}
+
+/// Lists the readings to check, alone and then in combinations, each in the order of its edits.
+fn list_trials(open: &[Reading], outcome: Outcome) -> Vec<Vec<&Reading>> {
+    let mut trials: Vec<Vec<&Reading>> = open.iter().map(|reading| vec![reading]).collect();
+    if outcome != Outcome::Fails {
+        return trials;
+    }
+    // Each of several doubts may explain a part of a failure.
+    let (last, mut together): (Vec<&Reading>, Vec<&Reading>) = open.iter().partition(|reading| reading.is_last);
+    together.dedup_by_key(|reading| &reading.subject);
+    // With the wrong keys, no other reading can explain anything.
+    if let Some(key) = together.iter().copied().find(|reading| reading.meaning == "key") {
+        let others = last.into_iter().filter(|reading| reading.subject != key.subject);
+        trials.extend(others.map(|reading| vec![key, reading]));
+    }
+    if together.len() > 1 {
+        trials.push(together);
+    }
+    trials
+}
