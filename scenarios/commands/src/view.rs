@@ -87,7 +87,13 @@ pub(crate) fn view(args: &ViewArgs, global: &Global) -> Done {
             .flatten()
             .find_map(|trace| timeline::cut_short(&trace.footer, trace.seq_max())),
     };
-    output::result(global, &result, || result.text())?;
+    output::result(global, &result, || {
+        result.text(if other.is_none() && result.cut_short.is_none() {
+            trace.footer.events
+        } else {
+            0
+        })
+    })?;
     if args.open {
         open(&path, global);
     }
@@ -150,10 +156,12 @@ struct ViewResult {
 }
 
 impl ViewResult {
-    fn text(&self) -> String {
+    /// `handled` is the number of events as `run` counts them, or 0 unless the page is of one whole run.
+    fn text(&self, handled: u64) -> String {
         // Not "events": `run` counts only those that were handled, and the trace has their effects too.
         let lines = grouped(self.events as u64);
         let shown = match self.events - self.shown {
+            0 if handled > 0 => format!("all {} events, in {lines} trace lines", grouped(handled)),
             0 => format!("all {lines} trace lines"),
             _ => format!(
                 "{} of {lines} trace lines: --max-size makes room for more",

@@ -63,7 +63,7 @@ fn assert_codes(text: &str, options: &str, codes: &[(&str, i32)]) {
             assert_ends(
                 &check(&text.replace('?', value), &format!("{options} {switch}")),
                 *code,
-                "operations",
+                "operation",
             );
         }
     }
@@ -123,6 +123,59 @@ fn rules_say_what_events_are_and_skip_both_events_of_an_operation() {
          --invoke-if e=> --failed-if r.code=7 --unknown-if r.code=8 --skip-if warm",
         &[("1", 0), ("2", 100), ("3", 0), ("4", 100), ("5", 100), ("null", 100)],
     );
+}
+
+#[test]
+fn a_named_flag_is_the_answer_whatever_stands_beside_it() {
+    assert_codes(
+        "client,op,value,call,return,hit\n1,write,1,1,2,\n1,read,1,3,4,?",
+        "--model register --field found=hit",
+        &[("true", 0), ("false", 100)],
+    );
+    let swap = "{'client':1,'e':1,'op':'cas','from':null,'to':2}\n{'client':1?}";
+    assert_codes(
+        swap,
+        "--model cas-register --invoke-if e --field ok=won",
+        &[(",'won':true", 0), ("", 100)],
+    );
+    assert_codes(
+        swap,
+        "--model cas-register --invoke-if e",
+        &[(",'ok':true", 0), (",'ok':false", 100)],
+    );
+}
+
+#[test]
+fn no_pass_rests_on_options_that_have_lost_the_reads_or_the_keys() {
+    let text = "client,op,tbl,key,value,call,return\n1,write,a,k,1,1,2\n1,read,b,k,1,3,4";
+    assert_codes(
+        text,
+        "--model register --field key=tbl+key --initial empty",
+        &[("", 100)],
+    );
+    assert_ends(
+        &check(text, "--no-guess --model register --field key=table+key"),
+        3,
+        "no record has the field `table`",
+    );
+    assert_ends(&check(text, "--skip-if op=read"), 98, "no read was left");
+}
+
+#[test]
+fn transactions_that_nobody_saw_do_not_exhaust_the_search() {
+    let mut text = String::new();
+    for client in 10..40 {
+        text += &format!("{{'client':{client},'op':'txn','value':[['w',{client},7]],'call':1,'return':null}}\n");
+    }
+    text += "{'client':1,'op':'txn','value':[['w',1,1]],'call':1,'return':null}
+        {'client':2,'op':'txn','value':[['w',1,1],['w',2,2]],'call':1,'return':null}
+        {'client':3,'op':'txn','value':[['r',1,1],['r',2,null]],'call':2,'return':3}\n";
+    let reads: Vec<String> = (10..40).map(|key| format!("['r',{key},null]")).collect();
+    text += &format!(
+        "{{'client':3,'op':'txn','value':[{}],'call':4,'return':5}}",
+        reads.join(",")
+    );
+    assert_ends(&check(&text, "--budget 500"), 0, "32 of unknown outcome");
 }
 
 #[test]
@@ -204,6 +257,14 @@ fn a_refusal_offers_a_command_that_needs_no_second_round() {
         (
             "7,put,a,x1,10,15\n8,put,b,x2,12,19\n7,get,a,x1,20,25\n8,get,b,x2,21,29",
             "--field key=3",
+        ),
+        (
+            "{'client':1,'op':1,'key':'k','value':5,'return':2}\n{'key':'k','output':5,'call':3,'return':4}",
+            "--op read=0",
+        ),
+        (
+            "process,type,f,key,value\n1,invoke,write,k,5\n1,invoke,read,k,\n1,ok,read,k,5",
+            "returns=lost",
         ),
         (
             "[1] call push(4)\n[2] call pop\n[1] return\n[2] return 4",

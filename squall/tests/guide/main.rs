@@ -166,8 +166,14 @@ fn renewed(page: &str, text: &str) -> String {
         }
         while let Some(line) = lines.next_if(|line| *line != "```\n") {
             let command = line.strip_prefix("$ ");
-            let command = command.unwrap_or_else(|| panic!("{page}: no command: {line}"));
+            let mut command = command
+                .unwrap_or_else(|| panic!("{page}: no command: {line}"))
+                .to_owned();
             now.push_str(line);
+            while let Some(more) = lines.next_if(|_| command.ends_with("\\\n")) {
+                command.push_str(more);
+                now.push_str(more);
+            }
             let mut shown = String::new();
             while let Some(line) = lines.next_if(|line| *line != "```\n" && !line.starts_with("$ ")) {
                 shown.push_str(line);

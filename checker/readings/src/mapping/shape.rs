@@ -3,7 +3,7 @@
 //! A detection fills in a [`Reshape`], but only its options reach the importer. So whatever is guessed can be stated.
 
 use checker_core::history::{OPERATIONS, ReadOptions, TimeUnit};
-use checker_core::internal::formats::{Dialect, Function, Naming, Role};
+use checker_core::internal::formats::{Dialect, Function, Meaning, Naming, Role};
 
 use super::replies::Reply;
 use super::transactions::Accesses;
@@ -45,6 +45,8 @@ pub(crate) struct Reshape {
     pub(crate) ends: [Option<String>; 2],
     pub(crate) answer: Option<String>,
     pub(crate) flag: Option<String>,
+    /// Whether those that are not named may be there under the names that an operation has.
+    pub(crate) has_plain_names: bool,
 }
 
 /// A field that says how long an operation took, in a file that has one time for each.
@@ -114,9 +116,10 @@ pub(crate) const UNITS: [(&str, u64, TimeUnit); 4] = [
 pub(crate) fn is_of_shape(subject: &str, meaning: &str) -> bool {
     matches!(
         (subject, meaning),
-        (_, "parts" | "succeeds" | "answers-previous")
+        (_, "parts" | "omits-zero" | "succeeds" | "answers-previous")
             | ("header", "none")
             | ("rows", "ragged")
+            | ("returns", "lost")
             | ("accesses", "listed" | "with-tables")
     ) || SWITCHES.iter().any(|own| own.0 == subject && own.1 == meaning)
         || REPLIES.iter().any(|own| own.0 == subject && own.1 == meaning)
@@ -243,6 +246,7 @@ impl Reshape {
         if dialect == Dialect::Events {
             shape.ends = [find_name(options, "from"), find_name(options, "to")];
             shape.answer = find_name(options, "output");
+            shape.has_plain_names = options.has_rule(Meaning::Invoke);
             shape.flag = find_name(options, "ok");
         }
         shape
@@ -288,6 +292,7 @@ impl Reshape {
         name_field(options, "from", self.ends[0].as_ref());
         name_field(options, "to", self.ends[1].as_ref());
         name_field(options, "output", self.answer.as_ref());
+        name_field(options, "ok", self.flag.as_ref());
         let stated = Reshape::parse(options, Dialect::Operations).sources;
         for source in self.sources.iter().filter(|source| !stated.contains(source)) {
             let ours = format!(

@@ -6,13 +6,15 @@
 use checker_core::history::edn::Form;
 use checker_core::history::{HistoryError, OpInfo, ReadOptions};
 use checker_core::internal::formats::{
-    Adapter, Dialect, Files, Function, Moment, Naming, Record, Role, Tone, is_outcome, separate_words, spell,
+    Adapter, Dialect, Files, Function, Moment, Naming, Record, Role, Tone, is_outcome, is_same_name, nearest,
+    separate_words, spell, word, words,
 };
 use checker_core::sort;
 
 use super::flows::{is_read, takes_value};
 use super::sample::{STATED_TYPE, Seen, SeenField};
 use super::{Finder, take_sample};
+use crate::mapping::shape::UNITS;
 use crate::verbs;
 
 /// A field with more different values than this names no operations.
@@ -40,9 +42,11 @@ pub fn draft(files: &mut Files<'_>, options: &ReadOptions) -> Result<Draft, Hist
     }
     let steps = [
         Finder::draft_header,
+        Finder::draft_slips,
         Finder::draft_nested,
         Finder::draft_types,
         Finder::draft_operation,
+        Finder::draft_zeros,
         Finder::draft_strays,
         Finder::draft_times,
         Finder::draft_client,
@@ -110,6 +114,56 @@ impl<'s> Finder<'s> {
         Vec::from_iter((has_numbers && is_open).then(|| "--assume header=none".to_owned()))
     }
 
+    /// A name that the user gave, and that no record has, may be a slip.
+    fn draft_slips(&self) -> Vec<String> {
+        let mut options = Vec::new();
+        for (ours, theirs) in &self.options.fields[..self.given_fields] {
+            if self
+                .sample
+                .fields
+                .iter()
+                .all(|field| !is_same_name(&field.name, theirs))
+                && ours != "records"
+            {
+                let near = nearest(theirs, self.list_free().into_iter().map(|field| &*field.name));
+                options.extend(near.map(|name| format!("--field {ours}={name}")));
+            }
+        }
+        together(&options)
+    }
+
+    /// Go leaves out a number that is 0. Then the field is missing where it is needed, and is never 0 where it is there.
+    fn draft_zeros(&self) -> Vec<String> {
+        let mut options = Vec::new();
+        for role in [Role::Client, Role::Op, Role::Call, Role::Value] {
+            let Some(field) = self.field(role).filter(|field| {
+                field.mentions == field.given().len() && field.given().all(|seen| seen.tone == Tone::Number)
+            }) else {
+                continue;
+            };
+            let is_needed = |record: usize| match role {
+                Role::Value => self.functions[record].is_some_and(|it| it.info().name == "write"),
+                _ => self.has_data(record),
+            };
+            if self
+                .list_requests()
+                .into_iter()
+                .any(|record| field.at(record).is_none() && is_needed(record))
+            {
+                options.push(format!("--assume {}=omits-zero", field.name));
+            }
+        }
+        together(&options)
+    }
+
+    /// Returns whether `record` has a key or an answer, and so is no mere remark.
+    fn has_data(&self, record: usize) -> bool {
+        self.sample
+            .fields
+            .iter()
+            .any(|field| field.at(record).is_some() && (hints_at(field, Role::Key) || hints_at(field, Role::Output)))
+    }
+
     /// The detection opens only objects with a usual name.
     fn draft_nested(&self) -> Vec<String> {
         let found = self.options.fields[self.given_fields..]
@@ -175,7 +229,9 @@ impl<'s> Finder<'s> {
                 fields.retain(|field| {
                     (2..=CODES_MAX).contains(&list_words(field).len())
                         && 3 * field.given().len() > self.sample.records
-                        && !hints_at(field, Role::Key)
+                        && [Role::Key, Role::Client, Role::Output]
+                            .iter()
+                            .all(|&role| !hints_at(field, role))
                 });
                 sort::by_key(&mut fields, |field| {
                     (
@@ -205,9 +261,10 @@ impl<'s> Finder<'s> {
         } else {
             Role::Op
         };
-        let field = self
-            .field(needed)
-            .filter(|field| field.given().len() < self.sample.records);
+        let field = self.field(needed).filter(|field| {
+            field.given().len() < self.sample.records
+                && (0..self.sample.records).all(|record| field.at(record).is_some() || !self.has_data(record))
+        });
         Vec::from_iter(field.map(|field| format!("--skip-if {}=null", field.name)))
     }
 
@@ -250,10 +307,43 @@ impl<'s> Finder<'s> {
             }
             (Some(call), None) => {
                 times.retain(|field| field.follows(call));
+                if times.is_empty() {
+                    return self.draft_duration(call);
+                }
                 offer("return", Role::Return, times)
             }
             _ => Vec::new(),
         }
+    }
+
+    /// Offers a number as the duration, in the unit that its name has, or else in each likely one.
+    fn draft_duration(&self, call: &SeenField) -> Vec<String> {
+        let mut lengths = self.list_free();
+        lengths.retain(|field| {
+            field.given().all(|seen| seen.time.is_some())
+                && (field.unit(false).is_some() || field.is_named(words::DURATIONS))
+        });
+        let Some(length) = lengths.first() else {
+            return Vec::new();
+        };
+        let clock = UNITS.iter().find(|unit| Some(unit.1) == call.unit(true));
+        let start = format!("--field call={} --field duration={}", call.name, length.name);
+        if clock.is_none() && length.unit(false).is_none() {
+            return vec![start];
+        }
+        let units = UNITS
+            .iter()
+            .filter(|unit| length.unit(false).is_none_or(|own| own == unit.1));
+        units
+            .rev()
+            .map(|unit| {
+                format!(
+                    "{start} --unit {} --assume duration={}",
+                    clock.map_or("s", |clock| clock.0),
+                    unit.0
+                )
+            })
+            .collect()
     }
 
     /// Without names, the times are two columns side by side, of which the second is never less.
@@ -420,6 +510,8 @@ impl<'s> Finder<'s> {
                         .iter()
                         .any(|seen| seen.is_data() && self.is_request(seen.record))
             });
+            // Of two columns alike, the later is the value.
+            fields.reverse();
             // A value is one that reads find again. What every record has is rather a key, which has fewer values.
             if role == Role::Value
                 && fields.iter().any(|field| self.is_found_again(field))
@@ -429,7 +521,7 @@ impl<'s> Finder<'s> {
             }
             sort::by_key(&mut fields, |field| {
                 (
-                    field.given().filter(|seen| seen.is_data()).count() as u64,
+                    field.given().filter(|seen| seen.tone != Tone::Zero).count() as u64,
                     u64::MAX - field.count_distinct() as u64,
                 )
             });
@@ -454,7 +546,10 @@ impl<'s> Finder<'s> {
         let mut keys = self.list_free();
         keys.retain(|field| {
             let [within, across] = self.count_travel(field);
-            let behaves = self.options.assumes("header", "none") && !field.is_constant() && within > 0 && across == 0;
+            let behaves = field.name.ends_with(|last: char| last.is_ascii_digit())
+                && !field.is_constant()
+                && within > 0
+                && across == 0;
             self.field(Role::Key).is_none() && field.repeats() && (hints_at(field, Role::Key) || behaves)
         });
         offer("key", Role::Key, keys)
@@ -468,6 +563,18 @@ impl Adapter for Flattener<'_> {
     fn unfold<'t>(&self, name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'t>)>> {
         if self.0.assumes(name, "parts") {
             return crate::mapping::folded::split(name, value);
+        }
+        // A list that begins with a verb is a command.
+        if let Form::Sequence(items) = value
+            && items.first().and_then(word).is_some_and(verbs::is_verb)
+        {
+            return Some(
+                items
+                    .iter()
+                    .enumerate()
+                    .map(|(index, item)| (format!("{name}.{index}"), item.clone()))
+                    .collect(),
+            );
         }
         let Form::Map(entries) = value else { return None };
         let mut parts = Vec::new();

@@ -71,7 +71,7 @@ pub fn propose(files: &mut Files<'_>, options: &mut ReadOptions) -> Result<Optio
     }
     let mut finder = Finder::new(&sample, options, files.count());
     finder.reshape.folded.extend(folded);
-    if finder.find_all().is_some() {
+    if finder.find_all().is_some() && !finder.has_row_for_header() {
         *options = finder.into_options();
     }
     Ok(describe(&given, options))
@@ -240,6 +240,14 @@ impl<'s> Finder<'s> {
         });
         self.reshape.state(&mut self.options);
         self.options
+    }
+
+    /// Returns whether the first row of a table has passed for its header: it has an operation, and a number.
+    fn has_row_for_header(&self) -> bool {
+        let names = || self.sample.fields.iter().map(|field| &field.name);
+        names().any(|name| verbs::is_verb(name))
+            && names().any(|name| name.parse::<f64>().is_ok())
+            && self.field(Role::Op).is_some_and(|field| verbs::is_verb(&field.name))
     }
 
     /// Returns whether the user has named a field for `role`.

@@ -41,7 +41,14 @@ impl<'s> Finder<'s> {
                     Role::From => self.find_offset(function),
                     _ => self.find_answer(function),
                 };
-                if let Some(name) = field.map(|field| field.name.clone()) {
+                // A flag that is never false is left out when it would be, as Go's `omitempty` has it.
+                if let Some(flag) = field
+                    && self.dialect == Dialect::Events
+                    && function.info().name == "cas"
+                    && flag.given().all(|seen| seen.tone == Tone::True)
+                {
+                    self.reshape.flag.get_or_insert_with(|| flag.name.clone());
+                } else if let Some(name) = field.map(|field| field.name.clone()) {
                     self.reshape
                         .unanswered
                         .retain(|own| role == Role::Value || *own != function.info().name);

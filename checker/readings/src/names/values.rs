@@ -145,7 +145,7 @@ impl Finder<'_> {
                 .filter(|field| words::FOUND_FLAGS.contains(&stem(&field.name)) && is_flag(field)),
         );
         self.reshape.found = found
-            .filter(|_| !self.options.has_rule(Meaning::Absent))
+            .filter(|flag| !self.options.has_rule(Meaning::Absent) && !self.denies_answer(flag, output))
             .map(|field| field.name.clone());
         let is_wrapped = output
             .or(self.field(Role::Output))
@@ -212,6 +212,16 @@ impl Finder<'_> {
                 self.reshape.unanswered.push(name);
             }
         }
+    }
+
+    /// Returns whether `flag` is false on a read that has a value. What that means is for the readings to weigh.
+    fn denies_answer(&self, flag: &SeenField, output: Option<&SeenField>) -> bool {
+        let Some(answers) = output.or(self.field(Role::Output)).or(self.field(Role::Value)) else {
+            return false;
+        };
+        self.list_values(flag, is_read)
+            .iter()
+            .any(|seen| seen.number == 0 && answers.at(seen.record).is_some_and(Seen::is_data))
     }
 
     /// Returns whether `field` groups keys, as a database does, and one of its values is only ever read. As the key it

@@ -49,7 +49,8 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
     if column.is_circumstance && !is_assumed && !(is_apart && is_interleaved(field)) {
         return None;
     }
-    let may_hide = is_assumed || column.is_named_as_key || may_hide_violation(field, &travel);
+    let is_evident = column.is_named_as_key && 4 * travel.across < travel.expected.max(1) && travel.within > 0;
+    let may_hide = is_assumed || is_evident || may_hide_violation(field, &travel);
     let lacks_keys = history.keys() == [Atom::Null] && field.survey.shapes.arguments("txn") == 0;
     // Clients that differ in a field and never see a value are rather a system that loses writes.
     let is_of_client = !lacks_keys && field.is_beyond_accident(field.follows_client().unwrap_or(0));
@@ -80,7 +81,7 @@ pub(super) fn find(field: &Field<'_>) -> Option<Reading> {
         }
     });
     reading.against = (!may_hide).then_some(Outcome::Fails);
-    let is_evident = column.is_named_as_key && 4 * travel.across < travel.expected.max(1) && travel.within > 0;
+
     // A name that only suggests a part is enough if no value leaves its part, and the parts then pass.
     let is_named = column.is_named(words::KEY_PARTS) || lacks_keys && (column.has_word("key") || column.name == "name");
     let is_long = history.len() > 2 * SHORT;

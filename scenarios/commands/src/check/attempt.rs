@@ -8,7 +8,7 @@ use crate::check::question::{self, Question, Subject};
 use crate::check::reading::{self, Source};
 use crate::check::start::{self, Part, Started};
 use crate::error::CliError;
-use checker::history::{History, Note};
+use checker::history::{History, Note, Output};
 use checker_readings::readings::{self, Weighed};
 use squall_base::file_error::FileError;
 use squall_report::check::Conclusion;
@@ -88,7 +88,17 @@ impl Session<'_> {
                 );
                 return Err(doubt(what, &args, &notes));
             }
-            let conclusion = started.answer.conclude(history);
+            let mut conclusion = started.answer.conclude(history);
+            let may_have_skipped_reads = !args.skip_if.is_empty() || args.no_guess && !args.ignore_op.is_empty();
+            if conclusion == Conclusion::Holds
+                && may_have_skipped_reads
+                && history
+                    .operations()
+                    .all(|it| matches!(it.output, None | Some(Output::Ok)))
+            {
+                conclusion =
+                    Conclusion::Unknown("no read was left to check, and the options leave out records".to_owned());
+            }
             let is_start_open = started.part == Part::HidesFailure && !history.import().evidence.is_of_jepsen();
             let mut weighed = Weighed::Stands(0);
             if args.verify.is_none() && !matches!(conclusion, Conclusion::Unknown(_)) {

@@ -6,7 +6,7 @@
 use crate::check::args::{AUTO, CheckArgs};
 use crate::check::attempt::{Refused, Session};
 use crate::error::CliError;
-use checker::history::HistoryError;
+use checker::history::{HistoryError, Output};
 use checker_readings::names::{self, Draft};
 use squall_base::plain;
 use squall_report::check::Conclusion;
@@ -45,20 +45,20 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
     }
     let mut search = Search {
         session,
-        is_drafting: !refused.was_read,
+        is_drafting: !refused.is_doubt || args.assume.iter().any(|(subject, _)| subject == "header"),
         tried: vec![args.command_line()],
         offers: Vec::new(),
         dead_end: None,
     };
     let mut args = args.clone();
     args.verify = None;
+    let draft = search.draft(&args, &refused.stated);
     if args.no_guess {
         // The detection may know what the options leave out.
         let mut guessing = args.clone();
         guessing.no_guess = false;
         search.follow(&guessing, "", "", OFFERS_MAX);
     }
-    let draft = search.draft(&args, &refused.stated);
     if search.offers.is_empty() {
         search.branch(&args, refused, &draft, "", OFFERS_MAX);
     }
@@ -153,7 +153,7 @@ fn list_last_resorts(refused: &Refused) -> Vec<String> {
             Some(HistoryError::Overlap { .. }) => "--assume clients=none",
             // A row may begin with a bracket, and so pass for EDN.
             Some(HistoryError::Syntax { what, .. }) if what.starts_with("an event is a map") => "--assume header=none",
-            Some(HistoryError::UnknownFormat { .. }) => "--assume header=none",
+            Some(HistoryError::UnknownFormat { found, .. }) if found.is_alphanumeric() => "--assume header=none",
             None if !refused.is_doubt => "--model auto",
             _ => "--no-guess",
         }
@@ -258,7 +258,11 @@ impl Search<'_> {
                 let verdict = self.session.attempt(&stated, |decided| match decided.conclusion {
                     Conclusion::Holds => Some("passes"),
                     Conclusion::Fails => Some("fails"),
-                    Conclusion::Unknown(_) => (!decided.history.is_empty()).then_some("is inconclusive"),
+                    Conclusion::Unknown(_) => decided
+                        .history
+                        .operations()
+                        .any(|it| !matches!(it.output, None | Some(Output::Ok)))
+                        .then_some("is inconclusive"),
                 });
                 if let Ok(Some(verdict)) = verdict {
                     self.offer(added, verdict, &stated);

@@ -12,9 +12,10 @@ use super::options::{ReadOptions, TimeUnit};
 use super::records::naming::Naming;
 use super::records::record::{Problem, Record};
 use super::records::role::{Dialect, Role};
+use super::rules::Meaning;
 use super::text::name::shorten;
 use crate::import::Note;
-use crate::op::{Op, Output};
+use crate::op::{Op, OpInfo, Output};
 use crate::operation::OperationId;
 use crate::value::{Atom, LIST_DEPTH_MAX, Value};
 use crate::{History, sort};
@@ -183,6 +184,22 @@ impl<'o> Builder<'o> {
             }
         }
         Ok(())
+    }
+
+    /// Returns the answer that the rules give the operation of `record`, and notes a rule that cannot give it one.
+    #[inline]
+    pub(crate) fn find_stated_answer(&mut self, record: &Record<'_>, info: &OpInfo) -> Option<Output<Atom>> {
+        let answer = record.stated.answer(info);
+        for meaning in [Meaning::Absent, Meaning::Refused] {
+            if record.stated.has(meaning) && answer.is_none() {
+                self.note(Note::unused(format!(
+                    "`{}` for `{}`, which has no such answer",
+                    meaning.option(),
+                    info.name
+                )));
+            }
+        }
+        answer
     }
 
     /// Counts a record that only marks a moment of the test.

@@ -401,7 +401,13 @@ impl Unknown {
     pub(super) fn note(&self, options: &ReadOptions) -> Option<Note> {
         const SHOWN_MAX: usize = 16;
         let fields = self.fields.iter().filter(|field| {
-            field.is_noted && !options.ignores_field(&field.column.name) && !is_described(&field.column.name, options)
+            field.is_noted
+                && !options.ignores_field(&field.column.name)
+                && !is_described(&field.column.name, options)
+                && options
+                    .fields
+                    .iter()
+                    .all(|(_, theirs)| !is_same_name(theirs, &field.column.name))
         });
         let mut names: Vec<String> = fields.map(|field| format!("`{}`", field.column.name)).collect();
         if names.len() > SHOWN_MAX {

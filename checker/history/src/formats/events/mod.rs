@@ -10,6 +10,7 @@ mod kafka;
 mod layout;
 mod nemesis;
 mod order;
+mod signs;
 mod skips;
 mod values;
 
@@ -34,7 +35,6 @@ use super::records::role::{Dialect, Role};
 use super::syntax::Syntax;
 use super::text::name::shorten;
 use super::text::tone::Tone;
-use crate::import::Note;
 use crate::op::{Op, Output};
 use crate::operation::OperationId;
 use crate::value::Atom;
@@ -42,6 +42,7 @@ use crate::{History, sort};
 use event::{Event, Parsed, Type};
 use layout::{Layout, LayoutDetector};
 use order::Order;
+use signs::Signs;
 
 /// The most operations in flight in a file whose events name no process. Each completion is compared with all.
 const UNNAMED_MAX: usize = 1_024;
@@ -115,27 +116,6 @@ struct Drain {
     since: u64,
     /// Whether each removal is logged as a separate dequeue, as in Jepsen's RabbitMQ and Disque tests.
     has_dequeues: bool,
-}
-
-/// What single events have shown that matters only for the file as a whole.
-#[derive(Default)]
-struct Signs {
-    has_invocations: bool,
-    /// What the first marker lacks. If all records seem to be markers, their names were not understood.
-    first_marker: Option<HistoryError>,
-    /// The first completion of a file that began without an invocation, and its process.
-    uninvoked: Option<(Place, u32)>,
-    /// The first event without a process.
-    unnamed: Option<Place>,
-    /// The keyword processes that were taken for a nemesis.
-    nemeses: Vec<String>,
-    has_appends: bool,
-    /// The first read of several items in no order.
-    unordered_read: Option<Place>,
-    /// The first completion whose value is neither its invocation's nor an answer, and their number.
-    unread_values: Option<(Place, usize)>,
-    /// The same for completions with other accesses than their invocation.
-    other_accesses: Option<(Place, usize)>,
 }
 
 const NOT_INVOKED: &str = "completes an operation that it did not invoke; check that the file is complete";
@@ -366,12 +346,16 @@ impl Importer<'_> {
             return Err(problem.adding("; it names the operation, as :read, :write and :cas do"));
         };
         let dequeues = function != Function::Drain && function.info().name == "dequeue";
+        if self.builder.options.assumes("returns", "lost") {
+            // The operation stays without an end, so its outcome is unknown.
+            self.pending.remove(&client);
+        }
         let drain = self.drains.get_mut(&client);
         if self.pending.contains_key(&client) || drain.is_some() && !dequeues {
             return Err(Problem::pairing(
                 client,
                 "invokes an operation while another of its own is in flight; complete that one first (as :info if its \
-                 outcome is unknown)",
+                 outcome is unknown), or give `--assume returns=lost`",
             ));
         }
         if let Some(drain) = drain {
@@ -451,9 +435,9 @@ impl Importer<'_> {
         let is_cas = pending.function.info().name == "cas";
         let stated = event.record.stated;
         // A `:fail` may be an answer too, as when its error is "not found".
-        if let Some(answer) = stated.answer(pending.function.info())
-            && event.kind != Type::Info
+        if event.kind != Type::Info
             && !stated.lacks_answer()
+            && let Some(answer) = self.builder.find_stated_answer(event.record, pending.function.info())
         {
             self.builder.complete(id, now, answer);
             return Ok(());
@@ -513,7 +497,7 @@ impl Importer<'_> {
         if let Some(drain) = first.map(|(_, drain)| drain).filter(is_disturbed) {
             return Err(drain.place.refuse(values::UNKNOWN_DRAIN));
         }
-        self.note_signs();
+        self.builder.history.import.notes.extend(self.signs.list_notes());
         self.order.settle(&mut self.builder, unit)?;
         let history = &mut self.builder.history;
         let import = &mut history.import;
@@ -523,39 +507,5 @@ impl Importer<'_> {
         import.has_keys_in_values = self.layout.has_keys;
         history.retain_operations(&self.keep);
         self.builder.finish(&|line| self.order.find_place(line))
-    }
-
-    fn note_signs(&mut self) {
-        let signs = &self.signs;
-        let mut notes = Vec::new();
-        if signs.uninvoked.is_some() {
-            notes.push(Note::new(
-                "format",
-                "completions alone; times count them in the file's order",
-            ));
-        }
-        if signs.unnamed.is_some() {
-            let text = "events without a process, each paired with the one request in flight that it fits";
-            notes.push(Note::new("clients", text).guessed());
-        }
-        if !signs.nemeses.is_empty() {
-            let text = format!(":{}, which did no operation of a client", signs.nemeses.join(", :"));
-            notes.push(Note::new("nemesis", text).guessed());
-        }
-        for (sign, what) in [
-            (
-                signs.unread_values,
-                "completions whose value is neither their request nor an answer that is checked",
-            ),
-            (
-                signs.other_accesses,
-                "transactions that count as completed, not as invoked",
-            ),
-        ] {
-            let describe =
-                |(first, count): (Place, usize)| format!("{what}: {count}, the first in line {}", first.line);
-            notes.extend(sign.map(|sign| Note::new("values", describe(sign))));
-        }
-        self.builder.history.import.notes.extend(notes);
     }
 }

@@ -143,15 +143,21 @@ impl<'s> Files<'s> {
                 }
                 notes.push(note);
             }
-            self.opened[index] = None;
+            if self.opened[index].take().is_none() {
+                notes.push(Note::new(
+                    "skipped",
+                    format!("file {} of {}, which is empty", index + 1, self.count),
+                ));
+            }
         }
         if let Some(mut last) = adapter.and_then(Adapter::finish) {
             let _ = visit(&mut last)?;
         }
         // All keys would become one, and the verdict would be about another history.
-        if let Some(name) = naming.options.find_field("key")
-            && !mapper.has_seen("key")
-            && !mapper.has_seen(name)
+        if let Some(name) = naming
+            .options
+            .find_field("key")
+            .and_then(|name| mapper.find_unseen(name))
             && naming.options.is_complete
         {
             return Err(Place::START.refuse(format!(

@@ -40,7 +40,7 @@ impl Importer<'_> {
         info: &OpInfo,
         id: OperationId,
     ) -> Result<Output<Atom>, Problem> {
-        if let Some(answer) = record.stated.answer(info) {
+        if let Some(answer) = self.builder.find_stated_answer(record, info) {
             return Ok(answer);
         }
         let takes_value = matches!(info.arguments, ["value"] | [_, _]);

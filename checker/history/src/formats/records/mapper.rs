@@ -63,6 +63,10 @@ pub(crate) struct Mapper<'o> {
     may_answer_in_op: bool,
     /// Each `--field` that joins several, or is the number of the file.
     joined: Vec<&'o str>,
+    /// Each of those with a part that no record has had so far.
+    unseen_parts: Vec<(&'o str, &'o str)>,
+    /// The fields that are 0 where they are missing, as Go's `omitempty` has it.
+    zeros: Vec<&'o str>,
     plans: Vec<Plan>,
     /// The plan that was used last. Records repeat their order of fields, so the search begins behind it.
     latest: usize,
@@ -72,6 +76,15 @@ pub(crate) struct Mapper<'o> {
 impl<'o> Mapper<'o> {
     pub(crate) fn new(naming: Naming<'o>, adapter: Option<&'o dyn Adapter>, has_several_files: bool) -> Self {
         let names = naming.options.fields.iter().map(|(_, theirs)| &**theirs);
+        let joined: Vec<&str> = names.filter(|name| name.contains('+') || *name == FILE_FIELD).collect();
+        let parts = joined
+            .iter()
+            .flat_map(|&whole| whole.split('+').map(move |part| (whole, part)));
+        let zeros = naming
+            .options
+            .assumed
+            .iter()
+            .filter(|(_, meaning)| meaning == "omits-zero");
         Mapper {
             naming,
             adapter,
@@ -80,7 +93,9 @@ impl<'o> Mapper<'o> {
                 .options
                 .find_field("output")
                 .is_some_and(|name| naming.role(name) == Some(Role::Op)),
-            joined: names.filter(|name| name.contains('+') || *name == FILE_FIELD).collect(),
+            unseen_parts: parts.filter(|(_, part)| *part != FILE_FIELD).collect(),
+            joined,
+            zeros: zeros.map(|(name, _)| &**name).collect(),
             plans: Vec::new(),
             latest: 0,
             tallies: vec![Tally::default(); naming.options.rules.len()],
@@ -99,7 +114,15 @@ impl<'o> Mapper<'o> {
         if is_skipped && self.naming.dialect != Some(Dialect::Events) {
             return Ok(false);
         }
+        for &name in &self.zeros {
+            if record.find_path(name).is_none() {
+                record.push(name.to_owned().into(), Form::Integer(0));
+            }
+        }
         for name in &self.joined {
+            self.unseen_parts.retain(|&(whole, part)| {
+                whole != *name || record.find_path(part).or(record.find_path(whole)).is_none()
+            });
             join_fields(record, name);
         }
         for field in std::mem::take(&mut record.fields.others) {
@@ -252,9 +275,11 @@ impl<'o> Mapper<'o> {
             let is_of_other_dialect = matches!(&**ours, "call" | "return" | "type" | "time" | "index")
                 && self.naming.dialect.is_some()
                 && self.naming.parse_role(ours).is_none();
-            if ours != RECORDS_FIELD && !self.has_seen(theirs) {
+            if ours != RECORDS_FIELD
+                && let Some(unseen) = self.find_unseen(theirs)
+            {
                 notes.push(Note::unused(format!(
-                    "`--field {ours}={theirs}`, since no record has that field"
+                    "`--field {ours}={theirs}`, since no record has `{unseen}`"
                 )));
             } else if is_of_other_dialect {
                 notes.push(Note::unused(format!(
@@ -276,9 +301,15 @@ impl<'o> Mapper<'o> {
         notes
     }
 
-    /// Returns whether some record has had the field `name`.
-    pub(crate) fn has_seen(&self, name: &str) -> bool {
-        self.plans.len() == PLANS_MAX || self.plans.iter().any(|plan| is_same_name(&plan.name, name))
+    /// Returns `name`, or the first of the names that it joins, if no record has had that field.
+    pub(crate) fn find_unseen<'n>(&self, name: &'n str) -> Option<&'n str> {
+        let is_seen = self.plans.len() == PLANS_MAX || self.plans.iter().any(|plan| is_same_name(&plan.name, name));
+        if !is_seen {
+            return Some(name);
+        }
+        self.unseen_parts
+            .iter()
+            .find_map(|&(whole, part)| name.split('+').find(|own| whole == name && *own == part))
     }
 }
 

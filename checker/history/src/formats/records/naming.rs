@@ -2,6 +2,7 @@
 
 use super::role::{Dialect, Role};
 use crate::formats::options::ReadOptions;
+use crate::formats::rules::Meaning;
 use crate::formats::text::name::{is_same_name, plain_name, shorten};
 use crate::formats::text::nearest::nearest;
 use crate::formats::words;
@@ -107,13 +108,24 @@ impl<'o> Naming<'o> {
     /// Returns the role of a field that has one of our names, unless the user has another use for it.
     pub(super) fn find_own_role(&self, name: &str) -> Option<Role> {
         let dialect = self.dialect.filter(|_| !self.options.ignores_field(name))?;
-        let role = dialect.role(name).or_else(|| dialect.role(&plain_name(name)))?;
+        let plain = plain_name(name);
+        // Events that the user describes are not Jepsen's, and may have the names of operations.
+        let role = if self.options.has_rule(Meaning::Invoke) {
+            self.parse_role(&plain)?
+        } else {
+            dialect.role(&plain)?
+        };
         // `value` holds arguments even if it holds answers too, and `read.output` is about one operation only.
         let stays = self.list_uses(name).all(|ours| {
             ours.contains('.')
                 || role == Role::Value && matches!(ours, "output" | "to") && self.options.find_field("value").is_none()
         });
         stays.then_some(role)
+    }
+
+    /// Returns whether no option is about the field `name`.
+    pub fn is_untouched(&self, name: &str) -> bool {
+        !self.options.ignores_field(name) && self.list_uses(name).next().is_none()
     }
 
     /// Returns what stands before `=` in each `--field` that has `name` after it.

@@ -120,8 +120,12 @@ impl<'t> Record<'t> {
             Tone::Denial => Some(false),
             _ => (word(form) == Some(name)).then_some(true),
         });
-        flag.map(Some)
-            .ok_or_else(|| Problem::in_field(role, format!("`{name}` is true or false; write it so, or as 1 or 0")))
+        flag.map(Some).ok_or_else(|| {
+            Problem::in_field(
+                role,
+                format!("`{name}` is true or false; write it so, or as 1 or 0, or give `--field unused={name}`"),
+            )
+        })
     }
 
     /// Returns whether the record only marks a moment of the test: it has nothing of an operation, and its type does

@@ -1,7 +1,7 @@
 //! "Did you mean" suggestions.
 
 /// Returns the name closest to `word`, if they differ in at most a third of its letters.
-pub(crate) fn nearest<'n>(word: &str, names: impl Iterator<Item = &'n str>) -> Option<&'n str> {
+pub fn nearest<'n>(word: &str, names: impl Iterator<Item = &'n str>) -> Option<&'n str> {
     let most = word.chars().count() / 3;
     let letters = |word: &str| {
         let mut letters: Vec<u32> = word.chars().map(u32::from).collect();
