@@ -337,6 +337,32 @@ fn the_events_of_several_files_are_ordered_by_their_times() {
 }
 
 #[test]
+fn a_bare_completion_belongs_to_the_client_of_its_file() {
+    let files = [
+        "kind,op,value,time,errno\ncall,write,1,1,\nreturn,,,2,0.0\ncall,write,2,3,\nreturn,,,4,4.0",
+        "kind,op,value,time\ncall,read,,5\nreturn,,1,6",
+    ];
+    assert_ends(&check_files(&files, "--ignore-field errno"), 100, "3 operations");
+    assert_ends(
+        &check_files(
+            &files,
+            "--no-guess --model register --invoke-if kind=call --unknown-if errno",
+        ),
+        0,
+        "1 of unknown outcome",
+    );
+}
+
+#[test]
+fn a_field_of_additions_is_one_of_increments_too() {
+    assert_codes(
+        "client,op,zq,call,return\n1,incr,1,1,2\n1,incr,?,3,4",
+        "--model counter --field add.output=zq",
+        &[("2", 0), ("1", 100)],
+    );
+}
+
+#[test]
 fn markers_and_missing_numbers_are_ordinary() {
     assert_codes(
         "{'time':1,'type':'info','note':'up'}

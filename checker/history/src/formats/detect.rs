@@ -47,7 +47,8 @@ impl Format {
 
 /// Tells the syntax from `head`, the first [`HEAD_BYTES`] of a file.
 pub(super) fn detect_syntax(head: &[u8], options: &ReadOptions) -> Result<Syntax, HistoryError> {
-    let text = head.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    let text =
+        std::str::from_utf8(head).unwrap_or_else(|_| head.utf8_chunks().next().map_or("", |chunk| chunk.valid()));
     let rest = skip_filler(text);
     let place = Place::START.after(&head[..text.len() - rest.len()]);
     let Some(first) = rest.chars().next() else {

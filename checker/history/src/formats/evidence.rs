@@ -25,6 +25,8 @@ pub struct Evidence {
     /// Whether the file has events with Jepsen's types, which say how an operation ended.
     pub has_typed_outcomes: bool,
     pub has_events: bool,
+    /// Whether the user has said which outcomes are unknown or failed.
+    pub has_stated_outcomes: bool,
     pub is_table: bool,
     /// Whether the answers yes and no come from a flag whose name does not say which is which.
     pub has_guessed_flags: bool,

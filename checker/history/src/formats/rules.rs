@@ -167,8 +167,8 @@ impl Test {
 
     fn holds(&self, value: &Form<'_>) -> bool {
         let holds = match &self.pattern {
-            // Go writes any `error` as `{}`.
-            None => !is_zero(value) || matches!(value, Form::Map(_)),
+            // A data frame writes 0 as `0.0` in a column that has gaps.
+            None => !is_zero(value) && !matches!(value, Form::Other(text) if is_zero(&number(text))),
             Some(pattern) => is_match(value, pattern),
         };
         holds != self.is_negated

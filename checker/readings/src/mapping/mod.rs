@@ -69,6 +69,7 @@ pub fn import(files: &mut Files<'_>, options: &ReadOptions) -> Result<(History, 
     let mut history = import_files(files, format, &options, adapter)?;
     let evidence = &mut history.import_mut().evidence;
     evidence.has_typed_outcomes &= !shape.has_own_events && !options.has_rule(Meaning::Invoke);
+    evidence.has_stated_outcomes = options.has_rule(Meaning::Unknown) || options.has_rule(Meaning::Failed);
     evidence.has_no_times = shape.has_no_times;
     evidence.pops_greatest = shape.pops_greatest;
     evidence.has_guessed_flags = shape.has_guessed_flags;

@@ -153,6 +153,11 @@ fn name_field(options: &mut ReadOptions, ours: &str, theirs: Option<&String>) {
 }
 
 impl Source {
+    /// A field of `add` is one of increments and decrements too.
+    pub(super) fn is_for(&self, function: Option<Function>) -> bool {
+        function.is_some_and(|own| self.function == own || self.function == Function::Row(own.row()))
+    }
+
     /// Parses `--field OPERATION.FIELD=NAME`.
     pub(crate) fn parse(ours: &str, theirs: &str, options: &ReadOptions) -> Option<Self> {
         let (operation, field) = ours.rsplit_once('.')?;

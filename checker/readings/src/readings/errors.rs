@@ -127,7 +127,7 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
         "errors are read from {}; the outcome is unknown unless the error rules out an effect",
         names.join(", ")
     );
-    let reading = Reading::new("errors", "stated", move |history| {
+    let mut reading = Reading::new("errors", "stated", move |history| {
         let mut void = Vec::new();
         for (id, tone) in history.ids().zip(&tones).filter(|(_, tone)| tone.is_adverse()) {
             let operation = history.operation(id);
@@ -155,6 +155,8 @@ pub(super) fn list_stated(survey: &Survey<'_>) -> Vec<Reading> {
         }
         fail(history, &void, true);
     });
+    // The user's rules may have left these out on purpose.
+    reading.may_excuse = evidence.has_stated_outcomes;
     vec![reading.worded("errors mean nothing", &says).certain_if(true)]
 }
 
@@ -207,19 +209,29 @@ pub(super) fn list_effects(survey: &Survey<'_>) -> Vec<Reading> {
             Op::Cas { .. } | Op::Acquire { .. } | Op::Contains { .. }
         )
     });
+    let mut columns = history
+        .import()
+        .evidence
+        .columns
+        .iter()
+        .filter(|column| column.is_named_as_outcome && are_answers);
+    let rule = columns.find_map(|column| Field::new(survey, column).state_rule("--refused-if", &ids));
     let literal = "an operation with an error may have had an effect";
     let mut readings = vec![
         Reading::new("effects", "none", move |history| fail(history, &ids, true))
             .worded(literal, "an operation with an error had no effect"),
     ];
     if are_answers {
-        let reading = Reading::new("effects", "refused", move |history| {
+        let mut reading = Reading::new("effects", "refused", move |history| {
             for &(id, returned) in &errors {
                 history.edit(id, |it| {
                     (it.returned, it.output) = (returned, Some(Output::Done(false)));
                 });
             }
         });
+        if let Some(rule) = rule {
+            reading.options[1] = rule;
+        }
         readings.push(reading.worded(literal, "an error is the answer no"));
     }
     readings

@@ -262,7 +262,7 @@ impl<'s> Field<'s> {
         let ids = checker_core::sort::distinct(ids.iter().copied());
         let values = checker_core::sort::distinct(ids.iter().map(|&id| self.value(id)));
         let mut others = self.bearers.iter().filter(|&&id| {
-            ids.binary_search(&id).is_err() && (option == "--failed-if" || self.history.returned(id).is_some())
+            ids.binary_search(&id).is_err() && (option != "--unknown-if" || self.history.returned(id).is_some())
         });
         // A rule tests only the completion of two events, and a known field may have another name in the file.
         let is_out_of_reach = self.column.is_of_known_field()

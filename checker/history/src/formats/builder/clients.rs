@@ -53,6 +53,7 @@ impl Clients {
     pub(crate) fn number(&mut self, client: Client<'_>) -> u32 {
         match client {
             Client::Number(number) => match u32::try_from(number) {
+                Ok(number) if self.numbered.contains(&number) => number,
                 Ok(number) if !self.given.contains(&number) => {
                     self.numbered.insert(number);
                     number

@@ -233,7 +233,9 @@ impl<'o> Builder<'o> {
     /// Fails if the history, with the `beside` bytes that its importer holds, has outgrown the limit at `place`.
     #[inline]
     pub(crate) fn limit(&self, beside: usize, place: Place) -> Result<(), HistoryError> {
-        if self.history.bytes() + (self.clients.bytes() + self.unknown.bytes() + beside) as u64 > self.options.bytes_max
+        if self.options.bytes_max < u64::MAX
+            && self.history.bytes() + (self.clients.bytes() + self.unknown.bytes() + beside) as u64
+                > self.options.bytes_max
         {
             return Err(HistoryError::Memory { place });
         }

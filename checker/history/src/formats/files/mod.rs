@@ -159,6 +159,7 @@ impl<'s> Files<'s> {
             .find_field("key")
             .and_then(|name| mapper.find_unseen(name))
             && naming.options.is_complete
+            && (mapper.find_unseen("key").is_some() || naming.options.find_field("key") != Some(name))
         {
             return Err(Place::START.refuse(format!(
                 "no record has the field `{name}`, which is named as the key; correct the name"

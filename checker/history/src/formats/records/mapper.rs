@@ -27,8 +27,8 @@ pub trait Adapter {
     /// Returns the fields that are folded into the field `name`, if it is to be opened.
     fn unfold<'t>(&self, name: &str, value: &Form<'t>) -> Option<Vec<(String, Form<'t>)>>;
 
-    /// Returns whether the type `word` says that an event is an invocation.
-    fn is_invocation(&self, word: &str) -> bool;
+    /// Returns our name for the type `word` of an event, if it knows one.
+    fn find_type(&self, word: &str) -> Option<&'static str>;
 
     /// Changes `record`, and returns whether it is a part of the history.
     fn apply(&self, record: &mut Record<'_>, naming: &Naming<'_>) -> Result<bool, HistoryError>;
@@ -42,6 +42,8 @@ struct Plan {
     name: String,
     /// Each of its roles, and whether the user has named it for that.
     roles: Vec<(Role, bool)>,
+    /// Its role if it has one of our names and no option is about it, which is the usual case.
+    plain_role: Option<Role>,
     /// Whether a `--field` leads into it, and whether one takes it whole.
     is_opened: bool,
     is_named: bool,
@@ -126,7 +128,11 @@ impl<'o> Mapper<'o> {
             join_fields(record, name);
         }
         for field in std::mem::take(&mut record.fields.others) {
-            self.add(record, field)?;
+            let index = self.find_plan(&field.name);
+            match self.plans[index].plain_role {
+                Some(role) if record.field(role).is_none() => record.put(role, field.value),
+                _ => self.add(record, field, index)?,
+            }
         }
         let Some(dialect) = self.naming.dialect else {
             return Ok(true);
@@ -144,8 +150,8 @@ impl<'o> Mapper<'o> {
         if dialect == Dialect::Events && !self.tallies.is_empty() {
             self.settle_type(record);
         }
-        // A marker has no client, and gets none.
-        if self.has_several_files && record.field(Role::Client).is_none() && !record.is_marker() {
+
+        if self.has_several_files && record.field(Role::Client).is_none() && self.is_of_operation(record) {
             *record.slot(Role::Client) = Some(number_file(record));
         }
         match self.adapter {
@@ -172,9 +178,13 @@ impl<'o> Mapper<'o> {
         }
     }
 
-    #[inline]
-    fn add<'t>(&mut self, record: &mut Record<'t>, field: OtherField<'t>) -> Result<(), HistoryError> {
-        let mut index = self.find_plan(&field.name);
+    /// Adds a field whose plan is at `index`.
+    fn add<'t>(
+        &mut self,
+        record: &mut Record<'t>,
+        field: OtherField<'t>,
+        mut index: usize,
+    ) -> Result<(), HistoryError> {
         if self.plans[index].is_opened && matches!(field.value, Form::Map(_) | Form::Sequence(_)) {
             if !self.plans[index].is_named {
                 return self.add_parts(record, field);
@@ -202,13 +212,21 @@ impl<'o> Mapper<'o> {
             _ => Vec::new(),
         };
         for (inner, value) in parts {
-            let name = [&*field.name, ".", &spell(&inner).unwrap_or_default()].concat().into();
-            self.add(record, OtherField { name, value })?;
+            let name = [&*field.name, ".", &spell(&inner).unwrap_or_default()].concat();
+            let index = self.find_plan(&name);
+            self.add(
+                record,
+                OtherField {
+                    name: name.into(),
+                    value,
+                },
+                index,
+            )?;
         }
         Ok(())
     }
 
-    #[inline]
+    #[inline(always)]
     fn find_plan(&mut self, name: &str) -> usize {
         for _ in 0..self.plans.len() {
             self.latest += 1;
@@ -227,19 +245,30 @@ impl<'o> Mapper<'o> {
         let naming = self.naming;
         let mut roles: Vec<(Role, bool)> = naming.list_named_roles(name).map(|role| (role, true)).collect();
         roles.extend(naming.find_own_role(name).map(|role| (role, false)));
+        let is_opened = naming
+            .options
+            .fields
+            .iter()
+            .any(|(_, path)| path_below(path, name).is_some());
         self.plans.truncate(PLANS_MAX - 1);
         self.plans.push(Plan {
             name: name.to_owned(),
+            plain_role: naming
+                .find_own_role(name)
+                .filter(|_| !is_opened && naming.is_untouched(name)),
             roles,
-            is_opened: naming
-                .options
-                .fields
-                .iter()
-                .any(|(_, path)| path_below(path, name).is_some()),
+            is_opened,
             is_named: naming.list_uses(name).next().is_some(),
         });
         self.latest = self.plans.len() - 1;
         self.latest
+    }
+
+    /// Returns whether `record` is no marker. A completion may have nothing but its type.
+    fn is_of_operation(&self, record: &Record<'_>) -> bool {
+        let kind = record.given(Role::Type).and_then(word).filter(|kind| *kind != "info");
+        let known = kind.and_then(|kind| self.adapter?.find_type(kind));
+        !record.is_marker() || record.stated.lacks_answer() || known.is_some_and(|kind| kind != "invoke")
     }
 
     /// Gives an event the type that the rules say.
@@ -249,7 +278,10 @@ impl<'o> Mapper<'o> {
         let is_invocation = if has_rule {
             record.stated.has(Meaning::Invoke)
         } else {
-            is_same_name(own, "invoke") || self.adapter.is_some_and(|adapter| adapter.is_invocation(own))
+            is_same_name(own, "invoke")
+                || self
+                    .adapter
+                    .is_some_and(|adapter| adapter.find_type(own) == Some("invoke"))
         };
         let kind = if is_invocation {
             "invoke"

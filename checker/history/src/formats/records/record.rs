@@ -177,11 +177,12 @@ impl<'t> Record<'t> {
     }
 
     /// Gives `role` a value, in place of any that it has.
+    #[inline(always)]
     pub fn put(&mut self, role: Role, value: Form<'t>) {
         *self.slot(role) = Some(self.settle_number(role, value));
     }
 
-    #[inline]
+    #[inline(always)]
     fn settle_number(&self, role: Role, value: Form<'t>) -> Form<'t> {
         // Only a time needs all the digits that JSON leaves to a fraction. In a table `1.10` may be a name, but a data
         // frame writes 1 as `1.0` in a column that has nulls.

@@ -116,6 +116,7 @@ fn record<'t>(form: Form<'t>, text: &'t str, place: Place) -> Result<Record<'t>,
     match form {
         Form::Map(entries) => {
             let mut record = Record::new(text, place, Spelling::Edn);
+            record.fields.others.reserve(entries.len());
             for (name, value) in entries {
                 let name = match name {
                     Form::Keyword(name) => Cow::Borrowed(name),

@@ -335,6 +335,7 @@ fn record<'t>(
         )));
     }
     let mut record = Record::new("", place, Spelling::Table);
+    record.fields.others.reserve(names.len());
     for (index, (name, cell)) in names.iter().zip(row.cells()).enumerate() {
         let mut value = parse_text(cell);
         let trimmed = cell.trim_ascii();

@@ -12,6 +12,17 @@ use crate::formats::error::{HistoryError, Place};
 /// The deepest nesting, which is that of `serde_json`.
 const NESTING_MAX: usize = 127;
 
+/// For each byte, whether it is a quote, a backslash or a control character.
+static ENDS_PLAIN_TEXT: [bool; 256] = {
+    let mut table = [false; 256];
+    let mut byte = 0;
+    while byte < 256 {
+        table[byte] = matches!(byte as u8, b'"' | b'\\' | 0..=0x1f);
+        byte += 1;
+    }
+    table
+};
+
 /// Passes each field of the object `text` to `put`. Returns `None` if it is no object of JSON.
 #[inline]
 pub(crate) fn object<'t>(text: &'t str, put: impl FnMut(Cow<'t, str>, Form<'t>)) -> Option<()> {
@@ -89,13 +100,14 @@ struct Cursor<'t> {
     at: usize,
 }
 
+// What runs for each field is inlined, which saves a tenth of the instructions of an import.
 impl<'t> Cursor<'t> {
     fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.at).copied()
     }
 
     /// Consumes the next byte that is no space.
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<u8> {
         loop {
             let byte = self.peek()?;
@@ -106,7 +118,12 @@ impl<'t> Cursor<'t> {
         }
     }
 
+    #[inline(always)]
     fn expect(&mut self, expected: u8) -> Option<()> {
+        if self.peek() == Some(expected) {
+            self.at += 1;
+            return Some(());
+        }
         (self.next()? == expected).then_some(())
     }
 
@@ -121,7 +138,7 @@ impl<'t> Cursor<'t> {
     }
 
     /// Parses the name of a field, and its colon.
-    #[inline]
+    #[inline(always)]
     fn name(&mut self) -> Option<Cow<'t, str>> {
         self.expect(b'"')?;
         let name = self.string()?;
@@ -129,15 +146,19 @@ impl<'t> Cursor<'t> {
     }
 
     /// Parses a string after its opening quote.
-    #[inline]
+    #[inline(always)]
     fn string(&mut self) -> Option<Cow<'t, str>> {
-        let rest = self.text.get(self.at..)?;
-        let length = rest.bytes().position(|byte| matches!(byte, b'"' | b'\\' | 0..=0x1f))?;
-        if rest.as_bytes()[length] != b'"' {
+        let start = self.at;
+        let bytes = self.text.as_bytes();
+        let mut end = start;
+        while !ENDS_PLAIN_TEXT[usize::from(*bytes.get(end)?)] {
+            end += 1;
+        }
+        if bytes[end] != b'"' {
             return self.escaped_string().map(Cow::Owned);
         }
-        self.at += length + 1;
-        rest.get(..length).map(Cow::Borrowed)
+        self.at = end + 1;
+        self.text.get(start..end).map(Cow::Borrowed)
     }
 
     #[cold]
@@ -155,7 +176,7 @@ impl<'t> Cursor<'t> {
         is_next.then_some(form)
     }
 
-    #[inline]
+    #[inline(always)]
     fn form(&mut self, depth: usize, keeps_text: bool) -> Option<Form<'t>> {
         match self.next()? {
             b'"' => self.string().map(Form::Text),
@@ -174,7 +195,7 @@ impl<'t> Cursor<'t> {
     }
 
     /// Consumes at least one digit. Returns their value, which is exact for up to 19 of them.
-    #[inline]
+    #[inline(always)]
     fn digits(&mut self) -> Option<u64> {
         let mut value = 0u64;
         let mut end = self.at;
@@ -186,7 +207,7 @@ impl<'t> Cursor<'t> {
     }
 
     /// Parses the number whose first byte was just consumed.
-    #[inline]
+    #[inline(always)]
     fn number(&mut self, is_negative: bool, keeps_text: bool) -> Option<Form<'t>> {
         let start = self.at - 1;
         let first_digit = start + usize::from(is_negative);
@@ -230,6 +251,7 @@ impl<'t> Cursor<'t> {
         Some(&self.text[start..self.at])
     }
 
+    #[inline(never)]
     fn list(&mut self, depth: usize) -> Option<Form<'t>> {
         let mut items = Vec::new();
         while !self.closes(b']') {
@@ -241,6 +263,7 @@ impl<'t> Cursor<'t> {
         Some(Form::Sequence(items))
     }
 
+    #[inline(never)]
     fn map(&mut self, depth: usize) -> Option<Form<'t>> {
         let mut entries = Vec::new();
         self.entries(depth, |name, value| entries.push((Form::Text(name), value)))?;

@@ -76,8 +76,8 @@ impl Adapter for Reshaper {
         super::folded::split(name, value)
     }
 
-    fn is_invocation(&self, word: &str) -> bool {
-        verbs::find_type(word) == Some("invoke")
+    fn find_type(&self, word: &str) -> Option<&'static str> {
+        verbs::find_type(word)
     }
 
     fn apply(&self, record: &mut Record<'_>, naming: &Naming<'_>) -> Result<bool, HistoryError> {
@@ -186,11 +186,7 @@ impl Reshape {
         if !self.folded.is_empty() && answer == Some(Form::Map(Vec::new())) {
             answer = Some(Form::Nil);
         }
-        let has_source = |role| {
-            self.sources
-                .iter()
-                .any(|it| Some(it.function) == function && it.role == role)
-        };
+        let has_source = |role| self.sources.iter().any(|it| it.is_for(function) && it.role == role);
         let name = info.map_or("", |info| info.name);
         if name == "add" && asked.is_some() && has_source(Role::Value) {
             answer = answer.or(record.slot(Role::Value).take());

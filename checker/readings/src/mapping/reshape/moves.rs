@@ -90,7 +90,7 @@ impl Reshape {
     }
 
     pub(super) fn move_sources(&self, record: &mut Record<'_>, naming: &Naming<'_>, function: Option<Function>) {
-        for source in self.sources.iter().filter(|source| Some(source.function) == function) {
+        for source in self.sources.iter().filter(|source| source.is_for(function)) {
             // One column may hold the argument in an invocation, and the answer in its completion.
             if source.role == Role::Output && event_type(record) == Some("invoke") {
                 continue;
@@ -101,6 +101,8 @@ impl Reshape {
             };
             let Some(value) = value else { continue };
             match (source.role, event_type(record)) {
+                // A struct has the amount of an addition as 0 on an increment.
+                (Role::Value, _) if Some(source.function) != function && is_zero(&value) => {}
                 (Role::Value, None | Some("invoke")) => {
                     if let Some(total) = record
                         .slot(Role::Value)

@@ -3,18 +3,20 @@
 //! Where the detection wants a field without a rival, this takes the likeliest. No verdict rests on it: the user is
 //! shown a command, and runs or corrects that.
 
+mod frame;
+
 use checker_core::history::edn::Form;
 use checker_core::history::{HistoryError, OpInfo, ReadOptions};
 use checker_core::internal::formats::{
-    Adapter, Dialect, Files, Function, Moment, Naming, Record, Role, Tone, is_outcome, is_same_name, nearest,
-    separate_words, spell, word, words,
+    Adapter, Dialect, Files, Function, Naming, Record, Role, Tone, is_outcome, is_same_name, nearest, separate_words,
+    spell, word,
 };
 use checker_core::sort;
 
 use super::flows::{is_read, takes_value};
 use super::sample::{STATED_TYPE, Seen, SeenField};
 use super::{Finder, take_sample};
-use crate::mapping::shape::UNITS;
+
 use crate::verbs;
 
 /// A field with more different values than this names no operations.
@@ -106,7 +108,7 @@ fn together(options: &[String]) -> Vec<String> {
     Vec::from_iter((!options.is_empty()).then(|| options.join(" ")))
 }
 
-impl<'s> Finder<'s> {
+impl Finder<'_> {
     /// A header with numbers in it is the first row.
     fn draft_header(&self) -> Vec<String> {
         let has_numbers = self.sample.fields.iter().any(|field| field.name.parse::<f64>().is_ok());
@@ -176,45 +178,6 @@ impl<'s> Finder<'s> {
         )
     }
 
-    /// The type of an event may have words of which only some are known, or be a code.
-    fn draft_types(&self) -> Vec<String> {
-        if self.types.is_some() || self.field(Role::Return).is_some() {
-            return Vec::new();
-        }
-        for field in &self.sample.fields {
-            let words = list_words(field);
-            let known = words.iter().find(|word| {
-                separate_words(word)
-                    .split(' ')
-                    .any(|part| verbs::find_type(part) == Some("invoke"))
-            });
-            let is_code = words.len() == 2
-                && hints_at(field, Role::Type)
-                && !words.iter().any(|word| verbs::is_verb(word))
-                && self.list_times().len() < 2;
-            // A history begins with an invocation.
-            let call = known
-                .cloned()
-                .or(field.given().next().filter(|_| is_code).map(Seen::spell));
-            let Some(call) = call.filter(|_| (2..=CODES_MAX).contains(&words.len())) else {
-                continue;
-            };
-            let mut options = vec![format!("--invoke-if {}={call}", field.name)];
-            for word in words.iter().filter(|word| **word != call && words.len() > 2) {
-                let option = match separate_words(word).split(' ').find_map(verbs::find_type) {
-                    Some("fail") => "--failed-if",
-                    Some("info" | verbs::ERROR) => "--unknown-if",
-                    Some(_) => continue,
-                    None if Tone::of_text(word).is_adverse() => "--unknown-if",
-                    None => "--skip-if",
-                };
-                options.push(format!("{option} {}={word}", field.name));
-            }
-            return together(&options);
-        }
-        Vec::new()
-    }
-
     fn draft_operation(&self) -> Vec<String> {
         match self.field(Role::Op) {
             _ if self.reshape.accesses.is_some() => Vec::new(),
@@ -266,142 +229,6 @@ impl<'s> Finder<'s> {
                 && (0..self.sample.records).all(|record| field.at(record).is_some() || !self.has_data(record))
         });
         Vec::from_iter(field.map(|field| format!("--skip-if {}=null", field.name)))
-    }
-
-    fn list_times(&self) -> Vec<&'s SeenField> {
-        let mut times = self.list_free();
-        times.retain(|field| field.is_time() && 2 * field.count_distinct() > self.sample.records);
-        times
-    }
-
-    fn draft_times(&self) -> Vec<String> {
-        if self.dialect == Dialect::Events {
-            let is_needed = self.has_several_files && self.field(Role::Time).is_none();
-            return if is_needed {
-                offer("time", Role::Time, self.list_times())
-            } else {
-                Vec::new()
-            };
-        }
-        if self.reshape.duration.is_some() || self.reshape.has_no_times {
-            return Vec::new();
-        }
-        if self.options.assumes("header", "none") && self.field(Role::Call).is_none() {
-            return self.draft_columns_of_times();
-        }
-        let mut times = self.list_times();
-        match (self.field(Role::Call), self.field(Role::Return)) {
-            (None, _) => {
-                // Times are greater than the numbers of requests.
-                sort::by_key(&mut times, |field| {
-                    u64::from(
-                        field
-                            .given()
-                            .last()
-                            .and_then(|seen| seen.time)
-                            .map_or(0, Moment::billionths)
-                            .leading_zeros(),
-                    )
-                });
-                offer("call", Role::Call, times)
-            }
-            (Some(call), None) => {
-                times.retain(|field| field.follows(call));
-                if times.is_empty() {
-                    return self.draft_duration(call);
-                }
-                offer("return", Role::Return, times)
-            }
-            _ => Vec::new(),
-        }
-    }
-
-    /// Offers a number as the duration, in the unit that its name has, or else in each likely one.
-    fn draft_duration(&self, call: &SeenField) -> Vec<String> {
-        let mut lengths = self.list_free();
-        lengths.retain(|field| {
-            field.given().all(|seen| seen.time.is_some())
-                && (field.unit(false).is_some() || field.is_named(words::DURATIONS))
-        });
-        let Some(length) = lengths.first() else {
-            return Vec::new();
-        };
-        let clock = UNITS.iter().find(|unit| Some(unit.1) == call.unit(true));
-        let start = format!("--field call={} --field duration={}", call.name, length.name);
-        if clock.is_none() && length.unit(false).is_none() {
-            return vec![start];
-        }
-        let units = UNITS
-            .iter()
-            .filter(|unit| length.unit(false).is_none_or(|own| own == unit.1));
-        units
-            .rev()
-            .map(|unit| {
-                format!(
-                    "{start} --unit {} --assume duration={}",
-                    clock.map_or("s", |clock| clock.0),
-                    unit.0
-                )
-            })
-            .collect()
-    }
-
-    /// Without names, the times are two columns side by side, of which the second is never less.
-    fn draft_columns_of_times(&self) -> Vec<String> {
-        let mut choices = Vec::new();
-        for pair in self.list_free().windows(2).rev() {
-            let is_later = |end: &Seen| pair[0].at(end.record).is_some_and(|call| call.time <= end.time);
-            if pair[0].is_time() && pair[1].is_time() && pair[1].given().all(is_later) {
-                choices.push(format!("--field call={} --field return={}", pair[0].name, pair[1].name));
-            }
-        }
-        choices
-    }
-
-    /// Joins a field to the file or the operation, where it does not pair the events alone.
-    fn draft_joined_client(&self) -> Vec<String> {
-        let mut fields = self.list_candidates(Role::Client);
-        fields.retain(|field| !field.is_constant() && field.given().len() == self.sample.records && field.repeats());
-        let file = if self.has_several_files { "@file+" } else { "" };
-        let mut choices = Vec::new();
-        for field in fields.iter().take(2).filter(|field| !field.name.contains('+')) {
-            choices.extend(
-                self.has_several_files
-                    .then(|| format!("--field client={file}{}", field.name)),
-            );
-            choices.extend(
-                self.field(Role::Op)
-                    .map(|op| format!("--field client={file}{}+{}", field.name, op.name)),
-            );
-        }
-        choices
-    }
-
-    fn draft_client(&self) -> Vec<String> {
-        let mut fields = self.list_free();
-        if self.dialect == Dialect::Events {
-            if self.field(Role::Client).is_some_and(|client| self.pairs_events(client)) {
-                return Vec::new();
-            }
-            fields.retain(|field| self.pairs_events(field));
-            // A time or a value may pair the events by chance, and clients recur more often.
-            sort::by_key(&mut fields, |field| field.count_distinct() as u64);
-            return if fields.is_empty() {
-                self.draft_joined_client()
-            } else {
-                offer("client", Role::Client, fields)
-            };
-        }
-        if self.field(Role::Client).is_some() || self.reshape.has_no_clients || self.has_several_files {
-            return Vec::new();
-        }
-        fields.retain(|field| hints_at(field, Role::Client));
-        let named = offer("client", Role::Client, fields);
-        if named.is_empty() {
-            vec!["--assume clients=none".to_owned()]
-        } else {
-            named
-        }
     }
 
     /// Says what each unknown operation is, by the fields that its records have.
@@ -585,8 +412,8 @@ impl Adapter for Flattener<'_> {
         Some(parts)
     }
 
-    fn is_invocation(&self, _: &str) -> bool {
-        false
+    fn find_type(&self, _: &str) -> Option<&'static str> {
+        None
     }
 
     fn apply(&self, _: &mut Record<'_>, _: &Naming<'_>) -> Result<bool, HistoryError> {
