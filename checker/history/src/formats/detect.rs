@@ -17,6 +17,9 @@ use super::text::name::is_same_name;
 /// The number of bytes from which the syntax is told.
 pub(super) const HEAD_BYTES: usize = 1 << 18;
 
+/// The kinds of request in etcd's robustness tests.
+pub(super) const ETCD_TYPES: [&str; 6] = ["range", "txn", "leaseGrant", "leaseRevoke", "defragment", "compact"];
+
 /// A file format of histories. A file of another syntax has the format whose records mean the same: a table is
 /// [`JsonLines`](Self::JsonLines) or [`JsonEvents`](Self::JsonEvents), and Plume's text is
 /// [`JepsenText`](Self::JepsenText).
@@ -168,8 +171,9 @@ pub(super) fn first_record(record: &Record<'_>, options: &ReadOptions) -> FirstR
 /// Returns whether Porcupine's importer is to read a record that has `Input` and `Call`. It knows two kinds of input,
 /// and no other names for them.
 fn is_left_to_porcupine(record: &Record<'_>, options: &ReadOptions) -> bool {
-    let is_described = !options.operations.is_empty()
-        || !options.ignored_operations.is_empty()
+    let kind = record.find_path("Input.Type").and_then(word);
+    let is_of_etcd = kind.is_some_and(|kind| ETCD_TYPES.contains(&kind));
+    let is_described = !options.operations.is_empty() && !is_of_etcd
         || options
             .rules
             .iter()
@@ -177,7 +181,6 @@ fn is_left_to_porcupine(record: &Record<'_>, options: &ReadOptions) -> bool {
         || options.fields.iter().any(|(ours, theirs)| {
             ours != RECORDS_FIELD && !is_same_name(ours, theirs) && !is_same_name(theirs, "ClientId")
         });
-    let is_of_etcd = record.find_path("Input.Type").is_some() && record.find_path("Input.Key").is_none();
     let is_known = record.find_path("Return").is_some() && (is_of_etcd || record.find_path("Input.Op").is_some());
     // Without a detection of names, that importer can best say what is missing.
     !is_described && (is_known || !options.weighs_readings)

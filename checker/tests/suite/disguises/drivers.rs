@@ -2,7 +2,7 @@
 //!
 //! A field that means something gives the true verdict, or a refusal that names it. The others never cause a refusal.
 
-use checker::history::{History, OwnedValue, ReadOptions};
+use checker::history::{OwnedValue, ReadOptions};
 use checker_readings::readings::{self, Context, Outcome, Weighed};
 
 use super::calls::{self, Call};

@@ -70,11 +70,9 @@ fn assert_stands(rows: &str, outcome: Outcome) {
 
 #[test]
 fn most_writes_may_have_a_condition_or_a_lifetime() {
-    assert_offers(
-        "set,a,,vacant set,b,,vacant get,,a, set,c,,",
-        "extra=mostly-unknown",
-        Outcome::Passes,
-    );
+    let text = table("set,a,,vacant set,b,,vacant get,,a, set,c,,");
+    assert!(judge(&text, None).unwrap_err().contains("`--unknown-if extra=vacant`"));
+    assert_eq!(judge(&text, Some(("extra", "mostly-unknown"))), Ok(Outcome::Passes));
     assert_offers(
         "set,a,,brief get,,a, get,,, set,b,,brief set,c,,",
         "extra=mostly-altered",
@@ -233,11 +231,12 @@ fn an_option_of_unknown_meaning_leaves_only_an_earlier_failure() {
 }
 
 #[test]
-fn a_system_may_ignore_a_part_of_the_key_altogether() {
+fn a_field_that_values_cross_freely_is_a_part_of_the_key_only_if_the_user_says_so() {
     let names = ["red", "red", "red", "blue", "blue", "red", "blue"];
     let rounds = (0..12).map(|n| format!("set,v{n},,{} get,,v{n},{}", names[2 * n % 7], names[(2 * n + 1) % 7]));
     let rows = rounds.collect::<Vec<_>>().join(" ");
-    assert_offers(&rows, "extra=key", Outcome::Fails);
+    assert_stands(&rows, Outcome::Passes);
+    assert_eq!(judge(&table(&rows), Some(("extra", "key"))), Ok(Outcome::Fails));
     assert_eq!(
         judge(&table(&rows).replace("extra", "server"), None),
         Ok(Outcome::Passes)

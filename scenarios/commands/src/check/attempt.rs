@@ -134,7 +134,7 @@ impl Session<'_> {
                 (_, Some(excuse)) => return Err(doubt(excuse.text.clone(), &args, &notes)),
                 (Weighed::Warns(what), _) => warning = Some(what),
                 (Weighed::Stands(count @ 1..), _) if self.is_verbose => {
-                    notes.push(Note::new("other readings", format!("{count}, with the same verdict")))
+                    notes.push(Note::new("other readings", format!("{count}, with the same verdict")));
                 }
                 _ => {}
             }

@@ -3,6 +3,7 @@
 use super::object::{FieldError, Object};
 use super::{Outcome, object};
 use crate::formats::builder::Builder;
+use crate::formats::detect::ETCD_TYPES;
 use crate::formats::edn::Form;
 use crate::value::{Atom, Value};
 
@@ -83,9 +84,8 @@ pub(super) fn read(
     output: Option<&Form<'_>>,
     is_endless: bool,
 ) -> Result<Option<(Request, Outcome)>, FieldError> {
-    const TYPES: [&str; 6] = ["range", "txn", "leaseGrant", "leaseRevoke", "defragment", "compact"];
     let kind = Object::of(input).text("Type").unwrap_or_default();
-    if !TYPES.contains(&&*kind) {
+    if !ETCD_TYPES.contains(&&*kind) {
         return Err(FieldError::new(
             "Input",
             "expected a request to etcd (`Type` range or txn) or to a key-value store (`Op`, `Key`, `Value`); write \

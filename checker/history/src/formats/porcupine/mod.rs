@@ -20,9 +20,11 @@ use super::files::Files;
 use super::operations::find_overlap;
 use super::options::{ReadOptions, TimeUnit};
 use super::records::naming::Naming;
+use super::records::record::Record;
 use super::records::role::Dialect;
 use super::rules::Meaning;
-use super::text::name::plain_name;
+use super::text::form::spell;
+use super::text::name::{is_same_name, plain_name};
 use super::text::tone::Tone;
 use crate::History;
 use crate::import::Note;
@@ -60,11 +62,12 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
     let mut bytes = 0;
     let mut has_clients = false;
     let notes = files.import(Naming::new(None, options), None, &mut |record| {
+        let is_ignored = is_ignored(record, options);
         let fields = record.fields.others.drain(..);
         let form = Form::Map(fields.map(|field| (Form::Text(field.name), field.value)).collect());
         has_clients = has_clients || Object::of(&form).get("ClientId").is_some();
         let is_unknown = record.stated.has(Meaning::Unknown);
-        let call = if record.stated.has(Meaning::Failed) && !is_unknown {
+        let call = if is_ignored || record.stated.has(Meaning::Failed) && !is_unknown {
             Ok(None)
         } else {
             read_call(&mut builder, &form, record.place, is_unknown)
@@ -86,6 +89,9 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
         builder.limit(bytes, record.place).map(ControlFlow::Continue)
     })?;
     builder.history.import.notes.extend(notes);
+    if !options.operations.is_empty() {
+        builder.note(Note::unused("`--op`, since these are requests to etcd".to_owned()));
+    }
     if bytes == 0 {
         return Err(HistoryError::Empty);
     }
@@ -117,6 +123,16 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
     let is_shown = options.unit.is_some() || !scale.is_identity();
     builder.history.clock = scale.shown.filter(|_| is_shown).unwrap_or_default();
     builder.finish(&|line| places.iter().copied().find(|place| place.line == line))
+}
+
+fn is_ignored(record: &Record<'_>, options: &ReadOptions) -> bool {
+    options.ignored_operations.iter().any(|ignored| {
+        let name = record
+            .find_path("Input.Op")
+            .or_else(|| record.find_path("Input.Type"))
+            .and_then(spell);
+        name.is_some_and(|name| is_same_name(&name, ignored))
+    })
 }
 
 /// Keeps the unknown fields of `call`, under its `index` among the calls.

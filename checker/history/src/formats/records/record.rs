@@ -211,8 +211,6 @@ impl<'t> Record<'t> {
         let is_new_better = match slot {
             None => true,
             Some(old) if *old == value => false,
-            // Null is a time of return like any other. The file's own `return` may be the value that was returned.
-            Some(_) if role == Role::Return && bit != self.fields.renamed & (1 << role as u16) => is_named,
             // Of two fields for one role, the one that the user named counts, unless it is null.
             Some(old) if bit != 0 && *old == Form::Nil => true,
             Some(_) if bit != 0 && value == Form::Nil => false,
