@@ -113,13 +113,17 @@ impl System for Program {
 
     /// Says which faults a program is expected to survive.
     fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
-        let usual = Assumptions::usual(cluster.scenario).survive_directory_sync().require(
-            cluster.scenario.network.client_connections,
-            "network.clients",
-            "no request of a client arrives twice",
-            "set it to \"connections\"",
-        );
-        if Settings::read(cluster.scenario).is_ok_and(|settings| settings.service.asks_every_node()) {
+        let settings = Settings::read(cluster.scenario).ok();
+        let usual = Assumptions::usual(cluster.scenario)
+            .claim_recovery(settings.is_some_and(|settings| settings.is_durable))
+            .survive_directory_sync()
+            .require(
+                cluster.scenario.network.client_connections,
+                "network.clients",
+                "no request of a client arrives twice",
+                "set it to \"connections\"",
+            );
+        if settings.is_some_and(|settings| settings.service.asks_every_node()) {
             // Each node must answer a request at the end of the run, so none may be lost for good.
             usual.lose_at_most(0, (0..cluster.nodes()).map(NodeId))
         } else {

@@ -58,7 +58,7 @@ const WORK: Setting = Setting::count(
 const DURABLE: Setting = Setting::flag(
     "durable",
     false,
-    "whether the program recovers from its files, so that a sweep also runs `crashes` and `failing-disks` by default",
+    "whether the program recovers from its files, so that a default sweep also restarts nodes and makes disks fail",
 )
 .fixed()
 .added_later();
@@ -192,7 +192,7 @@ pub(crate) struct Settings {
     pub availability: Option<u64>,
     pub thresholds: Thresholds,
     converge: Duration,
-    is_durable: bool,
+    pub is_durable: bool,
 }
 
 fn read_word(scenario: &Scenario, setting: &Setting) -> &'static str {

@@ -50,6 +50,8 @@ pub struct Assumptions {
     /// Whether the system relies on there being no page cache, and whether it syncs its directory.
     needs_no_cache: bool,
     syncs_directory: bool,
+    /// Whether the system has left open what a restart does to it.
+    is_recovery_unclaimed: bool,
     clocks: Option<ClockBound>,
     election: Option<DurationRange>,
     /// The system's own requirements that the scenario does not meet.
@@ -79,6 +81,7 @@ impl Assumptions {
             remedies: BTreeMap::new(),
             needs_no_cache: false,
             syncs_directory: false,
+            is_recovery_unclaimed: false,
             clocks: bounds.min().map(|ppm| ClockBound {
                 ppm,
                 key: find_lease_key(scenario, ppm),
@@ -163,6 +166,15 @@ impl Assumptions {
         self
     }
 
+    /// Says whether a hosted program claims to recover from its files. If not, a swarm of edition 3 treats it as
+    /// [volatile](SystemShape::volatile). A scenario that asks for crashes still holds it to every property.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn claim_recovery(mut self, is_claimed: bool) -> Self {
+        self.is_recovery_unclaimed = !is_claimed;
+        self
+    }
+
     /// Adds what the system is.
     #[doc(hidden)]
     #[must_use]
@@ -206,6 +218,10 @@ impl Assumptions {
     /// Returns whether the loss is survived, or would be with other settings.
     pub(crate) fn may_survive(&self, loss: DataLoss) -> bool {
         self.survives(loss) || self.remedies.contains_key(&loss)
+    }
+
+    pub(crate) fn claims_recovery(&self) -> bool {
+        !self.is_recovery_unclaimed && !self.shape.is_volatile()
     }
 
     pub(crate) fn survives_cache(&self) -> bool {

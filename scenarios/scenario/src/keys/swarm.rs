@@ -70,11 +70,11 @@ pub(super) fn declare_swarm_extensions(keys: &mut Keys<'_>, scenario: &mut Scena
     .flag(&mut extensions.is_swarm_unbounded, false)?;
     keys.key(
         "edition",
-        "the set of fault classes: 2 adds the newer ones, and leaves out those that do not apply to the system; with \
-         1, old seeds give the same runs as before",
+        "the set of fault classes: 2 adds the newer ones, and leaves out those that do not apply to the system; 3 \
+         does that to a list of `classes` too; with 1, old seeds give the same runs as before",
     )
     .added_later()
-    .count(&mut extensions.swarm_edition, 1, 1..=2)?;
+    .count(&mut extensions.swarm_edition, 1, 1..=3)?;
     keys.key(
         "turnover",
         "the share of seeds in which leaders change all the time, at a pace measured from the system itself",

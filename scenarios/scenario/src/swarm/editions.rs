@@ -2,7 +2,8 @@
 //!
 //! Edition 1 draws the same classes for every system, and takes back what does not fit afterwards (`within`). For a
 //! system that is not like Raft, that leaves many seeds with few faults. Edition 2 has more classes, and leaves out
-//! beforehand those that the system has no use for.
+//! beforehand those that the system has no use for. Edition 3 does so even if the file lists its classes, so that one
+//! file suits both the systems that recover from their disks and those that do not.
 
 use crate::assumptions::{Assumptions, DataLoss};
 use crate::parameters::Parameters;
@@ -35,6 +36,21 @@ const OF_THE_SECOND: &[&str] = &[
     "directory-sync",
     "aimed-rot",
     "aimed-lie",
+];
+
+/// The plain restarts and faults of disks. Other classes restart nodes among other things, which `within` takes back.
+const OF_RECOVERY: &[&str] = &[
+    "crash",
+    "power-loss",
+    "crash-at-disk",
+    "torn-writes",
+    "reordered-writes",
+    "slow-disk",
+    "disk-stall",
+    "sync-error",
+    "kill",
+    "phantom",
+    "directory-sync",
 ];
 
 /// What a system must have for a class to be of use.
@@ -97,16 +113,36 @@ pub(super) fn list_classes(scenario: &Scenario, swarm: &Swarm) -> Vec<(usize, &'
         classes.retain(|(_, class)| listed.iter().any(|name| name == class.name));
     } else if scenario.swarm_edition() == 1 {
         classes.retain(|(_, class)| class.edition() == 1 && (swarm.pairwise || !class.is_opt_in()));
-    } else {
-        // No seed's own parameters, since all seeds of a pairwise swarm must share one design.
-        let assumptions = Assumptions::find(scenario, &Parameters::new(scenario, 0));
+    }
+    let follows_claims = match scenario.swarm_edition() {
+        1 => false,
+        2 => swarm.classes.is_none(),
+        _ => true,
+    };
+    if follows_claims {
+        let assumptions = find_assumptions(scenario);
         let mut is_unsuited = vec![false; CLASSES.len()];
         for (index, need) in &*NEEDS_BY_INDEX {
             is_unsuited[*index] |= !need.is_met(scenario, &assumptions);
         }
         classes.retain(|(index, _)| !is_unsuited[*index]);
     }
+    if rules_out_restarts(scenario) {
+        classes.retain(|(_, class)| !OF_RECOVERY.contains(&class.name));
+    }
     classes
+}
+
+/// Returns whether the swarm's edition restarts no node, because the system has not claimed to recover.
+pub(super) fn rules_out_restarts(scenario: &Scenario) -> bool {
+    scenario.swarm_edition() >= 3
+        && !scenario.settings.extensions.is_swarm_unbounded
+        && !find_assumptions(scenario).claims_recovery()
+}
+
+fn find_assumptions(scenario: &Scenario) -> Assumptions {
+    // No seed's own parameters, since all seeds of a pairwise swarm must share one design.
+    Assumptions::find(scenario, &Parameters::new(scenario, 0))
 }
 
 /// [`NEEDS`] with each class's index in [`CLASSES`], so that no seed has to compare their names.

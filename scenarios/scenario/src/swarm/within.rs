@@ -11,6 +11,7 @@ use crate::spec::flips::Flip;
 use crate::spec::log;
 use crate::spec::scenario::Scenario;
 use crate::spec::setting::SettingValue;
+use crate::swarm::editions;
 
 /// The drawn values that an assumption may be about, apart from the system's settings. Each function puts back the
 /// file's value.
@@ -73,7 +74,10 @@ pub(super) fn withdraw_idle_triggers(drawn: &mut Scenario) {
 
 /// Takes back as much of `drawn` as breaks an assumption. `given` is the scenario that it was drawn from.
 pub(super) fn cut_back(drawn: &mut Scenario, given: &Scenario, seed: u64) {
-    let shape = drawn.system_shape();
+    let mut shape = drawn.system_shape();
+    if editions::rules_out_restarts(given) {
+        shape = shape.volatile();
+    }
     if shape.is_diskless() {
         let victim = seed % u64::from(drawn.cluster.nodes.smallest());
         shape.limit_restarts(drawn, given.faults.len(), victim as u32);

@@ -35,6 +35,21 @@ const COMPANIONS: [(&str, u32); 4] = [
     ("torn-writes", 20),
 ];
 
+/// The further companions in edition 3. No pattern has these faults, and at the rate of the other classes two of them
+/// would meet once in 10,000 seeds.
+const LATER_COMPANIONS: [&str; 9] = [
+    "crash-at-disk",
+    "reordered-writes",
+    "slow-disk",
+    "disk-stall",
+    "sync-error",
+    "kill",
+    "phantom",
+    "directory-sync",
+    "cut-clients",
+];
+const LATER_COMPANION_PERCENT: u32 = 10;
+
 /// The percentage of seeds that have any one other class. More would often leave the cluster without any leader.
 const OTHERS: u32 = 1;
 
@@ -52,10 +67,7 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
     let theme = own_theme.unwrap_or_else(|| Theme::draw_mixture(&mut draws));
     pace.failover = pace.failover.max(theme.seconds_min * SECOND);
     let mut classes = allowed.clone();
-    classes.retain(|class| {
-        let companion = COMPANIONS.iter().find(|(name, _)| name == class);
-        draws.chance(companion.map_or(OTHERS, |(_, percent)| *percent) * PERCENT)
-    });
+    classes.retain(|class| draws.chance(find_percentage(class, given.swarm_edition()) * PERCENT));
 
     // The settings of the cluster are drawn as for any seed. Its size and its clients are not.
     let mask = masks::apply(scenario, &classes, &mut draws, &mut Draws::new(seed, "swarm-masks", 1));
@@ -95,6 +107,15 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, mut pace: 
     turnover.draw_clients();
     turnover.draw_values();
     turnover.draw_faults();
+}
+
+/// Returns the percentage of seeds that have a class beside their pattern of faults.
+fn find_percentage(class: &str, edition: u32) -> u32 {
+    if edition >= 3 && LATER_COMPANIONS.contains(&class) {
+        return LATER_COMPANION_PERCENT;
+    }
+    let companion = COMPANIONS.iter().find(|(name, _)| *name == class);
+    companion.map_or(OTHERS, |(_, percent)| *percent)
 }
 
 /// One seed while it is drawn.
