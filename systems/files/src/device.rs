@@ -60,6 +60,7 @@ pub struct Controller {
     tokens: u64,
     /// When the disk last reported an error.
     pub failed_at: Option<LocalTime>,
+    has_written: bool,
 }
 
 impl Device {
@@ -82,6 +83,11 @@ impl Device {
 }
 
 impl Controller {
+    /// Returns whether any file has been written.
+    pub fn has_written(&self) -> bool {
+        self.has_written
+    }
+
     /// Carries out the operation that waits in `device`, and returns whether the task can go on at once.
     pub fn serve<P: Process>(&mut self, device: &Device, ctx: &mut Context<'_, P>) -> bool {
         let mut slot = device.slot();
@@ -103,7 +109,10 @@ impl Controller {
                     Ok(Outcome::Bytes(file.read(offset, len as usize)))
                 };
             }
-            Operation::Write(file, offset, bytes) => ctx.file(file).write(offset, &bytes),
+            Operation::Write(file, offset, bytes) => {
+                self.has_written = true;
+                ctx.file(file).write(offset, &bytes);
+            }
             Operation::Rename(from, to) => _ = ctx.file(from).rename(to),
             Operation::Exchange(one, other) => {
                 if ctx.file(one).exchange(other) {

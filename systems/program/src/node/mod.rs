@@ -40,6 +40,7 @@ use simulator::Endpoint;
 use simulator::trace::LogLevel;
 use squall_engine::machine::{self, Identity};
 use squall_engine::prelude::*;
+use squall_engine::system::binding;
 use squall_files::{Controller, Device, FileError, Files, Names, SCRATCH};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -53,11 +54,16 @@ const LINES_A_SECOND_MAX: usize = 200_000;
 /// The length beyond which a line of standard error is logged without waiting for its end.
 const LOG_LINE_BYTES_MAX: usize = 1 << 16;
 
+const UNTESTED_FILES: &str = "a node writes files, but the default scenarios never restart it. If it recovers from \
+                              them, add --set system.durable=true";
+
 /// What the nodes of one run have in common.
 #[derive(Clone)]
 pub(crate) struct NodeConfig {
     program: Result<(Settings, Arc<Source>), String>,
     clients: u16,
+    /// Whether the first write to a file draws the warning [`UNTESTED_FILES`].
+    warns_of_files: bool,
     /// What the wall clock reads when the run begins, in nanoseconds since 1970.
     date: u64,
     /// The machine of each node.
@@ -100,7 +106,12 @@ impl NodeConfig {
         let machines: Arc<[Identity]> = (0..cluster.nodes())
             .map(|node| Identity::new(cluster, Endpoint::Node(NodeId(node)), 0, None))
             .collect();
+        // A user who has chosen other scenarios than the default ones has also chosen their faults.
+        let warns_of_files = settings
+            .as_ref()
+            .is_ok_and(|settings| !settings.is_durable && settings.must_survive(&cluster.scenario.name));
         Self {
+            warns_of_files,
             program: settings.and_then(|settings| Ok((settings, Source::load(settings.program, &machines[0])?))),
             date: machine::read_date(cluster).as_nanos() as u64,
             machines,
@@ -327,9 +338,13 @@ impl Node {
         if let Some(guest) = &mut self.guest {
             guest.begin_event(self.clocks);
         }
+        let had_written = self.disk.has_written();
         if let Err(fault) = self.deliver_calls(ctx).and_then(|()| self.run_guest(ctx)) {
             self.guest = None;
             self.fault = Some(fault);
+        }
+        if self.config.warns_of_files && !had_written && self.disk.has_written() {
+            binding::warn_once(UNTESTED_FILES);
         }
     }
 
