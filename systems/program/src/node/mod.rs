@@ -33,7 +33,7 @@ use calls::Calls;
 use disk_service::DiskService;
 use failure::{Fault, LastWords};
 use line::{Envelope, Words, parse_name};
-use reports::Reports;
+use reports::{Reports, Slot};
 use serde_json::{Value, json};
 use services::Services;
 use simulator::Endpoint;
@@ -86,8 +86,8 @@ struct Shared {
     has_messages: bool,
     /// The nodes that have reported a log.
     with_logs: BTreeSet<NodeId>,
-    /// For each index, the first node that has reported a decided value, and that value.
-    decided: BTreeMap<u64, (NodeId, Value)>,
+    /// For each index or key, the first node that has reported a decided value, and that value.
+    decided: BTreeMap<Slot, (NodeId, Value)>,
 }
 
 impl NodeConfig {

@@ -37,7 +37,9 @@ enum Report {
         text: String,
     },
     Decide {
-        index: u64,
+        index: Option<u64>,
+        /// Any JSON, since beside an index it is a spare field.
+        key: Option<Value>,
         value: Option<Value>,
     },
     Recovered {
@@ -74,6 +76,13 @@ enum Report {
         voters: Vec<String>,
         learners: Option<Vec<String>>,
     },
+}
+
+/// What a decision is about.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Slot {
+    Index(u64),
+    Key(String),
 }
 
 /// An entry of a log, or the last one in a snapshot.
@@ -189,10 +198,24 @@ impl Reports {
             Report::State { state } => self.state = Some(state),
             Report::Event { name, fields } => ctx.trace(shared.words.admit(&name, "event"), || fields),
             Report::Fail { text } => return Err(Objection::Failed(text)),
-            Report::Decide { index, value } => {
+            Report::Decide {
+                index: Some(index),
+                value,
+                ..
+            } => {
                 self.reached = self.reached.max(index);
                 // Without a value, the report only shows progress, and there is nothing to compare with other nodes.
-                return value.map_or(Ok(()), |value| shared.decide(index, &value, ctx));
+                return value.map_or(Ok(()), |value| shared.decide(Slot::Index(index), &value, ctx));
+            }
+            // Keys have no order, so they say nothing of how far the node is.
+            Report::Decide {
+                key: Some(Value::String(key)),
+                value: Some(value),
+                ..
+            } => return shared.decide(Slot::Key(key), &value, ctx),
+            Report::Decide { .. } => {
+                let what = "`decide` needs an `index`, or a text as `key` and a `value` other than null";
+                return Err(Objection::Unfit(what.to_owned()));
             }
             // All others are about the log, except that a role may be just a label.
             report => {
@@ -407,10 +430,16 @@ impl<T: Reporter> Reporter for BootOnce<'_, T> {
 }
 
 impl Shared {
-    /// Records that the node of `ctx` has decided on `value` for `index`. Fails if an earlier decision differs.
-    fn decide<P: Process>(&mut self, index: u64, value: &Value, ctx: &mut Context<'_, P>) -> Result<(), Objection> {
-        ctx.trace("decide", || serde_json::json!({ "index": index, "value": value }));
-        let (first, before) = self.decided.entry(index).or_insert_with(|| (ctx.id(), value.clone()));
+    /// Records that the node of `ctx` has decided on `value` for `slot`. Fails if an earlier decision differs.
+    fn decide<P: Process>(&mut self, slot: Slot, value: &Value, ctx: &mut Context<'_, P>) -> Result<(), Objection> {
+        ctx.trace("decide", || match &slot {
+            Slot::Index(index) => serde_json::json!({ "index": index, "value": value }),
+            Slot::Key(key) => serde_json::json!({ "key": key, "value": value }),
+        });
+        let Some((first, before)) = self.decided.get(&slot) else {
+            self.decided.insert(slot, (ctx.id(), value.clone()));
+            return Ok(());
+        };
         if before == value {
             return Ok(());
         }
@@ -425,8 +454,12 @@ impl Shared {
         let skipped = common_prefix.saturating_sub(40);
         let value = excerpt(&value, skipped);
         let before = excerpt(&before, skipped);
+        let place = match slot {
+            Slot::Index(index) => format!("at index {index}"),
+            Slot::Key(key) => format!("for the key {}", excerpt(&Value::String(key).to_string(), 0)),
+        };
         Err(Objection::Differs(format!(
-            "decided {value} at index {index}, where {first} has decided {before}"
+            "decided {value} {place}, where {first} has decided {before}"
         )))
     }
 }

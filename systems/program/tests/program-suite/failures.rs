@@ -181,6 +181,25 @@ fn a_decision_must_not_change() {
 }
 
 #[test]
+fn a_decision_may_have_a_text_key() {
+    let decide = |key, value| json!({ "type": "decide", "key": key, "value": value });
+    // Beside an index, `key` is a spare field, which a released node may have.
+    let by_index = json!({ "type": "decide", "index": 1, "key": "1", "value": 7 });
+    let agrees = |guest: Guest| {
+        guest
+            .send("squall", &decide("1", 5))
+            .send("squall", &decide("vote", 6))
+            .send("squall", &by_index)
+    };
+    run(&agrees(Guest::new()).echo(), "--set cluster.nodes=3").passes();
+    let differs = |guest| agrees(guest).send("squall", &decide("vote", 5));
+    assert_fails_at_request(differs, "", exit::SAFETY, "program/decisions-differ")
+        .says(r#"decided 5 for the key \"vote\", where n0 has decided 6"#);
+    let without_value = Guest::new().send("squall", &json!({ "type": "decide", "key": "vote" }));
+    run(&without_value.echo(), "").says("`decide` needs an `index`, or a text as `key`");
+}
+
+#[test]
 fn a_type_of_reply_that_never_says_what_it_answers_is_named() {
     let run_with = |kind: &str| {
         let guest = Guest::new().repeat(3, Guest::serve);
