@@ -65,6 +65,8 @@ pub use crate::spec::settings::{NodeOverrides, Settings};
 pub use crate::spec::source::ScenarioSource;
 pub use crate::spec::target::{Side, Target};
 #[doc(hidden)]
+pub use crate::syntax::choices::NamedChoices;
+#[doc(hidden)]
 pub use crate::syntax::document::line_of;
 #[doc(hidden)]
 pub use crate::syntax::error::SKIP_ALSO;

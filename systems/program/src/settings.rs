@@ -133,7 +133,7 @@ const fn threshold(name: &'static str, about: &'static str) -> Setting {
     Setting::duration_or_off(name, (1, HOUR), about).fixed().added_later()
 }
 
-pub(crate) const ALL: [Setting; 23] = [
+pub(crate) const ALL: [Setting; 24] = [
     PROGRAM,
     WORKLOAD,
     SHA256,
@@ -157,6 +157,7 @@ pub(crate) const ALL: [Setting; 23] = [
     LATENCY_MAX,
     STABLE_MEDIAN,
     STABLE_MAX,
+    Setting::CHOICES,
 ];
 
 /// What the figures of a run must stay below. Times are in nanoseconds.
@@ -356,7 +357,17 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
     let recorded = read_word(scenario, &SHA256);
     let draw = Parameters::new(scenario, 0);
     let first_node = Identity::new(&Cluster::new(scenario, &draw), Endpoint::Node(NodeId(0)), 0, None);
-    let found = Source::load(program, &first_node)?;
+    let choices = scenario.named_choices();
+    // A stored run may be replayed with other arguments, of which `bind_program` warns.
+    if origin == Origin::Scenario
+        && let Some(name) = choices.find_unused(&[program])
+    {
+        return Err(format!(
+            "`system.choices` lists `{name}`, but no argument of --program has {{{name}}}: add one, such as \
+             --{name}={{{name}}}"
+        ));
+    }
+    let found = Source::load(program, &choices, &first_node)?;
     set_word(scenario, &SHA256, &found.sha256);
     if recorded.is_empty() || recorded == found.sha256 {
         return Ok(arguments_warning);

@@ -9,17 +9,32 @@ use sha2::{Digest as _, Sha256};
 use squall_base::shell::quote;
 use squall_base::{originals, plain};
 use squall_engine::machine::Identity;
+use squall_engine::scenario::NamedChoices;
 use squall_engine::system::binding;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io::Read as _;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 const MODULE_BYTES_MAX: u64 = 256 << 20;
 
-/// A program that is ready to start.
+/// The most further variants of a program that stay ready. Each of a command has idle processes of its own.
+const VARIANTS_MAX: usize = 8;
+
+/// A program that has been compiled or tried out.
 pub(crate) struct Source {
     pub sha256: String,
+    /// The module or the command, and its arguments with the placeholders of `system.choices`.
+    words: Vec<String>,
+    /// The variant that was compiled or tried out.
+    first: Arc<Variant>,
+    /// The others, oldest first.
+    variants: Mutex<VecDeque<Arc<Variant>>>,
+}
+
+/// A program with one value for each of its choices, ready to start.
+pub(crate) struct Variant {
+    words: Vec<String>,
     form: Form,
 }
 
@@ -30,14 +45,14 @@ enum Form {
 }
 
 impl Source {
-    /// Loads a program, once for the whole process. If it must be tried out, that is done on `machine`.
-    pub(crate) fn load(text: &str, machine: &Identity) -> Result<Arc<Self>, String> {
+    /// Loads a program, once for the whole process. If it must be tried out, that is done with `choices` on `machine`.
+    pub(crate) fn load(text: &str, choices: &NamedChoices, machine: &Identity) -> Result<Arc<Self>, String> {
         static LOADED: Mutex<BTreeMap<String, Result<Arc<Source>, String>>> = Mutex::new(BTreeMap::new());
         let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = loaded.get(text) {
             return known.clone();
         }
-        let source = Self::read(text, machine).map(Arc::new).map_err(|what| {
+        let source = Self::read(text, choices, machine).map(Arc::new).map_err(|what| {
             // The error names a command in full, but a module without its arguments, which cannot be at fault.
             let first = split(text).and_then(|words| words.into_iter().next());
             let module = first.filter(|first| is_module(Path::new(first)));
@@ -48,17 +63,17 @@ impl Source {
     }
 
     /// Compiles the module that `text` names, or tries out its command, and hashes its files.
-    fn read(text: &str, machine: &Identity) -> Result<Self, String> {
+    fn read(text: &str, choices: &NamedChoices, machine: &Identity) -> Result<Self, String> {
         let words = split(text).ok_or("a quotation mark is not closed")?;
-        let (first, arguments) = words.split_first().ok_or("no program is named")?;
-        note_files(&words);
+        let first = words.first().ok_or("no program is named")?;
+        let filled = fill_arguments(&words, choices);
+        note_files(&filled);
         let path = Path::new(first);
         if is_module(path) {
             let bytes = read_module(path)?;
-            return Ok(Self {
-                sha256: format_hash(Sha256::new_with_prefix(&bytes)),
-                form: Form::Module(wasm::Module::compile(&bytes, arguments)?),
-            });
+            let form = Form::Module(wasm::Module::compile(&bytes, &filled[1..])?);
+            let sha256 = format_hash(Sha256::new_with_prefix(&bytes));
+            return Ok(Self::new(sha256, words, Variant { words: filled, form }));
         }
         // A command that comes from a scenario or a stored run, and not from the command line, is not trusted.
         if binding::find_given("program") != Some(text) {
@@ -68,17 +83,50 @@ impl Source {
                 plain::line(&quote(text))
             ));
         }
-        // A bare name is looked up in `PATH`, which is not what somebody means who names a file.
-        let mut command = words.clone();
-        if path.is_file() && !first.contains('/') {
-            command[0] = format!("./{first}");
-        }
-        Ok(Self {
-            sha256: hash_files(&words),
-            form: open_command(command, machine)?,
-        })
+        // The hash must be the same for every draw, so it leaves out a file whose name has a placeholder.
+        let sha256 = hash_files(&words);
+        let form = open_command(to_command(&filled), machine)?;
+        Ok(Self::new(sha256, words, Variant { words: filled, form }))
     }
 
+    fn new(sha256: String, words: Vec<String>, first: Variant) -> Self {
+        Self {
+            sha256,
+            words,
+            first: Arc::new(first),
+            variants: Mutex::default(),
+        }
+    }
+
+    /// Returns the program with the arguments of one run. It is neither compiled nor tried out again.
+    pub(crate) fn choose(&self, choices: &NamedChoices) -> Result<Arc<Variant>, String> {
+        let words = fill_arguments(&self.words, choices);
+        if words == self.first.words {
+            return Ok(Arc::clone(&self.first));
+        }
+        let variants = self.variants.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = variants.iter().find(|variant| variant.words == words) {
+            return Ok(Arc::clone(known));
+        }
+        // Other threads must not wait while an interpreter starts.
+        drop(variants);
+        note_files(&words);
+        let form = match &self.first.form {
+            Form::Module(module) => Form::Module(module.with_arguments(&words[1..])),
+            Form::Command(_) => Form::Command(lockstep::Pool::untried(to_command(&words))),
+            Form::Wrapped(_) => Form::Wrapped(wrapped::open_untried(&to_command(&words))?),
+        };
+        let variant = Arc::new(Variant { words, form });
+        let mut variants = self.variants.lock().unwrap_or_else(PoisonError::into_inner);
+        if variants.len() == VARIANTS_MAX {
+            variants.pop_front();
+        }
+        variants.push_back(Arc::clone(&variant));
+        Ok(variant)
+    }
+}
+
+impl Variant {
     pub(crate) fn is_lockstep(&self) -> bool {
         matches!(self.form, Form::Command(_))
     }
@@ -91,6 +139,24 @@ impl Source {
             Form::Wrapped(program) => Box::new(program.start(&boot)),
         }
     }
+}
+
+/// Fills in all words but the first: no choice decides which module or command is started.
+fn fill_arguments(words: &[String], choices: &NamedChoices) -> Vec<String> {
+    let mut filled = words.to_vec();
+    for argument in &mut filled[1..] {
+        *argument = choices.fill(argument);
+    }
+    filled
+}
+
+/// A bare name is looked up in `PATH`, which is not what somebody means who names a file.
+fn to_command(words: &[String]) -> Vec<String> {
+    let mut command = words.to_vec();
+    if Path::new(&words[0]).is_file() && !words[0].contains('/') {
+        command[0] = format!("./{}", words[0]);
+    }
+    command
 }
 
 /// Chooses how to run a command. An ordinary node in Python or JavaScript gets a wrapper that simulates its clocks. Any

@@ -33,6 +33,10 @@ impl<S: System> Run<'_, S> {
             // No fault could excuse these.
             FailureKind::Inconclusive | FailureKind::Harness | FailureKind::NonDeterminism => return,
         };
+        // A small limit of the program's own may be what has brought the bug within reach.
+        if let Some(note) = self.scenario.named_choices().describe() {
+            add_sentence(text, &note);
+        }
         for note in self.describe_disk_losses() {
             add_sentence(text, &note);
         }

@@ -9,6 +9,7 @@ use crate::spec::known::KnownNames;
 use crate::spec::named::{node_names, parse_node};
 use crate::spec::scenario::Scenario;
 use crate::spec::setting::{Setting, SettingKind, SettingValue};
+use crate::syntax::choices::NamedChoices;
 use crate::syntax::date;
 use crate::syntax::error::{ReadError, Result, shown};
 use crate::syntax::section::{Section, numbered};
@@ -54,6 +55,18 @@ pub(crate) fn declare_setting(keys: &mut Keys<'_>, setting: &Setting, current: S
             Some((text, _)) => SettingValue::Word(names::intern(text)),
             None => default,
         },
+        (SettingKind::Choices, default) => {
+            let example = "\"batch=64,1,4 snapshot=1000,5\"";
+            let Some((text, mark)) = key.text(None, example)? else {
+                return Ok(default);
+            };
+            let text = names::intern(text);
+            if let Err(what) = NamedChoices::parse(text) {
+                let what = format!("`{}` {what}", setting.path());
+                return Err(ReadError::unfit(mark, what, format!("write lists such as {example}")));
+            }
+            SettingValue::Word(text)
+        }
         (SettingKind::Date, SettingValue::Word(default)) if key.pass() == Pass::Describe => {
             key.describe(Form::Text, default);
             SettingValue::Word(default)

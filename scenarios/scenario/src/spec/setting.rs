@@ -42,6 +42,8 @@ pub(crate) enum SettingKind {
     Text,
     /// A date, held as a [`SettingValue::Word`].
     Date,
+    /// The text of [`NamedChoices`](crate::format::NamedChoices), held as a [`SettingValue::Word`].
+    Choices,
     Number(SettingUnit, u64, u64),
     /// A number, or `"off"`.
     NumberOrOff(SettingUnit, u64, u64),
@@ -81,6 +83,15 @@ pub enum SettingValue {
 }
 
 impl Setting {
+    /// `system.choices`, for a system whose nodes are programs with arguments.
+    #[doc(hidden)]
+    pub const CHOICES: Self = Self::of(
+        "choices",
+        SettingKind::Choices,
+        SettingValue::Word(""),
+        "lists such as 'batch=64,1,4 snapshot=1000,5'; each seed draws the value that replaces {batch} in the arguments",
+    ).fixed().added_later();
+
     const fn of(name: &'static str, form: SettingKind, default: SettingValue, about: &'static str) -> Self {
         Self {
             name,

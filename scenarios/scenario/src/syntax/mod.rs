@@ -1,5 +1,6 @@
 //! TOML with source locations, numbers with units, and errors that show their place. It declares no key.
 
+pub(crate) mod choices;
 pub(crate) mod date;
 pub(crate) mod document;
 pub(crate) mod error;

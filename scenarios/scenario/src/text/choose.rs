@@ -1,9 +1,12 @@
 //! Chooses one value from each list of a scenario, by writing the scenario and reading it with those values.
 
 use crate::spec::scenario::{Alternatives, Scenario};
+use crate::spec::setting::{Setting, SettingKind, SettingValue};
+use crate::syntax::choices::NamedChoices;
 use crate::syntax::error::ScenarioError;
 use crate::text::derived::reread;
 use simulator::Stream;
+use squall_base::names;
 use std::borrow::Cow;
 
 /// The most combinations that are searched for warnings.
@@ -23,11 +26,29 @@ impl Scenario {
             };
             stream.below(list.options.len() as u64) as usize
         };
-        if self.alternatives.is_empty() {
-            return Ok(Cow::Borrowed(self));
+        let mut chosen = Cow::Borrowed(self);
+        if !self.alternatives.is_empty() {
+            chosen = Cow::Owned(self.choose(&format!("{} as drawn by seed {seed:#018x}", self.name), draw)?);
         }
-        self.choose(&format!("{} as drawn by seed {seed:#018x}", self.name), draw)
-            .map(Cow::Owned)
+        if let Some(drawn) = chosen.named_choices().draw(seed) {
+            chosen
+                .to_mut()
+                .set(&Setting::CHOICES, SettingValue::Word(names::intern(&drawn)));
+        }
+        Ok(chosen)
+    }
+
+    /// Returns the lists of `system.choices`. In the scenario of a run, each has one value.
+    #[doc(hidden)]
+    pub fn named_choices(&self) -> NamedChoices {
+        // It is found by its kind, since a user's system may have a setting of the same name.
+        let mut settings = self.known.settings.iter();
+        let setting = settings.find(|setting| matches!(setting.form, SettingKind::Choices));
+        match setting.map(|setting| self.setting(setting)) {
+            // The text was checked when the scenario was read.
+            Some(SettingValue::Word(text)) => NamedChoices::parse(text).unwrap_or_default(),
+            _ => NamedChoices::default(),
+        }
     }
 
     /// Returns the scenario with each combination of its lists. If there are more than [`LISTED_MAX`], it returns those

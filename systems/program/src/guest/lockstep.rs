@@ -61,6 +61,12 @@ impl Pool {
         Ok(Arc::new(Self { command, idle }))
     }
 
+    /// Returns an empty pool for a command that has passed that check with other arguments.
+    pub(crate) fn untried(command: Vec<String>) -> Arc<Self> {
+        let idle = Mutex::default();
+        Arc::new(Self { command, idle })
+    }
+
     /// Begins a boot, with an idle child if there is one. Nothing is sent before the first step.
     pub(crate) fn start(self: &Arc<Self>, boot: &Boot) -> Lockstep {
         // The seed is cut to 53 bits, which even a parser that reads numbers as floats keeps exactly.

@@ -24,7 +24,7 @@ pub(crate) use line::Line;
 
 use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop};
 use crate::settings::Settings;
-use crate::source::Source;
+use crate::source::{Source, Variant};
 use crate::text::quote;
 use crate::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE};
 use crate::workload::ledger::Ledger;
@@ -60,7 +60,7 @@ const UNTESTED_FILES: &str = "a node writes files, but the default scenarios nev
 /// What the nodes of one run have in common.
 #[derive(Clone)]
 pub(crate) struct NodeConfig {
-    program: Result<(Settings, Arc<Source>), String>,
+    program: Result<(Settings, Arc<Variant>), String>,
     clients: u16,
     /// Whether the first write to a file draws the warning [`UNTESTED_FILES`].
     warns_of_files: bool,
@@ -110,9 +110,14 @@ impl NodeConfig {
         let warns_of_files = settings
             .as_ref()
             .is_ok_and(|settings| !settings.is_durable && settings.must_survive(&cluster.scenario.name));
+        let choices = cluster.scenario.named_choices();
+        let program = settings.and_then(|settings| {
+            let source = Source::load(settings.program, &choices, &machines[0])?;
+            Ok((settings, source.choose(&choices)?))
+        });
         Self {
+            program,
             warns_of_files,
-            program: settings.and_then(|settings| Ok((settings, Source::load(settings.program, &machines[0])?))),
             date: machine::read_date(cluster).as_nanos() as u64,
             machines,
             clients: cluster.clients(),
@@ -195,7 +200,7 @@ impl Process for Node {
         let files = Files::new(&names, SCRATCH[0]);
         let identity = config.machines[id.index()].clone().at_boot(ctx.boots());
         // In lock-step, `now` is a clock of the protocol and not of the machine. Nodes rely on where it begins.
-        let is_lockstep = config.program.as_ref().is_ok_and(|(_, source)| source.is_lockstep());
+        let is_lockstep = config.program.as_ref().is_ok_and(|(_, variant)| variant.is_lockstep());
         let uptime = if identity.is_first_edition || is_lockstep {
             SECOND
         } else {
@@ -228,8 +233,8 @@ impl Process for Node {
             fault: None,
         };
         match &config.program {
-            Ok((settings, source)) => {
-                node.guest = Some(source.start(Boot {
+            Ok((settings, variant)) => {
+                node.guest = Some(variant.start(Boot {
                     name: id.to_string(),
                     identity,
                     random: Stream::new(seed, "program-guest", stream_index),

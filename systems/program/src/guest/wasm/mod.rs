@@ -123,6 +123,15 @@ impl Module {
         })
     }
 
+    /// Returns the same compiled module with other arguments after its name.
+    pub(crate) fn with_arguments(&self, arguments: &[String]) -> Self {
+        Self {
+            linked: self.linked.clone(),
+            arguments: [&self.arguments[..1], arguments].concat(),
+            is_go: self.is_go,
+        }
+    }
+
     pub(crate) fn start(&self, boot: Boot) -> Instance {
         let port = Arc::new(Mutex::new(Port::default()));
         let state = State::new(boot, self.arguments.clone(), self.is_go, Arc::clone(&port));

@@ -17,7 +17,7 @@ mod step;
 mod trial;
 
 pub(crate) use invocation::Invocation;
-pub(crate) use trial::{Finding, examine};
+pub(crate) use trial::{Finding, examine, open_untried};
 
 use super::child::{Child, count_step};
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};

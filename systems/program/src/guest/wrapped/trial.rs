@@ -70,6 +70,14 @@ pub(crate) fn examine(invocation: &Invocation, machine: &Identity) -> Result<Fin
     result.map(Finding::Ordinary)
 }
 
+/// Prepares a node that has proved to be an ordinary one with other arguments.
+pub(crate) fn open_untried(command: &[String]) -> Result<Arc<Program>, String> {
+    let invocation = Invocation::recognise(command).filter(|invocation| invocation.early.is_empty());
+    let invocation = invocation.ok_or("a choice changes how its interpreter starts; put choices after the script")?;
+    let mut output = Output::default();
+    Program::open(invocation, &mut output).map_err(|ending| explain(ending, &output))
+}
+
 /// Decides on a node that has ended before it showed its kind. `as_ordinary` holds unless it speaks lock-step.
 fn settle(invocation: &Invocation, as_ordinary: Result<Arc<Program>, String>) -> Result<Finding, String> {
     match (rehearse(invocation)?, as_ordinary) {
