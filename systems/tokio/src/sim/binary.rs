@@ -3,15 +3,25 @@
 use super::error::Error;
 use super::message::{Message, is_guest, tell};
 use serde_json::Value;
+use squall_engine::scenario::NamedChoices;
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::OnceLock;
 
 /// Beginnings of the variables by which Cargo tells a test about its own package. Some build scripts run again if these
 /// change, which would compile their crates anew after each ordinary build.
 const OF_THIS_PACKAGE: [&str; 4] = ["CARGO_MANIFEST_", "CARGO_PKG_", "CARGO_BIN_", "OUT_DIR"];
+
+/// In a host's own process, the choices that fill a binary's placeholders.
+static CHOICES: OnceLock<NamedChoices> = OnceLock::new();
+
+/// Sets the choices for the binary that this process may become.
+pub(super) fn adopt_choices(choices: NamedChoices) {
+    CHOICES.get_or_init(|| choices);
+}
 
 /// An executable with its arguments, variables and files. It needs no change, and none of Squall's code.
 ///
@@ -23,6 +33,9 @@ const OF_THIS_PACKAGE: [&str; 4] = ["CARGO_MANIFEST_", "CARGO_PKG_", "CARGO_BIN_
 /// ```
 ///
 /// It gets only the variables that are given here, and `HOME=/`. Its working directory is the root of its own disk.
+///
+/// After `Sim::set("system.choices", "batch=64,1,4")`, each seed draws one of these values. It replaces `{batch}` in
+/// the arguments, the values of variables and the text files of all binaries.
 #[derive(Clone, Debug)]
 #[must_use = "give it to `Sim::binary`, or call `exec`"]
 #[non_exhaustive]
@@ -103,13 +116,14 @@ impl Binary {
             return Err(crate::machine::refuse_call("exec", advice).into());
         }
         for (path, contents) in &self.files {
-            put_file(path, contents).map_err(|error| format!("cannot write {}: {error}", path.display()))?;
+            let contents = str::from_utf8(contents).map_or_else(|_| contents.clone(), |text| fill(text).into_bytes());
+            put_file(path, &contents).map_err(|error| format!("cannot write {}: {error}", path.display()))?;
         }
         let mut command = Command::new(&self.path);
         command
-            .args(&self.arguments)
+            .args(self.arguments.iter().map(|argument| fill_word(argument)))
             .env_clear()
-            .envs(self.variables.iter().cloned());
+            .envs(self.variables.iter().map(|(name, value)| (name, fill_word(value))));
         let error = replace_process(&mut command, &self.path);
         // That is no finding about the program, so it ends the run without a verdict.
         tell(&Message::Refused {
@@ -121,6 +135,29 @@ impl Binary {
         });
         Err(error.into())
     }
+
+    /// Returns the texts that may have placeholders.
+    pub(super) fn list_texts(&self) -> impl Iterator<Item = &str> {
+        let words = self
+            .arguments
+            .iter()
+            .chain(self.variables.iter().map(|(_, value)| value));
+        let files = self
+            .files
+            .iter()
+            .filter_map(|(_, contents)| str::from_utf8(contents).ok());
+        words.filter_map(|word| word.to_str()).chain(files)
+    }
+}
+
+fn fill(text: &str) -> String {
+    CHOICES
+        .get()
+        .map_or_else(|| text.to_owned(), |choices| choices.fill(text))
+}
+
+fn fill_word(word: &OsStr) -> OsString {
+    word.to_str().map_or_else(|| word.to_owned(), |text| fill(text).into())
 }
 
 #[cfg(unix)]

@@ -66,6 +66,8 @@ pub(crate) fn register(service: &'static dyn AnyService, plan: Option<&'static P
         settings: [
             service.settings(),
             &settings::list(service.has_own_processes() || has_binary),
+            // A `Service` declares settings of its own instead, and one of them may have this name.
+            if plan.is_some() { &[Setting::CHOICES] } else { &[] },
         ]
         .concat()
         .leak(),

@@ -122,11 +122,25 @@ impl Plan {
         }
         let mut scenario =
             scenario::parse(&self.name, &text, &sim.settings, known).map_err(|error| error.to_string())?;
+        if let Some(name) = self.find_unused_choice(&scenario) {
+            return Err(format!(
+                "`system.choices` lists `{name}`, but no binary has {{{name}}}: put it in an argument, a variable or a file"
+            ));
+        }
         // A saved run replays with the faults and settings that it had then. This hash shows if they have changed.
         let asked = format!("{:?} {:?}", sim.faults, sim.settings);
         let hash = squall_engine::logbook::digest(asked.as_bytes(), 0);
         scenario.about = format!("A test whose faults and settings have the hash {hash:016x}.");
         Ok(scenario)
+    }
+
+    fn find_unused_choice(&self, scenario: &Scenario) -> Option<&'static str> {
+        let mut texts = Vec::new();
+        for host in &self.sim.hosts {
+            // A closure may start a binary that is not known here, and that may use any choice.
+            texts.extend(host.binary.as_ref()?.list_texts());
+        }
+        scenario.named_choices().find_unused(&texts)
     }
 }
 

@@ -4,6 +4,7 @@
 
 use crate::machine::late_tasks::Delayable;
 use crate::machine::task_name::TaskName;
+use crate::sim::binary::adopt_choices;
 use crate::sim::error::format_error;
 use crate::sim::message::{Message, Order, become_guest, tell};
 use crate::sim::node::host::{Host, Listener};
@@ -48,6 +49,7 @@ fn serve(run: &Run, order: Order) -> Result<(), String> {
     let node = NodeId(order.node);
     if let Some(script) = &run.script {
         script.adopt_process();
+        adopt_choices(run.cluster.as_cluster().scenario.named_choices());
         if let Some(binary) = script.find_binary(node) {
             return binary.exec().map_err(|error| format_error(&*error));
         }
