@@ -37,7 +37,7 @@ const COMPANIONS: [(&str, u32); 4] = [
 
 /// The further companions in edition 3. No pattern has these faults, and at the rate of the other classes two of them
 /// would meet once in 10,000 seeds.
-const LATER_COMPANIONS: [&str; 9] = [
+const LATER_COMPANIONS: [&str; 10] = [
     "crash-at-disk",
     "reordered-writes",
     "slow-disk",
@@ -47,6 +47,7 @@ const LATER_COMPANIONS: [&str; 9] = [
     "phantom",
     "directory-sync",
     "cut-clients",
+    "clock-step",
 ];
 const LATER_COMPANION_PERCENT: u32 = 10;
 
