@@ -84,6 +84,12 @@ fn read_text(text: &str, overrides: &[(String, String)], known: &KnownNames) -> 
     {
         scenario.settings.extensions.is_generic = false;
     }
+    // Likewise, whoever lists classes in an override wants them drawn, whatever the system claims. Edition 2 does that,
+    // and gives such a command line the runs that it had before the built-in swarm moved to edition 3.
+    let is_set = |key: &str| overrides.iter().any(|(path, _)| path == key);
+    if scenario.swarm_edition() == 3 && is_set("swarm.classes") && !is_set("swarm.edition") {
+        scenario.settings.extensions.swarm_edition = 2;
+    }
     if let Some(swarm) = &mut scenario.swarm {
         let last = overrides.iter().filter(|(path, _)| !is_of_swarm(path));
         swarm.overrides = last.cloned().collect();
