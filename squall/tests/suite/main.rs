@@ -5,6 +5,8 @@ mod aimed;
 mod architecture;
 mod assumptions;
 mod catalogue;
+#[path = "../support/claims.rs"]
+mod claims;
 mod cues;
 mod disks;
 mod editions;

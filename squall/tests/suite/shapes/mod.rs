@@ -87,6 +87,14 @@ fn correct_systems_of_unusual_shape_pass_their_default_scenarios() {
 }
 
 #[test]
+fn each_claimed_kind_of_fault_meets_each_other_in_the_swarm() {
+    for (kind, has_restarts) in [(Kind::Gossip, true), (Kind::Recovers, true), (Kind::Quorum, false)] {
+        let claimed = crate::claims::assert_claimed_faults_meet(register(kind), &[]);
+        assert_eq!(claimed.contains("restarts"), has_restarts, "{kind:?}");
+    }
+}
+
+#[test]
 fn only_a_system_that_claims_progress_is_held_to_it() {
     assert!(register(Kind::Cache).scenario("healed-majority").is_err());
     let scenario = load(Kind::Quorum, "healed-majority", &[]);

@@ -2,6 +2,9 @@
 //!
 //! `guest` builds small modules in WebAssembly text, and `lab` runs them. The other modules hold the tests.
 
+mod choices;
+#[path = "../../../../squall/tests/support/claims.rs"]
+mod claims;
 mod commands;
 #[path = "../../../../squall/tests/support/environment.rs"]
 mod environment;
@@ -23,6 +26,7 @@ mod reports;
 mod retries;
 mod sandbox;
 mod shapes;
+mod swarm;
 mod time;
 mod workloads;
 mod wrapped;

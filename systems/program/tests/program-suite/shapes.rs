@@ -93,7 +93,7 @@ fn only_a_program_that_says_it_is_durable_is_restarted() {
     let options = "--seeds 0..2 --workload g-counter --set system.converge=25s --set system.durable=true";
     sweep(&write_node(SLOW_COUNTER), options)
         .exits(exit::SAFETY)
-        .says("crashes");
+        .says("swarm g-counter/wrong-final-read");
 }
 
 #[test]

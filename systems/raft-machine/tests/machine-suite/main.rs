@@ -1,5 +1,10 @@
 //! A correct machine passes, and each usual mistake is reported in words that lead to it.
 
+// `claims` knows the engine by the name of its package.
+extern crate squall as squall_engine;
+
+#[path = "../../../../squall/tests/support/claims.rs"]
+mod claims;
 mod pool;
 
 use pool::{Command, Pool, Query, system};
@@ -38,6 +43,11 @@ fn a_machine_with_hash_maps_that_refuses_commands_passes_each_scenario() {
     for scenario in correct().info().scenarios.iter().map(|builtin| builtin.name) {
         assert_eq!(run_in(correct(), scenario, 1).failure, None, "{scenario}");
     }
+}
+
+#[test]
+fn each_claimed_kind_of_fault_meets_each_other_in_the_swarm() {
+    assert!(claims::assert_claimed_faults_meet(correct().info(), &[]).contains("restarts"));
 }
 
 #[test]

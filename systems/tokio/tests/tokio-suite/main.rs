@@ -8,6 +8,8 @@
 
 mod blocking;
 mod budget;
+#[path = "../../../../squall/tests/support/claims.rs"]
+mod claims;
 mod clients;
 mod commands;
 mod determinism;

@@ -25,6 +25,8 @@ enum Kind {
     SlowGossip,
     /// `Cache`, with the wrong claim that a write may be retried.
     RetriesWrites,
+    /// `Cache`, with the wrong claim that it survives a restart.
+    Forgetful,
 }
 
 const SLOW: Duration = Duration::from_millis(30_000);
@@ -76,13 +78,13 @@ impl Service for Kind {
     }
 
     fn is_single(&self) -> bool {
-        matches!(self, Self::Cache | Self::RetriesWrites)
+        matches!(self, Self::Cache | Self::RetriesWrites | Self::Forgetful)
     }
 
     fn shape(&self) -> SystemShape {
         let any = SystemShape::default();
         match self {
-            Self::Diskless => any,
+            Self::Diskless | Self::Forgetful => any,
             Self::Cache | Self::RetriesWrites => any.volatile(),
             Self::OnThird => any.volatile().nodes(3..),
             Self::SlowGossip => any.without_clients(),
@@ -247,4 +249,12 @@ fn a_long_election_timeout_slows_the_clients_down_where_there_are_faults() {
     };
     let factors = ["partitions", "calm", "swarm"].map(|name| think(Kind::OnThird, name) / think(Kind::Diskless, name));
     assert_eq!(factors, [4, 1, 1]);
+}
+
+#[test]
+fn each_claimed_kind_of_fault_meets_each_other_in_the_swarm() {
+    for (kind, has_restarts) in [(Kind::Diskless, true), (Kind::Forgetful, true), (Kind::Cache, false)] {
+        let claimed = crate::claims::assert_claimed_faults_meet(squall_tokio::sim::register(kind).info(), &[]);
+        assert_eq!(claimed.contains("restarts"), has_restarts, "{kind:?}");
+    }
 }

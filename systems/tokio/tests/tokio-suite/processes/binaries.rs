@@ -101,3 +101,20 @@ fn a_binary_that_cannot_start_says_why() {
         &["unsupported/exec", "Sim::binary"],
     );
 }
+
+#[test]
+fn seeds_draw_the_choices_of_a_binary_and_a_failure_names_them() {
+    let count_among = |choices: &str| {
+        let binary = Binary::at(std::env::current_exe().unwrap())
+            .args(["--exact", "processes::binaries::{test}", "--nocapture"])
+            .env(ROLE, "{role}")
+            .file("data/step", "{step}");
+        let sim = Sim::new()
+            .seeds(8)
+            .set("system.choices", &format!("test=as_a_server role=syncs {choices}"));
+        try_sim(sim.binary("a", binary).client("c", count_across_a_crash))
+    };
+    count_among("step=1").unwrap();
+    assert_has(&count_among("step=1,0").unwrap_err(), &["role=syncs step=0`"]);
+    assert_has(&count_among("stop=1").unwrap_err(), &["no binary has {stop}"]);
+}

@@ -1,0 +1,83 @@
+//! The swarm's faults follow from whether a program claims to be durable.
+
+use crate::claims::assert_claimed_faults_meet;
+use crate::lab::{Lab, Ran, exit};
+use squall_engine::scenario::{Scenario, parse};
+use squall_engine::swarm::resolve;
+
+/// Drawing needs no program that runs: the swarm then assumes a pace.
+const ANY_PROGRAM: [(&str, &str); 2] = [("system.program", "absent.wasm"), ("system.workload", "lin-kv")];
+const HINT: &str = "a node writes files";
+
+fn load_swarm(set: &[(&str, &str)]) -> Scenario {
+    let info = squall_program::register().info();
+    let set = ANY_PROGRAM.iter().chain(set);
+    let set: Vec<_> = set.map(|(key, value)| (key.to_string(), value.to_string())).collect();
+    parse("swarm", info.scenario("swarm").unwrap().text, &set, &info.known).unwrap()
+}
+
+fn sweep_ids(options: &str) -> Ran {
+    let lab = Lab::new();
+    lab.write("ids.py", include_str!("ids.py"));
+    lab.squall(&format!(
+        "sweep {options} --program 'python3 ids.py' -w unique-ids --shrink off --format human"
+    ))
+}
+
+#[test]
+fn each_claimed_kind_of_fault_meets_each_other_in_the_swarm() {
+    for durable in ["true", "false"] {
+        let set = [&ANY_PROGRAM[..], &[("system.durable", durable)]].concat();
+        let claimed = assert_claimed_faults_meet(squall_program::register().info(), &set);
+        assert!(claimed.contains("partitions"));
+        assert_eq!(claimed.contains("restarts"), durable == "true");
+        assert_eq!(claimed.contains("failed syncs"), durable == "true");
+    }
+}
+
+#[test]
+fn without_the_claim_seeds_draw_what_they_drew_in_the_releases() {
+    let classes =
+        r#"["isolate", "one-way", "partition", "partial-partition", "clog", "hold", "late-messages", "loss"]"#;
+    let released = load_swarm(&[("swarm.edition", "2"), ("swarm.classes", classes)]);
+    let swarm = load_swarm(&[]);
+    for seed in 0..64 {
+        assert_eq!(
+            resolve(&swarm, seed).unwrap().to_toml(),
+            resolve(&released, seed).unwrap().to_toml()
+        );
+    }
+}
+
+#[test]
+fn only_the_third_edition_takes_listed_restarts_from_a_program_without_the_claim() {
+    for (edition, has_faults) in [("2", true), ("3", false)] {
+        let swarm = load_swarm(&[
+            ("swarm.edition", edition),
+            ("swarm.classes", r#"["crash", "crash-loop"]"#),
+            ("swarm.turnover", "0%"),
+            ("swarm.share", "100%"),
+        ]);
+        assert_eq!(!resolve(&swarm, 0).unwrap().faults.is_empty(), has_faults);
+    }
+}
+
+#[test]
+fn classes_on_the_command_line_are_drawn_without_the_claim() {
+    let swarm = load_swarm(&[("swarm.classes", r#"["crash"]"#)]);
+    assert!((0..16).any(|seed| !resolve(&swarm, seed).unwrap().faults.is_empty()));
+}
+
+#[test]
+fn the_swarm_finds_a_missing_sync_in_a_durable_program() {
+    let ran = sweep_ids("swarm --seeds 0..8 --set system.durable=true");
+    ran.exits(exit::SAFETY).says("unique-ids/duplicate");
+    assert!(!ran.text.contains(HINT), "{}", ran.text);
+}
+
+#[test]
+fn a_node_that_writes_files_without_the_claim_is_told_the_setting_once() {
+    let ran = sweep_ids("calm --seeds 0..2 --set time.chaos=1s");
+    ran.exits(0).says("add --set system.durable=true");
+    assert_eq!(ran.text.matches(HINT).count(), 1, "{}", ran.text);
+}
