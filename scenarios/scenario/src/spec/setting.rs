@@ -89,8 +89,11 @@ impl Setting {
         "choices",
         SettingKind::Choices,
         SettingValue::Word(""),
-        "lists such as 'batch=64,1,4 snapshot=1000,5'; each seed draws the value that replaces {batch} in the arguments",
-    ).fixed().added_later();
+        "lists such as 'batch=64,1,4 snapshot=1000,5'; each seed draws the value that replaces {batch} in the \
+         arguments",
+    )
+    .fixed()
+    .added_later();
 
     const fn of(name: &'static str, form: SettingKind, default: SettingValue, about: &'static str) -> Self {
         Self {

@@ -124,7 +124,8 @@ impl Plan {
             scenario::parse(&self.name, &text, &sim.settings, known).map_err(|error| error.to_string())?;
         if let Some(name) = self.find_unused_choice(&scenario) {
             return Err(format!(
-                "`system.choices` lists `{name}`, but no binary has {{{name}}}: put it in an argument, a variable or a file"
+                "`system.choices` lists `{name}`, but no binary has {{{name}}}: put it in an argument, a variable \
+                 or a file"
             ));
         }
         // A saved run replays with the faults and settings that it had then. This hash shows if they have changed.
