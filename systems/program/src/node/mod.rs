@@ -24,7 +24,7 @@ pub(crate) use line::Line;
 
 use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop};
 use crate::settings::Settings;
-use crate::source::Source;
+use crate::source::{Source, Variant};
 use crate::text::quote;
 use crate::workload::figures::{CLIENT_REQUEST, PEER_MESSAGE};
 use crate::workload::ledger::Ledger;
@@ -33,13 +33,14 @@ use calls::Calls;
 use disk_service::DiskService;
 use failure::{Fault, LastWords};
 use line::{Envelope, Words, parse_name};
-use reports::Reports;
+use reports::{Reports, Slot};
 use serde_json::{Value, json};
 use services::Services;
 use simulator::Endpoint;
 use simulator::trace::LogLevel;
 use squall_engine::machine::{self, Identity};
 use squall_engine::prelude::*;
+use squall_engine::system::binding;
 use squall_files::{Controller, Device, FileError, Files, Names, SCRATCH};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -53,11 +54,16 @@ const LINES_A_SECOND_MAX: usize = 200_000;
 /// The length beyond which a line of standard error is logged without waiting for its end.
 const LOG_LINE_BYTES_MAX: usize = 1 << 16;
 
+const UNTESTED_FILES: &str = "a node writes files, but the default scenarios never restart it. If it recovers from \
+                              them, add --set system.durable=true";
+
 /// What the nodes of one run have in common.
 #[derive(Clone)]
 pub(crate) struct NodeConfig {
-    program: Result<(Settings, Arc<Source>), String>,
+    program: Result<(Settings, Arc<Variant>), String>,
     clients: u16,
+    /// Whether the first write to a file draws the warning [`UNTESTED_FILES`].
+    warns_of_files: bool,
     /// What the wall clock reads when the run begins, in nanoseconds since 1970.
     date: u64,
     /// The machine of each node.
@@ -80,8 +86,8 @@ struct Shared {
     has_messages: bool,
     /// The nodes that have reported a log.
     with_logs: BTreeSet<NodeId>,
-    /// For each index, the first node that has reported a decided value, and that value.
-    decided: BTreeMap<u64, (NodeId, Value)>,
+    /// For each index or key, the first node that has reported a decided value, and that value.
+    decided: BTreeMap<Slot, (NodeId, Value)>,
 }
 
 impl NodeConfig {
@@ -100,8 +106,18 @@ impl NodeConfig {
         let machines: Arc<[Identity]> = (0..cluster.nodes())
             .map(|node| Identity::new(cluster, Endpoint::Node(NodeId(node)), 0, None))
             .collect();
+        // A user who has chosen other scenarios than the default ones has also chosen their faults.
+        let warns_of_files = settings
+            .as_ref()
+            .is_ok_and(|settings| !settings.is_durable && settings.must_survive(&cluster.scenario.name));
+        let choices = cluster.scenario.named_choices();
+        let program = settings.and_then(|settings| {
+            let source = Source::load(settings.program, &choices, &machines[0])?;
+            Ok((settings, source.choose(&choices)?))
+        });
         Self {
-            program: settings.and_then(|settings| Ok((settings, Source::load(settings.program, &machines[0])?))),
+            program,
+            warns_of_files,
             date: machine::read_date(cluster).as_nanos() as u64,
             machines,
             clients: cluster.clients(),
@@ -184,7 +200,7 @@ impl Process for Node {
         let files = Files::new(&names, SCRATCH[0]);
         let identity = config.machines[id.index()].clone().at_boot(ctx.boots());
         // In lock-step, `now` is a clock of the protocol and not of the machine. Nodes rely on where it begins.
-        let is_lockstep = config.program.as_ref().is_ok_and(|(_, source)| source.is_lockstep());
+        let is_lockstep = config.program.as_ref().is_ok_and(|(_, variant)| variant.is_lockstep());
         let uptime = if identity.is_first_edition || is_lockstep {
             SECOND
         } else {
@@ -217,8 +233,8 @@ impl Process for Node {
             fault: None,
         };
         match &config.program {
-            Ok((settings, source)) => {
-                node.guest = Some(source.start(Boot {
+            Ok((settings, variant)) => {
+                node.guest = Some(variant.start(Boot {
                     name: id.to_string(),
                     identity,
                     random: Stream::new(seed, "program-guest", stream_index),
@@ -327,9 +343,13 @@ impl Node {
         if let Some(guest) = &mut self.guest {
             guest.begin_event(self.clocks);
         }
+        let had_written = self.disk.has_written();
         if let Err(fault) = self.deliver_calls(ctx).and_then(|()| self.run_guest(ctx)) {
             self.guest = None;
             self.fault = Some(fault);
+        }
+        if self.config.warns_of_files && !had_written && self.disk.has_written() {
+            binding::warn_once(UNTESTED_FILES);
         }
     }
 
