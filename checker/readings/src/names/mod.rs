@@ -44,7 +44,7 @@ struct Finder<'s> {
     has_several_files: bool,
 }
 
-/// Adds to `options` the names and shapes that the start of `files` shows. Returns them in words, unless there are none.
+/// Adds to `options` the names and shapes that the start of `files` shows. Returns them in words, if any.
 pub fn propose(files: &mut Files<'_>, options: &mut ReadOptions) -> Result<Option<Note>, HistoryError> {
     options.weighs_readings = true;
     let given = options.clone();
@@ -224,7 +224,7 @@ impl<'s> Finder<'s> {
                 .any(|field| field.is_named(words::POSITIONS_OR_FROM));
         let is_of_map = self.types.is_some() && (self.field(Role::Key).is_some() || has_deletes || is_of_log);
         self.options.keeps_nil_reads |= (self.reshape.has_own_events || is_of_map) && !self.options.drops_nil_reads;
-        // A path into a plain object opens it without another option. A command or a variant leaves a field of its name.
+        // A path into a plain object opens it by itself. A command or a variant leaves a field of its name.
         self.reshape.folded.retain(|name| {
             self.sample.has_empty_objects
                 || self

@@ -32,7 +32,8 @@ const PROBED: usize = 256;
 const RETRY_STEPS: u64 = 100;
 const RETRY_STEPS_PER_OPERATION: u64 = 4;
 
-/// Like [`crate::linearizability::check_history_within`], from any start. It ignores `options.initial` and `guide.order`.
+/// Like [`crate::linearizability::check_history_within`], from any start. It ignores `options.initial` and
+/// `guide.order`.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! Says what each operation sees of a cell and leaves there. Operations that do not fit the model are left to the check.
+//! Says what each operation sees of a cell and leaves there. One that does not fit the model is left to the check.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -134,7 +134,7 @@ impl Finder<'_> {
         together(&options)
     }
 
-    /// Go leaves out a number that is 0. Then the field is missing where it is needed, and is never 0 where it is there.
+    /// Go leaves out a number that is 0. Then the field is missing where it is needed, and is never 0 elsewhere.
     fn draft_zeros(&self) -> Vec<String> {
         let mut options = Vec::new();
         for role in [Role::Client, Role::Op, Role::Call, Role::Value] {
