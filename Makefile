@@ -1,7 +1,7 @@
 # `make` lists the targets of daily use, and `make help-more` the others.
 .DEFAULT_GOAL := help
 .PHONY: help help-more demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shapes shares bugs-table mutants mutants-slice ci
-.PHONY: lint-format test-tokio test-patch test-durable cluster drill-server bench-tokio bench-programs bench-retries programs test-programs lint-programs lint-wrappers test-queue test-public test-guide released lint-more lint-tools lint-scripts package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
+.PHONY: lint-format test-tokio test-patch test-durable cluster drill-server bench-tokio bench-programs bench-retries retries-binaries programs test-programs lint-programs lint-wrappers test-queue test-public test-guide released lint-more lint-tools lint-scripts package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
 
 # With huge pages, the compiler takes up to a tenth less time. Many Linux systems give them only on request.
 ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
@@ -67,10 +67,11 @@ lint-programs: ## lint the Go and Python of the examples (needs Go, ruff and myp
 	cd examples/programs/go && GOOS=wasip1 GOARCH=wasm go vet -trimpath ./...
 	GOOS=wasip1 GOARCH=wasm go vet -trimpath docs/guide/files/broadcast.go
 	GOOS=wasip1 GOARCH=wasm go vet -trimpath tools/bench/programs/gossip.go
-	ruff check examples/programs/python tools/retries
-	ruff format --check examples/programs/python tools/retries
+	ruff check examples/programs/python tools/retries tools/bench/shrinking
+	ruff format --check examples/programs/python tools/retries tools/bench/shrinking
 	ruff check --config examples/programs/python/ruff.toml squall/tests/interface/inputs squall/tests/released
 	mypy --strict --cache-dir target/programs/mypy examples/programs/python tools/retries
+	mypy --strict --cache-dir target/programs/mypy tools/bench/shrinking
 
 WRAPPERS = systems/program/wrappers
 ORDER = systems/program/tests/program-suite/order
@@ -219,14 +220,20 @@ bench-programs: ## events a CPU-second of a Go module and of a Python child (nee
 
 RETRIES = target/retries/current
 
-bench-retries: ## how often a saved failure catches its bug after an unrelated edit (needs python3 and jq; ARGS=--help for options)
+retries-binaries:
 	cargo build -p squall-cli --features programs
 	install -D "$${CARGO_TARGET_DIR:-target}/debug/squall" $(RETRIES)/squall
 	cargo build --manifest-path tools/retries/Cargo.toml --target-dir target/retries/build --bins --test services \
 	    --message-format json-render-diagnostics >$(RETRIES)/built.json
 	install target/retries/build/debug/retries $(RETRIES)/machines
 	install "$$(jq -r 'select(.target.name == "services").executable' $(RETRIES)/built.json)" $(RETRIES)/services
+
+bench-retries: retries-binaries ## how often a saved failure catches its bug after an unrelated edit (needs python3 and jq; ARGS=--help for options)
 	tools/retries/score.py $(RETRIES) $(ARGS)
+
+bench-shrink: retries-binaries ## how far 24 failures shrink, and what that costs (needs Go, Python 3.11 and jq; ARGS=--help for options)
+	GOOS=wasip1 GOARCH=wasm go build -C examples/programs/go -buildvcs=false -trimpath -o "$(CURDIR)/$(RETRIES)/node.wasm" .
+	tools/bench/shrinking/score.py $(RETRIES) $(RETRIES)/node.wasm $(ARGS)
 
 bench-tokio: ## one Tokio program in turns under Squall, turmoil and madsim; then real servers, beside the disk's rate of syncs
 	tools/bench/tokio/run target/bench-tokio
@@ -246,9 +253,6 @@ pgo: ## build target/pgo/squall with the profile `dist` and profile-guided optim
 bench-checker: ## CPU time and peak memory of linearizability checks, from 1,000 to 1,000,000 operations
 	cargo bench -p checker --bench linearizability
 	cargo bench -p checker --bench sequential -- 2000 3
-
-bench-shrink: ## measure how far planted-bug failures shrink, for the table in docs/measurements/shrinking.md (about ten minutes)
-	cargo run --release -p squall-generators -- shrink 60
 
 fuzz-checker: ## check 200,000 tiny random histories per model against brute force, longer ones with every method, 20,000 refusals per model, 100,000 histories per isolation level, 240,000 damaged files (hours)
 	cargo test --release -p checker --test suite -- --ignored --skip public_ --nocapture

@@ -1,6 +1,7 @@
 //! The artifacts of a sweep: `report.html`, `results.json`, and one directory per signature. Each directory holds the
 //! trace, history and summary of the first run with that failure, and the capsule, history, story and page of the
-//! smallest one. The story and page are of the first run until there is a smaller one, and the story says so.
+//! smallest one. The story and page are made last, and once: of the shrunk run, or else of the first. The story says
+//! which.
 //!
 //! The story and page need their events in memory, so they show only the last part of a long run. This keeps a sweep's
 //! memory use independent of the length of its runs.
@@ -75,17 +76,31 @@ pub(crate) fn write_report(path: &Path, page: &str) -> Result<PathBuf, FileError
 pub struct FailureArtifacts {
     /// The directory that holds them.
     pub folder: PathBuf,
-    /// The trace, if it is long. Its story and page wait until it is known that there is no smaller run.
-    long: Option<LongTrace>,
+    /// The first run. Its story and page wait until it is known that there is no smaller one.
+    original: Option<OriginalTrace>,
 }
 
-struct LongTrace {
+struct OriginalTrace {
     path: PathBuf,
+    /// Whether it is too long to be shown whole.
+    is_long: bool,
     /// The event at which the run failed.
     failed_at: Option<u64>,
 }
 
-/// Reruns the first failure of a group with tracing on and writes its artifacts.
+impl OriginalTrace {
+    /// Reads as much of the trace as a story can show.
+    fn read(&self) -> Result<TracePart, LoadError> {
+        if self.is_long {
+            TracePart::read_last(TraceReader::open(&self.path)?, self.failed_at)
+        } else {
+            Ok(TracePart::whole(trace::read_trace(&self.path)?))
+        }
+    }
+}
+
+/// Reruns the first failure of a group with tracing on and writes its artifacts, except those of
+/// [`show_smaller`].
 pub fn write_failure(
     out: &Path,
     subject: &Subject,
@@ -104,7 +119,7 @@ pub fn write_failure(
         Draft::create(&path.join("summary.md"))?.write(|out| out.write_all(summary.as_bytes()))?;
         return Ok(FailureArtifacts {
             folder: path,
-            long: None,
+            original: None,
         });
     }
     set_aside_capsule(&path, |earlier| still_shows(earlier, subject, &group.failure.signature))?;
@@ -135,34 +150,21 @@ pub fn write_failure(
     });
     let footer = report.trace_footer();
     let failed_at = report.failure.as_ref().and_then(|failure| failure.event);
-    // Free the report before the memory-hungry rendering below.
-    drop(report);
     let trace = recording.and_then(|recording| attempt(notices, || recording.finish(&footer)));
-    let mut written = FailureArtifacts {
-        folder: path,
-        long: None,
-    };
-    match trace {
-        Some(trace) if is_long => {
-            // A story or page left by an earlier sweep describes a different run.
-            for name in [STORY, PAGE] {
-                let _ = atomic_file::remove(&written.folder.join(name));
-            }
-            written.long = Some(LongTrace { path: trace, failed_at });
+    if trace.is_some() {
+        // A story or page left by an earlier sweep describes a different run.
+        for name in [STORY, PAGE] {
+            let _ = atomic_file::remove(&path.join(name));
         }
-        Some(trace) => {
-            if let Some(trace) = attempt(notices, || trace::read_trace(&trace)) {
-                write_story(
-                    &written.folder,
-                    &TracePart::whole(trace),
-                    Some(FILES_OF_ORIGINAL),
-                    notices,
-                );
-            }
-        }
-        None => {}
     }
-    Ok(written)
+    Ok(FailureArtifacts {
+        folder: path,
+        original: trace.map(|path| OriginalTrace {
+            path,
+            is_long,
+            failed_at,
+        }),
+    })
 }
 
 /// Returns whether an earlier capsule is of the subject's code, and still has the failure with this signature.
@@ -183,8 +185,8 @@ fn still_shows(earlier: &Capsule, subject: &Subject, signature: &str) -> bool {
         && compare(earlier, RunOptions::default()).0.outcome == Outcome::Reproduced
 }
 
-/// Replaces the story and page of the full run with those of the shrunk capsule, and adds its history. Without one, a
-/// long run gets those of its last part.
+/// Writes the story, the page and the history of the shrunk capsule. Without one, the story and page are those of the
+/// original run, or of its last part if it is long.
 pub fn show_smaller(written: &FailureArtifacts, smallest: Option<&Path>, notices: &dyn Notices) {
     if let Some(capsule) = smallest
         && let Ok(part) = notices::catch_panic(|| trace_capsule(capsule))
@@ -194,13 +196,9 @@ pub fn show_smaller(written: &FailureArtifacts, smallest: Option<&Path>, notices
         write_story(&written.folder, &part, Some(FILES_OF_SHRUNK), notices);
         return;
     }
-    let read_long = || {
-        let long = written.long.as_ref()?;
-        attempt(notices, || {
-            TracePart::read_last(TraceReader::open(&long.path)?, long.failed_at)
-        })
-    };
-    if let Some(part) = read_long() {
+    if let Some(original) = &written.original
+        && let Some(part) = attempt(notices, || original.read())
+    {
         write_story(&written.folder, &part, Some(FILES_OF_ORIGINAL), notices);
     }
 }

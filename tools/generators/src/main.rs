@@ -3,7 +3,6 @@
 mod risk;
 mod search;
 mod shares;
-mod shrink;
 
 use clap::Parser;
 use squall_generators::{digests, faults};
@@ -22,8 +21,6 @@ enum Generator {
     Risk(risk::Arguments),
     /// Print the shares of a sweep that is given only a time
     Shares(shares::Arguments),
-    /// Measure how far the failures of planted bugs shrink
-    Shrink(shrink::Arguments),
 }
 
 fn main() -> ExitCode {
@@ -33,7 +30,6 @@ fn main() -> ExitCode {
         Generator::Alarms(arguments) => return search::search(&arguments),
         Generator::Risk(arguments) => risk::print_table(&arguments),
         Generator::Shares(arguments) => shares::print_table(&arguments),
-        Generator::Shrink(arguments) => shrink::print_table(&arguments),
     }
     ExitCode::SUCCESS
 }

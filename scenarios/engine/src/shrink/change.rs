@@ -19,6 +19,31 @@ pub(super) const CHAOS_MIN: u64 = squall_scenario::scenario::Timing::CHAOS_MIN_N
 /// A millisecond, in nanoseconds. No pass tries to save less time than that on a fault.
 pub(super) const MILLISECOND: u64 = 1_000_000;
 
+/// Makes a candidate from a capsule, or returns `None` if it does not apply. A pass lists many edits and often tries only
+/// the first, so the copy is made as late as that.
+pub(super) type Edit = Box<dyn Fn(&Capsule) -> Option<Capsule> + Send>;
+
+/// Returns an edit for each of the `items`.
+pub(super) fn edit_each<T: Copy + Send + 'static>(
+    items: impl IntoIterator<Item = T>,
+    apply: fn(&Capsule, T) -> Option<Capsule>,
+) -> Vec<Edit> {
+    let mut edits: Vec<Edit> = Vec::new();
+    for item in items {
+        edits.push(Box::new(move |capsule| apply(capsule, item)));
+    }
+    edits
+}
+
+/// Returns edits that give candidates which are already made.
+pub(super) fn edits_of(candidates: Vec<Capsule>) -> Vec<Edit> {
+    let mut edits: Vec<Edit> = Vec::new();
+    for candidate in candidates {
+        edits.push(Box::new(move |_| Some(candidate.clone())));
+    }
+    edits
+}
+
 /// Returns a copy of the capsule with `change` applied.
 pub(super) fn changed(capsule: &Capsule, change: impl FnOnce(&mut Capsule)) -> Capsule {
     let mut changed = capsule.clone();
@@ -32,6 +57,21 @@ pub(super) fn end_of(capsule: &Capsule) -> u64 {
     (capsule.outcome.end / MILLISECOND + 2) * MILLISECOND
 }
 
+/// Ends the fault phase just after the failure, if it would last longer. This does not change the run, but attempts
+/// that pass finish sooner.
+pub(super) fn trim_fault_phase(capsule: &mut Capsule) {
+    let end = end_of(capsule).max(find_chaos_min(capsule));
+    let chaos = end.min(capsule.scenario.time.chaos_ns);
+    capsule.scenario.end_faults_at(chaos);
+}
+
+/// Returns the nanoseconds in which the cluster is assumed to react to a fault. That is its election timeout, unless the
+/// run is too short for that to be true: a program has timeouts of its own, and some failures need no election.
+pub(super) fn guess_pace(capsule: &Capsule) -> u64 {
+    let scenario = &capsule.scenario;
+    scenario.cluster.election.max_ns.min(scenario.time.chaos_ns / 8)
+}
+
 /// Returns the shortest fault phase in which the capsule keeps the commands of its operator.
 pub(super) fn find_chaos_min(capsule: &Capsule) -> u64 {
     let has_commands = capsule.run_plan.orders.iter().any(|orders| !orders.tasks.is_empty());
@@ -42,17 +82,14 @@ pub(super) fn find_chaos_min(capsule: &Capsule) -> u64 {
     }
 }
 
-/// The most pairs of clients that are merged in one pass. Each candidate is a copy of the capsule.
-const MERGERS_MAX: usize = 256;
-
 /// Counts the faults, including permanent losses but not actions that only end a fault.
 pub(super) fn faults(capsule: &Capsule) -> usize {
     capsule.run_plan.strikes()
 }
 
-/// Returns one candidate, without faults `from..to` and the actions that end them. The permanent losses of nodes are
+/// Removes faults `from..to` and the actions that end them. The permanent losses of nodes are
 /// numbered after the timed faults.
-pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Vec<Capsule> {
+pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Capsule {
     let mut smaller = capsule.clone();
     let run_plan = &mut smaller.run_plan;
     let mut index = 0;
@@ -75,7 +112,7 @@ pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Vec<C
         index += 1;
         !is_removed
     });
-    vec![smaller]
+    smaller
 }
 
 /// Returns the id of the cut, hold or impairment that an action starts or ends.
@@ -99,30 +136,26 @@ pub(super) fn operations(capsule: &Capsule) -> usize {
     capsule.run_plan.operations()
 }
 
-/// Removes operations `from..to`, counted through all task lists. Returns two candidates. In the first, the next task
-/// inherits the pauses of the removed ones, and so starts about when it did. In the second it starts sooner.
-pub(super) fn without_operations(capsule: &Capsule, from: usize, to: usize) -> Vec<Capsule> {
-    let mut candidates = Vec::new();
-    for keeps_pauses in [true, false] {
-        let mut smaller = capsule.clone();
-        let mut index = 0;
-        for list in task_lists(&mut smaller) {
-            let mut removed_pauses = Duration::ZERO;
-            list.tasks.retain_mut(|task| {
-                let is_removed = (from..to).contains(&index);
-                index += 1;
-                if is_removed {
-                    removed_pauses = removed_pauses + task.pause;
-                } else if keeps_pauses {
-                    task.pause = task.pause + removed_pauses;
-                    removed_pauses = Duration::ZERO;
-                }
-                !is_removed
-            });
-        }
-        candidates.push(smaller);
+/// Removes operations `from..to`, counted through all task lists. With `keeps_pauses`, the next task inherits the pauses
+/// of the removed ones, and so starts about when it did. Otherwise it starts sooner.
+pub(super) fn without_operations(capsule: &Capsule, from: usize, to: usize, keeps_pauses: bool) -> Capsule {
+    let mut smaller = capsule.clone();
+    let mut index = 0;
+    for list in task_lists(&mut smaller) {
+        let mut removed_pauses = Duration::ZERO;
+        list.tasks.retain_mut(|task| {
+            let is_removed = (from..to).contains(&index);
+            index += 1;
+            if is_removed {
+                removed_pauses = removed_pauses + task.pause;
+            } else if keeps_pauses {
+                task.pause = task.pause + removed_pauses;
+                removed_pauses = Duration::ZERO;
+            }
+            !is_removed
+        });
     }
-    candidates
+    smaller
 }
 
 /// The tasks of all clients and of the operator, the simulated administrator whose commands are called `orders`.
@@ -136,12 +169,12 @@ pub(super) fn decisions(capsule: &Capsule) -> usize {
 }
 
 /// Resets decisions `from..to` to their neutral defaults.
-pub(super) fn without_decisions(capsule: &Capsule, from: usize, to: usize) -> Vec<Capsule> {
+pub(super) fn without_decisions(capsule: &Capsule, from: usize, to: usize) -> Capsule {
     let mut number = 0;
-    vec![with_decisions(capsule, |_| {
+    with_decisions(capsule, |_| {
         number += 1;
         !(from..to).contains(&(number - 1))
-    })]
+    })
 }
 
 /// Keeps only the decisions for which `keep` returns true.
@@ -178,23 +211,26 @@ pub(super) fn without_clients(capsule: &Capsule, gone: &[u16]) -> Option<Capsule
     Some(smaller)
 }
 
-/// Returns a candidate for each pair of clients, in which one does the work of both.
-pub fn merged_clients(capsule: &Capsule) -> Vec<Capsule> {
+/// Has the client `to` do the work of the client `from` too, and removes that one.
+pub fn merged_clients(capsule: &Capsule, from: u16, to: u16) -> Option<Capsule> {
     let clients = Parameters::new(&capsule.scenario, 0).clients;
-    let pairs = (0..clients).flat_map(|to| (0..clients).rev().map(move |from| (from, to)));
-    pairs
-        .filter(|(from, to)| from != to)
-        .take(MERGERS_MAX)
-        .filter_map(|(from, to)| {
-            let mut merged = capsule.clone();
-            let run_plan = &mut merged.run_plan;
-            // The plan need not list the last clients if they are idle.
-            run_plan.clients.resize(clients.into(), Tasks::default());
-            let tasks = interleaved(&run_plan.clients[usize::from(from)], &run_plan.clients[usize::from(to)]);
-            run_plan.clients[usize::from(to)] = tasks;
-            without_client(&merged, from)
-        })
-        .collect()
+    let mut merged = capsule.clone();
+    let run_plan = &mut merged.run_plan;
+    // The plan need not list the last clients if they are idle.
+    run_plan.clients.resize(clients.into(), Tasks::default());
+    let tasks = interleaved(&run_plan.clients[usize::from(from)], &run_plan.clients[usize::from(to)]);
+    run_plan.clients[usize::from(to)] = tasks;
+    without_client(&merged, from)
+}
+
+/// Removes all clients but `kept`. Returns `None` if there is no other.
+pub(super) fn with_only_client(capsule: &Capsule, kept: u16) -> Option<Capsule> {
+    let clients = Parameters::new(&capsule.scenario, 0).clients;
+    let gone = Vec::from_iter((0..clients).filter(|client| *client != kept));
+    if gone.is_empty() {
+        return None;
+    }
+    without_clients(capsule, &gone)
 }
 
 /// Merges two task lists by start time, assuming that operations take no time.

@@ -37,3 +37,19 @@ pub(super) fn limit(candidate: &Capsule, than: u64) -> SizeLimit {
 pub(super) fn limit_unrecorded(candidate: &Capsule, than: u64) -> SizeLimit {
     limit(candidate, than.saturating_sub(FAULT * candidate.size().faults as u64))
 }
+
+/// Estimates the events of a candidate's run from those of the capsule that it was made from.
+pub(super) fn estimate_events(capsule: &Capsule, candidate: &Capsule) -> u64 {
+    let saved = (capsule.scenario.time.chaos_ns).saturating_sub(candidate.scenario.time.chaos_ns);
+    scale_events(capsule, saved, candidate.scenario.workload.clients.largest() as u16)
+}
+
+/// Estimates the events of a run that is `saved` nanoseconds shorter than the capsule's, and has so many `clients`.
+pub(super) fn scale_events(capsule: &Capsule, saved: u64, clients: u16) -> u64 {
+    // Assume that events are spread evenly over time.
+    let end = capsule.outcome.end.max(1);
+    let events = (u128::from(capsule.outcome.events) * u128::from(end.saturating_sub(saved)) / u128::from(end)) as u64;
+    // Assume that clients cause two thirds of them.
+    let all = u64::from(capsule.scenario.workload.clients.largest()).max(1);
+    events * (all + 2 * u64::from(clients)) / (3 * all)
+}

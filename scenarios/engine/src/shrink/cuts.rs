@@ -1,19 +1,17 @@
-//! The shrinking passes, in the order they run. Each removes or simplifies one aspect of a capsule.
+//! The edits of the shrinking passes. Each function removes or simplifies one aspect of a capsule, and lists the boldest
+//! edits first.
 //!
 //! A capsule is a failing run as data: its scenario, faults, operations and *decisions*, which are the outcomes of
-//! random draws such as a message's delay. A pass returns *candidates*: edited copies, which the caller runs to see
-//! whether they still fail. It runs each with the recorded decisions, and perhaps also with *fresh* ones from a seed.
+//! random draws such as a message's delay. Its lists are reduced as in delta debugging (Zeller and Hildebrandt,
+//! "Simplifying and isolating failure-inducing input", 2002): all of a list, then each half, down to single items.
 
 use super::change::{
-    CHAOS_MIN, MILLISECOND, changed, decisions, faults, merged_clients, operations, span_of, task_lists,
-    with_decisions, without_client, without_decisions, without_faults, without_node, without_operations,
+    self, CHAOS_MIN, Edit, MILLISECOND, changed, decisions, edit_each, edits_of, faults, operations, span_of,
+    task_lists, with_decisions, with_only_client, without_client, without_clients, without_decisions, without_faults,
+    without_node, without_operations,
 };
-use super::effort::Effort::{self, Coarse, Fine, Medium};
-use super::excerpt::excerpts;
-use super::large::{far_fewer_clients, far_fewer_nodes};
-use super::limits::Limits;
-use super::remix::Mixer;
-use super::settings::{plainer, quieter, sooner_snapshots};
+use super::remix::FEW_NODES;
+use super::settings;
 use crate::capsule::{Capsule, ScheduledFault};
 use checker::sort;
 use simulator::{Duration, FaultAction, Subject, Time};
@@ -21,227 +19,159 @@ use squall_base::names::PROGRESS;
 use squall_run::setup::Parameters;
 use squall_run::verdict::RECOVERS;
 use std::ops::Range;
+use std::sync::Arc;
 
-/// The most items of a list that get candidates of their own. Each candidate is a copy of the capsule, and a run.
+/// The most items of a list that get edits of their own. Each edit costs a run.
 const ITEMS_MAX: usize = 64;
+/// The most pairs of clients that are merged.
+const MERGERS_MAX: usize = 256;
+/// A list is divided into about this many chunks at most, if only large ones are wanted.
+const LARGE_CHUNKS: usize = 8;
 
-/// How a pass generates candidates.
-#[derive(Clone, Copy)]
-pub(super) enum Cuts {
-    /// Removes chunks from a list.
-    List {
-        /// Returns the length of the list.
-        items: fn(&Capsule) -> usize,
-        /// Removes a half-open range of items.
-        without: fn(&Capsule, usize, usize) -> Vec<Capsule>,
-        /// Whether fresh decisions are tried too.
-        fresh: bool,
-        /// Returns the maximum number of chunks.
-        pieces: fn(Effort) -> usize,
-    },
-    /// Tries independent changes in turn.
-    Each {
-        /// Returns all candidates.
-        candidates: fn(&Capsule) -> Vec<Capsule>,
-        /// The minimum number of fresh decision sets to try as well, or 0 for none.
-        fresh: u64,
-        /// An exclusive bound on how much the cost may grow, in tenths of an event. It is 1 for pure simplifications,
-        /// and more for changes that enable later passes.
-        slack: u64,
-    },
-    /// Tries changes that remove much at once, the boldest first.
-    Leaps(fn(&Capsule) -> Vec<Capsule>),
-    /// Redraws the random decisions.
-    Fresh,
-    /// Keeps only the last faults, and moves them to the beginning.
-    Excerpts,
-    /// Looks for the failure in short new runs that are made of the capsule's faults.
-    Remixes,
-}
-
-/// All passes, each with its progress bar label and the least effort at which it runs. Passes that make later attempts
-/// cheaper come first.
-pub(super) const PASSES: &[(&str, Effort, Cuts)] = &[
-    ("time", Coarse, each(shorter, 1)),
-    ("crashes", Coarse, with_slack(crashes_at_disk, 1_000)),
-    ("excerpts", Coarse, Cuts::Excerpts),
-    ("remixes", Coarse, Cuts::Remixes),
-    ("chance", Coarse, Cuts::Fresh),
-    ("nodes", Coarse, Cuts::Leaps(far_fewer_nodes)),
-    ("clients", Coarse, Cuts::Leaps(far_fewer_clients)),
-    ("clients", Coarse, each(fewer_clients, 1)),
-    ("snapshots", Coarse, each(sooner_snapshots, 16)),
-    ("faults", Coarse, list(faults, without_faults, |_| usize::MAX)),
-    (
-        "operations",
-        Coarse,
-        list(operations, without_operations, Effort::pieces),
-    ),
-    ("nodes", Coarse, each(fewer_nodes, 1)),
-    ("time", Coarse, each(sooner, 1)),
-    ("chance", Coarse, Cuts::Fresh),
-    ("decisions", Coarse, each(fewer_topics, 0)),
-    ("pauses", Fine, each(shorter_pauses, 0)),
-    ("spans", Medium, each(shorter_spans, 0)),
-    ("settings", Coarse, with_slack(plainer, 1)),
-    ("clients", Coarse, each(merged_clients, 1)),
-    ("quiet", Coarse, each(quieter, 1)),
-    ("decisions", Medium, each(fewer_subjects, 0)),
-    (
-        "decisions",
-        Fine,
-        Cuts::List {
-            items: decisions,
-            without: without_decisions,
-            fresh: false,
-            pieces: |_| 128,
-        },
-    ),
-];
-
-/// The passes that come before all others. They have no candidates unless there are many nodes or clients.
-pub(super) const LARGE: &[(&str, Cuts)] = &[
-    ("nodes", Cuts::Leaps(far_fewer_nodes)),
-    ("clients", Cuts::Leaps(far_fewer_clients)),
-];
-
-/// The passes that come first if time is short. The first of [`PASSES`] take dozens of attempts that are nearly as long
-/// as the capsule, and could use up the time without any gain.
-pub(super) const OPENING: &[(&str, Cuts)] = &[
-    ("excerpts", Cuts::Excerpts),
-    ("time", each(much_shorter, 16)),
-    ("remixes", Cuts::Remixes),
-];
-
-/// The passes that come first if runs may take a thousand times as long as others: for a stall, where the cluster never
-/// recovers, and for a system that brings its own clients. They try no fresh decisions and only plain removals, so that
-/// they gain something within dozens of attempts.
-pub(super) const DIRECT: &[(&str, Cuts)] = &[
-    ("time", each(shorter, 0)),
-    ("clients", each(fewer_clients, 0)),
-    ("operations", direct_list(operations, without_operations)),
-    ("faults", direct_list(faults, without_faults)),
-    ("nodes", each(fewer_nodes, 0)),
-];
-
-/// The passes that make a stall cheaper to run. Clients that retry without end cause most of its events.
-pub(super) const QUIET: &[(&str, Cuts)] = &[
-    ("quiet", Cuts::Leaps(quieter)),
-    ("clients", Cuts::Leaps(one_client)),
-    ("decisions", each(fewer_topics, 0)),
-];
-
-/// Returns a few candidates of every pass, whether or not they are within the limits. Only tests need this.
-pub fn sample_candidates(capsule: &Capsule, limits: &Limits) -> Vec<Capsule> {
-    let mut all = Vec::new();
-    for (_, _, cuts) in PASSES {
-        match *cuts {
-            Cuts::List { items, without, .. } => {
-                let count = items(capsule);
-                all.extend(without(capsule, 0, count / 2));
-                all.extend(without(capsule, count / 2, count));
-            }
-            Cuts::Each { candidates, .. } | Cuts::Leaps(candidates) => {
-                // Every change of a setting is another case, but the edits of a run plan are much alike.
-                let each = candidates(capsule).into_iter().enumerate();
-                let sample = each.filter(|(index, edited)| *index < 3 || edited.run_plan == capsule.run_plan);
-                all.extend(sample.map(|(_, edited)| edited));
-            }
-            Cuts::Fresh => {}
-            Cuts::Excerpts => all.extend(excerpts(capsule).into_iter().take(3).map(|excerpt| excerpt.capsule)),
-            Cuts::Remixes => {
-                let mixer = Mixer::new(capsule, limits);
-                all.extend((0..6).map(|number| mixer.mix(number)));
+/// Divides a list of `count` items into ever smaller chunks, until there are `chunks_max` or more of one size. Returns
+/// the start and the end of each.
+fn list_chunks(count: usize, chunks_max: usize) -> Vec<(usize, usize)> {
+    let mut chunks = Vec::new();
+    let mut size = count;
+    while size > 0 {
+        for start in (0..count).step_by(size) {
+            let chunk = (start, count.min(start + size));
+            // What is left over at the end may be the last chunk of a larger size too.
+            if chunk.1 < count || !chunks.contains(&chunk) {
+                chunks.push(chunk);
             }
         }
+        if size == 1 || count.div_ceil(size) >= chunks_max {
+            break;
+        }
+        size = size.div_ceil(2);
     }
-    all
+    chunks
 }
 
-/// A pass that removes only large chunks of a list, and keeps the recorded decisions.
-const fn direct_list(items: fn(&Capsule) -> usize, without: fn(&Capsule, usize, usize) -> Vec<Capsule>) -> Cuts {
-    Cuts::List {
-        items,
-        without,
-        fresh: false,
-        pieces: |_| 8,
-    }
+/// Leaves the capsule as it is. Other decisions may bring the failure sooner.
+pub(super) fn unchanged(_: &Capsule) -> Vec<Edit> {
+    vec![Box::new(|capsule| Some(capsule.clone()))]
 }
 
-/// A pass whose candidates may cost more than the capsule, by less than `slack`.
-const fn with_slack(candidates: fn(&Capsule) -> Vec<Capsule>, slack: u64) -> Cuts {
-    Cuts::Each {
-        candidates,
-        fresh: 0,
-        slack,
-    }
+/// Ends the fault phase with the violation. A history is checked only at the end of its run, which may be much later.
+pub(super) fn until_failure(capsule: &Capsule) -> Vec<Edit> {
+    let violation = capsule.outcome.judged.as_ref();
+    let end = violation.map(|judged| judged.time + MILLISECOND);
+    let saves_time = |end: &u64| *end < capsule.scenario.time.chaos_ns / 10 * 9;
+    edit_each(end.filter(saves_time), end_faults_sooner)
 }
 
-/// A pass whose candidates must cost less. Each also gets at least `fresh` sets of fresh decisions, or none for 0.
-const fn each(candidates: fn(&Capsule) -> Vec<Capsule>, fresh: u64) -> Cuts {
-    Cuts::Each {
-        candidates,
-        fresh,
-        slack: 0,
-    }
-}
-
-/// A pass that removes ever smaller chunks of a list, and tries fresh decisions too.
-const fn list(
-    items: fn(&Capsule) -> usize,
-    without: fn(&Capsule, usize, usize) -> Vec<Capsule>,
-    pieces: fn(Effort) -> usize,
-) -> Cuts {
-    Cuts::List {
-        items,
-        without,
-        fresh: true,
-        pieces,
-    }
-}
-
-/// Ends the fault phase (`chaos`) after some sixteenths of its length, dropping everything after it.
-fn shorter(capsule: &Capsule) -> Vec<Capsule> {
+/// Ends the fault phase after some sixteenths of its length.
+pub(super) fn shorter(capsule: &Capsule) -> Vec<Edit> {
     let chaos = capsule.scenario.time.chaos_ns;
-    let parts = [1, 2, 4, 6, 8, 10, 12, 14, 15].map(|part| chaos / 16 * part);
-    let parts = parts
-        .into_iter()
-        .map(|shorter| shorter.max(CHAOS_MIN))
-        .filter(|shorter| *shorter < chaos);
-    let end = |end: u64| changed(capsule, |capsule| capsule.scenario.end_faults_at(end));
-    parts.map(end).collect()
+    let ends = [1, 2, 4, 8, 12, 14].map(|part| (chaos / 16 * part).max(CHAOS_MIN));
+    edit_each(sort::distinct(ends.into_iter()), end_faults_sooner)
 }
 
-/// Keeps only the very beginning of the fault phase.
-fn much_shorter(capsule: &Capsule) -> Vec<Capsule> {
-    shorter(capsule).into_iter().take(1).collect()
+/// Drops everything after the time `end`, or returns `None` if the fault phase is over by then.
+fn end_faults_sooner(capsule: &Capsule, end: u64) -> Option<Capsule> {
+    let end = end.max(CHAOS_MIN);
+    (end < capsule.scenario.time.chaos_ns).then(|| changed(capsule, |capsule| capsule.scenario.end_faults_at(end)))
 }
 
-/// Drops all decisions, or all decisions of one topic, such as the delays of messages.
-fn fewer_topics(capsule: &Capsule) -> Vec<Capsule> {
-    let decisions = capsule.run_plan.decisions.iter();
-    let topics = sort::distinct(decisions.map(|(subject, ..)| subject.topic));
-    let all = (!topics.is_empty()).then(|| with_decisions(capsule, |_| false));
-    let without = |topic| with_decisions(capsule, |subject| subject.topic != topic);
-    all.into_iter().chain(topics.into_iter().map(without)).collect()
+/// Removes chunks of the faults, down to single ones.
+pub(super) fn fewer_faults(capsule: &Capsule) -> Vec<Edit> {
+    cut_faults(capsule, usize::MAX)
+}
+
+/// Removes large chunks of the faults.
+pub(super) fn far_fewer_faults(capsule: &Capsule) -> Vec<Edit> {
+    cut_faults(capsule, LARGE_CHUNKS)
+}
+
+fn cut_faults(capsule: &Capsule, chunks_max: usize) -> Vec<Edit> {
+    edit_each(list_chunks(faults(capsule), chunks_max), |capsule, (from, to)| {
+        Some(without_faults(capsule, from, to))
+    })
+}
+
+/// Removes all operations. The clients still read every key once the faults have ended.
+pub(super) fn without_any_operation(capsule: &Capsule) -> Vec<Edit> {
+    cut_operations(capsule, 1)
+}
+
+/// Removes chunks of the operations, down to single ones if there are few.
+pub(super) fn fewer_operations(capsule: &Capsule) -> Vec<Edit> {
+    cut_operations(capsule, ITEMS_MAX)
+}
+
+/// Removes large chunks of the operations.
+pub(super) fn far_fewer_operations(capsule: &Capsule) -> Vec<Edit> {
+    cut_operations(capsule, LARGE_CHUNKS)
+}
+
+fn cut_operations(capsule: &Capsule, chunks_max: usize) -> Vec<Edit> {
+    let count = operations(capsule);
+    let mut cuts = Vec::new();
+    for (from, to) in list_chunks(count, chunks_max) {
+        // After the last operation there is none that could keep the pauses.
+        if to < count {
+            cuts.push((from, to, true));
+        }
+        cuts.push((from, to, false));
+    }
+    edit_each(cuts, |capsule, (from, to, keeps_pauses)| {
+        Some(without_operations(capsule, from, to, keeps_pauses))
+    })
+}
+
+/// Drops all decisions. No edit can shift those of such a run, so its failure survives far more edits.
+pub(super) fn without_any_decision(_: &Capsule) -> Vec<Edit> {
+    vec![Box::new(|capsule| {
+        let mut neutral = capsule.clone();
+        neutral.run_plan.decisions = Arc::default();
+        Some(neutral)
+    })]
+}
+
+/// Drops all decisions of one topic, such as the delays of messages.
+pub(super) fn fewer_topics(capsule: &Capsule) -> Vec<Edit> {
+    let topics = list_subjects(capsule).into_iter().map(|subject| subject.topic);
+    edit_each(sort::distinct(topics), |capsule, topic| {
+        Some(with_decisions(capsule, |subject| subject.topic != topic))
+    })
 }
 
 /// Drops all decisions of one subject: a topic on one link or endpoint.
-fn fewer_subjects(capsule: &Capsule) -> Vec<Capsule> {
+pub(super) fn fewer_subjects(capsule: &Capsule) -> Vec<Edit> {
+    edit_each(list_subjects(capsule).into_iter().take(ITEMS_MAX), |capsule, gone| {
+        Some(with_decisions(capsule, |subject| subject != gone))
+    })
+}
+
+fn list_subjects(capsule: &Capsule) -> Vec<Subject> {
     // Decisions are in the order of their subjects.
     let mut subjects: Vec<Subject> = capsule.run_plan.decisions.iter().map(|(subject, ..)| subject).collect();
     subjects.dedup();
-    let without = |gone| with_decisions(capsule, |subject| subject != gone);
-    subjects.into_iter().take(ITEMS_MAX).map(without).collect()
+    subjects
 }
 
-/// Removes one node. The last comes first, since its removal renumbers no other.
-fn fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
+/// Drops chunks of the decisions.
+pub(super) fn fewer_decisions(capsule: &Capsule) -> Vec<Edit> {
+    edit_each(list_chunks(decisions(capsule), LARGE_CHUNKS), |capsule, (from, to)| {
+        Some(without_decisions(capsule, from, to))
+    })
+}
+
+/// Removes all nodes but three, or else one node. The last go first, since their removal renumbers no other.
+pub(super) fn fewer_nodes(capsule: &Capsule) -> Vec<Edit> {
     let nodes = Parameters::new(&capsule.scenario, 0).all_nodes();
-    (0..nodes)
-        .rev()
-        .filter_map(|node| to_supported_size(without_node(capsule, node)?))
-        .collect()
+    // A majority of four is as large as one of five, so a failure may survive the removal of two and not of one.
+    let down_to_few = (nodes > FEW_NODES + 1).then_some((FEW_NODES, nodes));
+    let singles = (0..nodes).rev().map(|node| (node, node + 1));
+    edit_each(down_to_few.into_iter().chain(singles), |capsule, (from, to)| {
+        let mut smaller = without_node(capsule, to - 1)?;
+        for node in (from..to - 1).rev() {
+            smaller = without_node(&smaller, node)?;
+        }
+        to_supported_size(smaller)
+    })
 }
 
 /// Removes further nodes until the system supports their number. Otherwise the size itself could become the cause of
@@ -266,28 +196,69 @@ fn to_supported_size(mut capsule: Capsule) -> Option<Capsule> {
 }
 
 /// Removes all clients but one.
-fn one_client(capsule: &Capsule) -> Vec<Capsule> {
-    let fewer = std::iter::successors(without_client(capsule, 0), |fewer| without_client(fewer, 0));
-    Vec::from_iter(fewer.last())
+pub(super) fn one_client(capsule: &Capsule) -> Vec<Edit> {
+    let clients = Parameters::new(&capsule.scenario, 0).clients;
+    // With two, `fewer_clients` does the same.
+    let kept = (0..clients).rev().take(if clients > 2 { LARGE_CHUNKS } else { 0 });
+    edit_each(kept, with_only_client)
 }
 
-/// Removes one client, trying the idlest first.
-fn fewer_clients(capsule: &Capsule) -> Vec<Capsule> {
+/// Removes the clients that have no operations: all of them, or else only so many that the others keep their nodes.
+///
+/// A client first turns to the node whose number is its own, modulo the number of nodes.
+pub(super) fn without_idle_clients(capsule: &Capsule) -> Vec<Edit> {
+    let sizes = Parameters::new(&capsule.scenario, 0);
+    let mut idle = Vec::new();
+    let mut spare = Vec::new();
+    let mut gap = Vec::new();
+    for client in 0..sizes.clients {
+        if count_tasks(capsule, client) == 0 {
+            idle.push(client);
+            gap.push(client);
+        } else {
+            let rest = gap.len() % usize::from(sizes.all_nodes());
+            spare.extend(gap.drain(..).skip(rest));
+        }
+    }
+    // No busy client follows the last gap. If it is all there is, one client stays for the final reads.
+    spare.extend(gap.iter().filter(|client| **client > 0));
+    let mut choices = vec![idle, spare];
+    choices.dedup();
+    let mut edits: Vec<Edit> = Vec::new();
+    for gone in choices.into_iter().filter(|gone| !gone.is_empty()) {
+        edits.push(Box::new(move |capsule| without_clients(capsule, &gone)));
+    }
+    edits
+}
+
+/// Removes one client, trying the idlest first. Among equals that is the last, whose removal renumbers no other.
+pub(super) fn fewer_clients(capsule: &Capsule) -> Vec<Edit> {
     let clients = Parameters::new(&capsule.scenario, 0).clients;
     let mut order: Vec<u16> = (0..clients).collect();
-    sort::by_any_key(&mut order, |client| capsule.run_plan.tasks_of(*client).tasks.len());
-    order
-        .into_iter()
-        .filter_map(|client| without_client(capsule, client))
-        .collect()
+    sort::by_any_key(&mut order, |client| (count_tasks(capsule, *client), clients - client));
+    edit_each(order, without_client)
+}
+
+fn count_tasks(capsule: &Capsule, client: u16) -> usize {
+    // The plan need not list the last clients if they are idle.
+    let list = capsule.run_plan.clients.get(usize::from(client));
+    list.map_or(0, |list| list.tasks.len())
+}
+
+/// Has one client do the work of two.
+pub(super) fn merged_clients(capsule: &Capsule) -> Vec<Edit> {
+    let clients = Parameters::new(&capsule.scenario, 0).clients;
+    let pairs = (0..clients).flat_map(|to| (0..clients).rev().map(move |from| (from, to)));
+    let pairs = pairs.filter(|(from, to)| from != to).take(MERGERS_MAX);
+    edit_each(pairs, |capsule, (from, to)| change::merged_clients(capsule, from, to))
 }
 
 /// Moves everything earlier, or only the faults from a given one onward.
-fn sooner(capsule: &Capsule) -> Vec<Capsule> {
-    let mut candidates = Vec::new();
-    for (numerator, denominator) in [(1, 4), (1, 2), (3, 4), (7, 8)] {
-        candidates.push(changed(capsule, |capsule| scale_times(capsule, numerator, denominator)));
-    }
+pub(super) fn sooner(capsule: &Capsule) -> Vec<Edit> {
+    let mut edits = edit_each([(1, 4), (1, 2), (3, 4), (7, 8)], |capsule, (numerator, denominator)| {
+        Some(changed(capsule, |capsule| scale_times(capsule, numerator, denominator)))
+    });
+    let mut moves = Vec::new();
     let mut previous = 0;
     let times = sort::distinct(capsule.run_plan.faults.iter().map(|fault| fault.at.0));
     for at in times.into_iter().take(ITEMS_MAX) {
@@ -295,12 +266,15 @@ fn sooner(capsule: &Capsule) -> Vec<Capsule> {
         for divisor in [1, 2, 4] {
             let saved = (at - previous) / divisor;
             if saved >= MILLISECOND {
-                candidates.push(changed(capsule, |capsule| earlier_from(capsule, at, saved)));
+                moves.push((at, saved));
             }
         }
         previous = at;
     }
-    candidates
+    edits.extend(edit_each(moves, |capsule, (at, saved)| {
+        Some(changed(capsule, |capsule| earlier_from(capsule, at, saved)))
+    }));
+    edits
 }
 
 /// Scales the planned times by a fraction: those of the operator's commands, the fault phase, the faults, and the
@@ -333,43 +307,50 @@ fn earlier_from(capsule: &mut Capsule, from: u64, by: u64) {
 }
 
 /// Removes or halves the pauses between operations: first all of them, and then one at a time.
-fn shorter_pauses(capsule: &Capsule) -> Vec<Capsule> {
-    let all = 0..usize::MAX;
-    let singles = (0..operations(capsule).min(ITEMS_MAX)).map(|index| index..index + 1);
-    let mut candidates = Vec::new();
-    for indices in std::iter::once(all).chain(singles) {
-        candidates.push(with_pauses(capsule, &indices, |_| Duration::ZERO));
-        candidates.push(with_pauses(capsule, &indices, |pause| Duration(pause.0 / 2)));
+pub(super) fn shorter_pauses(capsule: &Capsule) -> Vec<Edit> {
+    let singles = (0..operations(capsule).min(ITEMS_MAX)).map(|index| (index, index + 1));
+    let mut cuts = Vec::new();
+    for (from, to) in std::iter::once((0, usize::MAX)).chain(singles) {
+        cuts.extend([(from, to, 0), (from, to, 1)]);
     }
-    candidates
+    edit_each(cuts, |capsule, (from, to, halves)| {
+        Some(with_pauses(capsule, &(from..to), halves))
+    })
 }
 
-/// Changes the pauses before the operations with these `indices`, counted through all task lists.
-fn with_pauses(capsule: &Capsule, indices: &Range<usize>, change: fn(Duration) -> Duration) -> Capsule {
+/// Leaves so many `halves` of the pauses before the operations with these `indices`, counted through all task lists.
+fn with_pauses(capsule: &Capsule, indices: &Range<usize>, halves: u64) -> Capsule {
     changed(capsule, |capsule| {
         for (index, task) in task_lists(capsule).flat_map(|tasks| &mut tasks.tasks).enumerate() {
             if indices.contains(&index) {
-                task.pause = change(task.pause);
+                task.pause = Duration(task.pause.0 / 2 * halves);
             }
         }
     })
 }
 
 /// Shortens one crash, pause or disk fault at a time, to a sixteenth or else to a half.
-fn shorter_spans(capsule: &Capsule) -> Vec<Capsule> {
-    let mut candidates = Vec::new();
-    for index in 0..capsule.run_plan.faults.len().min(ITEMS_MAX) {
-        for divisor in [16, 2] {
-            let mut shorter = capsule.clone();
-            if let Some(span) = span_of(&mut shorter.run_plan.faults[index].action)
-                && span.0 >= MILLISECOND
-            {
-                span.0 /= divisor;
-                candidates.push(shorter);
-            }
-        }
-    }
-    candidates
+pub(super) fn shorter_spans(capsule: &Capsule) -> Vec<Edit> {
+    let indices = 0..capsule.run_plan.faults.len().min(ITEMS_MAX);
+    let cuts = indices.flat_map(|index| [(index, 16), (index, 2)]);
+    edit_each(cuts, |capsule, (index, divisor)| {
+        let mut shorter = capsule.clone();
+        let span = span_of(&mut shorter.run_plan.faults[index].action).filter(|span| span.0 >= MILLISECOND)?;
+        span.0 /= divisor;
+        Some(shorter)
+    })
+}
+
+pub(super) fn quieter(capsule: &Capsule) -> Vec<Edit> {
+    edits_of(settings::quieter(capsule))
+}
+
+pub(super) fn sooner_snapshots(capsule: &Capsule) -> Vec<Edit> {
+    edits_of(settings::sooner_snapshots(capsule))
+}
+
+pub(super) fn plainer(capsule: &Capsule) -> Vec<Edit> {
+    edits_of(settings::plainer(capsule))
 }
 
 /// Takes the last crash that was triggered by an event of the run, and ties it to a disk operation instead of a time.
@@ -377,35 +358,51 @@ fn shorter_spans(capsule: &Capsule) -> Vec<Capsule> {
 /// A capsule pins such a crash to an instant, right after the events that triggered it. Removing anything earlier
 /// shifts those events, and the crash misses them. A crash at the next disk operation after a given time behaves as
 /// before under small changes, and still hits the same write under large ones.
-fn crashes_at_disk(capsule: &Capsule) -> Vec<Capsule> {
+pub(super) fn crashes_at_disk(capsule: &Capsule) -> Vec<Edit> {
     // `after` counts the events of the same instant that run before the fault.
     let is_triggered_crash =
         |fault: &ScheduledFault| fault.after > 0 && matches!(fault.action, FaultAction::Crash { .. });
     let Some(index) = capsule.run_plan.faults.iter().rposition(is_triggered_crash) else {
         return Vec::new();
     };
-    let mut candidates = Vec::new();
+    let mut guesses = Vec::new();
     // The right disk operation is unknown, so search for it: arm the crash up to 50 ms early, let `skip` operations
     // through, and let the next one take effect wholly or not at all (`part` is in millionths).
     for early_ns in [50_000_000, 10_000_000, 2_000_000, 200_000, 0] {
         for skip in 0..=8 {
             for part in [1_000_000, 0] {
-                candidates.push(changed(capsule, |capsule| {
-                    let fault = &mut capsule.run_plan.faults[index];
-                    let at = Time(fault.at.0.saturating_sub(early_ns));
-                    if let FaultAction::Crash { target, restart_after } = fault.action {
-                        let action = FaultAction::CrashAtDisk {
-                            target,
-                            skip,
-                            part,
-                            restart_after,
-                        };
-                        *fault = ScheduledFault { at, after: 0, action };
-                    }
-                    sort::by_any_key(&mut capsule.run_plan.faults, |fault| fault.at);
-                }));
+                guesses.push((index, early_ns, skip, part));
             }
         }
     }
-    candidates
+    edit_each(guesses, |capsule, (index, early_ns, skip, part)| {
+        Some(changed(capsule, |capsule| {
+            let fault = &mut capsule.run_plan.faults[index];
+            let at = Time(fault.at.0.saturating_sub(early_ns));
+            if let FaultAction::Crash { target, restart_after } = fault.action {
+                let action = FaultAction::CrashAtDisk {
+                    target,
+                    skip,
+                    part,
+                    restart_after,
+                };
+                *fault = ScheduledFault { at, after: 0, action };
+            }
+            sort::by_any_key(&mut capsule.run_plan.faults, |fault| fault.at);
+        }))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::list_chunks;
+
+    #[test]
+    fn chunks_go_from_the_whole_list_down_to_each_item_without_repeats() {
+        let halves = [(0, 5), (0, 3), (3, 5)];
+        let smaller = [(0, 2), (2, 4), (4, 5), (0, 1), (1, 2), (2, 3), (3, 4)];
+        assert_eq!(list_chunks(5, 2), halves);
+        assert_eq!(list_chunks(5, usize::MAX), [&halves[..], &smaller].concat());
+        assert_eq!(list_chunks(0, usize::MAX), []);
+    }
 }

@@ -5,7 +5,7 @@
 //! `Parameters::new` may take any seed. *Founders* are the initial members; *spares* have higher ids and may join
 //! later.
 
-use super::change::{without_clients, without_nodes};
+use super::change::{Edit, edits_of, without_clients, without_nodes};
 use super::remix::destroys;
 use crate::capsule::Capsule;
 use simulator::{NodeId, Target};
@@ -18,7 +18,7 @@ const FEW_CLIENTS: u16 = 12;
 
 /// Returns the capsule at several smaller sizes, in ascending order. Each comes once with the nodes that seem to
 /// matter, and once with the first nodes, which keep their names and so their roles.
-pub(super) fn far_fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
+pub(super) fn far_fewer_nodes(capsule: &Capsule) -> Vec<Edit> {
     let founders = Parameters::new(&capsule.scenario, 0).nodes;
     if founders <= FEW_NODES {
         return Vec::new();
@@ -39,7 +39,7 @@ pub(super) fn far_fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
         choices.dedup();
         candidates.extend(choices.iter().filter_map(|gone| without_nodes(&capsule, gone)));
     }
-    candidates
+    edits_of(candidates)
 }
 
 /// Marks only those nodes as `damageable` whose disks a fault can hit. Usually just a minority may have that mark, so
@@ -99,7 +99,7 @@ fn choose_gone(capsule: &Capsule, size: u16, preferred: &[u16]) -> Vec<u16> {
 }
 
 /// Keeps only four clients, or removes a half or a quarter of them.
-pub(super) fn far_fewer_clients(capsule: &Capsule) -> Vec<Capsule> {
+pub(super) fn far_fewer_clients(capsule: &Capsule) -> Vec<Edit> {
     let all = Parameters::new(&capsule.scenario, 0).clients;
     if all <= FEW_CLIENTS {
         return Vec::new();
@@ -112,5 +112,5 @@ pub(super) fn far_fewer_clients(capsule: &Capsule) -> Vec<Capsule> {
             candidates.extend(without_clients(capsule, &gone));
         }
     }
-    candidates
+    edits_of(candidates)
 }

@@ -6,10 +6,10 @@
 //!
 //! Every nearby run is within the capsule's [`Limits`], so code that passes the original scenario passes these too.
 
-use super::change::{end_of, find_chaos_min, span_of, task_lists};
+use super::change::{end_of, find_chaos_min, span_of, task_lists, trim_fault_phase};
+use super::jury::{Variant, evaluate, reads_back};
 use super::limits::{Limits, restore_environment};
 use super::periods::sort_of_action;
-use super::pool::{Variant, evaluate, reads_back};
 use super::remix::aim;
 use crate::capsule::Capsule;
 use simulator::{DecisionScope, DecisionSource, Decisions, Ratio, Stream, Topic};
@@ -77,10 +77,10 @@ impl NearbyRun {
     /// Returns a sealed capsule of this run, or `None` if it passes or cannot be recorded.
     pub fn capture(&self) -> Option<Capsule> {
         let (source, seed) = self.find_decisions(DecisionSource::Recorded);
-        let variant = Variant::new(&Arc::new(self.complete()), source, seed);
-        let mut capsule = evaluate(&variant, None).ok()?;
+        let variant = Variant::new(self.complete(), source, seed);
+        let mut capsule = evaluate(variant, None).ok()?;
         let signature = capsule.outcome.signature.clone();
-        super::trim_fault_phase(&mut capsule);
+        trim_fault_phase(&mut capsule);
         capsule.seal().ok()?;
         (capsule.outcome.signature == signature && reads_back(&capsule)).then_some(capsule)
     }
@@ -144,7 +144,7 @@ impl Neighbourhood {
     fn new(capsule: &Capsule, original: Option<&Scenario>) -> Self {
         let limits = Limits::new(capsule, original);
         let mut centre = capsule.clone();
-        super::trim_fault_phase(&mut centre);
+        trim_fault_phase(&mut centre);
         // These hashes of the recorded run's events say nothing about a new run.
         centre.outcome.marks = Default::default();
         let chaos = centre.scenario.time.chaos_ns;

@@ -8,7 +8,7 @@
 //! A capsule is a failing run as data: its scenario, faults, operations and *decisions* (the outcomes of random draws).
 //! Its *founders* are the cluster's initial members. Any other nodes are *spares*, and have higher ids.
 
-use super::change::{CHAOS_MIN, changed, cut_id_mut, rename_action, span_of, without_client, without_node};
+use super::change::{CHAOS_MIN, changed, cut_id_mut, guess_pace, rename_action, span_of, without_client, without_node};
 use super::limits::{Limits, Reach};
 use super::periods::{find_end, sort_of_action};
 use crate::capsule::{Capsule, ScheduledFault, ends_a_fault};
@@ -17,7 +17,7 @@ use simulator::{CutId, Duration, Endpoint, FaultAction, NodeId, Stream, Target, 
 use std::sync::Arc;
 
 /// The smallest cluster that tolerates a failure.
-const FEW_NODES: u16 = 3;
+pub(super) const FEW_NODES: u16 = 3;
 /// The most faults in a remix, which also ends one whose faults all share an instant.
 const EPISODES_MAX: usize = 200;
 
@@ -31,17 +31,19 @@ struct Episode {
 }
 
 /// Makes remixes of one capsule.
-pub struct Mixer<'a> {
-    limits: &'a Limits,
+pub struct Mixer {
+    limits: Limits,
     /// The capsule without faults and decisions, with various numbers of nodes and clients.
     stages: Vec<Capsule>,
     episodes: Vec<Episode>,
     founders: u16,
+    /// The nanoseconds that an election is assumed to take.
+    pace: u64,
 }
 
-impl<'a> Mixer<'a> {
+impl Mixer {
     /// Splits the capsule into its faults, and the fault-free runs that remixes put them into.
-    pub fn new(capsule: &Capsule, limits: &'a Limits) -> Self {
+    pub fn new(capsule: &Capsule, limits: &Limits) -> Self {
         let bare = changed(capsule, |bare| {
             bare.run_plan.faults.clear();
             bare.run_plan.decisions = Arc::default();
@@ -67,10 +69,11 @@ impl<'a> Mixer<'a> {
             stages.extend([0, last.saturating_sub(1), last].map(|gone| ever_fewer[gone].clone()));
         }
         Self {
-            limits,
+            limits: limits.clone(),
             stages,
             episodes: list_episodes(capsule),
             founders,
+            pace: guess_pace(capsule),
         }
     }
 
@@ -78,10 +81,10 @@ impl<'a> Mixer<'a> {
     pub fn mix(&self, number: u64) -> Capsule {
         let random = &mut Stream::new(number, "remix", 0);
         let mut remix = random.pick(&self.stages).expect("there is a full stage").clone();
-        let timeout = remix.scenario.cluster.election.max_ns;
+        let timeout = self.pace;
         let whole = remix.scenario.time.chaos_ns;
-        // Halve the fault phase one to three times, but leave time for a few elections.
-        let length = (whole >> random.range(1, 3)).max(timeout.saturating_mul(4));
+        // Halve the fault phase one to four times, but leave time for a few elections.
+        let length = (whole >> random.range(1, 4)).max(timeout.saturating_mul(4));
         let length = length.clamp(CHAOS_MIN, whole.max(CHAOS_MIN));
         // The simulated operator's commands come sooner too: those at fixed times, and those that follow a pause.
         for scripted in &mut remix.scenario.orders {
@@ -100,7 +103,7 @@ impl<'a> Mixer<'a> {
 
     /// Fills the remix's fault phase: follows the capsule's faults in order, and now and then jumps to a random one.
     fn draw_faults(&self, remix: &Capsule, random: &mut Stream) -> Vec<ScheduledFault> {
-        let timeout = remix.scenario.cluster.election.max_ns;
+        let timeout = self.pace;
         let length = remix.scenario.time.chaos_ns;
         let mut cast = Cast {
             names: (0..self.founders).collect(),
@@ -251,7 +254,7 @@ pub(super) fn aim(action: &mut FaultAction, reach: Reach, prefers_primary: bool)
 /// after the fault phase.
 fn list_episodes(capsule: &Capsule) -> Vec<Episode> {
     let faults = &capsule.run_plan.faults;
-    let timeout = capsule.scenario.cluster.election.max_ns;
+    let timeout = guess_pace(capsule);
     let horizon = capsule.scenario.time.chaos_ns.saturating_add(timeout);
     let mut episodes = Vec::new();
     let mut previous_at = None;

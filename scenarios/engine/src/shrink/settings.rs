@@ -6,7 +6,7 @@
 
 use super::change::{CHAOS_MIN, changed, end_of};
 use crate::capsule::Capsule;
-use squall_scenario::scenario::{Choice, Scenario, SettingValue, Shape, log};
+use squall_scenario::scenario::{Choice, Scenario, SettingValue, Shape, log, raise_progress_bound};
 
 /// Lowers the snapshot threshold and the retained tail, so that the run reaches a snapshot sooner.
 pub fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {
@@ -60,14 +60,15 @@ pub fn quieter(capsule: &Capsule) -> Vec<Capsule> {
     })]
 }
 
-/// Resets settings to their default or simplest values. Each candidate changes one setting, or one related group.
+/// Resets settings to their default or simplest values. Each candidate but the first changes one setting, or one
+/// related group.
 pub fn plainer(capsule: &Capsule) -> Vec<Capsule> {
     let end = end_of(capsule);
     let changes: &[&dyn Fn(&mut Scenario)] = &[
         &|scenario| scenario.workload.keys = Choice::one(1),
         &|scenario| scenario.workload.sticky = Choice::one(false),
-        &|scenario| scenario.workload.operations = Choice::one(500),
-        &|scenario| scenario.workload.value_bytes = Choice::one(8),
+        &|scenario| scenario.workload.operations = Choice::one(scenario.workload.operations.largest().min(500)),
+        &|scenario| scenario.workload.value_bytes = Choice::one(scenario.workload.value_bytes.largest().min(8)),
         &|scenario| {
             let links = &mut scenario.network.links;
             links.shape = Shape::Uniform;
@@ -97,11 +98,18 @@ pub fn plainer(capsule: &Capsule) -> Vec<Capsule> {
         // The fault phase need not outlast the failure.
         &|scenario| scenario.end_faults_at(scenario.time.chaos_ns.min(end.max(CHAOS_MIN))),
     ];
-    let mut candidates: Vec<Capsule> = changes
-        .iter()
-        .map(|change| changed(capsule, |capsule| change(&mut capsule.scenario)))
-        .filter(|candidate| candidate.scenario != capsule.scenario)
-        .collect();
+    let mut candidates = Vec::new();
+    // Most runs need none of these settings, so the first candidate resets them all.
+    for group in std::iter::once(changes).chain(changes.chunks(1)) {
+        let mut candidate = capsule.clone();
+        for change in group {
+            change(&mut candidate.scenario);
+        }
+        raise_progress_bound(&mut candidate.scenario);
+        if candidate.scenario != capsule.scenario {
+            candidates.push(candidate);
+        }
+    }
     // The settings that the system under test declares.
     for (at, setting, value) in capsule.scenario.settings.each(&capsule.scenario.known) {
         if !setting.is_fixed() && setting.default() != value {

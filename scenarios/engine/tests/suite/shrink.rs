@@ -273,7 +273,7 @@ fn one_client_takes_over_the_work_of_another_in_the_order_of_its_time() {
         tasks(vec![task(10, "a"), task(30, "d")]),
         tasks(vec![task(20, "b"), task(5, "c")]),
     ];
-    let merged = &edits::merged_clients(&capsule)[0];
+    let merged = edits::merged_clients(&capsule, 1, 0).unwrap();
     assert_eq!(merged.size().clients, 1);
     let all = vec![task(10, "a"), task(10, "b"), task(5, "c"), task(15, "d")];
     assert_eq!(merged.run_plan.clients, [tasks(all)]);

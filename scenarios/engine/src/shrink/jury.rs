@@ -1,0 +1,129 @@
+//! Runs a candidate, and decides whether the search may go on from it.
+//!
+//! A candidate is an edited copy of a capsule, which is a failing run as data. It is *acceptable* if it is cheap enough,
+//! is within the [`Limits`], and its failure has the same *signature* (`property/rule`) as the original.
+
+use super::change::end_of;
+use super::cost::{self, cost};
+use super::limits::Limits;
+use crate::capsule::{Capsule, Recorded};
+use simulator::DecisionSource;
+use squall_run::run::{RunOptions, SizeLimit};
+use squall_scenario::scenario::{self, Scenario};
+use std::sync::Arc;
+
+/// A candidate, and where its decisions come from. Those are the outcomes of random draws, such as a message's delay.
+#[derive(Clone, Debug)]
+pub(super) struct Variant {
+    capsule: Capsule,
+    source: DecisionSource,
+    seed: u64,
+}
+
+impl Variant {
+    pub(super) fn new(capsule: Capsule, source: DecisionSource, seed: u64) -> Self {
+        Self { capsule, source, seed }
+    }
+
+    /// Runs the capsule exactly as a replay does.
+    pub(super) fn unchanged(capsule: Capsule) -> Self {
+        let source = DecisionSource::Given(Arc::clone(&capsule.run_plan.decisions));
+        Self::new(capsule, source, 0)
+    }
+
+    /// Uses the capsule's own decisions, except for those that an edit has made impossible.
+    pub(super) fn own(capsule: Capsule, limits: &Limits) -> Self {
+        let source = DecisionSource::Proposed(limits.propose_decisions(&capsule));
+        Self::new(capsule, source, 0)
+    }
+
+    /// Draws new decisions from `seed`.
+    pub(super) fn fresh(capsule: Capsule, seed: u64) -> Self {
+        Self::new(capsule, DecisionSource::Recorded, seed)
+    }
+}
+
+/// Runs a candidate within `limit`, and returns a capsule of only what actually happened.
+///
+/// # Errors
+/// Returns `Err(None)` if the run passes, or the failure message if it aborts or is abandoned.
+pub(super) fn evaluate(variant: Variant, limit: Option<SizeLimit>) -> Result<Capsule, Option<String>> {
+    let options = RunOptions {
+        run_plan: true,
+        limit,
+        ..RunOptions::default()
+    };
+    let mut report = variant.capsule.run_by(&variant.source, variant.seed, options);
+    let Some(failure) = &report.failure else {
+        return Err(None);
+    };
+    let Some(run_plan) = report.run_plan.take() else {
+        return Err(Some(failure.message.clone()));
+    };
+    Ok(Capsule {
+        run_plan: *run_plan,
+        outcome: Recorded::of(&report),
+        ..variant.capsule
+    })
+}
+
+/// Decides which candidates are acceptable. The threads share it, and may outlive the search.
+pub(super) struct Jury {
+    pub signature: String,
+    pub limits: Arc<Limits>,
+    /// The events of the given run. A stall may get busier while it is shrunk, but not beyond these.
+    pub events_max: u64,
+    /// Whether a candidate with fresh decisions first gets a cheaper trial run.
+    pub has_trials: bool,
+}
+
+impl Jury {
+    /// Returns the candidate's recorded run if it is acceptable. The run stops once it cannot beat the cost. `known`
+    /// is a scenario that is known to read back from its file.
+    pub(super) fn judge(&self, mut variant: Variant, cost_to_beat: u64, known: &Scenario) -> Option<Capsule> {
+        // A run with given decisions records them anyway, and succeeds too often to be made twice.
+        if self.has_trials && variant.source == DecisionSource::Recorded && !self.may_fail(&mut variant, cost_to_beat) {
+            return None;
+        }
+        let limit = cost::limit(&variant.capsule, cost_to_beat);
+        let capsule = evaluate(variant, Some(limit)).ok()?;
+        let is_acceptable = capsule.signature() == Some(&*self.signature)
+            && cost(&capsule.size()) < cost_to_beat
+            && (!is_stall(&self.signature) || capsule.size().events <= self.events_max)
+            && self.limits.admits(&capsule, end_of(&capsule))
+            && capsule.check().is_ok()
+            && (capsule.scenario == *known || reads_back(&capsule));
+        is_acceptable.then_some(capsule)
+    }
+
+    /// Returns whether the candidate fails with the signature if no other property is checked. Most do not, and the
+    /// other checks take time and could only end the run sooner. The variant is left as it was.
+    fn may_fail(&self, variant: &mut Variant, cost_to_beat: u64) -> bool {
+        let Variant { capsule, seed, .. } = variant;
+        let property = self.signature.split('/').next();
+        let all = std::mem::take(&mut capsule.scenario.expect.properties);
+        let alone = all.iter().filter(|name| Some(name.as_str()) == property);
+        capsule.scenario.expect.properties = alone.cloned().collect();
+        let options = RunOptions {
+            limit: Some(cost::limit_unrecorded(capsule, cost_to_beat)),
+            ..RunOptions::default()
+        };
+        // A seed draws the same decisions whether they are recorded or not, so this trial saves the recording.
+        let failure = capsule.run_by(&DecisionSource::Drawn, *seed, options).failure;
+        capsule.scenario.expect.properties = all;
+        failure.is_some_and(|failure| failure.signature == self.signature)
+    }
+}
+
+/// Returns whether a failure is that the cluster does not recover, or makes no progress.
+pub(super) fn is_stall(signature: &str) -> bool {
+    let property = signature.split('/').next();
+    property == Some(squall_base::names::RECOVERS) || property == Some(squall_base::names::PROGRESS)
+}
+
+/// Returns whether the capsule would parse from its file. Settings constrain each other and the run plan.
+pub(super) fn reads_back(capsule: &Capsule) -> bool {
+    let scenario = &capsule.scenario;
+    capsule.check().is_ok()
+        && scenario::parse("shrink", &scenario.to_toml(), &[], &scenario.known).is_ok_and(|read| read == *scenario)
+}
