@@ -51,6 +51,8 @@ mod stated;
 mod stop;
 mod sweep;
 mod traces;
+#[cfg(target_os = "linux")]
+mod unused;
 mod variants;
 mod verdicts;
 mod warnings;

@@ -52,7 +52,7 @@ fn check_files(texts: &[&str], options: &str) -> Called {
     check_and_paste(&args.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
-fn check(text: &str, options: &str) -> Called {
+pub(super) fn check(text: &str, options: &str) -> Called {
     check_files(&[text], options)
 }
 

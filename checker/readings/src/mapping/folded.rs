@@ -34,7 +34,7 @@ fn may_name_operation(name: &str) -> bool {
 }
 
 /// Returns whether `tag`, the only name in the field `name`, is an operation. An argument may be called `member` too.
-fn is_variant(name: &str, tag: &str) -> bool {
+pub(crate) fn is_variant(name: &str, tag: &str) -> bool {
     verbs::is_verb(tag)
         && (Role::Op.rank_name(name).is_some()
             || names_request(name) && tag.starts_with(char::is_uppercase) && Role::Value.rank_name(tag).is_none())

@@ -4,8 +4,8 @@
 //! rival. A usual name decides among rivals. Without one, `frame` finds the times and the client by how operations
 //! overlap, and `flows` the arguments and answers by how values travel.
 //!
-//! The result is only a proposal of options, beside those of the user, which always stand. For a file that is refused
-//! all the same, `draft` makes a bolder one, which the user must confirm.
+//! The result is only a proposal of options, beside those of the user, which stand unless `unused` finds that they
+//! match nothing. For a file that is refused all the same, `draft` makes a bolder one, which the user must confirm.
 
 mod draft;
 mod flows;
@@ -17,18 +17,22 @@ mod sample;
 mod sources;
 mod statements;
 mod transactions;
+mod unused;
 mod values;
 
 use checker_core::history::{HistoryError, Note, OpInfo, ReadOptions};
 use checker_core::internal::formats::{
-    Adapter, Dialect, Files, Function, Meaning, Naming, RECORDS_FIELD, Role, find_format, path_below, words,
+    Adapter, Dialect, Files, Function, Meaning, Naming, RECORDS_FIELD, Role, find_format, is_same_name, path_below,
+    words,
 };
 
+use crate::mapping::folded::is_variant;
 use crate::mapping::reshape::Reshaper;
 use crate::mapping::shape::{Reshape, describe_assumed, describe_field};
 use crate::verbs;
 pub use draft::{Draft, draft};
 use sample::{RECORDS_MAX, STATED_TYPE, Sample, Seen, SeenField};
+pub use unused::{UnmatchedField, Unused, drop_unused};
 
 struct Finder<'s> {
     sample: &'s Sample,
@@ -60,6 +64,7 @@ pub fn propose(files: &mut Files<'_>, options: &mut ReadOptions) -> Result<Optio
         sample = take_sample(files, options, &Reshaper::new(reshape.clone()))?;
     }
     let mut folded = sample.list_folded();
+    folded.extend(list_opened_variants(&sample, options));
     // An object that the user has named as a value is data. A name for the operation may have its arguments in it.
     folded.retain(|name| {
         let uses: Vec<&str> = Naming::new(None, options).list_uses(name).collect();
@@ -75,6 +80,24 @@ pub fn propose(files: &mut Files<'_>, options: &mut ReadOptions) -> Result<Optio
         *options = finder.into_options();
     }
     Ok(describe(&given, options))
+}
+
+/// Returns the fields that hold a variant, and into which a path of the user's leads. `op.key` opens `{"Put": {…}}` as
+/// a plain object, so the sample has only `op.Put`, and does not show that `op` must be taken apart.
+fn list_opened_variants(sample: &Sample, options: &ReadOptions) -> Vec<String> {
+    let mut variants = Vec::new();
+    for (_, path) in &options.fields {
+        let Some((outer, _)) = path.split_once('.') else {
+            continue;
+        };
+        let mut names = sample.fields.iter().map(|field| &field.name);
+        let is_found = names.clone().any(|name| is_same_name(name, path));
+        let has_variant = names.any(|name| path_below(name, outer).is_some_and(|tag| is_variant(outer, tag)));
+        if has_variant && !is_found && !variants.iter().any(|known| known == outer) {
+            variants.push(outer.to_owned());
+        }
+    }
+    variants
 }
 
 fn take_sample(files: &mut Files<'_>, options: &ReadOptions, adapter: &dyn Adapter) -> Result<Sample, HistoryError> {

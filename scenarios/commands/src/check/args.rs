@@ -4,6 +4,7 @@ use checker::history::{EventOrder, History, Keys, OwnedValue, ReadOptions, TimeU
 use checker::linearizability::Options;
 use checker::transactions::Isolation;
 use checker_readings::mapping::{self, Condition, Meaning, Rule};
+use checker_readings::names::Unused;
 use checker_readings::readings::Context;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, FromArgMatches, ValueEnum};
@@ -120,6 +121,9 @@ pub(crate) struct CheckArgs {
     /// Whether the detection has found that a read of null found no value.
     #[arg(skip)]
     pub(super) has_null_reads: bool,
+    /// What has become of the options that had nothing to act on when the history was read.
+    #[arg(skip)]
+    pub(super) unused: Unused,
 
     /// The unit of the file's times. It decides how they are shown, and what a bound such as `stale:5ms` means
     #[arg(long, value_enum, value_name = "UNIT", default_value_t = HistoryTimeUnit::Auto)]

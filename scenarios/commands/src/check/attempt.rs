@@ -9,6 +9,7 @@ use crate::check::reading::{self, Source};
 use crate::check::start::{self, Part, Started};
 use crate::error::CliError;
 use checker::history::{History, Note, Output};
+use checker_readings::names::Unused;
 use checker_readings::readings::{self, Weighed};
 use squall_base::file_error::FileError;
 use squall_report::check::Conclusion;
@@ -43,13 +44,13 @@ pub(super) struct Refused {
 }
 
 impl Session<'_> {
-    /// Returns what `finish` makes of the verdict for `args`.
+    /// Returns what `finish` makes of the verdict for the arguments `given`.
     pub(super) fn attempt<T>(
         &self,
-        args: &CheckArgs,
+        given: &CheckArgs,
         finish: impl FnOnce(Decided<'_>) -> T,
     ) -> Result<T, Box<Refused>> {
-        let mut args = args.clone();
+        let mut args = given.clone();
         let mut source = reading::read(&mut args, &self.inputs).map_err(|error| Refused {
             was_read: false,
             ..*refuse(error, &args)
@@ -138,6 +139,11 @@ impl Session<'_> {
                 }
                 _ => {}
             }
+            if conclusion == Conclusion::Holds
+                && let Some(what) = self.find_failing_correction(given, &args.unused)
+            {
+                return Err(doubt(what, &args, &notes));
+            }
             return Ok(finish(Decided {
                 question: &question,
                 source: &source,
@@ -148,6 +154,35 @@ impl Session<'_> {
                 warning,
             }));
         }
+    }
+
+    /// Says so if a `--field` seems to be misspelt, and the history fails with the name that was probably meant. A
+    /// script sees only the exit code, so a note beside the pass would not be enough.
+    fn find_failing_correction(&self, given: &CheckArgs, unused: &Unused) -> Option<String> {
+        let mut corrected = given.clone();
+        let mut slips = Vec::new();
+        let mut corrections = Vec::new();
+        for (ours, theirs) in &mut corrected.field {
+            let mut unmatched = unused.fields.iter();
+            let field = unmatched.find(|field| field.ours == *ours && field.theirs == *theirs);
+            if let Some(meant) = field.and_then(|field| field.meant.as_ref()) {
+                slips.push(format!("`{theirs}`"));
+                corrections.push(format!("--field {ours}={meant}"));
+                theirs.clone_from(meant);
+            }
+        }
+        if slips.is_empty() || !self.inputs.can_repeat() {
+            return None;
+        }
+        let fails = self.attempt(&corrected, |decided| decided.conclusion == Conclusion::Fails);
+        matches!(fails, Ok(true)).then(|| {
+            format!(
+                "no record has {}. The history passes as it is, but fails with `{}`; give that if you meant it, or \
+                 else leave the option out",
+                slips.join(" or "),
+                corrections.join(" ")
+            )
+        })
     }
 }
 

@@ -76,6 +76,7 @@ impl<'g> Inputs<'g> {
                 )))
             }),
         );
+        files.can_reopen = paths.iter().all(|path| is_regular(path));
         let result = read(&mut files);
         self.starts
             .replace(paths.iter().cloned().zip(files.starts().iter().copied()).collect());
@@ -110,7 +111,7 @@ impl<'g> Inputs<'g> {
         let mut text = Input::new(self.open_bytes(path)?, path)?
             .require(&[Kind::History])?
             .into_text();
-        if path != Path::new("-") && path.is_file() {
+        if is_regular(path) {
             return Ok(text);
         }
         let mut head = Vec::new();
@@ -170,6 +171,11 @@ impl<'g> Inputs<'g> {
         }
         located + rest
     }
+}
+
+/// Returns whether `path` is a file that gives the same text each time it is opened.
+fn is_regular(path: &Path) -> bool {
+    path != Path::new("-") && path.is_file()
 }
 
 struct Counted<'c> {

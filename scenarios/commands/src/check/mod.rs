@@ -54,6 +54,9 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
     };
     // The error comes first, since the search for commands takes a while.
     output::print_error(&CliError::Usage(session.inputs.locate(&refused.error.to_string())));
+    for note in &refused.stated.unused.notes {
+        output::print_aside(&squall_base::plain::line(&note.to_string()));
+    }
     session.inputs.is_trial = true;
     if let Some(text) = remedies::find(&session, args, &refused) {
         output::print_aside(&text);

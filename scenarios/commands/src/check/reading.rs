@@ -53,10 +53,31 @@ pub(super) fn read(args: &mut CheckArgs, inputs: &Inputs<'_>) -> Result<Source, 
 }
 
 fn read_files(paths: &[PathBuf], args: &mut CheckArgs, inputs: &Inputs<'_>) -> Result<Source, CliError> {
+    let given = args.clone();
+    let source = import(paths, args, inputs, true);
+    // Options that only repeat Porcupine's format leave the file to its importer. If that knows too little of the
+    // file, they describe it as any other driver's.
+    if source.is_err() && args.unused.has_repetitions && inputs.can_repeat() {
+        *args = given;
+        return import(paths, args, inputs, false);
+    }
+    source
+}
+
+fn import(
+    paths: &[PathBuf],
+    args: &mut CheckArgs,
+    inputs: &Inputs<'_>,
+    drops_repetitions: bool,
+) -> Result<Source, CliError> {
+    args.unused = names::Unused::default();
     inputs.read(paths, |files| {
-        let mut notes = Vec::new();
+        let mut options = args.read_options();
+        args.unused = names::drop_unused(files, &mut options, drops_repetitions)?;
+        args.field.clone_from(&options.fields);
+        args.op.clone_from(&options.operations);
+        let mut notes = args.unused.notes.clone();
         if !args.no_guess {
-            let mut options = args.read_options();
             notes.extend(names::propose(files, &mut options)?);
             args.adopt(options);
         }
@@ -84,6 +105,7 @@ fn read_test(folder: &Path, args: &mut CheckArgs, inputs: &Inputs<'_>) -> Result
     let name = test.name.as_deref().map(squall_base::plain::line);
     let name = name.map_or_else(String::new, |name| format!("{name}: "));
     inputs.notice(&format!("test: {name}{}", test.shown()));
+    let given = args.clone();
     let mut source = read_files(&test.files, args, inputs)?;
     // Maelstrom leaves the results of its final polls out of history.edn.
     if let Some(other) = other.filter(|_| kafka::lacks_results(&source.history)) {
@@ -95,6 +117,7 @@ fn read_test(folder: &Path, args: &mut CheckArgs, inputs: &Inputs<'_>) -> Result
         notes.push(Note::new("skipped", text));
         drop(source);
         test.files = vec![other];
+        *args = given;
         source = read_files(&test.files, args, inputs)?;
     }
     source.notes.splice(..0, notes);

@@ -175,8 +175,14 @@ impl Search<'_> {
         if !self.is_drafting || !self.session.inputs.can_repeat() {
             return Draft::default();
         }
-        // Of what was detected, keep only where the records and their fields are.
         let mut options = args.read_options();
+        // A name that matches nothing would stop the search for its field. The draft corrects a misspelt one itself.
+        for unmatched in stated.unused.fields.iter().filter(|field| field.meant.is_none()) {
+            options
+                .fields
+                .retain(|(ours, theirs)| *ours != unmatched.ours || *theirs != unmatched.theirs);
+        }
+        // Of what was detected, keep only where the records and their fields are.
         options
             .fields
             .extend(stated.field.iter().filter(|(ours, _)| ours == "records").cloned());

@@ -27,6 +27,8 @@ pub type Opener<'s> = Box<dyn FnMut(usize) -> io::Result<Box<dyn BufRead + 's>> 
 pub struct Files<'s> {
     count: usize,
     open: Opener<'s>,
+    /// Whether `open` may be called again for the same file, which a pipe does not allow.
+    pub can_reopen: bool,
     /// The files that were opened so far; `None` for one that is empty, or that has been imported.
     opened: Vec<Option<OpenFile<'s>>>,
     /// The syntax of all files, if the caller knows it.
@@ -46,6 +48,7 @@ impl<'s> Files<'s> {
         Files {
             count,
             open,
+            can_reopen: false,
             opened: Vec::new(),
             known: None,
             first: None,
@@ -94,13 +97,42 @@ impl<'s> Files<'s> {
         each_max: usize,
         visit: &mut dyn FnMut(&Record<'_>) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
-        let mut mapper = Mapper::new(naming, adapter, self.count > 1);
+        let mapper = Mapper::new(naming, adapter, self.count > 1);
+        self.show_records(naming.options, mapper, each_max, true, visit)
+    }
+
+    /// Shows `visit` the records as they are written, until it has seen enough. That may be all of them, so they are
+    /// kept in memory only if the files cannot be opened again.
+    pub fn search(
+        &mut self,
+        options: &ReadOptions,
+        visit: &mut dyn FnMut(&Record<'_>) -> ControlFlow<()>,
+    ) -> Result<(), HistoryError> {
+        let mut literal = options.clone();
+        literal.fields.clear();
+        literal.rules.clear();
+        let mapper = Mapper::new(Naming::new(None, &literal), None, self.count > 1);
+        let searched = self.show_records(options, mapper, usize::MAX, !self.can_reopen, visit);
+        if self.opened.iter().flatten().any(|file| !file.text.has_start) {
+            self.opened.clear();
+        }
+        searched
+    }
+
+    fn show_records(
+        &mut self,
+        options: &ReadOptions,
+        mut mapper: Mapper<'_>,
+        each_max: usize,
+        is_keeping: bool,
+        visit: &mut dyn FnMut(&Record<'_>) -> ControlFlow<()>,
+    ) -> Result<(), HistoryError> {
         self.starts = vec![0];
         for index in 0..self.count {
-            self.prepare(index, naming.options)?;
+            self.prepare(index, options)?;
             let mut flow = ControlFlow::Continue(());
             let mut seen = 0;
-            let looked = self.read_file(index, &mut mapper, true, &mut |record| {
+            let looked = self.read_file(index, &mut mapper, is_keeping, &mut |record| {
                 if !record.stated.has(Meaning::Skip) {
                     flow = visit(record);
                     seen += 1;

@@ -11,6 +11,8 @@ pub(super) struct Rewindable<'s> {
     /// The next byte of `kept` to deliver.
     at: usize,
     is_keeping: bool,
+    /// Whether `kept` still begins where the source does.
+    pub(super) has_start: bool,
     /// Whether lines end with a carriage return alone, which is then delivered as a newline.
     has_bare_returns: bool,
     bytes_max: u64,
@@ -32,6 +34,7 @@ impl<'s> Rewindable<'s> {
             kept,
             at: 0,
             is_keeping: true,
+            has_start: true,
             has_bare_returns,
             bytes_max,
         };
@@ -71,6 +74,7 @@ impl BufRead for Rewindable<'_> {
         if self.at == self.kept.len() {
             if !self.is_keeping {
                 self.at = 0;
+                self.has_start = false;
                 self.kept.clear();
                 self.kept.shrink_to(PIECE_BYTES);
             } else if self.is_over_limit() {

@@ -23,7 +23,6 @@ use super::records::naming::Naming;
 use super::records::record::Record;
 use super::records::role::Dialect;
 use super::rules::Meaning;
-use super::text::form::spell;
 use super::text::name::{is_same_name, plain_name};
 use super::text::tone::Tone;
 use crate::History;
@@ -89,9 +88,6 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
         builder.limit(bytes, record.place).map(ControlFlow::Continue)
     })?;
     builder.history.import.notes.extend(notes);
-    if !options.operations.is_empty() {
-        builder.note(Note::unused("`--op`, since these are requests to etcd".to_owned()));
-    }
     if bytes == 0 {
         return Err(HistoryError::Empty);
     }
@@ -127,10 +123,7 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
 
 fn is_ignored(record: &Record<'_>, options: &ReadOptions) -> bool {
     options.ignored_operations.iter().any(|ignored| {
-        let name = record
-            .find_path("Input.Op")
-            .or_else(|| record.find_path("Input.Type"))
-            .and_then(spell);
+        let name = record.find_porcupine_operation();
         name.is_some_and(|name| is_same_name(&name, ignored))
     })
 }

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use super::naming::Naming;
 use super::record::{OtherField, Record};
 use super::role::{Dialect, Role};
+use super::unmet::Unmet;
 use crate::formats::edn::Form;
 use crate::formats::error::HistoryError;
 use crate::formats::options::RECORDS_FIELD;
@@ -73,6 +74,7 @@ pub(crate) struct Mapper<'o> {
     /// The plan that was used last. Records repeat their order of fields, so the search begins behind it.
     latest: usize,
     tallies: Vec<Tally>,
+    unmet: Unmet<'o>,
 }
 
 impl<'o> Mapper<'o> {
@@ -101,6 +103,7 @@ impl<'o> Mapper<'o> {
             plans: Vec::new(),
             latest: 0,
             tallies: vec![Tally::default(); naming.options.rules.len()],
+            unmet: Unmet::new(naming),
         }
     }
 
@@ -110,6 +113,7 @@ impl<'o> Mapper<'o> {
         if let Some(adapter) = self.adapter {
             unfold_fields(record, adapter);
         }
+        self.unmet.watch(record);
         self.test_rules(record);
         let is_skipped = record.stated.has(Meaning::Skip);
         // An event that is skipped takes the other event of its operation along, which only the importer can find.
@@ -154,10 +158,14 @@ impl<'o> Mapper<'o> {
         if self.has_several_files && record.field(Role::Client).is_none() && self.is_of_operation(record) {
             *record.slot(Role::Client) = Some(number_file(record));
         }
-        match self.adapter {
-            Some(adapter) if !is_skipped => adapter.apply(record, &self.naming),
-            _ => Ok(true),
-        }
+        // The record has its operation only now, and the adapter may give it another, or more fields.
+        self.unmet.watch(record);
+        let Some(adapter) = self.adapter.filter(|_| !is_skipped) else {
+            return Ok(true);
+        };
+        let is_kept = adapter.apply(record, &self.naming)?;
+        self.unmet.watch(record);
+        Ok(is_kept)
     }
 
     #[inline]
@@ -319,6 +327,7 @@ impl<'o> Mapper<'o> {
                 )));
             }
         }
+        notes.extend(self.unmet.list_notes(self.naming.options));
         for (rule, tally) in self.naming.options.rules.iter().zip(&self.tallies) {
             let used = tally.met - tally.overruled;
             if tally.met > 0 && used == 0 {

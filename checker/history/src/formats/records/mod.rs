@@ -6,3 +6,4 @@ pub(super) mod mapper;
 pub(super) mod naming;
 pub(super) mod record;
 pub(super) mod role;
+mod unmet;

@@ -169,11 +169,21 @@ impl<'t> Record<'t> {
     }
 
     /// Returns the value at `path`, such as `reply.error`, among the fields without a role.
-    pub(crate) fn find_path(&self, path: &str) -> Option<&Form<'t>> {
+    pub fn find_path(&self, path: &str) -> Option<&Form<'t>> {
         self.fields
             .others
             .iter()
             .find_map(|field| follow_path(&field.name, &field.value, path))
+    }
+
+    /// Returns whether `name` is the path of a field without a role, or the name of a part of one, however deep.
+    pub fn has_name_anywhere(&self, name: &str) -> bool {
+        self.find_path(name).is_some() || self.fields.others.iter().any(|field| has_part(&field.value, name))
+    }
+
+    /// Returns the code or the name of the operation, if the record has one where Porcupine's have it.
+    pub fn find_porcupine_operation(&self) -> Option<Cow<'_, str>> {
+        spell(self.find_path("Input.Op").or_else(|| self.find_path("Input.Type"))?)
     }
 
     /// Gives `role` a value, in place of any that it has.
@@ -381,6 +391,16 @@ impl Problem {
     pub(crate) fn adding(mut self, words: &str) -> Self {
         self.what += words;
         self
+    }
+}
+
+fn has_part(value: &Form<'_>, name: &str) -> bool {
+    match value {
+        Form::Map(entries) => entries
+            .iter()
+            .any(|(inner, part)| word(inner).is_some_and(|inner| is_same_name(inner, name)) || has_part(part, name)),
+        Form::Sequence(items) => items.iter().any(|item| has_part(item, name)),
+        _ => false,
     }
 }
 
