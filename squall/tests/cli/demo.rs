@@ -21,6 +21,7 @@ fn the_demo_ends_with_a_shrunk_failure_and_its_story_on_one_screen() {
     ];
     let unwrapped = screen.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(unwrapped.contains("violates read-freshness"), "{screen}");
+    assert!(unwrapped.matches("becomes leader of term").count() >= 2, "{screen}");
     for part in parts {
         assert!(screen.contains(part), "no {part:?} in:\n{screen}");
     }

@@ -1,6 +1,7 @@
 //! Keeps a story to its length: it has the steps of the best ranks that fit.
 
 use super::causes::is_idle;
+use super::elections::RIVALS;
 use super::past::Past;
 use super::selection::{Rank, Selection};
 use super::sentence::Sentence;
@@ -45,12 +46,17 @@ pub(crate) fn fit(past: Past<'_>, selection: &Selection, lines: usize) -> Story 
         ranked.retain(|root| ranks[root] < Rank::ROUTINE);
     }
     let telling = Telling::new(past, selection);
+    let anchors = ranked.partition_point(|root| ranks[root] == Rank::ANCHOR);
+    let mut first = ranked[..anchors].to_vec();
+    add_elections(&telling, selection, lines, &mut first);
+    ranked.retain(|root| !first.contains(root));
     // The length of a sentence depends on which other steps are told, so whole stories are tried, by bisection.
-    let mut fitting = ranked.partition_point(|root| ranks[root] == Rank::ANCHOR);
+    let mut fitting = first.len();
+    ranked.splice(..0, first);
     let mut too_many = ranked.len().min(lines.saturating_mul(2)) + 1;
     while fitting + 1 < too_many {
         let count = fitting.midpoint(too_many);
-        if telling.tell(&ranked[..count]).iter().map(count_lines).sum::<usize>() <= lines {
+        if fits(&telling, &ranked[..count], lines) {
             fitting = count;
         } else {
             too_many = count;
@@ -64,6 +70,34 @@ pub(crate) fn fit(past: Past<'_>, selection: &Selection, lines: usize) -> Story 
         is_abridged: past.roots().any(|root| is_missing(past, root, &roots)),
         roots,
     }
+}
+
+/// Adds as many elections to `told` as fit, and then the fault between them. One election alone would explain too
+/// little to go before the witnesses, so it adds none unless two fit.
+fn add_elections(telling: &Telling<'_>, selection: &Selection, lines: usize, told: &mut Vec<Row>) {
+    // In a large cluster, many nodes may each believe that they lead.
+    let most = selection.elections.len().min(lines);
+    for count in (RIVALS..=most).rev() {
+        if add_if_fitting(telling, &selection.elections[..count], lines, told) {
+            add_if_fitting(telling, selection.parting_fault.as_slice(), lines, told);
+            return;
+        }
+    }
+}
+
+/// Adds all of `steps` to `told`, or none. Returns whether they fit.
+fn add_if_fitting(telling: &Telling<'_>, steps: &[Row], lines: usize, told: &mut Vec<Row>) -> bool {
+    let mut longer = told.clone();
+    longer.extend(steps.iter().filter(|root| !told.contains(root)));
+    let is_fitting = fits(telling, &longer, lines);
+    if is_fitting {
+        *told = longer;
+    }
+    is_fitting
+}
+
+fn fits(telling: &Telling<'_>, steps: &[Row], lines: usize) -> bool {
+    telling.tell(steps).iter().map(count_lines).sum::<usize>() <= lines
 }
 
 /// Returns whether something happened in a step, and a story of the sorted steps `told` does not have it.

@@ -5,7 +5,8 @@
 //! 1. `steps` groups the events into steps, each a trigger with all that a node did in response. `past` queries them.
 //! 2. `witnesses` finds the steps that contradict each other.
 //! 3. `narrative` ranks them and their past (`causes`, by `novelty` and `takeovers`), the faults (`disturbances`), the
-//!    way of the values at fault (`trails`), and what repeats in a stall (`standstill`).
+//!    way of the values at fault (`trails`), what repeats in a stall (`standstill`), and the `elections` of rival
+//!    leaders.
 //! 4. `length` keeps what fits, and `telling`, `sentences`, `phrases` and `reported` put it into words.
 //! 5. `table`, `remarks` and `columns` show the nodes.
 //!
@@ -16,6 +17,7 @@ mod causes;
 mod changes;
 mod columns;
 mod disturbances;
+mod elections;
 mod evidence;
 mod folded;
 mod ingredients;

@@ -3,7 +3,7 @@
 use super::past::Past;
 use super::selection::{Rank, Selection};
 use super::witnesses::Witnesses;
-use super::{causes, disturbances, evidence, standstill, trails};
+use super::{causes, disturbances, elections, evidence, standstill, trails};
 use crate::timeline::Row;
 use std::collections::BTreeSet;
 
@@ -46,6 +46,7 @@ pub(crate) fn select(past: Past<'_>, witnesses: &Witnesses) -> Selection {
     }
     disturbances::select(past, &mut selection);
     causes::select(past, &origins, &mut selection);
+    elections::select(past, witnesses, &mut selection);
     selection
 }
 
@@ -62,6 +63,7 @@ pub(crate) fn select_for_stall(past: Past<'_>, witnesses: &Witnesses) -> Selecti
     disturbances::select(past, &mut selection);
     causes::select(past, &origins, &mut selection);
     standstill::select(past, healed, &mut selection);
+    elections::select(past, witnesses, &mut selection);
     selection
 }
 

@@ -173,6 +173,16 @@ impl<'s> Past<'s> {
         own.or_else(|| leaders.max_by_key(|node| self.state(*node).term))
     }
 
+    /// If a node leads, returns the event with which its unbroken leadership of this epoch began.
+    pub(crate) fn find_election(self, node: usize) -> Option<Row> {
+        let epoch = self.state(node).epoch();
+        let states = self.scene.lives[node].states_until(self.focus).rev();
+        let (row, _) = states
+            .take_while(|(_, then)| then.leads() && then.epoch() == epoch)
+            .last()?;
+        Some(row)
+    }
+
     /// Returns the drift of a node's clock in parts per million. Drift ends when all faults end.
     pub(crate) fn drift(self, node: usize) -> i64 {
         let healed = (0..=self.focus).rfind(|row| self.event(*row).kind == "heal");

@@ -125,13 +125,8 @@ fn find_leader_name(scene: &Scene<'_>) -> Option<RoleName> {
 /// report.
 fn describe_leader(scene: &Scene<'_>, node: usize, focus: Row) -> String {
     let state = scene.state(node, focus);
-    // Go back to the first state of this unbroken leadership.
-    let since = scene.lives[node]
-        .states_until(focus)
-        .rev()
-        .take_while(|(_, then)| then.leads() && then.epoch() == state.epoch())
-        .map(|(row, _)| scene.timeline.events[row].t)
-        .last();
+    let election = scene.past(focus).find_election(node);
+    let since = election.map(|row| scene.timeline.events[row].t);
     let now = scene.timeline.events[focus].t;
     let mut said = Vec::new();
     match state.own {

@@ -32,6 +32,10 @@ impl Rank {
 pub(crate) struct Selection {
     /// The first event of each step, and its best rank.
     pub ranks: BTreeMap<Row, Rank>,
+    /// If the story is about several leaders, the steps in which they won, those that matter most first.
+    pub elections: Vec<Row>,
+    /// The fault that came between the first two of those.
+    pub parting_fault: Option<Row>,
     /// Whether the explained event has a causal chain worth reporting.
     pub has_cause: bool,
     /// Whether the trace is so long that some of its steps were not ranked.

@@ -1,4 +1,5 @@
 mod causes;
+mod elections;
 mod files;
 mod length;
 mod own;
