@@ -33,6 +33,7 @@ use checker::history::Note;
 use checker::linearizability::Metered;
 use checker::transactions::Isolation;
 use squall_base::clock::Stopwatch;
+use squall_base::plain;
 use squall_report::check::Checked;
 use squall_report::check::document::{CheckResult, SequentialResult, VerifyResult};
 use squall_report::check::findings::{FindingsResult, render_findings};
@@ -54,11 +55,12 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
     };
     // The error comes first, since the search for commands takes a while.
     output::print_error(&CliError::Usage(session.inputs.locate(&refused.error.to_string())));
-    for note in &refused.stated.unused.notes {
-        output::print_aside(&squall_base::plain::line(&note.to_string()));
-    }
     session.inputs.is_trial = true;
     if let Some(text) = remedies::find(&session, args, &refused) {
+        // A damaged file gets neither these notes nor commands. The names may be in the part that was not read.
+        for note in &refused.stated.unused.notes {
+            output::print_aside(&plain::line(&note.to_string()));
+        }
         output::print_aside(&text);
     }
     Err(CliError::Reported(refused.error.exit_code()))

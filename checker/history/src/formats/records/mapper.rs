@@ -314,6 +314,7 @@ impl<'o> Mapper<'o> {
         for (ours, theirs) in &self.naming.options.fields {
             let is_of_other_dialect = matches!(&**ours, "call" | "return" | "type" | "time" | "index")
                 && self.naming.dialect.is_some()
+                && !self.naming.options.ignores_field(ours)
                 && self.naming.parse_role(ours).is_none();
             if ours != RECORDS_FIELD
                 && let Some(unseen) = self.find_unseen(theirs)
