@@ -194,6 +194,8 @@ pub(crate) struct Digester {
     /// development build, which does not inline its `reserve`.
     buffer: [u8; BLOCK],
     filled: usize,
+    /// How many bytes the hasher has had.
+    hashed: u64,
 }
 
 #[derive(Clone)]
@@ -220,6 +222,7 @@ impl Digester {
             },
             buffer: [0; BLOCK],
             filled: 0,
+            hashed: 0,
         }
     }
 
@@ -277,6 +280,13 @@ impl Digester {
     fn hash_buffer_and(&mut self, more: &[u8]) {
         self.hasher.update(&self.buffer[..self.filled]);
         self.hasher.update(more);
+        self.hashed += (self.filled + more.len()) as u64;
+    }
+
+    /// Returns the size of all entries so far, less at most one block.
+    #[inline]
+    pub fn count_hashed(&self) -> u64 {
+        self.hashed
     }
 
     fn buffered(&self) -> &[u8] {

@@ -198,6 +198,12 @@ impl Disk {
         self.durable.resident() + self.phantoms.resident() + volatile
     }
 
+    /// Returns the bytes of the written pages and of the volatile writes. Unlike [`resident`](Self::resident), this
+    /// leaves out spare capacity, so it is the same in a copy of the disk.
+    pub fn count_held(&self) -> u64 {
+        (self.durable.resident() + self.phantoms.resident() + self.bytes.len()) as u64
+    }
+
     /// Returns the number of times that data covered by a completed sync was lost or changed.
     pub fn broken_promises(&self) -> u64 {
         self.broken_promises

@@ -121,6 +121,7 @@ impl Failure {
             &*self.signature,
             "run/events"
                 | "run/time"
+                | "run/memory"
                 | "runs-on/queue-full"
                 | "runs-on/disk-full"
                 | "recovers/unexplained"

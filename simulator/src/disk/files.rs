@@ -282,6 +282,10 @@ impl Files {
         self.broken_promises + self.inodes.values().map(Disk::broken_promises).sum::<u64>()
     }
 
+    pub fn count_held(&self) -> u64 {
+        self.inodes.values().map(Disk::count_held).sum()
+    }
+
     pub fn resident(&self) -> usize {
         self.inodes.values().map(Disk::resident).sum()
     }

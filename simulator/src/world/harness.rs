@@ -44,6 +44,23 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         others.chain([&state.disk]).map(Disk::count_kept).sum()
     }
 
+    /// Returns the bytes that the disks of all nodes keep in memory, whether durable or not.
+    #[doc(hidden)]
+    pub fn count_held_bytes(&self) -> u64 {
+        let mut bytes = 0;
+        for state in &self.kernel.nodes {
+            bytes += state.disk.count_held() + state.files.count_held();
+        }
+        bytes
+    }
+
+    /// Returns roughly how many bytes have gone into the digest, which takes in every write and every message.
+    #[doc(hidden)]
+    #[inline]
+    pub fn count_digested_bytes(&self) -> u64 {
+        self.kernel.digester.count_hashed()
+    }
+
     /// Returns what [`Context::wiped`](crate::Context::wiped) says on this node.
     pub fn is_wiped(&self, node: NodeId) -> bool {
         self.kernel.nodes[node.index()].wiped

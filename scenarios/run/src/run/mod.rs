@@ -19,6 +19,7 @@
 // - `outage` measures how long no write succeeded, and `progress` bounds that beside a healthy majority, which
 //   `healing` can bring about.
 // - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
+// - `memory` stops a run that holds too much data.
 
 #[doc(hidden)]
 pub mod activity;
@@ -37,6 +38,7 @@ mod handlers;
 mod healing;
 mod heap;
 mod judgement;
+mod memory;
 mod node_report;
 #[doc(hidden)]
 pub mod outage;
@@ -283,6 +285,8 @@ struct Run<'a, S: System> {
     mark_every: Option<NonZeroU64>,
     /// What is left of `RunOptions::limit`.
     allowance: Option<Allowance>,
+    /// The world's count of digested bytes at which the run's data is next added up.
+    next_memory_check: u64,
     effects: EffectIndexes,
     /// The system's own operations and rules, if it brings some in place of the scenario's model.
     own_workload: Option<Arc<dyn OwnWorkload>>,
@@ -389,6 +393,7 @@ impl<S: System> Run<'_, S> {
             marks: self.marks.clone(),
             mark_every: self.mark_every,
             allowance: self.allowance,
+            next_memory_check: self.next_memory_check,
             effects: self.effects.clone(),
             own_workload: self.own_workload.clone(),
             arrivals: self.arrivals.clone(),

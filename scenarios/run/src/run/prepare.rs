@@ -121,6 +121,7 @@ pub(super) fn prepare<'a, S: System>(
         marks: Vec::new(),
         mark_every: options.marks,
         allowance: options.limit.map(Allowance::new),
+        next_memory_check: 0,
         effects: EffectIndexes::default(),
         own_workload,
         arrivals: vec![Vec::new(); if has_commands { draw.clients.into() } else { 0 }],

@@ -190,7 +190,7 @@ impl<S: System> Run<'_, S> {
         verdict
     }
 
-    /// Stops a run that exceeds its event or time limit.
+    /// Stops a run that exceeds its limit of events, time or memory.
     #[inline(always)]
     fn within_limits(&mut self, step: &Step) -> Checked {
         let timing = &self.scenario.time;
@@ -217,7 +217,7 @@ impl<S: System> Run<'_, S> {
                 format!("the run stopped after {longest} of simulated time: `time.max_time` was exceeded"),
             )
         } else {
-            return Ok(());
+            return self.check_memory();
         };
         cold_path();
         Err(Box::new(Failure::new(FailureKind::Inconclusive, "run", place, message)))

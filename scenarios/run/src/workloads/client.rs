@@ -17,6 +17,7 @@ pub use crate::operation::record::OperationRecord;
 use super::ActorContext;
 use super::chains::Chains;
 use super::edge_values::EdgeValues;
+use super::history::{count_new_bytes, count_read_bytes};
 use super::script::{Ctx, Script, Unique};
 use super::tasks::Tasks;
 use crate::operation::{Operation, Reply};
@@ -86,6 +87,8 @@ pub struct Client {
     /// The operation that the script requested in response to the last reply.
     follow_up: Option<Operation>,
     history: Vec<OperationRecord>,
+    /// The size of all values that the client has written or read.
+    value_bytes: u64,
     /// When the client gave up each operation of `history` whose outcome is unknown. A record has no field for that.
     gave_up_at: Vec<Time>,
     /// The pauses taken in the fault phase, starting with the one before the first operation.
@@ -260,6 +263,7 @@ impl Client {
             started: 0,
             follow_up: None,
             history: Vec::new(),
+            value_bytes: 0,
             gave_up_at: Vec::new(),
             pauses: Vec::new(),
             to_serve: None,
@@ -460,6 +464,7 @@ impl Client {
     /// Begins an operation, whose outcome becomes unknown at the time `give_up` if there is one.
     fn invoke<S: System>(&mut self, operation: Operation, give_up: Option<Time>, ctx: &mut ActorContext<'_, '_, S>) {
         self.sequence += 1;
+        self.value_bytes += count_new_bytes(&operation) as u64;
         if let Some(own) = &mut self.own {
             cold_path();
             own.script.note_invoked(&operation);
@@ -564,6 +569,7 @@ impl Client {
             process,
             reply: reply_to_json(&reply),
         });
+        self.value_bytes += count_read_bytes(&reply) as u64;
         self.served_fresh = self.is_in_serve_phase();
         let now = ctx.now();
         let draws = &mut Ctx::new(now, ctx.stream());
@@ -632,6 +638,11 @@ impl Client {
     /// Returns the number of operations that the client has invoked.
     pub(crate) fn invoked(&self) -> u64 {
         self.sequence
+    }
+
+    /// Returns the size of all values that the client has written or read.
+    pub(crate) fn count_value_bytes(&self) -> u64 {
+        self.value_bytes
     }
 
     /// Makes the record of an operation. The caller fills in `end` and `applied` if it knows them.

@@ -140,11 +140,19 @@ pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> 
 }
 
 /// Returns the length of the text that an operation writes.
-fn count_new_bytes(operation: &Operation) -> usize {
+pub(super) fn count_new_bytes(operation: &Operation) -> usize {
     match operation {
         Operation::Write { value, .. } | Operation::Append { value, .. } | Operation::Cas { to: value, .. } => {
             value.len()
         }
+        _ => 0,
+    }
+}
+
+/// Returns the length of the text in a reply.
+pub(super) fn count_read_bytes(reply: &Reply) -> usize {
+    match reply {
+        Reply::Value { value } => value.len(),
         _ => 0,
     }
 }

@@ -8,6 +8,7 @@ use crate::operation::{Operation, Reply};
 use crate::system::own_workload::{OwnScript, OwnWorkload};
 use crate::system::{Answer, System};
 use crate::workloads::chains::Chains;
+use crate::workloads::history::count_read_bytes;
 use serde_json::Value;
 use simulator::trace::events::Return;
 use simulator::{ClientId, Duration, Topic};
@@ -127,6 +128,7 @@ impl Client {
                 // `to_serve` is set once the last operations have begun. A result then shows that the cluster serves
                 // again.
                 self.served_fresh = self.to_serve.is_some();
+                self.value_bytes += count_read_bytes(&reply) as u64;
                 let record = self.record(current.clone(), Some((ctx.now(), reply)));
                 self.history.push(OperationRecord {
                     end: Some(end),
