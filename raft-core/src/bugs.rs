@@ -140,7 +140,7 @@ impl Raft {
     /// `LateProgressReset`: a new leader reuses its followers' progress from the last time it led.
     pub(crate) fn recall_peers(&mut self) {
         if let RoleState::Leader(leader) = &mut self.role {
-            leader.peers = core::mem::take(&mut self.memory.peers);
+            *leader.peers.change_all() = core::mem::take(&mut self.memory.peers);
         }
     }
 

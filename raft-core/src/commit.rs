@@ -189,6 +189,9 @@ impl Leader {
     /// Sections 5.3 and 5.4.2: commits the entries stored on a majority. The leader counts itself only for entries that
     /// are durable on its own disk.
     pub(crate) fn advance_commit(&mut self, server: &mut Server) -> Tenure {
+        if self.is_short_of_quorum(server, |peer| peer.vouched_for() > server.committed.index) {
+            return Tenure::Continues;
+        }
         let own = mutate!(server, LeaderSelfAckBeforePersist,
             server.storage.durable_index() => server.storage.log().last_index());
         let replicated = self.reached_by_quorum(server, own, Progress::vouched_for);

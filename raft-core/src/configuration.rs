@@ -137,6 +137,10 @@ impl Configuration {
         let tally_in = |voters: &[NodeId]| {
             let count = |list: &[NodeId]| list.iter().filter(|id| voters.contains(id)).count();
             let quorum = quorum::majority(voters.len());
+            // Most votes come while too few have been cast to decide, even if all of them count.
+            if quorum::tally(voters.len(), quorum, granted.len(), refused.len()) == Vote::Pending {
+                return Vote::Pending;
+            }
             quorum::tally(voters.len(), quorum, count(granted), count(refused))
         };
         self.voter_sets().map(tally_in).fold(Vote::Won, Vote::and)

@@ -217,8 +217,10 @@ impl Server {
 
     fn other_voters(&self) -> Vec<NodeId> {
         let members = self.storage.configuration();
-        let is_other_voter = |id: &NodeId| *id != self.config.id && members.is_voter(*id);
-        members.members().filter(is_other_voter).collect()
+        let mut voters = members.voters.clone();
+        voters.extend(members.outgoing.iter().filter(|id| !members.voters.contains(id)));
+        voters.retain(|id| *id != self.config.id);
+        voters
     }
 
     fn tally(&self, Votes { granted, refused }: &Votes) -> Vote {

@@ -6,14 +6,19 @@
 
 use crate::io::{Outcome, Refusal};
 use crate::message::{Body, RequestStamp};
+use crate::peers::Peers;
 use crate::progress::Progress;
+use crate::quorum;
 use crate::rounds::{Reader, Rounds};
 use crate::server::Server;
 use crate::stalls::OwnWrites;
 use crate::transfer::Transfer;
-use crate::types::{NodeId, RequestId, Time};
+use crate::types::{Index, NodeId, RequestId, Time};
 use alloc::vec::Vec;
 use core::cell::Cell;
+
+/// Up to this many voters, finding what a quorum has reached is as fast as ruling it out.
+const FEW_VOTERS: usize = 5;
 
 /// Whether a node is still the leader after an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,7 +39,9 @@ impl From<()> for Tenure {
 #[derive(Clone, Debug)]
 pub(crate) struct Leader {
     /// The replication progress of each other member (figure 2: `nextIndex[]` and `matchIndex[]`).
-    pub(crate) peers: Vec<Progress>,
+    pub(crate) peers: Peers,
+    /// The peers that are no members any more.
+    pub(crate) former: FormerMembers,
     /// The heartbeat rounds in which a quorum confirms this node's leadership.
     pub(crate) rounds: Rounds,
     /// The end of the current heartbeat interval.
@@ -54,11 +61,20 @@ pub(crate) struct Leader {
     pub(crate) own_writes: OwnWrites,
 }
 
+/// The peers that a configuration leaves out. It follows from both, and is kept because most replies need it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct FormerMembers {
+    /// The index of that configuration, or `None` until they are first listed.
+    pub(crate) as_of: Option<Index>,
+    pub(crate) ids: Vec<NodeId>,
+}
+
 impl Leader {
     /// Creates a leader elected at `now`, with no peers yet.
     pub(crate) fn elected(now: Time) -> Self {
         Self {
-            peers: Vec::new(),
+            peers: Peers::default(),
+            former: FormerMembers::default(),
             rounds: Rounds::default(),
             tick_deadline: now,
             busy_at: now,
@@ -98,12 +114,26 @@ impl Leader {
         self.peers.iter().find(|peer| peer.id == id)
     }
 
-    /// Records a reply and returns the follower's progress, if the reply belongs to its current session.
-    pub(crate) fn answering_peer(&mut self, now: Time, from: NodeId, stamp: RequestStamp) -> Option<&mut Progress> {
-        let is_current = |peer: &&mut Progress| peer.id == from && peer.session() == stamp.session;
-        let peer = self.peers.iter_mut().find(is_current)?;
-        peer.answered(now);
-        Some(peer)
+    /// Records a reply and returns the follower's place in `peers`, if the reply belongs to its current session.
+    pub(crate) fn answering_peer(&mut self, now: Time, from: NodeId, stamp: RequestStamp) -> Option<usize> {
+        let is_current = |peer: &Progress| peer.id == from && peer.session() == stamp.session;
+        let place = self.peers.iter().position(is_current)?;
+        self.peers.change(place).answered(now);
+        Some(place)
+    }
+
+    /// Returns whether too few peers satisfy `counts` to be a quorum, even with this node. It may miss such a case. In
+    /// a large cluster it spares most replies the sort in [`Self::reached_by_quorum`].
+    #[inline(always)]
+    pub(crate) fn is_short_of_quorum(&self, server: &Server, counts: impl Fn(&Progress) -> bool) -> bool {
+        let voters = server.storage.configuration().voters.len();
+        if voters <= FEW_VOTERS {
+            return false;
+        }
+        // Learners are counted too, which can only make the answer `false`.
+        let at_most = 1 + self.peers.iter().filter(|peer| counts(peer)).count();
+        mutate!(server, HalfQuorum | UnionQuorum | LearnerCounted | ReadQuorumMinusOne,
+            at_most < quorum::majority(voters) => false)
     }
 
     /// Returns the largest value reached by a quorum, given `own` for this node and `of_peer` for each peer.

@@ -118,6 +118,7 @@ mod membership;
 mod message;
 mod options;
 mod outbox;
+mod peers;
 mod progress;
 mod promises;
 pub mod quorum;

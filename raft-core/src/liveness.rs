@@ -273,11 +273,13 @@ impl Leader {
         }
         self.begin_round(server);
         self.confirm_rounds(server);
-        for peer in &mut self.peers {
+        for peer in self.peers.change_all() {
             peer.tick(server.options);
         }
         if self.may_go_quiet(server) {
-            self.peers.iter_mut().for_each(|peer| server.send_heartbeat(peer, true));
+            for peer in self.peers.change_all() {
+                server.send_heartbeat(peer, true);
+            }
             server.timer.quiet = true;
         }
         Tenure::Continues
@@ -296,7 +298,7 @@ impl Leader {
     fn send_due_heartbeats(&mut self, server: &mut Server) {
         let (interval, max) = (server.config.heartbeat_interval, server.config.max_heartbeat_interval());
         let soon = server.now.after(interval / 4);
-        for peer in &mut self.peers {
+        for peer in self.peers.change_all() {
             if peer.heartbeat_due(interval, max) <= soon {
                 server.send_heartbeat(peer, false);
             }
@@ -304,9 +306,9 @@ impl Leader {
     }
 
     pub(crate) fn broadcast_heartbeat(&mut self, server: &mut Server) {
-        self.peers
-            .iter_mut()
-            .for_each(|peer| server.send_heartbeat(peer, false));
+        for peer in self.peers.change_all() {
+            server.send_heartbeat(peer, false);
+        }
     }
 
     /// A group quiesces when it has been idle long enough and every member is responsive and has the whole log.
@@ -325,7 +327,9 @@ impl Leader {
 
     /// Wakes a quiet group. No follower was expected to answer meanwhile, so all count as recently heard from.
     fn wake(&mut self, server: &mut Server) -> Tenure {
-        self.peers.iter_mut().for_each(|peer| peer.answered(server.now));
+        for peer in self.peers.change_all() {
+            peer.answered(server.now);
+        }
         self.announce(server)
     }
 

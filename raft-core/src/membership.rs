@@ -3,10 +3,10 @@
 
 use crate::configuration::Members;
 use crate::io::{Outcome, Refusal};
-use crate::leader::{Leader, Tenure};
+use crate::leader::{FormerMembers, Leader, Tenure};
 use crate::progress::Progress;
 use crate::server::Server;
-use crate::types::{Content, NodeId, RequestId};
+use crate::types::{Content, Index, NodeId, RequestId};
 use alloc::boxed::Box;
 
 impl Leader {
@@ -81,20 +81,42 @@ impl Leader {
     pub(crate) fn follow_new_members(&mut self, server: &mut Server) {
         let is_new = |id: &NodeId| *id != server.config.id && self.peer(*id).is_none();
         let new: alloc::vec::Vec<NodeId> = server.storage.configuration().members().filter(is_new).collect();
-        self.peers.extend(new.into_iter().map(|id| server.new_session(id)));
+        self.peers
+            .change_all()
+            .extend(new.into_iter().map(|id| server.new_session(id)));
     }
 
     /// Stops tracking removed nodes once they have the entry that removes them. A node that never learns of its removal
     /// would campaign forever. (A later leader does not track them.)
     #[inline]
     pub(crate) fn forget_former_members(&mut self, server: &Server) {
-        let (index, active) = (server.storage.configuration_index(), server.storage.configuration());
-        // This runs after most replies. Usually one pass shows that the peers are voters, in the same order.
-        let mut voters = active.voters.iter();
-        let are_all_voters = self.peers.iter().all(|peer| voters.any(|voter| *voter == peer.id));
-        if !are_all_voters && index <= server.committed.index {
-            self.peers
-                .retain(|peer| active.contains(peer.id) || peer.match_index() < index);
+        let index = server.storage.configuration_index();
+        if self.former.as_of != Some(index) {
+            self.list_former_members(server);
+        }
+        if !self.former.ids.is_empty() && index <= server.committed.index {
+            self.forget_informed_members(index);
+        }
+    }
+
+    #[cold]
+    fn list_former_members(&mut self, server: &Server) {
+        let active = server.storage.configuration();
+        let ids = self.peers.iter().map(|peer| peer.id);
+        self.former = FormerMembers {
+            as_of: Some(server.storage.configuration_index()),
+            ids: ids.filter(|id| !active.contains(*id)).collect(),
+        };
+    }
+
+    /// Stops tracking the former members that have the entry at `index`.
+    #[cold]
+    fn forget_informed_members(&mut self, index: Index) {
+        let former = &self.former.ids;
+        let is_informed = |peer: &Progress| peer.match_index() >= index && former.contains(&peer.id);
+        if self.peers.iter().any(is_informed) {
+            self.peers.change_all().retain(|peer| !is_informed(peer));
+            self.former.as_of = None;
         }
     }
 }

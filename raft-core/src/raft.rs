@@ -236,7 +236,7 @@ impl Raft {
         self.server.storage.adopt_term(term);
         let former = core::mem::replace(&mut self.role, RoleState::Follower { leader });
         if let RoleState::Leader(former) = former {
-            mutate!(self.server, LateProgressReset, () => self.memory.peers = former.peers.clone());
+            mutate!(self.server, LateProgressReset, () => self.memory.peers = former.peers.to_vec());
             self.server.reset_election_timer();
             self.server.timer.led_until = self.server.now;
             former.step_down(&mut self.server, is_deposed, leader);

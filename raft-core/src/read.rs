@@ -203,11 +203,10 @@ impl Leader {
         self.rounds.begin(server.stamp.round, server.now);
     }
 
-    /// Records that a follower has replied, positively or not, to a request stamped with `round`.
-    pub(crate) fn round_answered(&mut self, server: &mut Server, from: NodeId, round: u64) {
-        let peer = self.peers.iter_mut().find(|peer| peer.id == from);
-        if let Some(peer) = peer.filter(|peer| peer.round < round) {
-            peer.round = round;
+    /// Records that the follower at `place` has replied, positively or not, to a request stamped with `round`.
+    pub(crate) fn round_answered(&mut self, server: &mut Server, place: usize, round: u64) {
+        if self.peers[place].round < round {
+            self.peers.change(place).round = round;
             self.confirm_rounds(server);
         }
     }
@@ -215,7 +214,9 @@ impl Leader {
     /// Confirms the reads whose round a quorum has answered by now.
     pub(crate) fn confirm_rounds(&mut self, server: &mut Server) {
         // Half of the replies to a round come after its quorum, and need no count.
-        if self.rounds.is_awaiting_quorum() {
+        if let Some(oldest) = self.rounds.oldest_awaited()
+            && !self.is_short_of_quorum(server, |peer| peer.round >= oldest)
+        {
             self.count_answers_to_rounds(server);
         }
         server.answer_reads();

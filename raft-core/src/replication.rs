@@ -4,6 +4,7 @@
 use crate::io::Refusal;
 use crate::leader::{Leader, Tenure};
 use crate::message::{Body, RequestStamp};
+use crate::peers::LogBounds;
 use crate::progress::{Progress, Window};
 use crate::server::Server;
 use crate::types::{Content, Entry, EntryId, Index, NodeId, Payload, RequestId};
@@ -48,21 +49,27 @@ impl Leader {
             messages: server.config.max_inflight,
             bytes: server.config.max_inflight_bytes,
         };
-        for peer in &mut self.peers {
+        let announces = server.options.announce_commits;
+        let peers = self.peers.take_unserved(LogBounds {
+            start: server.storage.log().start().index,
+            last: last_index,
+            announced: if announces { server.committed.index } else { 0 },
+        });
+        for peer in &mut *peers {
             server.send_snapshot_if_needed(peer);
             while peer.may_send(last_index, window) {
                 server.send_next_entries(peer);
             }
         }
-        if server.options.announce_commits {
-            self.announce_commit(server);
+        if announces {
+            Self::announce_commit(server, peers);
         }
     }
 
     /// Sends a heartbeat to each follower that holds a committed entry, and was not told so with the last entries.
     #[inline(never)]
-    fn announce_commit(&mut self, server: &mut Server) {
-        for peer in &mut self.peers {
+    fn announce_commit(server: &mut Server, peers: &mut [Progress]) {
+        for peer in peers {
             if peer.commit_told < server.committed.index.min(peer.match_index()) {
                 server.send_heartbeat(peer, false);
             }
@@ -77,15 +84,16 @@ impl Leader {
         amnesia: bool,
         stamp: RequestStamp,
     ) -> Tenure {
-        let Some(peer) = self.answering_peer(server.now, from, stamp) else {
+        let Some(place) = self.answering_peer(server.now, from, stamp) else {
             return Tenure::Continues;
         };
         if match_index > server.storage.log().last_index() {
             return Self::on_overtaken(server);
         }
+        let peer = self.peers.change(place);
         peer.amnesia |= amnesia;
         let has_progressed = peer.accepted(match_index);
-        self.round_answered(server, from, stamp.round);
+        self.round_answered(server, place, stamp.round);
         if !has_progressed {
             return Tenure::Continues;
         }
@@ -118,9 +126,10 @@ impl Leader {
         stamp: RequestStamp,
     ) {
         let bound = server.storage.log().agreement_bound(hint).index;
-        let Some(peer) = self.answering_peer(server.now, from, stamp) else {
+        let Some(place) = self.answering_peer(server.now, from, stamp) else {
             return;
         };
+        let peer = self.peers.change(place);
         // The follower's entry at the hint may be from a different term, in which case it has lost the leader's entry
         // there too.
         if lost && peer.match_index() > hint.index.min(bound) {
@@ -130,7 +139,7 @@ impl Leader {
             peer.rejected(prev_index, mutate!(server, NackHintLastIndex, bound => hint.index));
         }
         // A rejection still confirms this node's leadership.
-        self.round_answered(server, from, stamp.round);
+        self.round_answered(server, place, stamp.round);
     }
 }
 

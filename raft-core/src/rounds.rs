@@ -48,9 +48,14 @@ impl Rounds {
         self.confirming.is_empty() && !self.waiting.is_empty()
     }
 
-    /// Returns whether a round or a read still lacks the answers of a quorum.
-    pub(crate) fn is_awaiting_quorum(&self) -> bool {
-        !self.begun.is_empty() || !self.confirming.is_empty()
+    /// Returns the oldest round that still needs the answers of a quorum, for itself or for a read.
+    pub(crate) fn oldest_awaited(&self) -> Option<u64> {
+        let begun = self.begun.front().map(|(round, _)| *round);
+        if self.confirming.is_empty() {
+            return begun;
+        }
+        // The round of the reads may be so old that `begun` has dropped it.
+        Some(self.confirming_round.min(begun.unwrap_or(u64::MAX)))
     }
 
     /// Starts a round. From now on, every request from the leader carries its number.

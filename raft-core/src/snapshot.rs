@@ -168,9 +168,11 @@ impl Leader {
         received: u64,
         stamp: RequestStamp,
     ) {
-        if let Some(peer) = self.answering_peer(server.now, from, stamp) {
-            peer.snapshot_received(last, received, server.options);
-            self.round_answered(server, from, stamp.round);
+        if let Some(place) = self.answering_peer(server.now, from, stamp) {
+            self.peers
+                .change(place)
+                .snapshot_received(last, received, server.options);
+            self.round_answered(server, place, stamp.round);
         }
     }
 }

@@ -49,7 +49,7 @@ impl Leader {
         let keeps_up = durable == last_index || durable > own.durable;
         own.ticks_behind = if keeps_up { 0 } else { own.ticks_behind + 1 };
         own.durable = durable;
-        for peer in &mut self.peers {
+        for peer in self.peers.change_all() {
             peer.count_tick_behind(last_index);
         }
         server.committed.index < last_index && self.is_in_the_way(server)

@@ -91,6 +91,7 @@ impl Leader {
     fn distinguish<H: Hasher>(&self, server: &Server, state: &mut H) {
         let Self {
             peers,
+            former: _,
             rounds,
             tick_deadline: _,
             busy_at,

@@ -7,6 +7,7 @@ use crate::progress::Progress;
 use crate::raft::{Raft, Role, RoleState};
 use crate::random::Jitter;
 use crate::types::{HardState, Index, NodeId, Snapshot, Term, Time};
+use core::ops::Range;
 
 impl Raft {
     /// The settings that this node was started with.
@@ -99,6 +100,17 @@ impl Raft {
         match &self.role {
             RoleState::Leader(leader) => &leader.peers,
             _ => &[],
+        }
+    }
+
+    /// Returns a range of [`peers`](Self::peers) that covers all that have changed since the last call. It spares a
+    /// simulation from comparing every follower after every input, and is no stable interface.
+    #[doc(hidden)]
+    #[inline]
+    pub fn take_changed_peers(&mut self) -> Range<usize> {
+        match &mut self.role {
+            RoleState::Leader(leader) => leader.peers.take_changed(),
+            _ => 0..0,
         }
     }
 

@@ -54,10 +54,9 @@ impl Configuration {
     }
 
     fn consists_of(&self, members: Members<'_>) -> bool {
-        let equal = |own: &[u32], told: &[u32]| own.len() == told.len() && told.iter().all(|node| own.contains(node));
-        equal(&self.voters, members.voters)
-            && equal(&self.outgoing, members.outgoing)
-            && equal(&self.learners, members.learners)
+        are_same_nodes(&self.voters, members.voters)
+            && are_same_nodes(&self.outgoing, members.outgoing)
+            && are_same_nodes(&self.learners, members.learners)
     }
 
     /// Returns the voter sets in which a decision needs a majority: one, or two while joint.
@@ -315,4 +314,11 @@ impl Membership {
         self.told = false;
         self.changed = None;
     }
+}
+
+/// Returns whether two lists have the same nodes, in any order.
+fn are_same_nodes(own: &[u32], told: &[u32]) -> bool {
+    // Most nodes are at the same place in both, and need no search.
+    let mut pairs = own.iter().zip(told);
+    own.len() == told.len() && pairs.all(|(at_place, node)| at_place == node || own.contains(node))
 }
