@@ -9,6 +9,7 @@
 //! | `config` | what a node boots with |
 //! | `protocol`, `frame` | the messages and their digest; their size and corruption on the wire |
 //! | `backlog` | the queue of a slow state machine |
+//! | `shared` | the hashes and values of commands, which all nodes of a run share |
 //! | `liberties` | a driver that does whatever the core's contract allows |
 //! | `tracker` | the one `Transition` that both `observe` (for the checkers) and `traced` (for the trace) report |
 //! | `heard_from_leader`, `members` | observations of messages from leaders and candidates, and of a leader's view of its members |
@@ -48,6 +49,7 @@ pub mod protocol;
 mod recovery;
 mod scenarios;
 pub mod scope;
+mod shared;
 mod sound;
 pub mod storage;
 pub mod store;

@@ -31,6 +31,7 @@ mod prefix;
 pub(super) mod record;
 
 use super::bugs::{Mutation, ServiceBug, mutate};
+use super::shared;
 pub(super) use prefix::Prefix;
 use raft_core::{Content, DurableState, Entry, Log, Persist, Snapshot};
 use record::{Body, BorrowedEntries, DecodedRecord, FileBytes, Header, Metadata, Record, RecordContent};
@@ -426,7 +427,7 @@ fn replay(state: &mut DurableState, record: Record<'_>) -> Option<()> {
     for (entry, index) in record.entries.into_iter().zip(record.first..) {
         let content = match entry.content {
             RecordContent::Noop => Content::Noop,
-            RecordContent::Command(command) => Content::Command(command.into()),
+            RecordContent::Command(command) => Content::Command(shared::intern(index, command)),
             RecordContent::Configuration(configuration) => Content::Configuration(Box::new(configuration.into_owned())),
         };
         state.entries.push(Entry {

@@ -2,14 +2,17 @@
 //! records for it. This module decides when to report; the checkers decide what is allowed.
 
 use checker::properties::Observation;
-use raft_core::{Body, Message, NodeId, Progress, ProgressState, Raft, RequestStamp, Role, Term};
+use raft_core::{Body, Config, Message, NodeId, Progress, ProgressState, Raft, RequestStamp, Role, Term};
 use std::hint::cold_path;
 
 /// The members of one leadership.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Members {
     term: Term,
+    /// In the order of the core's peers.
     known: Vec<Member>,
+    /// Each member's place in `known`, by its number.
+    places: Vec<Option<usize>>,
     /// The group was quiet when the leader acted last.
     quiet: bool,
     /// The commit index at which the uncommitted bytes were last reported.
@@ -55,6 +58,8 @@ struct Member {
     /// The local time of its last answer, or of its addition.
     heard: u64,
     reported: Option<PeerProgress>,
+    /// Before this local time there is nothing to report, unless the member's progress changes. It may be too early.
+    next_look: u64,
 }
 
 /// What the reports on all members after one input have in common.
@@ -67,14 +72,24 @@ struct Turn<'a> {
 }
 
 impl Member {
+    /// Returns the last local time at which the leader need not have sent this member anything more.
+    fn find_send_deadline(&self, config: &Config) -> u64 {
+        let interval = config.heartbeat_interval;
+        // Heartbeats may back off, but not for as long as an election timeout, and not once the member has answered.
+        let backed_off = interval.max(config.election_timeout_min.saturating_sub(1));
+        let after_answer = self.answered.map_or(u64::MAX, |at| at.saturating_add(interval));
+        self.sent.saturating_add(backed_off).min(after_answer)
+    }
+
     /// Reports what is overdue or new about this member, whose progress is `peer`.
     #[inline(never)]
     fn report(&mut self, peer: &Progress, turn: &Turn<'_>, tell: &mut impl FnMut(Observation<'static>)) {
         let Turn { raft, clock, .. } = *turn;
         let member = node_index(peer.id);
-        let silence = clock - self.sent;
-        if silence > raft.config().heartbeat_interval && !raft.is_quiet() {
+        let send_deadline = self.find_send_deadline(raft.config());
+        if clock > send_deadline && !raft.is_quiet() {
             cold_path();
+            let silence = clock - self.sent;
             let answered = self.answered.map(|at| clock - at);
             tell(Observation::MemberSilent {
                 member,
@@ -112,6 +127,8 @@ impl Member {
             tell(observation(peer.id, progress));
         }
         self.reported = Some(progress);
+        let hear_deadline = self.heard.saturating_add(raft.config().election_timeout_max);
+        self.next_look = send_deadline.min(hear_deadline).saturating_add(1);
     }
 }
 
@@ -151,7 +168,8 @@ impl Members {
         if !matches!(message.body, Body::AppendEntries { .. } | Body::InstallSnapshot { .. }) {
             return;
         }
-        if let Some(member) = self.known.iter_mut().find(|member| member.id == message.to) {
+        if let Some(place) = self.find_place(message.to) {
+            let member = &mut self.known[place];
             member.sent = clock;
             member.answered = None;
         }
@@ -165,19 +183,27 @@ impl Members {
             | Body::SnapshotProgress { stamp, .. } => stamp,
             _ => return,
         };
-        let known = |peer: &&Progress| peer.id == message.from && peer.session() == stamp.session;
         if message.term == raft.term()
-            && let Some(peer) = raft.peers().iter().find(known)
-            && let Some(member) = self.known.iter_mut().find(|member| member.id == message.from)
+            && let Some(place) = self.find_place(message.from)
+            && let Some(peer) = raft.peers().get(place)
+            && peer.id == message.from
+            && peer.session() == stamp.session
         {
+            let member = &mut self.known[place];
+            member.next_look = 0;
             member.answered = Some(clock);
             member.heard = clock;
             self.refusal = Refusal::of(message, peer);
         }
     }
 
+    #[inline(always)]
+    fn find_place(&self, id: NodeId) -> Option<usize> {
+        *self.places.get(id.0 as usize)?
+    }
+
     /// Reports on each member after all outputs of an input were executed.
-    pub(super) fn acted(&mut self, raft: &Raft, clock: u64, mut tell: impl FnMut(Observation<'static>)) {
+    pub(super) fn acted(&mut self, raft: &mut Raft, clock: u64, mut tell: impl FnMut(Observation<'static>)) {
         let refusal = self.refusal.take();
         if raft.role() != Role::Leader {
             return;
@@ -190,9 +216,17 @@ impl Members {
             };
         }
         let woke = std::mem::replace(&mut self.quiet, raft.is_quiet()) && !raft.is_quiet();
+        let changed = raft.take_changed_peers();
         let peers = raft.peers();
         if peers.len() != self.known.len() {
             self.follow(peers, clock);
+        }
+        // Waking concerns every member, whether or not its progress has changed.
+        for place in if woke { 0..peers.len() } else { changed } {
+            if self.known[place].id != peers[place].id {
+                self.follow(peers, clock);
+            }
+            self.known[place].next_look = 0;
         }
         let turn = Turn {
             raft,
@@ -200,17 +234,9 @@ impl Members {
             woke,
             refusal,
         };
-        let is_ordinary = !woke && refusal.is_none();
         // Most inputs concern one member at most, so all that the others cost is this comparison.
-        let sent_since = clock.saturating_sub(raft.config().heartbeat_interval);
-        let heard_since = clock.saturating_sub(raft.config().election_timeout_max);
-        for (place, peer) in peers.iter().enumerate() {
-            if self.known[place].id != peer.id {
-                self.follow(peers, clock);
-            }
-            let member = &mut self.known[place];
-            let is_timely = member.sent >= sent_since && member.heard >= heard_since;
-            if !(is_ordinary && is_timely && member.reported == Some(PeerProgress::of(peer))) {
+        for (member, peer) in self.known.iter_mut().zip(peers) {
+            if clock >= member.next_look {
                 member.report(peer, &turn, &mut tell);
             }
         }
@@ -240,9 +266,15 @@ impl Members {
                 answered: None,
                 heard: clock,
                 reported: None,
+                next_look: 0,
             })
         };
         self.known = peers.iter().map(member).collect();
+        let numbers = peers.iter().map(|peer| peer.id.0 as usize + 1).max();
+        self.places = vec![None; numbers.unwrap_or(0)];
+        for (place, peer) in peers.iter().enumerate() {
+            self.places[peer.id.0 as usize] = Some(place);
+        }
     }
 }
 

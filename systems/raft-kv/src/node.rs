@@ -11,6 +11,7 @@ use super::log_file::{LogFile, Prefix, Rewritten};
 use super::mutant::{Mutant, restore_core};
 use super::observe::Observer;
 use super::protocol::{RaftMessage, Request, Response};
+use super::shared::{self, SharedCommand};
 use super::sound::sound;
 use super::storage::Storage;
 use super::store::{Command, Store};
@@ -89,6 +90,11 @@ impl Process for KvNode {
     }
 
     fn boot(config: &NodeConfig, disk: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
+        // The first boot of the first node begins a run.
+        if ctx.id().0 == 0 && ctx.boots() == 1 {
+            shared::forget();
+            Prefix::forget_all();
+        }
         let bug = config.bug;
         // A killed predecessor may have left records in the page cache, which the core would take for durable.
         let disk = &mutate!(bug, CacheTakenForDurable | FailedWriteReadBack | DirectoryNotSynced,
@@ -456,7 +462,7 @@ impl KvNode {
         if is_rewrite_due && !self.raft.has_failed() {
             self.storage.rewrite(self.raft.snapshot(), self.raft.log(), ctx);
         }
-        self.observer.acted(&self.raft);
+        self.observer.acted(&mut self.raft);
         self.set_timer(ctx);
         Contract::audit(self, ctx);
     }
@@ -526,7 +532,8 @@ impl KvNode {
                 cold_path();
                 let (decoded, bytes) = frame::round_trip(&message, codec);
                 self.contract.encoded(&message, bytes);
-                decoded
+                // The original shares its commands with the sender's log, and so with all other nodes.
+                if decoded == message { message } else { decoded }
             }
         };
         let to = simulator::NodeId(u16::try_from(message.to.0).expect("nodes are numbered from 0 by the world"));
@@ -538,9 +545,13 @@ impl KvNode {
     pub(super) fn apply(&mut self, entry: &raft_core::Entry, ctx: &mut Ctx<'_>) -> u64 {
         self.applied = entry.index;
         if let Content::Command(bytes) = &entry.content {
-            let command = sound(Command::decode(bytes), PROPOSED_HERE);
+            let shared = SharedCommand::of(entry.index, bytes);
+            let decoded = shared.decode();
+            let command = decoded.command();
             self.store.mutant_clock = ctx.now().0;
-            let applied = self.store.apply(&command, entry.index);
+            let applied = self
+                .store
+                .apply_shared(&command, entry.index, &mut decoded.written.borrow_mut());
             self.observer.applied(entry, self.store.hash());
             self.observer.command(&command, &applied);
             self.contract.executed(entry.index, &command, &applied, &self.store);
@@ -656,6 +667,3 @@ fn local(time: Time) -> LocalTime {
 fn node_number(id: NodeId) -> u16 {
     u16::try_from(id.0).expect("nodes are numbered from 0 by the world")
 }
-
-/// Why a committed command can be decoded.
-const PROPOSED_HERE: &str = "what is committed was proposed by a node of this service";

@@ -333,7 +333,7 @@ impl Observer {
     }
 
     /// Observes the core after all outputs of an input were executed.
-    pub(super) fn acted(&mut self, raft: &Raft) {
+    pub(super) fn acted(&mut self, raft: &mut Raft) {
         if self.on {
             let (members, notes) = (&mut self.members, &mut self.notes);
             members.acted(raft, self.clock, |observation| notes.push(Note::Plain(observation)));

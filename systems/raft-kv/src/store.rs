@@ -60,6 +60,34 @@ impl<'a> Command<'a> {
         })
     }
 
+    /// The reverse of [`of`](Self::of).
+    pub(super) fn into_request(self) -> Request {
+        let operation = match self.update {
+            Update::Write { key, value } => Operation::Write {
+                key,
+                value: value.into(),
+            },
+            Update::Cas { key, from, to } => Operation::Cas {
+                key,
+                from: from.into(),
+                to: to.into(),
+            },
+            Update::Append { key, value } => Operation::Append {
+                key,
+                value: value.into(),
+            },
+            Update::Call { key, call } => Operation::Call {
+                key,
+                call: call.into_owned(),
+            },
+        };
+        Request {
+            session: self.session,
+            sequence: self.sequence,
+            operation,
+        }
+    }
+
     /// Encodes the command for the log.
     pub fn encode(&self) -> Arc<[u8]> {
         encode_shared(self)
@@ -137,6 +165,29 @@ struct HashedValue {
     hash: Option<u64>,
 }
 
+/// The value that one command gives its key, as far as a store has computed it. The next store can use it as it is.
+#[derive(Debug, Default)]
+pub(super) struct Written {
+    value: Option<Value>,
+    hash: Option<u64>,
+    /// For an append: the key's earlier value, from which `value` was made.
+    appended_to: Option<Value>,
+}
+
+impl Written {
+    /// Starts with the value that `operation` itself holds, if it writes that.
+    pub(super) fn by(operation: &Operation) -> Self {
+        let value = match operation {
+            Operation::Write { value, .. } | Operation::Cas { to: value, .. } => Some(Arc::clone(value)),
+            _ => None,
+        };
+        Self {
+            value,
+            ..Self::default()
+        }
+    }
+}
+
 /// The result of applying a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Applied {
@@ -170,6 +221,11 @@ impl Store {
 
     /// Applies the command in the entry at `index` exactly once: a duplicate changes nothing.
     pub fn apply(&mut self, command: &Command<'_>, index: u64) -> Applied {
+        self.apply_shared(command, index, &mut Written::default())
+    }
+
+    /// Like [`apply`](Self::apply). `written` belongs to this command, and is passed to every store that applies it.
+    pub(super) fn apply_shared(&mut self, command: &Command<'_>, index: u64, written: &mut Written) -> Applied {
         let (session, sequence) = (u64::from(command.session), command.sequence);
         mutate!(self.bug, DedupeAtProposeOnly, () => return self.mutant_apply_again(command, index));
         let was_executed = self.sessions.can_expire() && self.expire_sessions(command, index);
@@ -191,7 +247,7 @@ impl Store {
             Admission::Unknown if was_executed => return without_effect(Some(Reply::Expired)),
             Admission::Unknown => self.sessions.open(session, index),
         }
-        let reply = self.update(&command.update);
+        let reply = self.update(&command.update, written);
         if let Some((earlier, reply)) = self.sessions.latest(session) {
             self.hash ^= hash_session(command.session, earlier, reply);
         }
@@ -227,7 +283,7 @@ impl Store {
     fn mutant_apply_again(&mut self, command: &Command<'_>, index: u64) -> Applied {
         let session = u64::from(command.session);
         self.sessions.open(session, index);
-        let reply = self.update(&command.update);
+        let reply = self.update(&command.update, &mut Written::default());
         if self
             .sessions
             .latest(session)
@@ -248,24 +304,21 @@ impl Store {
         (latest == sequence).then(|| reply.clone())
     }
 
-    fn update(&mut self, update: &Update<'_>) -> Reply {
+    fn update(&mut self, update: &Update<'_>, written: &mut Written) -> Reply {
         match *update {
             Update::Write { key, value } => {
-                self.set(key, value.into());
+                self.set(key, written, |_| value.into());
                 Reply::Done
             }
             Update::Cas { key, from, to } => {
                 let swapped = mutate!(self.bug, CasAtPropose, self.peek(key) == from => true);
                 if swapped {
-                    self.set(key, to.into());
+                    self.set(key, written, |_| to.into());
                 }
                 Reply::Swapped { swapped }
             }
             Update::Append { key, value } => {
-                let appended = [self.peek(key), value].concat();
-                let appended = mutate!(self.bug, NondeterministicApply,
-                    appended => format!("{appended}{}", self.mutant_clock / 1_000_000 % 10));
-                self.set(key, appended.into());
+                mutate!(self.bug, NondeterministicApply, self.append(key, value, written) => self.mutant_append(key, value));
                 Reply::Done
             }
             Update::Call { key, ref call } => Reply::Answer {
@@ -274,11 +327,31 @@ impl Store {
         }
     }
 
-    fn set(&mut self, key: Key, value: Value) {
-        let hash = hash_value(key, &value);
+    fn append(&mut self, key: Key, suffix: &str, written: &mut Written) {
+        let before = self.values.get(&key).map(|hashed| &hashed.value);
+        // A store that has diverged from the others must get a result of its own.
+        if written.appended_to.as_ref() != before {
+            *written = Written {
+                appended_to: before.cloned(),
+                ..Written::default()
+            };
+        }
+        self.set(key, written, |store| [store.peek(key), suffix].concat().into());
+    }
+
+    /// `NondeterministicApply`: the result of an append depends on the node's clock.
+    fn mutant_append(&mut self, key: Key, suffix: &str) {
+        let appended = format!("{}{suffix}{}", self.peek(key), self.mutant_clock / 1_000_000 % 10);
+        self.set(key, &mut Written::default(), |_| appended.into());
+    }
+
+    /// Gives `key` the value in `written`. If there is none yet, `make` returns it.
+    fn set(&mut self, key: Key, written: &mut Written, make: impl FnOnce(&Self) -> Value) {
+        let value = written.value.get_or_insert_with(|| make(self));
+        let hash = *written.hash.get_or_insert_with(|| hash_value(key, value));
         self.hash ^= hash;
         let hashed = HashedValue {
-            value,
+            value: Arc::clone(value),
             hash: Some(hash),
         };
         if let Some(earlier) = self.values.insert(key, hashed) {

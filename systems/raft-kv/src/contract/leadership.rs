@@ -173,11 +173,13 @@ impl Leadership {
     /// Checks each session, including those that begin or end.
     fn follow_sessions(&mut self, turn: &Turn<'_>) -> Verdict {
         self.followers.iter_mut().for_each(|follower| follower.is_over = true);
-        for peer in turn.raft.peers() {
-            let known = self
-                .followers
-                .iter()
-                .position(|follower| (follower.id, follower.session) == (peer.id, peer.session()));
+        for (place, peer) in turn.raft.peers().iter().enumerate() {
+            let is_peer = |follower: &Follower| (follower.id, follower.session) == (peer.id, peer.session());
+            // The two lists are usually in the same order.
+            let known = match self.followers.get(place) {
+                Some(follower) if is_peer(follower) => Some(place),
+                _ => self.followers.iter().position(is_peer),
+            };
             let at = known.unwrap_or_else(|| {
                 self.followers.push(Follower::new(peer, turn.now));
                 self.followers.len() - 1

@@ -22,7 +22,7 @@ pub(crate) struct Prefix {
 }
 
 thread_local! {
-    /// By node. The first boot of the next run finds an empty file, and forgets it.
+    /// By node.
     static PREFIXES: RefCell<Vec<Option<Prefix>>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -33,6 +33,11 @@ impl Prefix {
             prefixes.resize_with(prefixes.len().max(node.index() + 1), || None);
             recover(&mut prefixes[node.index()])
         })
+    }
+
+    /// Frees the prefixes of earlier runs on this thread, which may have had more nodes than the next.
+    pub(crate) fn forget_all() {
+        PREFIXES.with_borrow_mut(Vec::clear);
     }
 
     /// Notes how far `reader` has come in `image`. Returns `None` if its state depends on later ones: it has

@@ -282,7 +282,7 @@ impl Node {
             let Some(next) = next else { break };
             self.raft.handle(self.now, next);
         }
-        self.observer.acted(&self.raft);
+        self.observer.acted(&mut self.raft);
     }
 
     fn apply(&mut self, entry: &Entry) -> u64 {
