@@ -3,7 +3,7 @@
 //! A candidate is an edited copy of a capsule, which is a failing run as data. It is *acceptable* if it is cheap enough,
 //! is within the [`Limits`], and its failure has the same *signature* (`property/rule`) as the original.
 
-use super::change::end_of;
+use super::change::{end_of, trim_fault_phase};
 use super::cost::{self, cost};
 use super::limits::Limits;
 use crate::capsule::{Capsule, Recorded};
@@ -86,7 +86,8 @@ impl Jury {
             return None;
         }
         let limit = cost::limit(&variant.capsule, cost_to_beat);
-        let capsule = evaluate(variant, Some(limit)).ok()?;
+        let mut capsule = evaluate(variant, Some(limit)).ok()?;
+        trim_fault_phase(&mut capsule);
         let is_acceptable = capsule.signature() == Some(&*self.signature)
             && cost(&capsule.size()) < cost_to_beat
             && (!is_stall(&self.signature) || capsule.size().events <= self.events_max)

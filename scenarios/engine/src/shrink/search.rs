@@ -1,7 +1,6 @@
 //! The search for a smaller capsule: takes the first attempt that succeeds, and goes on from its run.
 
 use super::agenda::{Agenda, Ledger};
-use super::change::trim_fault_phase;
 use super::cost::cost;
 use super::jury::is_stall;
 use super::passes::{BEFORE_STALL, PASSES, Pass};
@@ -85,7 +84,6 @@ impl<'a> Search<'a> {
             ledger = success.ledger;
             ledger.note_success(cost(&start.now), new_cost);
             self.current = success.capsule;
-            trim_fault_phase(&mut self.current);
             if new_cost < self.last_gain.cost / 20 * 19 {
                 self.note_gain();
             }
