@@ -10,8 +10,8 @@ use crate::verdict::{Failure, FailureKind};
 
 /// The most that a run may hold. If its nodes keep as much again, the process still needs less than 2 GB.
 const HELD_BYTES_MAX: u64 = 768 << 20;
-/// The values in the history count twice, because its check makes a copy of them.
-const HISTORY_COPIES: u64 = 2;
+/// The values in the history count three times, because its check copies them into a buffer that grows by doubling.
+const HISTORY_COPIES: u64 = 3;
 /// The sum is taken again after this many bytes of messages and writes. That is about a thousand small events, or one
 /// large write.
 const COUNT_EVERY_BYTES: u64 = 64 << 10;
