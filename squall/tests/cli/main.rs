@@ -29,6 +29,8 @@ mod kept;
 mod kubernetes;
 mod leases;
 mod list;
+#[cfg(target_os = "linux")]
+mod memory;
 mod names;
 mod new_system;
 #[cfg(unix)]
@@ -46,8 +48,8 @@ mod running;
 mod shapes;
 mod shards;
 mod skip;
-#[cfg(target_os = "linux")]
 mod stated;
+#[cfg(target_os = "linux")]
 mod stop;
 mod sweep;
 mod traces;

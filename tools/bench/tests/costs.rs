@@ -62,38 +62,3 @@ fn an_event_allocates_little() {
     }
     assert!(counts.iter().all(|(_, count, most)| count <= most), "{counts:?}");
 }
-
-/// Runs 16 busy clients with values of 64 KiB. Returns the message of the limit that stops them, and the peak of the
-/// heap in MiB.
-fn run_with_large_values(system: &Info, settings: &str) -> (String, u64) {
-    let text = format!(
-        "schema = 'squall-scenario/1'
-        name = 'large-values'
-        workload = {{ clients = 16, value_bytes = '64KiB', think = '0ms..5ms', operations = 2000 }}
-        {settings}"
-    );
-    let scenario = scenario::parse("large-values", &text, &[], &system.known).unwrap();
-    let mut failure = None;
-    let counted = allocation_counter::measure(|| {
-        failure = screen(&scenario, 1, RunOptions::default(), Conformance::Skipped).failure;
-    });
-    let failure = failure.expect("the run is too large");
-    assert_eq!(failure.signature, "run/memory", "{}", failure.message);
-    (failure.message, counted.bytes_max >> 20)
-}
-
-#[test]
-fn large_values_stop_a_run_before_they_fill_the_memory() {
-    // Each node decodes its own copy of every message, unless the nodes share their commands.
-    let (message, peak) = run_with_large_values(raft_kv::info(), "cluster = { nodes = 25, codec = 'plain' }");
-    assert!(
-        message.ends_with("`cluster.nodes`") && peak < 1_000,
-        "{peak} MiB: {message}"
-    );
-    // Snapshots keep the disks small, so it is the history that grows.
-    let (message, peak) = run_with_large_values(raft_kv::info(), "cluster = { nodes = 1, snapshot_threshold = 50 }");
-    assert!(
-        message.ends_with("`workload.clients`") && peak < 1_500,
-        "{peak} MiB: {message}"
-    );
-}

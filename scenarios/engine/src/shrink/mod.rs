@@ -47,7 +47,6 @@ mod settings;
 
 use crate::capsule::{Capsule, Size};
 use crate::divergence::CAUSES;
-pub(crate) use cost::cost;
 use squall_run::run::RunOptions;
 use squall_run::verdict::{Failure, UNDECIDED};
 use squall_run::watchdog::{self, Cut, PoolOptions};

@@ -123,7 +123,7 @@ impl Pool<'_> {
         let shared_queue = Arc::clone(&queue);
         let jury = Arc::clone(&self.jury);
         let mut workers = WorkerPool::start(limits, move |worker| {
-            make_attempts(worker, &shared_queue, &jury, &known)
+            make_attempts(worker, &shared_queue, &jury, &known);
         });
         let mut first: Option<Success> = None;
         while let Some(event) = workers.next() {

@@ -12,6 +12,7 @@ mod progress;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use pool::count_most_threads;
 pub use pool::{Cut, PoolEvent, PoolOptions, Unfinished, Worker, WorkerPool, watch};
 pub use progress::{RunUnderWay, WatchedRun, is_abandoned, left_behind, under_way};
 

@@ -8,7 +8,7 @@ use squall_base::clock::WallWatch;
 use squall_base::{deadlines, threads};
 use std::any::Any;
 use std::marker::PhantomData;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread::{JoinHandle, Thread};
@@ -26,6 +26,13 @@ const OVERTIME_MAX: Duration = Duration::from_secs(10);
 const BACKLOG: usize = 1024;
 /// How many threads may be stuck, beyond a pool's size, before it gets no new ones. Each may keep a processor busy.
 const STUCK_MAX: usize = 8;
+
+static MOST_THREADS: AtomicUsize = AtomicUsize::new(1);
+
+/// Returns the size of the largest pool so far. It never falls, so a run that is repeated gets no more memory than it had.
+pub(crate) fn count_most_threads() -> usize {
+    MOST_THREADS.load(Ordering::Relaxed)
+}
 
 /// The size of a pool, and when it stops.
 #[derive(Clone, Copy, Debug)]
@@ -268,6 +275,7 @@ impl<'a, J: Clone + Send + 'static, T: Send + 'static> WorkerPool<'a, J, T> {
     /// # Panics
     /// Panics if not even one can be started.
     pub fn start(options: PoolOptions<'a>, work: impl Fn(&Worker<J, T>) + Send + Sync + 'static) -> Self {
+        MOST_THREADS.fetch_max(options.jobs, Ordering::Relaxed);
         let (sender, receiver) = open_channel();
         let stop = StopCondition {
             watch: WallWatch::start(),
