@@ -14,7 +14,7 @@ use super::protocol::{RaftMessage, Request, Response};
 use super::shared::{self, SharedCommand};
 use super::sound::sound;
 use super::storage::Storage;
-use super::store::{Command, Store};
+use super::store::{Command, Store, Written};
 use super::traced;
 use super::tracker::{CoreState, is_reported};
 use raft_core::{
@@ -545,18 +545,12 @@ impl KvNode {
     pub(super) fn apply(&mut self, entry: &raft_core::Entry, ctx: &mut Ctx<'_>) -> u64 {
         self.applied = entry.index;
         if let Content::Command(bytes) = &entry.content {
-            let shared = SharedCommand::of(entry.index, bytes);
-            let decoded = shared.decode();
-            let command = decoded.command();
-            self.store.mutant_clock = ctx.now().0;
-            let applied = self
-                .store
-                .apply_shared(&command, entry.index, &mut decoded.written.borrow_mut());
-            self.observer.applied(entry, self.store.hash());
-            self.observer.command(&command, &applied);
-            self.contract.executed(entry.index, &command, &applied, &self.store);
-            if !self.pending.is_empty() {
-                self.replies.push((entry.index, applied.reply));
+            if let Some(shared) = SharedCommand::of(entry.index, bytes) {
+                let decoded = shared.decode();
+                self.execute(entry, &decoded.command(), &mut decoded.written.borrow_mut(), ctx);
+            } else {
+                let command = sound(Command::decode(bytes), shared::PROPOSED_HERE);
+                self.execute(entry, &command, &mut Written::default(), ctx);
             }
         } else {
             self.observer.applied(entry, self.store.hash());
@@ -564,6 +558,18 @@ impl KvNode {
         let (index, term) = (entry.index, entry.term);
         ctx.tell(|| Apply { index, term });
         index
+    }
+
+    /// Gives the store the `command` that is in `entry`, and keeps the reply if a client may be waiting for it.
+    fn execute(&mut self, entry: &raft_core::Entry, command: &Command<'_>, written: &mut Written, ctx: &Ctx<'_>) {
+        self.store.mutant_clock = ctx.now().0;
+        let applied = self.store.apply_shared(command, entry.index, written);
+        self.observer.applied(entry, self.store.hash());
+        self.observer.command(command, &applied);
+        self.contract.executed(entry.index, command, &applied, &self.store);
+        if !self.pending.is_empty() {
+            self.replies.push((entry.index, applied.reply));
+        }
     }
 
     /// Restores the state machine from a snapshot and returns its index.

@@ -13,16 +13,17 @@ use std::rc::Rc;
 use std::sync::Arc;
 use twox_hash::XxHash3_64;
 
-/// The number of commands that are kept. Few runs have a longer log, all of which a restart may apply again.
+/// The number of commands that are kept. Few runs have a longer log.
 const KEPT: usize = 2048;
 /// Up to this length, a command is hashed as fast as it is looked up.
 const SHORT_BYTES_MAX: usize = 240;
 
 /// Why a committed command can be decoded.
-const PROPOSED_HERE: &str = "what is committed was proposed by a node of this service";
+pub(super) const PROPOSED_HERE: &str = "what is committed was proposed by a node of this service";
 
 /// A command, and what has been computed from it.
 pub(super) struct SharedCommand {
+    index: u64,
     /// While they are kept, no other command can have their address.
     bytes: Arc<[u8]>,
     digest: u64,
@@ -41,25 +42,29 @@ thread_local! {
 }
 
 impl SharedCommand {
-    /// Returns what is known of the command in the entry at `index`.
-    pub(super) fn of(index: u64, bytes: &Arc<[u8]>) -> Rc<Self> {
+    /// Returns what is known of the command in the entry at `index`, or `None` if it is too old to be kept.
+    pub(super) fn of(index: u64, bytes: &Arc<[u8]>) -> Option<Rc<Self>> {
         Self::with(index, bytes, Rc::clone)
     }
 
     #[inline(always)]
-    fn with<T>(index: u64, bytes: &Arc<[u8]>, read: impl FnOnce(&Rc<Self>) -> T) -> T {
+    fn with<T>(index: u64, bytes: &Arc<[u8]>, read: impl FnOnce(&Rc<Self>) -> T) -> Option<T> {
         COMMANDS.with_borrow_mut(|commands| match commands.get(place_of(index)) {
-            Some(Some(kept)) if Arc::ptr_eq(&kept.bytes, bytes) => read(kept),
-            _ => read(Self::insert(commands, place_of(index), bytes)),
+            Some(Some(kept)) if Arc::ptr_eq(&kept.bytes, bytes) => Some(read(kept)),
+            // A node that applies a long log again would replace every command before anyone has used it.
+            Some(Some(kept)) if kept.index > index => None,
+            _ => Some(read(Self::insert(commands, index, bytes))),
         })
     }
 
     #[inline(never)]
-    fn insert<'a>(commands: &'a mut Vec<Option<Rc<Self>>>, place: usize, bytes: &Arc<[u8]>) -> &'a Rc<Self> {
+    fn insert<'a>(commands: &'a mut Vec<Option<Rc<Self>>>, index: u64, bytes: &Arc<[u8]>) -> &'a Rc<Self> {
+        let place = place_of(index);
         if commands.len() <= place {
             commands.resize(place + 1, None);
         }
         commands[place].insert(Rc::new(Self {
+            index,
             bytes: Arc::clone(bytes),
             digest: XxHash3_64::oneshot(bytes),
             decoded: OnceCell::new(),
@@ -94,7 +99,7 @@ pub(super) fn hash(index: u64, bytes: &Arc<[u8]>) -> u64 {
     if bytes.len() <= SHORT_BYTES_MAX {
         return XxHash3_64::oneshot(bytes);
     }
-    SharedCommand::with(index, bytes, |command| command.digest)
+    SharedCommand::with(index, bytes, |command| command.digest).unwrap_or_else(|| XxHash3_64::oneshot(bytes))
 }
 
 /// Returns the bytes of a command that a node has read from its disk, without a copy if the same are kept here.
@@ -131,7 +136,7 @@ mod tests {
     }
 
     fn apply(store: &mut Store, index: u64, bytes: &Arc<[u8]>) {
-        let shared = SharedCommand::of(index, bytes);
+        let shared = SharedCommand::of(index, bytes).unwrap();
         let decoded = shared.decode();
         store.apply_shared(&decoded.command(), index, &mut decoded.written.borrow_mut());
     }
@@ -143,6 +148,16 @@ mod tests {
             assert_eq!([hash(7, &bytes), hash(7, &bytes)], [XxHash3_64::oneshot(&bytes); 2]);
             assert!(Arc::ptr_eq(&intern(7, &bytes), &bytes));
         }
+    }
+
+    #[test]
+    fn an_old_command_does_not_displace_a_later_one() {
+        let old = write(&"a".repeat(SHORT_BYTES_MAX));
+        let later = write("b");
+        assert!(SharedCommand::of(9 + KEPT as u64, &later).is_some());
+        assert!(SharedCommand::of(9, &old).is_none());
+        assert_eq!(hash(9, &old), XxHash3_64::oneshot(&old));
+        assert!(Arc::ptr_eq(&intern(9 + KEPT as u64, &later), &later));
     }
 
     #[test]
