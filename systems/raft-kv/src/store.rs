@@ -318,7 +318,8 @@ impl Store {
                 Reply::Swapped { swapped }
             }
             Update::Append { key, value } => {
-                mutate!(self.bug, NondeterministicApply, self.append(key, value, written) => self.mutant_append(key, value));
+                mutate!(self.bug, NondeterministicApply,
+                    self.append(key, value, written) => self.mutant_append(key, value));
                 Reply::Done
             }
             Update::Call { key, ref call } => Reply::Answer {

@@ -51,8 +51,8 @@ fn check_sum(disks: u64, history: u64) -> Checked {
         "`workload.value_bytes`, `workload.operations` or `workload.clients`"
     };
     let message = format!(
-        "the run stopped at its limit of {} MiB of data: the nodes' disks take {} MiB, and the clients' history {} MiB. \
-         Lower {keys}",
+        "the run stopped at its limit of {} MiB of data: the nodes' disks take {} MiB, and the clients' history \
+         {} MiB. Lower {keys}",
         HELD_BYTES_MAX >> 20,
         disks >> 20,
         history >> 20
