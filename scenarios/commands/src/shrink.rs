@@ -66,11 +66,28 @@ pub(crate) struct ShrinkArgs {
     changes: Changes,
 }
 
+/// What the output needs from the scenario of a seed. Loading one is slow, since it is searched for warnings.
+struct SeedRun {
+    replay: String,
+    warnings: Vec<String>,
+}
+
 /// Runs `squall shrink`.
 pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
     // On a signal, keep the smallest capsule found so far.
     let interrupted = interruption();
-    let capsule = load_capsule(args, global)?;
+    let (capsule, seed_run) = match args.seed {
+        Some(seed) => {
+            let subject = args.changes.loader(global).load(&args.what)?;
+            output::print_warnings(global, &subject);
+            let seed_run = SeedRun {
+                replay: subject.replay_line(seed),
+                warnings: subject.warnings.clone(),
+            };
+            (capture(args, global, subject, seed)?, Some(seed_run))
+        }
+        None => (load_capsule(args, global)?, None),
+    };
     // A capsule may be shrunk in place, since the result has the same failure.
     let capsule_file = failures::file_of(args.what.clone().into())
         .ok()
@@ -100,10 +117,9 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
         time: Some(args.time),
         attempts: args.attempts.unwrap_or(u64::MAX),
     };
-    if let (Some(seed), Some(signature), Some(_)) = (args.seed, capsule.signature(), &draft) {
+    if let (Some(seed_run), Some(signature), Some(_)) = (&seed_run, capsule.signature(), &draft) {
         let subject = Subject::of_capsule(&capsule);
-        let replay = args.changes.loader(global).load(&args.what)?.replay_line(seed);
-        output::found(global, args.seed, &subject.scenario.name, &signature, &replay);
+        output::found(global, args.seed, &subject.scenario.name, &signature, &seed_run.replay);
     }
     let mut display = ShrinkDisplay::new(global);
     let shrunk = squall_engine::shrink::shrink(&capsule, &options, &interrupted, &mut display);
@@ -115,8 +131,8 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
     display.warn_of_stuck();
     let mut result = ShrinkResult::new(&shrunk, &args.output, interrupted.load(Ordering::Relaxed));
     result.confirmed = display.is_verified;
-    if args.seed.is_some() {
-        result.warnings = args.changes.loader(global).load(&args.what)?.warnings;
+    if let Some(seed_run) = seed_run {
+        result.warnings = seed_run.warnings;
     }
     if let Some(draft) = draft {
         draft.write_capsule(&shrunk.capsule)?;
@@ -188,11 +204,6 @@ fn seen_from(viewer: &Path, file: &Path) -> PathBuf {
 }
 
 fn load_capsule(args: &ShrinkArgs, global: &Global) -> Result<Capsule, CliError> {
-    if let Some(seed) = args.seed {
-        let subject = args.changes.loader(global).load(&args.what)?;
-        output::print_warnings(global, &subject);
-        return capture(args, global, subject, seed);
-    }
     let path =
         &failures::file_of(args.what.clone().into()).map_err(|why| CliError::Usage(format!("{}: {why}", args.what)))?;
     let is_named = path.exists() || args.what.ends_with(".json");
