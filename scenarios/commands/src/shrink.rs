@@ -86,7 +86,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
             };
             (capture(args, global, subject, seed)?, Some(seed_run))
         }
-        None => (load_capsule(args, global)?, None),
+        None => (load_capsule(args)?, None),
     };
     // A capsule may be shrunk in place, since the result has the same failure.
     let capsule_file = failures::file_of(args.what.clone().into())
@@ -203,7 +203,7 @@ fn seen_from(viewer: &Path, file: &Path) -> PathBuf {
     up.chain(to.iter().skip(shared)).chain([name]).collect()
 }
 
-fn load_capsule(args: &ShrinkArgs, global: &Global) -> Result<Capsule, CliError> {
+fn load_capsule(args: &ShrinkArgs) -> Result<Capsule, CliError> {
     let path =
         &failures::file_of(args.what.clone().into()).map_err(|why| CliError::Usage(format!("{}: {why}", args.what)))?;
     let is_named = path.exists() || args.what.ends_with(".json");

@@ -19,8 +19,8 @@ pub(super) const CHAOS_MIN: u64 = squall_scenario::scenario::Timing::CHAOS_MIN_N
 /// A millisecond, in nanoseconds. No pass tries to save less time than that on a fault.
 pub(super) const MILLISECOND: u64 = 1_000_000;
 
-/// Makes a candidate from a capsule, or returns `None` if it does not apply. A pass lists many edits and often tries only
-/// the first, so the copy is made as late as that.
+/// Makes a candidate from a capsule, or returns `None` if it does not apply. A pass lists many edits and often tries
+/// only the first, so the copy is made as late as that.
 pub(super) type Edit = Box<dyn Fn(&Capsule) -> Option<Capsule> + Send>;
 
 /// Returns an edit for each of the `items`.
@@ -65,8 +65,8 @@ pub(super) fn trim_fault_phase(capsule: &mut Capsule) {
     capsule.scenario.end_faults_at(chaos);
 }
 
-/// Returns the nanoseconds in which the cluster is assumed to react to a fault. That is its election timeout, unless the
-/// run is too short for that to be true: a program has timeouts of its own, and some failures need no election.
+/// Returns the nanoseconds in which the cluster is assumed to react to a fault. That is its election timeout, unless
+/// the run is too short for that to be true: a program has timeouts of its own, and some failures need no election.
 pub(super) fn guess_pace(capsule: &Capsule) -> u64 {
     let scenario = &capsule.scenario;
     scenario.cluster.election.max_ns.min(scenario.time.chaos_ns / 8)
@@ -136,8 +136,8 @@ pub(super) fn operations(capsule: &Capsule) -> usize {
     capsule.run_plan.operations()
 }
 
-/// Removes operations `from..to`, counted through all task lists. With `keeps_pauses`, the next task inherits the pauses
-/// of the removed ones, and so starts about when it did. Otherwise it starts sooner.
+/// Removes operations `from..to`, counted through all task lists. With `keeps_pauses`, the next task inherits the
+/// pauses of the removed ones, and so starts about when it did. Otherwise it starts sooner.
 pub(super) fn without_operations(capsule: &Capsule, from: usize, to: usize, keeps_pauses: bool) -> Capsule {
     let mut smaller = capsule.clone();
     let mut index = 0;

@@ -1,5 +1,5 @@
-//! The edits of the shrinking passes. Each function removes or simplifies one aspect of a capsule, and lists the boldest
-//! edits first.
+//! The edits of the shrinking passes. Each function removes or simplifies one aspect of a capsule, and lists the
+//! boldest edits first.
 //!
 //! A capsule is a failing run as data: its scenario, faults, operations and *decisions*, which are the outcomes of
 //! random draws such as a message's delay. Its lists are reduced as in delta debugging (Zeller and Hildebrandt,

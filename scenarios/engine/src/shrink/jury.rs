@@ -1,7 +1,7 @@
 //! Runs a candidate, and decides whether the search may go on from it.
 //!
-//! A candidate is an edited copy of a capsule, which is a failing run as data. It is *acceptable* if it is cheap enough,
-//! is within the [`Limits`], and its failure has the same *signature* (`property/rule`) as the original.
+//! A candidate is an edited copy of a capsule, which is a failing run as data. It is *acceptable* if it is cheap
+//! enough, is within the [`Limits`], and its failure has the same *signature* (`property/rule`) as the original.
 
 use super::change::{end_of, trim_fault_phase};
 use super::cost::{self, cost};

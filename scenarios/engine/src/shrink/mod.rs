@@ -4,9 +4,9 @@
 //! such as a message's delay. *Fresh* decisions are drawn anew from a seed. A failure is known by its *signature*,
 //! `property/rule`.
 //!
-//! The search edits the capsule, runs the result, and goes on from it if it is smaller and fails with the same signature.
-//! A successful candidate is recorded anew from its actual run, which drops unreached operations and faults with no
-//! target.
+//! The search edits the capsule, runs the result, and goes on from it if it is smaller and fails with the same
+//! signature. A successful candidate is recorded anew from its actual run, which drops unreached operations and faults
+//! with no target.
 //!
 //! | module | owns |
 //! |---|---|
@@ -19,8 +19,8 @@
 //!
 //! The search takes the first candidate in the agenda's order, regardless of which finished first. The result is
 //! therefore deterministic for a given number of attempts, and depends on the machine only if the time limit is too
-//! short. No result has more events than the given run. The recovery bound is never reduced, because a bound that is too
-//! short causes spurious failures.
+//! short. No result has more events than the given run. The recovery bound is never reduced, because a bound that is
+//! too short causes spurious failures.
 //!
 //! No edit may cause a failure by itself, so every accepted candidate is within the `limits` of the given run. Its
 //! decisions are only proposed: losses and long delays that an edit has moved past the end of the faults are left out.

@@ -82,13 +82,52 @@ fn stop_after(capsule: &Capsule, attempts: u64) -> (Shrunk, u64) {
     (result, reached.0)
 }
 
+/// The attempts after which the search first stood at a run with more events than the given one.
+struct Grown(Option<u64>);
+
+impl ShrinkObserver for Grown {
+    fn progress(&mut self, progress: &ShrinkProgress) {
+        if progress.now.events > progress.before.events {
+            self.0.get_or_insert(progress.attempts);
+        }
+    }
+}
+
+/// Returns a run that is partly shrunk, and the number of attempts after which its search has traded something else for
+/// more events.
+fn find_growing_search() -> (Capsule, u64) {
+    let options = Options {
+        jobs: 1,
+        time: None,
+        attempts: 30,
+    };
+    for (name, bug) in [("slow-links", "Q1"), ("slow-links", "R6"), ("leader-isolation", "R4")] {
+        let mut given = failing(name, 0, bug);
+        for _ in 0..4 {
+            let mut grown = Grown(None);
+            let next = shrink(&given, &options, &AtomicBool::new(false), &mut grown).unwrap();
+            if let Some(attempts) = grown.0 {
+                return (given, attempts);
+            }
+            given = next.capsule;
+        }
+    }
+    panic!("this test needs a search that grows");
+}
+
 #[test]
 fn a_search_that_stops_at_a_longer_run_returns_the_given_one() {
-    let given = shrunk(&failing("slow-links", 0, "Q1"), 1, 20).capsule;
-    // The last of these attempts trades a client for more events.
-    let (result, reached) = stop_after(&given, 52);
-    assert!(reached > result.before.events, "this test needs a search that grows");
+    let (given, attempts) = find_growing_search();
+    let (result, reached) = stop_after(&given, attempts);
+    assert!(reached > result.before.events);
     assert_eq!(result.after, result.before);
+}
+
+#[test]
+fn a_whole_search_ends_by_itself_and_leaves_no_fault_that_the_failure_can_do_without() {
+    let result = shrunk(&failing("leader-isolation", 1, "L2"), 1, 2_000);
+    assert!(result.finished && result.attempts < 1_000, "{}", result.attempts);
+    assert_eq!(result.after.faults, 1, "{:?}", result.after);
 }
 
 #[test]
@@ -112,8 +151,12 @@ fn the_search_in_a_long_stall_ends_when_it_gains_nothing() {
 #[test]
 fn the_result_does_not_depend_on_the_number_of_threads() {
     let capsule = failing("slow-links", 0, "Q1");
-    let (one, three) = (shrunk(&capsule, 1, 60), shrunk(&capsule, 3, 60));
-    assert_eq!((one.attempts, &one.capsule), (three.attempts, &three.capsule));
+    // The first search is cut short, and the second ends by itself.
+    for attempts in [30, u64::MAX] {
+        let (one, three) = (shrunk(&capsule, 1, attempts), shrunk(&capsule, 3, attempts));
+        assert_eq!((one.attempts, &one.capsule), (three.attempts, &three.capsule));
+        assert_eq!([one.finished, three.finished], [attempts > 30; 2]);
+    }
 }
 
 #[test]

@@ -70,8 +70,8 @@ fn read_number(path: &str, label: &str) -> Option<u64> {
     rest.split_whitespace().next()?.parse().ok()
 }
 
-/// Checks the bytes on all `disks` and in the `history` against one thread's share of the `available` memory. The advice
-/// is for the larger of the two.
+/// Checks the bytes on all `disks` and in the `history` against one thread's share of the `available` memory. The
+/// advice is for the larger of the two.
 fn check_sum(disks: u64, history: u64, available: u64, threads: u64) -> Checked {
     // The process may take a good twice of what is counted.
     let limit = (available.saturating_sub(RESERVED) / 7 * 3 / threads).max(ALWAYS_ALLOWED);

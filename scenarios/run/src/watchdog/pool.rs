@@ -29,7 +29,8 @@ const STUCK_MAX: usize = 8;
 
 static MOST_THREADS: AtomicUsize = AtomicUsize::new(1);
 
-/// Returns the size of the largest pool so far. It never falls, so a run that is repeated gets no more memory than it had.
+/// Returns the size of the largest pool so far. It never falls, so a run that is repeated gets no more memory than it
+/// had.
 pub(crate) fn count_most_threads() -> usize {
     MOST_THREADS.load(Ordering::Relaxed)
 }
