@@ -159,18 +159,27 @@ pub(super) fn fewer_decisions(capsule: &Capsule) -> Vec<Edit> {
     })
 }
 
-/// Removes all nodes but three, or else one node. The last go first, since their removal renumbers no other.
-pub(super) fn fewer_nodes(capsule: &Capsule) -> Vec<Edit> {
-    let nodes = Parameters::new(&capsule.scenario, 0).all_nodes();
-    // A majority of four is as large as one of five, so a failure may survive the removal of two and not of one.
-    let down_to_few = (nodes > FEW_NODES + 1).then_some((FEW_NODES, nodes));
-    let singles = (0..nodes).rev().map(|node| (node, node + 1));
-    edit_each(down_to_few.into_iter().chain(singles), |capsule, (from, to)| {
-        let mut smaller = without_node(capsule, to - 1)?;
-        for node in (from..to - 1).rev() {
+/// Removes the last nodes until three are left. A majority of four is as large as one of five, so a failure may survive
+/// the removal of two nodes and not of one.
+pub(super) fn three_nodes(_: &Capsule) -> Vec<Edit> {
+    vec![Box::new(|capsule| {
+        let nodes = Parameters::new(&capsule.scenario, 0).all_nodes();
+        if nodes <= FEW_NODES {
+            return None;
+        }
+        let mut smaller = without_node(capsule, nodes - 1)?;
+        for node in (FEW_NODES..nodes - 1).rev() {
             smaller = without_node(&smaller, node)?;
         }
         to_supported_size(smaller)
+    })]
+}
+
+/// Removes one node. The last comes first, since its removal renumbers no other.
+pub(super) fn fewer_nodes(capsule: &Capsule) -> Vec<Edit> {
+    let nodes = Parameters::new(&capsule.scenario, 0).all_nodes();
+    edit_each((0..nodes).rev(), |capsule, node| {
+        to_supported_size(without_node(capsule, node)?)
     })
 }
 

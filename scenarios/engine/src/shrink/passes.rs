@@ -61,6 +61,7 @@ pub(super) const PASSES: &[Pass] = &[
     fresh("excerpts", excerpts, 50).demanding(Demand::AsEstimated),
     own("crashes", cuts::crashes_at_disk, 150).demanding(Demand::Slack(1_000)),
     own("faults", cuts::fewer_faults, 60),
+    own("nodes", cuts::three_nodes, 15),
     own("nodes", cuts::fewer_nodes, 15),
     own("clients", cuts::fewer_clients, 30),
     own("decisions", cuts::without_any_decision, 60),
@@ -73,7 +74,8 @@ pub(super) const PASSES: &[Pass] = &[
         demand: Demand::Percent(75),
         patience: 60,
     },
-    fresh("nodes", cuts::fewer_nodes, 8),
+    fresh("nodes", cuts::three_nodes, 40),
+    fresh("nodes", cuts::fewer_nodes, 6),
     fresh("operations", cuts::far_fewer_operations, 6),
     fresh("time", cuts::sooner, 10),
     fresh("quiet", cuts::quieter, 5),
@@ -104,6 +106,7 @@ pub(super) const BEFORE_STALL: &[Pass] = &[
     own("clients", cuts::fewer_clients, 30).demanding(LENIENT),
     own("operations", cuts::far_fewer_operations, 30).demanding(LENIENT),
     own("faults", cuts::far_fewer_faults, 30).demanding(LENIENT),
+    own("nodes", cuts::three_nodes, 30).demanding(LENIENT),
     own("nodes", cuts::fewer_nodes, 30).demanding(LENIENT),
 ];
 
