@@ -142,7 +142,7 @@ impl Raft {
     }
 
     /// Builds the write and the appends for everything that has changed since the last call.
-    #[inline]
+    #[inline(always)]
     fn flush(&mut self) {
         let server = &mut self.server;
         if server.storage.has_failed() {

@@ -42,26 +42,34 @@ impl Leader {
 
     /// Sends each follower as many entries as flow control allows. This runs after the driver has fetched all other
     /// outputs, so that everything proposed until then is batched.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn send_appends(&mut self, server: &mut Server) {
+        let announces = server.options.announce_commits;
+        let peers = self.peers.take_unserved(LogBounds {
+            start: server.storage.log().start().index,
+            last: server.storage.log().last_index(),
+            announced: if announces { server.committed.index } else { 0 },
+        });
+        // Many inputs change neither the log nor any follower's progress.
+        if !peers.is_empty() {
+            Self::send_appends_to(server, peers);
+        }
+    }
+
+    #[inline(never)]
+    fn send_appends_to(server: &mut Server, peers: &mut [Progress]) {
         let last_index = server.storage.log().last_index();
         let window = Window {
             messages: server.config.max_inflight,
             bytes: server.config.max_inflight_bytes,
         };
-        let announces = server.options.announce_commits;
-        let peers = self.peers.take_unserved(LogBounds {
-            start: server.storage.log().start().index,
-            last: last_index,
-            announced: if announces { server.committed.index } else { 0 },
-        });
         for peer in &mut *peers {
             server.send_snapshot_if_needed(peer);
             while peer.may_send(last_index, window) {
                 server.send_next_entries(peer);
             }
         }
-        if announces {
+        if server.options.announce_commits {
             Self::announce_commit(server, peers);
         }
     }

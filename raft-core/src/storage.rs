@@ -221,6 +221,7 @@ impl Storage {
     }
 
     /// Returns the last index that the snapshot covers; 0 without one.
+    #[inline]
     pub(crate) fn snapshot_index(&self) -> Index {
         self.snapshot.as_ref().map_or(0, |snapshot| snapshot.last.index)
     }

@@ -157,8 +157,13 @@ impl Benefits {
             || self.asked.is_some()
             || self.was_quiet != raft.is_quiet()
             || self.start != raft.log().start().index;
-        // Without news, only an output can show a situation.
-        if has_news || !outputs.is_empty() {
+        // Without news, only a read that is served can show a situation, or a leader's message that fills a window.
+        let may_fill_window = !self.has_filled_window && raft.role() == Role::Leader;
+        let may_show = |output: &Output| match output {
+            Output::Answer(answer) => matches!(answer.outcome, Outcome::Readable { .. }),
+            _ => may_fill_window,
+        };
+        if has_news || outputs.iter().any(may_show) {
             self.look_for_situations(raft, outputs, before, report);
         }
     }

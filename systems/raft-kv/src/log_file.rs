@@ -249,7 +249,7 @@ impl LogFile {
         let mut follows_on = true;
         loop {
             let position = reader.position;
-            let Some(read) = reader.next() else { break };
+            let Some(read) = &mut reader.next() else { break };
             if read.header.whole {
                 rewritten = match read.header.offset {
                     offset if offset == image.start() => Rewritten::Done,
@@ -257,7 +257,7 @@ impl LogFile {
                 };
                 state = DurableState::default();
             }
-            if replay(&mut state, read.record).is_none() {
+            if replay(&mut state, &mut read.record).is_none() {
                 (reader.position, follows_on) = (position, false);
                 break;
             }
@@ -330,28 +330,47 @@ impl<'a> Reader<'a> {
     /// found.
     #[inline(always)]
     fn next(&mut self) -> Option<DecodedRecord<'a>> {
-        let Position { end, checksum, .. } = self.position;
-        let continues = |(at, read): &(u64, DecodedRecord<'_>)| {
-            let header = read.header;
-            let begins = self.at_start && header.whole && *at == end;
-            let follows = header.follows == end && header.chain == checksum && header.epoch >= self.epoch;
-            header.offset == *at && (begins || follows)
-        };
-        let here = mutate!(self.bug, ChecksumSkipped,
+        let end = self.position.end;
+        let mut next = mutate!(self.bug, ChecksumSkipped,
             record::read(self.bytes, end) => record::mutant_read(self.bytes, end));
-        let here = here.map(|read| (end, read)).filter(&continues);
-        let (at, read) = here.or_else(|| record::find(self.bytes, end..u64::MAX).find(&continues))?;
-        if at > end {
-            self.holes.push(end..at);
+        if !next
+            .as_ref()
+            .is_some_and(|read| self.is_continued_by(&read.header, end))
+        {
+            next = self.skip_damage();
         }
+        // A record is large, so it is only borrowed here.
+        let read = next.as_ref()?;
+        let end = read.header.offset + read.length;
         self.at_start = false;
         self.epoch = read.header.epoch;
         self.position = Position {
-            end: at + read.length,
-            follows: at + read.length,
+            end,
+            follows: end,
             checksum: read.checksum,
             metadata: read.record.metadata,
         };
+        next
+    }
+
+    /// Returns whether the record that was found `at` an offset belongs there, and continues the chain.
+    #[inline(always)]
+    fn is_continued_by(&self, header: &Header, at: u64) -> bool {
+        let Position { end, checksum, .. } = self.position;
+        let begins = self.at_start && header.whole && at == end;
+        let follows = header.follows == end && header.chain == checksum && header.epoch >= self.epoch;
+        header.offset == at && (begins || follows)
+    }
+
+    /// Searches the rest of the file for the record that continues the chain, and notes the hole before it.
+    #[cold]
+    fn skip_damage(&mut self) -> Option<DecodedRecord<'a>> {
+        let end = self.position.end;
+        let mut found = record::find(self.bytes, end..u64::MAX);
+        let (at, read) = found.find(|(at, read)| self.is_continued_by(&read.header, *at))?;
+        if at > end {
+            self.holes.push(end..at);
+        }
         Some(read)
     }
 
@@ -399,9 +418,9 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Applies a record to `state`. Returns `None` if the record does not follow on from it.
+/// Moves what a record holds into `state`. Returns `None` if the record does not follow on from it.
 #[inline(always)]
-fn replay(state: &mut DurableState, record: Record<'_>) -> Option<()> {
+fn replay(state: &mut DurableState, record: &mut Record<'_>) -> Option<()> {
     let Metadata {
         hard_state,
         fence,
@@ -410,7 +429,7 @@ fn replay(state: &mut DurableState, record: Record<'_>) -> Option<()> {
     } = record.metadata;
     (state.hard_state, state.fence, state.amnesia) = (hard_state, fence, amnesia);
     if record.snapshot.is_some() {
-        state.snapshot = record.snapshot.map(Arc::unwrap_or_clone);
+        state.snapshot = record.snapshot.take().map(Arc::unwrap_or_clone);
     }
     if let Some(from) = record.truncate {
         let kept = from.checked_sub(state.start.index + 1)?;
@@ -424,11 +443,13 @@ fn replay(state: &mut DurableState, record: Record<'_>) -> Option<()> {
     if !record.entries.is_empty() && record.first != next {
         return None;
     }
-    for (entry, index) in record.entries.into_iter().zip(record.first..) {
-        let content = match entry.content {
+    for (entry, index) in record.entries.iter_mut().zip(record.first..) {
+        let content = match &mut entry.content {
             RecordContent::Noop => Content::Noop,
             RecordContent::Command(command) => Content::Command(shared::intern(index, command)),
-            RecordContent::Configuration(configuration) => Content::Configuration(Box::new(configuration.into_owned())),
+            RecordContent::Configuration(configuration) => {
+                Content::Configuration(Box::new(std::mem::take(configuration).into_owned()))
+            }
         };
         state.entries.push(Entry {
             index,

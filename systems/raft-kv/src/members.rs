@@ -203,11 +203,18 @@ impl Members {
     }
 
     /// Reports on each member after all outputs of an input were executed.
-    pub(super) fn acted(&mut self, raft: &mut Raft, clock: u64, mut tell: impl FnMut(Observation<'static>)) {
-        let refusal = self.refusal.take();
-        if raft.role() != Role::Leader {
-            return;
+    #[inline(always)]
+    pub(super) fn acted(&mut self, raft: &mut Raft, clock: u64, tell: impl FnMut(Observation<'static>)) {
+        if raft.role() == Role::Leader {
+            self.acted_as_leader(raft, clock, tell);
+        } else {
+            self.refusal = None;
         }
+    }
+
+    #[inline(never)]
+    fn acted_as_leader(&mut self, raft: &mut Raft, clock: u64, mut tell: impl FnMut(Observation<'static>)) {
+        let refusal = self.refusal.take();
         if self.term != raft.term() {
             cold_path();
             *self = Self {

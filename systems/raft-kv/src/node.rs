@@ -45,8 +45,8 @@ pub struct KvNode {
     next_request: u64,
     /// The replies to just-applied commands, by log index, kept until the core's answers are processed.
     pub(super) replies: Vec<(u64, Option<Reply>)>,
-    /// A reusable buffer for the core's outputs.
-    outputs: Vec<Output>,
+    /// A reusable buffer for the core's outputs. `None` while it is in use.
+    outputs: Option<Vec<Output>>,
     /// Stands in for a command that will be refused. With `Arc::default()`, all threads would contend for one
     /// reference count.
     empty_payload: Arc<[u8]>,
@@ -145,7 +145,7 @@ impl Process for KvNode {
             pending: VecDeque::new(),
             next_request,
             replies: Vec::new(),
-            outputs: Vec::new(),
+            outputs: None,
             empty_payload: [].into(),
             observer,
             follower_reads: config.follower_reads,
@@ -389,7 +389,7 @@ impl KvNode {
         self.observer.clock(now(ctx).0);
         self.handle(input, ctx);
         let mut snapshot_due = false;
-        let mut outputs = core::mem::take(&mut self.outputs);
+        let mut outputs = self.outputs.take().unwrap_or_default();
         loop {
             match self.driving {
                 Driving::Inline => self.raft.poll_outputs(&mut outputs),
@@ -449,7 +449,8 @@ impl KvNode {
                 break;
             }
         }
-        self.outputs = outputs;
+        // An assignment would call the destructor of what it replaces, for every input.
+        self.outputs.get_or_insert(outputs);
         if self.liberties.is_some() {
             self.take_snapshot_freely(ctx);
         }
@@ -516,6 +517,7 @@ impl KvNode {
         self.raft.handle(now(ctx), input);
     }
 
+    #[inline(always)]
     fn set_timer(&self, ctx: &mut Ctx<'_>) {
         let earliest = match (self.raft.next_deadline().map(local), self.storage.wakes()) {
             (Some(core), Some(storage)) => Some(core.min(storage)),
@@ -524,20 +526,25 @@ impl KvNode {
         ctx.set_timer(earliest);
     }
 
-    fn send(&mut self, message: Message, ctx: &mut Ctx<'_>) {
+    fn send(&mut self, mut message: Message, ctx: &mut Ctx<'_>) {
         self.observer.sent(&message);
-        let message = match self.codec {
-            Codec::Off => message,
-            codec => {
-                cold_path();
-                let (decoded, bytes) = frame::round_trip(&message, codec);
-                self.contract.encoded(&message, bytes);
-                // The original shares its commands with the sender's log, and so with all other nodes.
-                if decoded == message { message } else { decoded }
-            }
-        };
+        if self.codec != Codec::Off {
+            cold_path();
+            self.pass_through_codec(&mut message);
+        }
         let to = simulator::NodeId(u16::try_from(message.to.0).expect("nodes are numbered from 0 by the world"));
         ctx.send(to, RaftMessage(message));
+    }
+
+    /// Replaces a message with what the receiver decodes from its frame.
+    #[inline(never)]
+    fn pass_through_codec(&self, message: &mut Message) {
+        let (decoded, bytes) = frame::round_trip(message, self.codec);
+        self.contract.encoded(message, bytes);
+        // The original shares its commands with the sender's log, and so with all other nodes.
+        if decoded != *message {
+            *message = decoded;
+        }
     }
 
     /// Applies a committed entry and returns its index.
@@ -547,10 +554,10 @@ impl KvNode {
         if let Content::Command(bytes) = &entry.content {
             if let Some(shared) = SharedCommand::of(entry.index, bytes) {
                 let decoded = shared.decode();
-                self.execute(entry, &decoded.command(), &mut decoded.written.borrow_mut(), ctx);
+                self.execute(entry, &decoded.command(), Some(&mut decoded.written.borrow_mut()), ctx);
             } else {
                 let command = sound(Command::decode(bytes), shared::PROPOSED_HERE);
-                self.execute(entry, &command, &mut Written::default(), ctx);
+                self.execute(entry, &command, None, ctx);
             }
         } else {
             self.observer.applied(entry, self.store.hash());
@@ -561,7 +568,13 @@ impl KvNode {
     }
 
     /// Gives the store the `command` that is in `entry`, and keeps the reply if a client may be waiting for it.
-    fn execute(&mut self, entry: &raft_core::Entry, command: &Command<'_>, written: &mut Written, ctx: &Ctx<'_>) {
+    fn execute(
+        &mut self,
+        entry: &raft_core::Entry,
+        command: &Command<'_>,
+        written: Option<&mut Written>,
+        ctx: &Ctx<'_>,
+    ) {
         self.store.mutant_clock = ctx.now().0;
         let applied = self.store.apply_shared(command, entry.index, written);
         self.observer.applied(entry, self.store.hash());

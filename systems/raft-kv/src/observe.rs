@@ -20,6 +20,9 @@ use squall::situations::{ServiceSignal, Sometimes};
 use squall::system::Reporter;
 use std::hint::cold_path;
 
+/// Most events give fewer notes than this.
+const USUAL_NOTES: usize = 16;
+
 /// The observations of one node since they were last taken.
 #[derive(Clone, Debug)]
 pub struct Observer {
@@ -104,17 +107,18 @@ impl Observer {
             snapshot.last.index > state.start.index && !state.entries.iter().any(is_last)
         });
         let entries: &[Entry] = if is_replaced { &[] } else { &state.entries };
-        let recovered = || entries.iter().filter(|entry| entry.index > snapshot);
+        let recovered = &entries[entries.partition_point(|entry| entry.index <= snapshot)..];
         let boot = || Boot {
             term: state.hard_state.term,
             voted_for: state.hard_state.voted_for.map(node_index),
             snapshot,
-            entries: recovered().map(mark).collect(),
+            entries: recovered.iter().map(mark).collect(),
         };
         let mut observer = Self {
             on,
             pre_vote,
-            notes: Vec::new(),
+            // One event may apply the whole log again, with two notes for each command.
+            notes: Vec::with_capacity(if on { 2 * recovered.len() + USUAL_NOTES } else { 0 }),
             configurations: Vec::new(),
             found: Vec::new(),
             boot: on.then(boot),
@@ -133,7 +137,7 @@ impl Observer {
         if let Some(snapshot) = state.snapshot.as_ref().filter(|_| on) {
             observer.configuration(snapshot.last.index, &snapshot.configuration);
         }
-        recovered().for_each(|entry| observer.configuration_in(entry));
+        recovered.iter().for_each(|entry| observer.configuration_in(entry));
         observer
     }
 
@@ -333,6 +337,7 @@ impl Observer {
     }
 
     /// Observes the core after all outputs of an input were executed.
+    #[inline(always)]
     pub(super) fn acted(&mut self, raft: &mut Raft) {
         if self.on {
             let (members, notes) = (&mut self.members, &mut self.notes);

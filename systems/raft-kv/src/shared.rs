@@ -138,7 +138,7 @@ mod tests {
     fn apply(store: &mut Store, index: u64, bytes: &Arc<[u8]>) {
         let shared = SharedCommand::of(index, bytes).unwrap();
         let decoded = shared.decode();
-        store.apply_shared(&decoded.command(), index, &mut decoded.written.borrow_mut());
+        store.apply_shared(&decoded.command(), index, Some(&mut decoded.written.borrow_mut()));
     }
 
     #[test]

@@ -221,11 +221,11 @@ impl Store {
 
     /// Applies the command in the entry at `index` exactly once: a duplicate changes nothing.
     pub fn apply(&mut self, command: &Command<'_>, index: u64) -> Applied {
-        self.apply_shared(command, index, &mut Written::default())
+        self.apply_shared(command, index, None)
     }
 
     /// Like [`apply`](Self::apply). `written` belongs to this command, and is passed to every store that applies it.
-    pub(super) fn apply_shared(&mut self, command: &Command<'_>, index: u64, written: &mut Written) -> Applied {
+    pub(super) fn apply_shared(&mut self, command: &Command<'_>, index: u64, written: Option<&mut Written>) -> Applied {
         let (session, sequence) = (u64::from(command.session), command.sequence);
         mutate!(self.bug, DedupeAtProposeOnly, () => return self.mutant_apply_again(command, index));
         let was_executed = self.sessions.can_expire() && self.expire_sessions(command, index);
@@ -283,7 +283,7 @@ impl Store {
     fn mutant_apply_again(&mut self, command: &Command<'_>, index: u64) -> Applied {
         let session = u64::from(command.session);
         self.sessions.open(session, index);
-        let reply = self.update(&command.update, &mut Written::default());
+        let reply = self.update(&command.update, None);
         if self
             .sessions
             .latest(session)
@@ -304,7 +304,7 @@ impl Store {
         (latest == sequence).then(|| reply.clone())
     }
 
-    fn update(&mut self, update: &Update<'_>, written: &mut Written) -> Reply {
+    fn update(&mut self, update: &Update<'_>, written: Option<&mut Written>) -> Reply {
         match *update {
             Update::Write { key, value } => {
                 self.set(key, written, |_| value.into());
@@ -328,14 +328,16 @@ impl Store {
         }
     }
 
-    fn append(&mut self, key: Key, suffix: &str, written: &mut Written) {
-        let before = self.values.get(&key).map(|hashed| &hashed.value);
-        // A store that has diverged from the others must get a result of its own.
-        if written.appended_to.as_ref() != before {
-            *written = Written {
-                appended_to: before.cloned(),
-                ..Written::default()
-            };
+    fn append(&mut self, key: Key, suffix: &str, mut written: Option<&mut Written>) {
+        if let Some(written) = &mut written {
+            let before = self.values.get(&key).map(|hashed| &hashed.value);
+            // A store that has diverged from the others must get a result of its own.
+            if written.appended_to.as_ref() != before {
+                **written = Written {
+                    appended_to: before.cloned(),
+                    ..Written::default()
+                };
+            }
         }
         self.set(key, written, |store| [store.peek(key), suffix].concat().into());
     }
@@ -343,16 +345,22 @@ impl Store {
     /// `NondeterministicApply`: the result of an append depends on the node's clock.
     fn mutant_append(&mut self, key: Key, suffix: &str) {
         let appended = format!("{}{suffix}{}", self.peek(key), self.mutant_clock / 1_000_000 % 10);
-        self.set(key, &mut Written::default(), |_| appended.into());
+        self.set(key, None, |_| appended.into());
     }
 
     /// Gives `key` the value in `written`. If there is none yet, `make` returns it.
-    fn set(&mut self, key: Key, written: &mut Written, make: impl FnOnce(&Self) -> Value) {
-        let value = written.value.get_or_insert_with(|| make(self));
-        let hash = *written.hash.get_or_insert_with(|| hash_value(key, value));
+    fn set(&mut self, key: Key, written: Option<&mut Written>, make: impl FnOnce(&Self) -> Value) {
+        let (hash, value) = if let Some(written) = written {
+            let value = written.value.get_or_insert_with(|| make(self));
+            let hash = *written.hash.get_or_insert_with(|| hash_value(key, value));
+            (hash, Arc::clone(value))
+        } else {
+            let value = make(self);
+            (hash_value(key, &value), value)
+        };
         self.hash ^= hash;
         let hashed = HashedValue {
-            value: Arc::clone(value),
+            value,
             hash: Some(hash),
         };
         if let Some(earlier) = self.values.insert(key, hashed) {

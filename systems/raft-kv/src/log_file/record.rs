@@ -224,7 +224,7 @@ pub fn mutant_wrap_length(record: &mut [u8]) {
 
 /// Bytes that look like a record but have not been verified.
 struct Framed<'a> {
-    header: &'a [u8],
+    header: &'a [u8; HEADER_BYTES],
     body: &'a [u8],
     checksum: u32,
 }
@@ -233,7 +233,7 @@ impl<'a> Framed<'a> {
     #[inline(always)]
     fn at(file: FileBytes<'a>, position: u64) -> Option<Self> {
         let bytes = file.from(position)?;
-        let (header, rest) = bytes.split_at_checked(HEADER_BYTES)?;
+        let (header, rest) = bytes.split_first_chunk::<HEADER_BYTES>()?;
         let length = word(header, 4) as usize;
         let has_magic = header[..4] == MAGIC_WHOLE || header[..4] == MAGIC;
         if !has_magic {
@@ -251,14 +251,13 @@ impl<'a> Framed<'a> {
     #[inline(always)]
     fn decode(self) -> Option<DecodedRecord<'a>> {
         let Self { header, body, checksum } = self;
-        let long = |at: usize| u64::from(word(header, at)) | u64::from(word(header, at + 4)) << 32;
         Some(DecodedRecord {
             header: Header {
                 chain: word(header, 12),
                 epoch: word(header, 16),
-                offset: long(20),
-                follows: long(28),
-                durable: long(36),
+                offset: long(header, 20),
+                follows: long(header, 28),
+                durable: long(header, 36),
                 whole: header[..4] == MAGIC_WHOLE,
             },
             record: super::body::decode(body)?,
@@ -271,6 +270,11 @@ impl<'a> Framed<'a> {
 #[inline(always)]
 fn word(header: &[u8], at: usize) -> u32 {
     u32::from_le_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]])
+}
+
+#[inline(always)]
+fn long(header: &[u8], at: usize) -> u64 {
+    u64::from(word(header, at)) | u64::from(word(header, at + 4)) << 32
 }
 
 /// Returns every record that starts in `range`, with its position, even where none is expected.

@@ -25,6 +25,8 @@ fn hash_content(entry: &Entry) -> u64 {
 
 #[cold]
 fn hash_configuration(configuration: &Configuration) -> u64 {
-    let bytes = postcard::to_allocvec(configuration).expect("a configuration can be encoded");
+    // Room for a few dozen members, so that the list seldom grows.
+    let mut bytes = Vec::with_capacity(64);
+    squall::kit::encode_into(configuration, &mut bytes);
     XxHash3_64::oneshot_with_seed(2, &bytes)
 }
