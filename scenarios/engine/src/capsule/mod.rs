@@ -236,18 +236,15 @@ impl Capsule {
             outcome: Recorded::of(&report),
         };
         capsule.origin.size = capsule.size();
-        let again = capsule.run(RunOptions::default());
-        if signature(&again) != signature(&report) {
-            let shown = |report: &RunReport| signature(report).unwrap_or("pass").to_owned();
+        // Later replays are compared with the capsule's own run, which may differ from the seed's by an event. Sealing
+        // records that run, checks that it repeats exactly, and adds the digests taken along the way.
+        capsule.seal().map_err(CaptureError::NoRunPlan)?;
+        if capsule.signature() != signature(&report) {
             return Err(CaptureError::Otherwise {
-                before: shown(&report),
-                now: shown(&again),
+                before: signature(&report).unwrap_or("pass").to_owned(),
+                now: capsule.signature().unwrap_or("pass").to_owned(),
             });
         }
-        // Later replays are compared with this replay, which may differ from the seed's run by an event. Sealing
-        // checks that it repeats exactly, and adds the digests taken along the way.
-        capsule.outcome = Recorded::of(&again);
-        capsule.seal().map_err(CaptureError::NoRunPlan)?;
         Ok(capsule)
     }
 
