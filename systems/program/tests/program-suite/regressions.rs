@@ -59,7 +59,8 @@ fn a_corpus_catches_a_bug_that_returns_with_another_timeout() {
     lab.write("slow.toml", SLOW);
     let squall = |line: &str| lab.squall(&format!("{line} {NODE}"));
     write_counter(&lab, false, 100);
-    squall("shrink slow.toml -w g-counter --seed 0 --attempts 60 --time 1h -o bug.json").exits(0);
+    // From this seed, the shrunk run has one round trip of between 100 and 160 ms.
+    squall("shrink slow.toml -w g-counter --seed 2 --attempts 60 --time 1h -o bug.json").exits(0);
     squall("corpus add bug.json").exits(0);
     // The capsule has no slack for a longer timeout. Its bug is there all the same.
     write_counter(&lab, false, 160);
