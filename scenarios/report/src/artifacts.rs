@@ -19,7 +19,7 @@ use squall_base::{atomic_file, program};
 use squall_engine::capsule::{Capsule, Outcome, compare};
 use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_engine::scenario::Setting;
-use squall_engine::verdict::FailureKind;
+use squall_engine::verdict::{Failure, FailureKind};
 use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
 use squall_search::store::failures::{PAGE, SHRUNK_HISTORY, STORY, folder_of, set_aside_capsule};
@@ -99,6 +99,12 @@ impl OriginalTrace {
     }
 }
 
+/// Returns whether a run was stopped for the size of its data. That is no finding, and its trace would take gigabytes.
+#[doc(hidden)]
+pub fn is_too_large(failure: &Failure) -> bool {
+    failure.signature == "run/memory"
+}
+
 /// Reruns the first failure of a group with tracing on and writes its artifacts, except those of
 /// [`show_smaller`].
 pub fn write_failure(
@@ -112,6 +118,7 @@ pub fn write_failure(
     files::create_folder(&path)?;
     if group.failure.property == PROCESS
         || group.failure.is_unsupported()
+        || is_too_large(&group.failure)
         || group.failure.kind == FailureKind::NonDeterminism
     {
         // Rerunning would take down this process too, show no finding, or tell of yet another run.
@@ -328,6 +335,7 @@ fn summary_without_run(subject: &Subject, group: &Group, seed: u64) -> String {
     let why = match failure.kind {
         FailureKind::NonDeterminism => "The run differs each time",
         _ if failure.is_unsupported() => "The run cannot be simulated",
+        _ if is_too_large(failure) => "The run has too much data",
         _ => "The run hangs or ends its process",
     };
     format!(

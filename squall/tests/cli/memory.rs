@@ -1,10 +1,15 @@
 //! A run whose data would not fit into the memory ends as inconclusive, and names the keys to change.
 
 use super::kept::shell;
-use super::{Called, file};
+use super::{Called, file, folder};
 
 /// Runs 16 busy clients with values of 64 KiB, in an address space of so many `kibibytes`.
 fn run_large_values(name: &str, cluster: &str, operations: u32, kibibytes: u32) -> Called {
+    let script = format!(r#"ulimit -v {kibibytes}; "$0" run "$1" --seed 1 --format json"#);
+    shell(&script, &[&write_scenario(name, cluster, operations)])
+}
+
+fn write_scenario(name: &str, cluster: &str, operations: u32) -> String {
     let text = format!(
         "schema = 'squall-scenario/1'
         name = 'large-values'
@@ -12,9 +17,7 @@ fn run_large_values(name: &str, cluster: &str, operations: u32, kibibytes: u32) 
         time.chaos = '3s'
         workload = {{ clients = 16, value_bytes = '64KiB', think = '0ms..5ms', operations = {operations} }}"
     );
-    let scenario = file(name, "large-values.toml", text);
-    let script = format!(r#"ulimit -v {kibibytes}; "$0" run "$1" --seed 1 --format json"#);
-    shell(&script, &[&scenario])
+    file(name, "large-values.toml", text)
 }
 
 #[test]
@@ -35,4 +38,16 @@ fn a_long_history_stops_a_run_only_where_the_memory_is_short() {
     assert!(short.out.contains("`workload.clients`"), "{short:?}");
     let enough = run_within(1_500_000);
     assert_eq!(enough.code, Some(0), "{enough:?}");
+}
+
+#[test]
+fn a_sweep_neither_traces_nor_shrinks_a_run_that_is_too_large() {
+    let scenario = write_scenario("memory-sweep", "nodes = 25", 2_000);
+    let out = folder("memory-sweep-out");
+    let script = r#"ulimit -v 1000000; "$0" sweep "$1" --seeds 0..2 -j 2 --shrink first --out "$2""#;
+    let sweep = shell(script, &[&scenario, out.to_str().unwrap()]);
+    assert_eq!(sweep.code, Some(98), "{sweep:?}");
+    let saved = std::fs::read_dir(out.join("failures/run--memory")).unwrap();
+    let names: Vec<_> = saved.map(|entry| entry.unwrap().file_name()).collect();
+    assert_eq!(names, ["summary.md"]);
 }

@@ -9,6 +9,7 @@ use squall_base::deadlines;
 use squall_base::json_log::line_of;
 use squall_engine::shrink::Options;
 use squall_engine::verdict::FailureKind;
+use squall_report::artifacts::is_too_large;
 use squall_report::shrink::ShrinkSummary;
 use squall_report::sweep::stored::SavedFailure;
 use squall_search::findings::Findings;
@@ -81,7 +82,8 @@ impl Saver<'_> {
         let is_worthwhile = !failure.is_unsupported()
             && !failure.is_endless()
             && !failure.is_missed_threshold()
-            && !failure.is_undecided();
+            && !failure.is_undecided()
+            && !is_too_large(failure);
         // After a signal, nobody waits for one.
         let is_shrunk = has_capsule && is_worthwhile && !self.interrupted.load(Ordering::Relaxed);
         let shrink = self.shrink.as_ref().filter(|_| is_shrunk);

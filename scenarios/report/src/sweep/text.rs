@@ -403,7 +403,8 @@ impl FailureGroup {
                 }
             }
             line("more:", &folder.display().to_string());
-            if folder.join(failures::PAGE).is_file() {
+            // A signal may have left no time for the story, which these commands make from the capsule or the trace.
+            if failures::file_of(folder.clone()).is_ok() {
                 let folder = folder.display().to_string();
                 line("show:", &format_command("explain", &folder));
                 line("", &format!("{} --open", format_command("view", &folder)));
