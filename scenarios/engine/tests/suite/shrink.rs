@@ -82,44 +82,12 @@ fn stop_after(capsule: &Capsule, attempts: u64) -> (Shrunk, u64) {
     (result, reached.0)
 }
 
-/// The attempts after which the search first stood at a run with more events than the given one.
-struct Grown(Option<u64>);
-
-impl ShrinkObserver for Grown {
-    fn progress(&mut self, progress: &ShrinkProgress) {
-        if progress.now.events > progress.before.events {
-            self.0.get_or_insert(progress.attempts);
-        }
-    }
-}
-
-/// Returns a run that is partly shrunk, and the number of attempts after which its search has traded something else for
-/// more events.
-fn find_growing_search() -> (Capsule, u64) {
-    let options = Options {
-        jobs: 1,
-        time: None,
-        attempts: 30,
-    };
-    for (name, bug) in [("slow-links", "Q1"), ("slow-links", "R6"), ("leader-isolation", "R4")] {
-        let mut given = failing(name, 0, bug);
-        for _ in 0..4 {
-            let mut grown = Grown(None);
-            let next = shrink(&given, &options, &AtomicBool::new(false), &mut grown).unwrap();
-            if let Some(attempts) = grown.0 {
-                return (given, attempts);
-            }
-            given = next.capsule;
-        }
-    }
-    panic!("this test needs a search that grows");
-}
-
 #[test]
 fn a_search_that_stops_at_a_longer_run_returns_the_given_one() {
-    let (given, attempts) = find_growing_search();
-    let (result, reached) = stop_after(&given, attempts);
-    assert!(reached > result.before.events);
+    let given = shrunk(&failing("leader-isolation", 0, "R4"), 1, 52).capsule;
+    // The last of these attempts finds a run that costs less, but has more events.
+    let (result, reached) = stop_after(&given, 24);
+    assert!(reached > result.before.events, "this test needs a search that grows");
     assert_eq!(result.after, result.before);
 }
 
