@@ -19,8 +19,7 @@ use squall_engine::capsule::{Capsule, CaptureError};
 use squall_engine::judge::Judgement;
 use squall_engine::run::RunOptions;
 use squall_engine::scenario::Scenario;
-use squall_engine::verdict::FailureKind;
-use squall_engine::watchdog::{self, PROCESS, PoolOptions, Unfinished};
+use squall_engine::watchdog::{self, PoolOptions, Unfinished};
 use squall_report::cut::UnfinishedRow;
 use squall_report::explore::{ExploreFailure, ExploreResult, format_command};
 use squall_search::error::LoadError;
@@ -49,7 +48,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ExploreArgs {
-    /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
+    /// Built-in scenarios or paths to .toml files (default: all built-in ones that apply to the system)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// How runs are chosen: branch or random
@@ -230,10 +229,7 @@ fn save_failure(found: &ExplorationFailure, subjects: &[Subject], out: &Path, gl
         findings.attach(&record, &capsule);
         Ok(failures::write_capsule(out, &found.failure.signature, &capsule)?)
     };
-    // A run that does not end, or does not repeat, cannot be recorded.
-    let has_capsule = found.failure.property != PROCESS
-        && found.failure.kind != FailureKind::NonDeterminism
-        && !found.failure.is_unsupported();
+    let has_capsule = found.failure.why_not_recorded().is_none();
     let capsule = has_capsule.then(|| attempt(global, write)).flatten();
     let replay = match &capsule {
         _ if is_plain => subject.replay_of(seed, &failure),

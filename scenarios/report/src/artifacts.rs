@@ -19,7 +19,6 @@ use squall_base::{atomic_file, program};
 use squall_engine::capsule::{Capsule, Outcome, compare};
 use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_engine::scenario::Setting;
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
 use squall_search::store::failures::{PAGE, SHRUNK_HISTORY, STORY, folder_of, set_aside_capsule};
@@ -31,7 +30,6 @@ use squall_search::store::{files, history};
 use squall_search::subject::Subject;
 use squall_search::subject::format_command;
 use squall_search::sweep::Group;
-use squall_search::sweep::isolate::PROCESS;
 use squall_story::view;
 use std::cell::RefCell;
 use std::fmt::{Display, Write as _};
@@ -99,12 +97,6 @@ impl OriginalTrace {
     }
 }
 
-/// Returns whether a run was stopped for the size of its data. That is no finding, and its trace would take gigabytes.
-#[doc(hidden)]
-pub fn is_too_large(failure: &Failure) -> bool {
-    failure.signature == "run/memory"
-}
-
 /// Reruns the first failure of a group with tracing on and writes its artifacts, except those of
 /// [`show_smaller`].
 pub fn write_failure(
@@ -116,13 +108,8 @@ pub fn write_failure(
 ) -> Result<FailureArtifacts, FileError> {
     let path = folder_of(out, &group.failure.signature);
     files::create_folder(&path)?;
-    if group.failure.property == PROCESS
-        || group.failure.is_unsupported()
-        || is_too_large(&group.failure)
-        || group.failure.kind == FailureKind::NonDeterminism
-    {
-        // Rerunning would take down this process too, show no finding, or tell of yet another run.
-        let summary = summary_without_run(subject, group, seed);
+    if let Some(why) = group.failure.why_not_recorded() {
+        let summary = summary_without_run(subject, group, seed, why);
         Draft::create(&path.join("summary.md"))?.write(|out| out.write_all(summary.as_bytes()))?;
         return Ok(FailureArtifacts {
             folder: path,
@@ -330,16 +317,10 @@ fn describe_story(trace: &Path) -> String {
     )
 }
 
-fn summary_without_run(subject: &Subject, group: &Group, seed: u64) -> String {
+fn summary_without_run(subject: &Subject, group: &Group, seed: u64, why: &str) -> String {
     let failure = &group.failure;
-    let why = match failure.kind {
-        FailureKind::NonDeterminism => "The run differs each time",
-        _ if failure.is_unsupported() => "The run cannot be simulated",
-        _ if is_too_large(failure) => "The run has too much data",
-        _ => "The run hangs or ends its process",
-    };
     format!(
-        "{} {why}, so it was not repeated for a trace.\n\n{}\n\n{}\n",
+        "{} The run {why}, so it was not repeated for a trace.\n\n{}\n\n{}\n",
         introduce_failure(subject, group, seed),
         markdown::block("sh", &subject.replay_of(seed, failure)),
         markdown::block("text", &strip_str(&failure.details).to_string()),

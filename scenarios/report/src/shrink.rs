@@ -228,8 +228,7 @@ impl<'a> ShrinkResult<'a> {
             false => "not run again, so a replay may call its digest stale",
         };
         let end = match (self.finished, self.interrupted) {
-            (true, _) if self.stall_ms.is_some() => "nothing more was gained",
-            (true, _) => "nothing left to try",
+            (true, _) => "nothing more was gained",
             (false, true) => "interrupted: this is the smallest so far",
             (false, false) => "stopped",
         };

@@ -1,5 +1,6 @@
 //! Run failures and their exit codes.
 
+use crate::watchdog::PROCESS;
 use checker::properties::Violation;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
@@ -133,6 +134,24 @@ impl Failure {
     #[doc(hidden)]
     pub fn is_unsupported(&self) -> bool {
         self.kind == FailureKind::Inconclusive && self.property == names::UNSUPPORTED
+    }
+
+    /// Returns why the run must not be made again for a trace or a capsule, if there is such a reason.
+    #[doc(hidden)]
+    pub fn why_not_recorded(&self) -> Option<&'static str> {
+        if self.kind == FailureKind::NonDeterminism {
+            Some("differs each time")
+        } else if self.property == PROCESS {
+            // It would take the recording process down with it.
+            Some("hangs or ends its process")
+        } else if self.is_unsupported() {
+            Some("cannot be simulated")
+        } else if self.signature == "run/memory" {
+            // That is no finding, and its trace would take gigabytes.
+            Some("has too much data")
+        } else {
+            None
+        }
     }
 
     /// Returns whether a figure of the whole run has missed its bound. A smaller run would have other figures, so such

@@ -51,3 +51,14 @@ fn a_sweep_neither_traces_nor_shrinks_a_run_that_is_too_large() {
     let names: Vec<_> = saved.map(|entry| entry.unwrap().file_name()).collect();
     assert_eq!(names, ["summary.md"]);
 }
+
+#[test]
+fn a_search_makes_no_capsule_of_a_run_that_is_too_large() {
+    let scenario = write_scenario("memory-explore", "nodes = 25", 2_000);
+    let out = folder("memory-explore-out");
+    let script = r#"ulimit -v 1000000; "$0" explore "$1" --runs 2 -j 2 --out "$2""#;
+    let search = shell(script, &[&scenario, out.to_str().unwrap()]);
+    assert_eq!(search.code, Some(98), "{search:?}");
+    assert!(search.out.contains("run/memory"), "{search:?}");
+    assert!(!out.join("failures/run--memory/capsule.json").exists(), "{search:?}");
+}

@@ -45,7 +45,7 @@ pub(crate) struct NightArgs {
     /// The campaign directory; created if it does not exist
     #[arg(value_name = "DIR")]
     pub(crate) folder: PathBuf,
-    /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
+    /// Built-in scenarios or paths to .toml files (default: all built-in ones that apply to the system)
     #[arg(value_name = "SCENARIO")]
     pub(crate) scenarios: Vec<String>,
     /// Run only the scenarios with this tag (`squall list tags`); if repeated, all tags must match

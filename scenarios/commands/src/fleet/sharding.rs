@@ -23,7 +23,7 @@ pub(super) const JOB_TIME: Duration = Duration::from_secs(60);
 /// Arguments that define a sweep and how it is sharded.
 #[derive(Args, Debug)]
 pub(super) struct ShardingArgs {
-    /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
+    /// Built-in scenarios or paths to .toml files (default: all built-in ones that apply to the system)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// Run only the scenarios with this tag (`squall list tags`); if repeated, all tags must match

@@ -8,15 +8,13 @@ use serde::{Deserialize, Serialize};
 use squall_base::deadlines;
 use squall_base::json_log::line_of;
 use squall_engine::shrink::Options;
-use squall_engine::verdict::FailureKind;
-use squall_report::artifacts::is_too_large;
 use squall_report::shrink::ShrinkSummary;
 use squall_report::sweep::stored::SavedFailure;
 use squall_search::findings::Findings;
 use squall_search::findings::record::Record;
 use squall_search::store::header::{Header, SweepRules};
 use squall_search::subject::Subject;
-use squall_search::sweep::isolate::{Limits, PROCESS};
+use squall_search::sweep::isolate::Limits;
 use squall_search::sweep::{Group, Seeds};
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
@@ -76,16 +74,13 @@ impl Saver<'_> {
         if are_artifacts_off() {
             return SavedFailure::default();
         }
-        // A run that kills its process would kill the shrinker too, and runs that differ have no capsule.
-        let has_capsule = group.failure.property != PROCESS && group.failure.kind != FailureKind::NonDeterminism;
         let failure = &group.failure;
-        let is_worthwhile = !failure.is_unsupported()
+        let is_worthwhile = failure.why_not_recorded().is_none()
             && !failure.is_endless()
             && !failure.is_missed_threshold()
-            && !failure.is_undecided()
-            && !is_too_large(failure);
+            && !failure.is_undecided();
         // After a signal, nobody waits for one.
-        let is_shrunk = has_capsule && is_worthwhile && !self.interrupted.load(Ordering::Relaxed);
+        let is_shrunk = is_worthwhile && !self.interrupted.load(Ordering::Relaxed);
         let shrink = self.shrink.as_ref().filter(|_| is_shrunk);
         let order = SaveRequest {
             header: Header::transient(

@@ -53,7 +53,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct SweepArgs {
-    /// Built-in scenarios (NAME, GLOB or TAG/GLOB) or paths to .toml files (default: all built-in scenarios)
+    /// Built-in scenarios (NAME, GLOB or TAG/GLOB) or paths to .toml files (default: all that apply to the system)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// Run only the scenarios with this tag (`squall list tags`); if repeated, all tags must match

@@ -333,9 +333,9 @@ impl Check {
         if let Ok(RunReport {
             failure: Some(failure), ..
         }) = &report
-            && failure.is_unsupported()
+            && let Some(why) = failure.why_not_recorded()
         {
-            return "not kept: the simulation could not go on, so this is no finding".to_owned();
+            return format!("not kept: the run {why}");
         }
         // A capsule is of use only if the seed gives the same run each time.
         let not_kept = match report.and_then(|report| self.repeat(report, 2)) {

@@ -93,7 +93,7 @@ impl Jury {
             && (!is_stall(&self.signature) || capsule.size().events <= self.events_max)
             && self.limits.admits(&capsule, end_of(&capsule))
             && capsule.check().is_ok()
-            && (capsule.scenario == *known || reads_back(&capsule));
+            && (capsule.scenario == *known || parses_back(&capsule.scenario));
         is_acceptable.then_some(capsule)
     }
 
@@ -124,7 +124,9 @@ pub(super) fn is_stall(signature: &str) -> bool {
 
 /// Returns whether the capsule would parse from its file. Settings constrain each other and the run plan.
 pub(super) fn reads_back(capsule: &Capsule) -> bool {
-    let scenario = &capsule.scenario;
-    capsule.check().is_ok()
-        && scenario::parse("shrink", &scenario.to_toml(), &[], &scenario.known).is_ok_and(|read| read == *scenario)
+    capsule.check().is_ok() && parses_back(&capsule.scenario)
+}
+
+fn parses_back(scenario: &Scenario) -> bool {
+    scenario::parse("shrink", &scenario.to_toml(), &[], &scenario.known).is_ok_and(|read| read == *scenario)
 }

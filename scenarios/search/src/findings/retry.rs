@@ -225,7 +225,7 @@ impl Findings<'_> {
         if is_new {
             self.open(&record);
         }
-        let has_capsule = hit.failure.property != PROCESS && hit.failure.kind != FailureKind::NonDeterminism;
+        let has_capsule = hit.failure.why_not_recorded().is_none();
         let is_seed = hit.attempt.seed().is_some() && !(loaded.has_scenario_changed && has_capsule);
         let mut replay = None;
         if is_seed {
