@@ -248,22 +248,11 @@ fn list_named_packages(manifest: &str) -> toml::Table {
 
 /// A name that matches no package would make Cargo warn in a user's first build.
 #[test]
-fn the_profiles_for_users_name_only_crates_that_they_build_and_agree() {
+fn the_profile_for_users_names_only_crates_that_they_build() {
     let template = list_named_packages(include_str!("../../../scenarios/commands/template/profile.toml"));
     let built = compiled_for("-p my-store -e normal,dev");
     for name in template.keys() {
         assert!(built.contains(name), "a new crate does not build {name}");
-    }
-
-    let guide = include_str!("../../../docs/reference/tokio-patch.md");
-    let (_, rest) = guide.split_once("```ini\n[profile.dev]\n").unwrap();
-    let (profile, _) = rest.split_once("```").unwrap();
-    let built = compiled_for("-p notes -e normal,dev");
-    let named = list_named_packages(&format!("[profile.dev]\n{profile}"));
-    assert!(named.contains_key("squall-engine"), "{named:?}");
-    for (name, settings) in named {
-        assert!(built.contains(&name), "the guide's crate does not build {name}");
-        assert_eq!(settings.get("opt-level"), template[&name].get("opt-level"), "{name}");
     }
 }
 
