@@ -6,6 +6,18 @@
 //! the complete command line, which [sweeps](mod@sweep) many seeds, saves a failing run as a
 //! [capsule](capsule/index.html), [shrinks](shrink/index.html) and explains it, and [exports](mod@export) its trace.
 //!
+//! | to | start with |
+//! |---|---|
+//! | write a system | [`prelude`], [`system`], and [`kit`] if it keeps a replicated log |
+//! | send it commands of your own | [`workload`] |
+//! | tell the checks what a node does | [`decided`], [`logbook`], [`situations`] |
+//! | test it in CI | [`check!`] and [`mod@check`] |
+//! | give it a command line | [`main`] |
+//! | make one run, and read its result | [`mod@run`], [`verdict`] |
+//!
+//! The other modules are for tools that drive Squall themselves. All that is shown here is stable. What is hidden from
+//! these pages is public only because Squall's own crates share it.
+//!
 //! Here is a complete custom system. Each node answers from its local state, so the cluster is not a linearizable
 //! register, and Squall detects that.
 //!
@@ -103,36 +115,24 @@ pub use squall_commands::command;
 #[doc(hidden)]
 pub use squall_commands::wording;
 #[doc(inline)]
-pub use squall_engine::{
-    Registered, capsule, decided, kit, logbook, logs, operation, planted_bugs, prelude, records, register, run,
-    scenario, shrink, situations, system, timers, verdict, workload,
-};
-#[doc(inline)]
-pub use squall_search::sweep;
-#[doc(inline)]
-pub use squall_story::export;
-
-// No system needs these, so the documentation leaves them out. They are as stable as the rest.
-#[doc(hidden)]
 pub use {
     squall_base::{atomic_file, plain},
     squall_engine::{
-        budget, expectation, features, knobs, nemesis, pairs, panics, parameters, recovery, run_plan, setup, swarm,
-        tally, workloads,
+        Registered, budget, capsule, decided, expectation, features, kit, knobs, logbook, logs, nemesis, operation,
+        pairs, panics, parameters, planted_bugs, prelude, records, recovery, register, run, run_plan, scenario, setup,
+        shrink, situations, swarm, system, tally, timers, verdict, workload, workloads,
     },
-    squall_search::{bugs, campaign, explore},
-    squall_story::{explain, timeline, view},
+    squall_search::{bugs, campaign, explore, sweep},
+    squall_story::{explain, export, timeline, view},
 };
 
 /// Real time on the host.
-#[doc(hidden)]
 pub mod clock {
     pub use squall_base::clock::*;
     pub use squall_search::host::{now, until};
 }
 
 /// The program's name and its host's.
-#[doc(hidden)]
 pub mod program {
     pub use squall_base::program::name;
     pub use squall_search::host::name as host;

@@ -43,7 +43,6 @@ pub use files::FileId;
 pub(crate) use files::{Files, Inode};
 use image::Pages;
 pub use image::{DiskImage, SavedImage};
-#[doc(hidden)]
 pub use labels::FileLabel;
 pub use model::{DiskEffect, DiskModel};
 use serde::{Deserialize, Serialize};

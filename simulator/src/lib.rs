@@ -73,7 +73,6 @@ pub use clock::{Clock, ClockConfig};
 pub use config::{ConfigError, WorldConfig};
 pub use decision::{DecisionIndex, DecisionScope, DecisionSource, Decisions, Subject, Topic};
 pub use digest::{Digest, DigestAlgorithm, Stamp};
-#[doc(hidden)]
 pub use disk::FileLabel;
 pub use disk::{
     DiskConfig, DiskEffect, DiskError, DiskFault, DiskImage, DiskModel, FaultAim, FileId, FileRegion, SyncToken,

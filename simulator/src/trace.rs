@@ -37,7 +37,6 @@ mod object;
 mod recorder;
 mod states;
 
-#[doc(hidden)]
 pub use held::HeldLines;
 pub(crate) use object::object;
 pub(crate) use recorder::Recorder;

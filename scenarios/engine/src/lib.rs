@@ -28,50 +28,41 @@
 
 pub mod capsule;
 pub mod check;
+pub mod expectation;
+pub mod pairs;
 pub mod shrink;
 pub mod system;
+pub mod tally;
 pub mod workload;
 
 pub use checker;
 pub use simulator;
 #[doc(inline)]
-pub use simulator::logs;
-#[doc(inline)]
-pub use squall_base::TOOL;
-#[doc(inline)]
-pub use squall_run::run::register;
-#[doc(inline)]
-pub use squall_run::{
-    decided, kit, logbook, operation, planted_bugs, prelude, records, run, situations, timers, verdict,
+pub use {
+    simulator::logs,
+    squall_base::{TOOL, atomic_file, clock, plain, program},
+    squall_run::run::register,
+    squall_run::{
+        decided, kit, logbook, nemesis, operation, panics, planted_bugs, prelude, records, recovery, run, run_plan,
+        setup, situations, timers, verdict, workloads,
+    },
+    squall_scenario::{budget, features, knobs, parameters, scenario, swarm},
 };
-#[doc(inline)]
-pub use squall_scenario::scenario;
 
-// No system needs the rest, so the documentation leaves it out.
+// The rest serves only Squall's own crates and macros, and is no stable interface.
 #[doc(hidden)]
 pub mod account;
 #[doc(hidden)]
 pub mod divergence;
 #[doc(hidden)]
-pub mod expectation;
-#[doc(hidden)]
 pub mod judge;
 #[doc(hidden)]
 pub mod machine;
 #[doc(hidden)]
-pub mod pairs;
-#[doc(hidden)]
 pub mod retry;
-#[doc(hidden)]
-pub mod tally;
 
 #[doc(hidden)]
-pub use {
-    squall_base::{atomic_file, clock, plain, program},
-    squall_run::{__kit_defaults, __kit_settings},
-    squall_run::{nemesis, optimisation, panics, recovery, run_plan, setup, watchdog, workloads},
-    squall_scenario::{budget, features, knobs, parameters, swarm},
-};
+pub use squall_run::{__kit_defaults, __kit_settings, optimisation, watchdog};
 
 /// A handle to a registered system, for passing to `squall::main`.
 #[derive(Clone, Copy, Debug)]

@@ -26,21 +26,17 @@
 //! This module defines the format and runs nothing. Names defined elsewhere in the project, such as properties and
 //! fault classes, are passed in as [`KnownNames`].
 
-#[doc(hidden)]
 pub use crate::assumptions::breach::Breach;
 pub use crate::assumptions::shape::SystemShape;
 pub use crate::assumptions::{Assumptions, DataLoss};
 pub use crate::ineffective::{Ineffective, idle};
 pub use crate::keys::form::{Form, SchemaKey};
 pub use crate::keys::world::CLUSTER_KEYS;
-#[doc(hidden)]
 pub use crate::spec::cue::{Cue, Kinds};
 pub use crate::spec::disk_fault::{DiskKind, RotForm};
-#[doc(hidden)]
 pub use crate::spec::extensions::{FaultExtras, ProgressDemand, Strictness};
 pub use crate::spec::fault::{Direction, Fault, FaultKind, Fires, Identity, Split, Thaw, Trigger, When};
 pub use crate::spec::flips::{Flip, Flips};
-#[doc(hidden)]
 pub use crate::spec::group::NodeGroup;
 pub use crate::spec::impair::{Impaired, Impairment};
 pub use crate::spec::known::KnownNames;
@@ -50,7 +46,6 @@ pub use crate::spec::log;
 pub use crate::spec::log::LogRules;
 pub use crate::spec::named::{Groups, NamedLinks};
 pub use crate::spec::pace::Pace;
-#[doc(hidden)]
 pub use crate::spec::progress::{ProgressTimes, WORKING_LOSS_MAX_PPM, raise_progress_bound};
 pub use crate::spec::range::{Choice, DurationRange, OffsetRange};
 pub use crate::spec::rate::{Expected, Rate};
@@ -61,27 +56,20 @@ pub use crate::spec::sections::{
 };
 pub use crate::spec::setting::{Setting, SettingValue};
 pub use crate::spec::settings::{NodeOverrides, Settings};
-#[doc(hidden)]
 pub use crate::spec::source::ScenarioSource;
 pub use crate::spec::target::{Side, Target};
-#[doc(hidden)]
 pub use crate::syntax::choices::NamedChoices;
-#[doc(hidden)]
 pub use crate::syntax::document::line_of;
-#[doc(hidden)]
 pub use crate::syntax::error::SKIP_ALSO;
 pub use crate::syntax::error::{Place, Problem, ScenarioError};
 pub use crate::syntax::nearest::nearest;
 pub use crate::syntax::quantity::QuantityError;
 pub use crate::syntax::section::MAX_CHOICES;
-#[doc(hidden)]
 pub use crate::syntax::section::numbered;
 pub use crate::syntax::warning::Warning;
-#[doc(hidden)]
 pub use crate::text::catalog::FOR_CLAIMED_PROGRESS;
 pub use crate::text::catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
 pub use crate::text::parse::parse;
 pub use crate::text::schema::{json_schema, keys};
-#[doc(hidden)]
 pub use crate::warnings::progress::find_untestable_progress;
 pub use crate::warnings::{find_breach_warnings, find_warnings};

@@ -24,7 +24,7 @@
 mod assumptions;
 pub mod budget;
 pub mod features;
-#[doc(hidden)]
+// Were it hidden, rustdoc would drop every link to its items, also under the name `scenario`.
 pub mod format;
 mod ineffective;
 mod keys;

@@ -16,6 +16,7 @@ const RECORD_BYTES_MAX: usize = 2_000;
 ///
 /// They are shared because a handler that never ends never releases them, and they are the most telling of its trace.
 #[derive(Clone, Debug, Default)]
+#[doc(hidden)]
 pub struct HeldLines(Arc<Mutex<Held>>);
 
 #[derive(Debug, Default)]

@@ -63,7 +63,6 @@ pub mod edits {
 }
 use jury::{Jury, Variant};
 use limits::Limits;
-#[doc(hidden)]
 pub use nearby::{NearbyRun, list_nearby};
 use pool::Pool;
 use search::Search;

@@ -40,7 +40,6 @@ use std::collections::BTreeSet;
 ///     // `name` and `boot` remain.
 /// }
 /// ```
-#[doc(hidden)]
 #[macro_export]
 macro_rules! __kit_defaults {
     ($($name:ident $(($($argument:tt)*))?),+ $(,)?) => {

@@ -43,7 +43,6 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-#[doc(hidden)]
 pub use crate::encoding::encode_into;
 pub use crate::encoding::{decode, encode, require};
 #[doc(inline)]

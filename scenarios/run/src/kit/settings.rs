@@ -36,7 +36,6 @@ pub const SNAPSHOT_EVERY: Setting = Setting::count(
 ///
 /// assert_eq!(Settings::ALL[2].about, "unanswered messages to one follower");
 /// ```
-#[doc(hidden)]
 #[macro_export]
 macro_rules! __kit_settings {
     ($(#[$meta:meta])* $vis:vis struct $name:ident {$(

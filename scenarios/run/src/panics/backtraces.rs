@@ -55,6 +55,7 @@ pub(super) fn capture(place: &str, message: &str) {
 
 /// Returns the whole backtrace of a failure, if this process has captured it and is to pass it on to its parent. A
 /// forked process inherits the copies that its parent has, so symbols are looked up once for each place.
+#[doc(hidden)]
 pub fn find_new_backtrace(failure: &Failure) -> Option<String> {
     // Only a panic has a file and a text.
     file_and_text(&failure.signature, &failure.message)?;
@@ -64,6 +65,7 @@ pub fn find_new_backtrace(failure: &Failure) -> Option<String> {
 }
 
 /// Keeps what [`find_new_backtrace`] has returned in the process that made a run.
+#[doc(hidden)]
 pub fn add_backtrace(failure: &Failure, backtrace: String) {
     let mut by_place = BY_PLACE.lock().unwrap_or_else(PoisonError::into_inner);
     by_place.entry(failure.rule().to_owned()).or_default().push(Captured {

@@ -7,7 +7,6 @@
 mod backtraces;
 
 pub use backtraces::find_backtrace;
-#[doc(hidden)]
 pub use backtraces::{add_backtrace, find_new_backtrace};
 
 use crate::verdict::{Failure, FailureKind};

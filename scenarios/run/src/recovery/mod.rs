@@ -16,7 +16,6 @@ mod milestones;
 mod remaining;
 mod unanswered;
 
-#[doc(hidden)]
 pub use crate::system::quorums::keeps_majority;
 pub(crate) use losses::LossChooser;
 pub(crate) use losses::collect_nodes;

@@ -71,18 +71,14 @@ pub use compat::{
 };
 pub use deviation::Deviation;
 pub use fork::Fork;
-#[doc(hidden)]
 pub use handlers::Handler;
 #[doc(inline)]
 pub use registration::register;
-#[doc(hidden)]
 pub use registration::register_with;
-#[doc(hidden)]
 pub use registry::{
     find_nondeterminism_causes, find_own_workload, find_sandbox, list_handlers, list_sandboxes, runs_by_default,
 };
 pub use report::RunReport;
-#[doc(hidden)]
 pub use screening::{Conformance, screen};
 pub use steady_warnings::find_steady_warnings;
 

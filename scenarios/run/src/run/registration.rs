@@ -24,6 +24,7 @@ pub fn register<S: System>(system: S) -> &'static Info {
 }
 
 /// Registers a system as [`register`] does. If there is a `sandbox`, it makes all runs of the system.
+#[doc(hidden)]
 pub fn register_with<S: System>(system: S, sandbox: Option<&'static dyn Sandbox>) -> &'static Info {
     registry::add_with_runner(system, sandbox, |system| {
         // The crate that reads scenarios lies below this one, and must be told how to ask about the system.

@@ -22,7 +22,6 @@ pub(crate) use node_mask::{NodeMask, bit};
 pub(crate) use view::MemberMasks;
 pub use watcher::Watcher;
 
-#[doc(hidden)]
 pub use catalog::SITUATIONS_MAX;
 
 /// An event that is reported only to detect situations. No property needs it, so it is not an

@@ -9,6 +9,7 @@ use std::sync::{Mutex, PoisonError};
 
 /// Something that happens in any system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum Cue {
     /// `sent:…`: a node sends such a message to other nodes. The sender is observed, once for each event.
     Sent(Kinds),
@@ -32,6 +33,7 @@ pub enum Cue {
 
 /// The messages that a cue is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum Kinds {
     /// `any`: all of them.
     Any,

@@ -7,11 +7,13 @@ use crate::spec::range::DurationRange;
 use crate::spec::scenario::Scenario;
 
 /// The most that a link may lose and still count as working, in parts per million.
+#[doc(hidden)]
 pub const WORKING_LOSS_MAX_PPM: u64 = 50_000;
 
 /// The times on which a demand for progress rests, in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct ProgressTimes {
     /// The longest that one write may take in a cluster that has a leader.
     pub write_ns: u64,
@@ -81,6 +83,7 @@ impl Scenario {
 
 /// Raises a bound on progress that a swarm or the shrinker has made impossible, so that the scenario can be read
 /// again. The run would raise it anyway.
+#[doc(hidden)]
 pub fn raise_progress_bound(scenario: &mut Scenario) {
     if let ProgressDemand::Within(bound_ns) = scenario.strictness().progress {
         let least_ns = ProgressTimes::new(scenario, scenario.cluster.election).least_ns;

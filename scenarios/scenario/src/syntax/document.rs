@@ -290,6 +290,7 @@ fn node(source: &Spanned<DeValue<'_>>, within: Option<SourceMark>) -> TomlNode {
 }
 
 /// Returns the 1-based line of the key at a dotted path, or of the closest section around it that the text has.
+#[doc(hidden)]
 pub fn line_of(text: &str, path: &str) -> Option<usize> {
     match mark_of(text, &[], path) {
         SourceMark::Text { start, .. } => Some(text.get(..start)?.matches('\n').count() + 1),

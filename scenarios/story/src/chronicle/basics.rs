@@ -27,6 +27,7 @@ pub fn cut_short(footer: &TraceFooter, last: Option<u64>) -> Option<String> {
 }
 
 /// Returns whether a run that ended with this signature has neither passed nor failed. A trace has only the signature.
+#[doc(hidden)]
 pub fn is_inconclusive(signature: &str) -> bool {
     const PROPERTIES: [&str; 3] = ["commands", "run", squall_base::names::UNSUPPORTED];
     const SIGNATURES: [&str; 5] = [

@@ -36,6 +36,7 @@ fn round(shapes: &[String], least: usize) -> Option<(usize, usize)> {
 }
 
 /// Folds the cycles in a list of sentences. The last sentence always stays.
+#[doc(hidden)]
 pub fn fold_repeats(sentences: &[Sentence]) -> Vec<Sentence> {
     let Some((last, sentences)) = sentences.split_last() else {
         return Vec::new();

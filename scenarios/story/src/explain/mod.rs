@@ -44,15 +44,12 @@ mod telling;
 mod trails;
 mod witnesses;
 
-#[doc(hidden)]
 pub use crate::chronicle::basics::is_inconclusive;
 pub use changes::Change;
 pub use columns::{Columns, Line};
-#[doc(hidden)]
 pub use folded::fold_repeats;
 pub use length::LINES;
 pub use phrases::span;
-#[doc(hidden)]
 pub use render::render_sentences;
 pub use reported::{Reported, ReportedEvent, ReportedStep, collect_reported};
 pub use sentence::Sentence;

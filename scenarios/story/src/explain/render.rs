@@ -8,6 +8,7 @@ use squall_base::text::{hanging, wrapped};
 use std::fmt::Write as _;
 
 /// Renders each sentence with its time, event number and location, wrapped as needed.
+#[doc(hidden)]
 pub fn render_sentences(sentences: &[Sentence], layout: Layout) -> String {
     let widest = |text: &dyn Fn(&Sentence) -> String| sentences.iter().map(|one| text(one).len()).max().unwrap_or(0);
     let time_width = widest(&|one| seconds(one.t));

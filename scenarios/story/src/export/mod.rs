@@ -101,5 +101,4 @@ impl Chronicle {
 }
 
 pub use csv::{head as csv_head, line as csv_line};
-#[doc(hidden)]
 pub use edn::EdnWriter;

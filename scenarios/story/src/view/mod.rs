@@ -22,7 +22,6 @@ mod remarks;
 mod side;
 mod streamed;
 
-#[doc(hidden)]
 pub use html::{escaped, hash_of};
 
 use crate::chronicle::Chronicle;

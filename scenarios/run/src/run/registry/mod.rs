@@ -181,11 +181,13 @@ pub(crate) fn find_shorthands() -> Option<&'static Shorthands> {
 }
 
 /// Returns the sandbox of the scenario's system, if it has one.
+#[doc(hidden)]
 pub fn find_sandbox(scenario: &Scenario) -> Option<&'static dyn Sandbox> {
     look_up(scenario.known.system, |registration| registration.sandbox)
 }
 
 /// Returns the sandboxes of all registered systems.
+#[doc(hidden)]
 pub fn list_sandboxes() -> Vec<&'static dyn Sandbox> {
     read_registry()
         .iter()
@@ -194,6 +196,7 @@ pub fn list_sandboxes() -> Vec<&'static dyn Sandbox> {
 }
 
 /// Calls [`HostHooks::nondeterminism_causes`] of the scenario's system.
+#[doc(hidden)]
 pub fn find_nondeterminism_causes(scenario: &Scenario) -> Option<&'static str> {
     find_runner(scenario)?.nondeterminism_causes()
 }
@@ -204,6 +207,7 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
 }
 
 /// Returns whether a built-in scenario runs when the user names none.
+#[doc(hidden)]
 pub fn runs_by_default(scenario: &Scenario) -> bool {
     // An override that is meant for all scenarios, such as a short `time.chaos`, may leave this one nothing to test.
     if find_untestable_progress(scenario).is_some() {
@@ -213,11 +217,13 @@ pub fn runs_by_default(scenario: &Scenario) -> bool {
 }
 
 /// Returns the workload that the scenario's system brings, if any.
+#[doc(hidden)]
 pub fn find_own_workload(scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
     find_runner(scenario)?.own_workload(scenario)
 }
 
 /// Returns the handlers of the scenario's system.
+#[doc(hidden)]
 pub fn list_handlers(scenario: &Scenario) -> Vec<Handler> {
     runner(scenario).list_handlers()
 }
