@@ -25,6 +25,9 @@ pub const LINE_PROTOCOL: &str = "line-protocol";
 #[doc(hidden)]
 pub const THRESHOLD: &str = "threshold";
 
+/// The property that a run neither takes down its process nor has to be given up.
+pub const PROCESS: &str = "process";
+
 /// What stands in place of a property if the code under test has done something that cannot be simulated.
 pub const UNSUPPORTED: &str = "unsupported";
 

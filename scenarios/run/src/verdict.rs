@@ -1,6 +1,5 @@
 //! Run failures and their exit codes.
 
-use crate::watchdog::PROCESS;
 use checker::properties::Violation;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
@@ -141,7 +140,7 @@ impl Failure {
     pub fn why_not_recorded(&self) -> Option<&'static str> {
         if self.kind == FailureKind::NonDeterminism {
             Some("differs each time")
-        } else if self.property == PROCESS {
+        } else if self.property == names::PROCESS {
             // It would take the recording process down with it.
             Some("hangs or ends its process")
         } else if self.is_unsupported() {
