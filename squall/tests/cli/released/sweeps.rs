@@ -59,6 +59,23 @@ fn shards_of_another_build_are_merged_under_its_name() {
     }
 }
 
+/// Stored results name a scenario by the hash of this text. A new key changes it, unless it is `added_later`.
+#[test]
+fn a_scenario_is_written_as_the_releases_wrote_it() {
+    for stored in WITH_JOURNALS.map(Stored::copy) {
+        let read_scenario = |folder: &str| {
+            let journal = stored.read(&format!("{folder}/journal.jsonl"));
+            let header: Value = serde_json::from_str(journal.lines().next().unwrap()).unwrap();
+            let lines = header["scenarios"][0]["toml"].as_str().unwrap().lines();
+            // The default properties may grow, and those who compare hashes allow for that.
+            let lines = lines.filter(|line| !line.starts_with("properties = "));
+            lines.map(str::to_owned).collect::<Vec<_>>()
+        };
+        stored.run("sweep scenarios/small.toml --seeds 0..4 --shard 1/2 --out again", 0);
+        assert_eq!(read_scenario("again"), read_scenario("shard-1"));
+    }
+}
+
 #[test]
 fn the_command_for_missing_seeds_is_one_that_the_release_takes() {
     for release in WITH_JOURNALS {
