@@ -89,10 +89,10 @@ lint-wrappers: | $(JS_TOOLS) ## lint and type-check the wrappers of Python and J
 	$(JS_TOOLS)/.bin/tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --module node16 --lib es2023 \
 	    --typeRoots $(JS_TOOLS)/@types --types node $(WRAPPERS)/javascript/*.js $(ORDER)/*.js $(RELEASED_NODES)/*.js
 
-test-tokio: ## the tests of Tokio nodes and of the server, real and simulated, which compile Tokio and hyper
+test-tokio: ## the tests of Tokio nodes, of `squall new tokio` and of the server, real and simulated, which compile Tokio and hyper
 	$(CARGO_TEST) $(WITH_TOKIO) --test tokio-suite --test server-suite --test simulated-suite
 	cargo build $(WITH_TOKIO) --example simulate
-	$(CARGO_TEST) $(WITH_TOKIO) --test guide -- --ignored tokio
+	$(CARGO_TEST) $(WITH_TOKIO) --test guide --test cli -- --ignored tokio
 
 test-patch: ## run axum, reqwest, tonic, tokio-util and rustls under the patch of `squall new tokio` (ten minutes of CPU)
 	cargo build -p squall-cli

@@ -25,4 +25,5 @@ fn a_failure_is_shrunk_and_kept_and_tried_first_from_then_on() {
     );
     let kept = check.kept().unwrap_err();
     assert!(kept.contains("kept from before"), "{kept}");
+    assert_eq!(check.skip_property("linearizable").kept(), Ok(()));
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Once;
 
-/// `make test` does not compile Tokio, so on a fresh machine nothing has downloaded it yet.
+/// A build downloads only the packages that it compiles, and a simulation needs more.
 fn download_locked_packages() {
     static DOWNLOAD: Once = Once::new();
     DOWNLOAD.call_once(|| fetch(Path::new(env!("CARGO_MANIFEST_DIR")), &["--locked"]));
@@ -64,6 +64,7 @@ fn edit(path: &Path, old: &str, new: &str) {
 }
 
 #[test]
+#[ignore = "downloads Tokio: `make test-tokio`"]
 fn a_member_passes_on_its_dependencies_and_patches() {
     let root = folder("new-tokio it's \"odd\"");
     let workspace = "\u{feff}[workspace]\r\nmembers = ['*']\r\n\
@@ -106,6 +107,7 @@ fn a_member_passes_on_its_dependencies_and_patches() {
 }
 
 #[test]
+#[ignore = "downloads Tokio: `make test-tokio`"]
 fn a_refresh_keeps_locked_versions_and_the_users_edits() {
     let app = folder("new-tokio-refresh");
     write_crate(&app, "app", "[workspace]\n[dependencies]\ntokio = '1'\nitoa = '1'");
@@ -131,6 +133,7 @@ fn a_refresh_keeps_locked_versions_and_the_users_edits() {
 }
 
 #[test]
+#[ignore = "downloads Tokio: `make test-tokio`"]
 fn a_tokio_that_escapes_the_patch_is_refused_and_nothing_changes() {
     let app = folder("new-tokio-escape");
     write_crate(&app.join("fork"), "tokio", "");
@@ -149,6 +152,7 @@ fn a_tokio_that_escapes_the_patch_is_refused_and_nothing_changes() {
 }
 
 #[test]
+#[ignore = "downloads Tokio: `make test-tokio`"]
 fn an_unfit_crate_or_folder_gets_a_remedy() {
     let app = folder("new-tokio-unfit");
     write_crate(&app, "app", "[workspace]\nmembers = ['*']\nexclude = ['src']");
@@ -161,6 +165,7 @@ fn an_unfit_crate_or_folder_gets_a_remedy() {
 }
 
 #[test]
+#[ignore = "downloads Tokio: `make test-tokio`"]
 fn a_crate_with_only_a_binary_is_run_and_not_linked() {
     let app = folder("new-tokio-binary");
     let rest = "[workspace]\n[features]\nserver = []\n[dependencies]\nlog = '0.4'\n\
@@ -188,6 +193,7 @@ fn a_crate_with_only_a_binary_is_run_and_not_linked() {
 }
 
 #[test]
+#[ignore = "downloads Tokio: `make test-tokio`"]
 fn a_new_simulation_gets_a_date_and_an_old_one_stays_as_it_is() {
     let app = folder("new-tokio-date");
     write_crate(&app, "app", "[workspace]");
@@ -219,6 +225,7 @@ fn download(name: &str, dependencies: &str) -> PathBuf {
 }
 
 #[test]
+#[ignore = "downloads Tokio: `make test-tokio`"]
 fn a_line_with_long_term_support_is_kept_whoever_requires_it() {
     for line in ["1.51", "1.53"] {
         let requirement = format!("tokio = {{ version = '~{line}', features = ['full'] }}");
@@ -234,6 +241,7 @@ fn a_line_with_long_term_support_is_kept_whoever_requires_it() {
 }
 
 #[test]
+#[ignore = "downloads Tokio: `make test-tokio`"]
 fn quanta_is_patched_at_its_locked_version() {
     let app = download("new-tokio-quanta", "quanta = '=0.12.6'");
     for _ in 0..2 {
@@ -255,6 +263,7 @@ fn list_packages(simulation: &Path, options: &[&str]) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "downloads Tokio: `make test-tokio`"]
 fn the_command_line_is_optional_and_has_nothing_compiled_again() {
     let app = folder("new-tokio-features");
     write_crate(&app, "app", "[workspace]\n[dependencies]\ntokio = '1'");

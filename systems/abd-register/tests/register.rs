@@ -125,18 +125,6 @@ fn a_setting_is_read_with_its_bounds_and_its_place() {
 }
 
 #[test]
-fn a_mutant_fails_a_property_test_and_is_kept() {
-    let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("capsules");
-    let _ = std::fs::remove_dir_all(&folder);
-    let check = Check::new(AbdRegister, env!("CARGO_MANIFEST_DIR"), "tests/storm.toml");
-    let check = check.with_bug("read-without-write-back").keeping_in(&folder);
-    let failure = squall::check_seeds!(check, 64).unwrap_err();
-    assert!(failure.contains("linearizable/register"), "{failure}");
-    assert!(check.kept().unwrap_err().contains("kept from before"));
-    assert_eq!(check.skip_property("linearizable").kept(), Ok(()));
-}
-
-#[test]
 #[should_panic(expected = "did you mean")]
 fn a_property_test_skips_only_a_property_that_exists() {
     let check = Check::new(AbdRegister, env!("CARGO_MANIFEST_DIR"), "tests/storm.toml");
