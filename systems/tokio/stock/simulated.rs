@@ -131,6 +131,11 @@ fn libraries_see_the_simulated_machine() {
 
 /// So a certificate that is made on that day is valid.
 #[test]
+#[allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "a client reads the simulated clock"
+)]
 fn runs_begin_after_the_simulation_was_set_up() {
     let set_up = std::fs::metadata("tests/simulate.rs").unwrap().modified().unwrap();
     let client = move || async move {
