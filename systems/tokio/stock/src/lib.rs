@@ -13,9 +13,16 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 use tokio_util::codec::{Framed, LinesCodec};
 
-/// The certificate of the host `server`.
-pub static IDENTITY: LazyLock<rcgen::CertifiedKey<rcgen::KeyPair>> =
-    LazyLock::new(|| rcgen::generate_simple_self_signed(["server".to_owned()]).expect("the name is valid"));
+/// The certificate of the host `server`. Each host has its own process, and so its own copy of this static. The key is
+/// fixed, and its signatures use no randomness, so that all copies are equal.
+pub static IDENTITY: LazyLock<rcgen::CertifiedKey<rcgen::KeyPair>> = LazyLock::new(|| {
+    // In PKCS #8, this header comes before the 32 bytes of an Ed25519 key.
+    let header = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20";
+    let signing_key = rcgen::KeyPair::try_from([&header[..], &[7; 32]].concat()).expect("the key is valid");
+    let subject = rcgen::CertificateParams::new(["server".to_owned()]).expect("the name is valid");
+    let cert = subject.self_signed(&signing_key).expect("the key can sign");
+    rcgen::CertifiedKey { cert, signing_key }
+});
 
 /// Serves a file with a random ID at `/id`, and a counter at `/count`.
 pub async fn serve_http() -> Result<(), Box<dyn Error>> {
