@@ -15,8 +15,8 @@
 //! | give it a command line | [`main`] |
 //! | make one run, and read its result | [`mod@run`], [`verdict`] |
 //!
-//! The other modules are for tools that drive Squall themselves. All that is shown here is stable. What is hidden from
-//! these pages is public only because Squall's own crates share it.
+//! The other modules are for tools that drive Squall themselves. All that is shown here is stable. Use no hidden item
+//! in new code: it is public for Squall's own crates, or because an earlier release offered it.
 //!
 //! Here is a complete custom system. Each node answers from its local state, so the cluster is not a linearizable
 //! register, and Squall detects that.

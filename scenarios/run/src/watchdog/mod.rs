@@ -24,9 +24,9 @@ use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// The property that a run neither takes down its process nor has to be given up.
-pub const PROCESS: &str = squall_base::names::PROCESS;
-/// The rule of that property for a run that does not end.
+pub use squall_base::names::PROCESS;
+
+/// The rule of the property [`PROCESS`] for a run that does not end.
 pub const TIMEOUT: &str = "timeout";
 /// The default of [`limit`]. An event takes microseconds, even in an unoptimised build.
 pub const LIMIT_DEFAULT: Duration = Duration::from_secs(10);

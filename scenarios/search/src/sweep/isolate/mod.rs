@@ -25,9 +25,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// The property that a run's process neither dies nor has to be killed.
-pub const PROCESS: &str = watchdog::PROCESS;
-/// The rule of that property for a run whose process could not be started.
+pub use squall_base::names::PROCESS;
+
+/// The rule of the property [`PROCESS`] for a run whose process could not be started.
 pub const NOT_STARTED: &str = "not-started";
 
 /// The resource limits for one run.
