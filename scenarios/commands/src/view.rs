@@ -87,13 +87,7 @@ pub(crate) fn view(args: &ViewArgs, global: &Global) -> Done {
             .flatten()
             .find_map(|trace| timeline::cut_short(&trace.footer, trace.seq_max())),
     };
-    output::result(global, &result, || {
-        result.text(if other.is_none() && result.cut_short.is_none() {
-            trace.footer.events
-        } else {
-            0
-        })
-    })?;
+    output::result(global, &result, || result.text())?;
     if args.open {
         open(&path, global);
     }
@@ -147,22 +141,21 @@ struct ViewResult {
     page: String,
     /// The size of the page.
     bytes: usize,
-    /// Events of the trace.
+    /// The number of trace lines.
     events: usize,
-    /// Events on the page.
+    /// How many of them are on the page.
     shown: usize,
     /// A sentence that says where the trace ends, if it is truncated.
     cut_short: Option<String>,
 }
 
 impl ViewResult {
-    /// `handled` is the number of events as `run` counts them, or 0 unless the page is of one whole run.
-    fn text(&self, handled: u64) -> String {
-        // Not "events": `run` counts only those that were handled, and the trace has their effects too.
+    fn text(&self) -> String {
         let lines = grouped(self.events as u64);
         let shown = match self.events - self.shown {
-            0 if handled > 0 => format!("all {} events, in {lines} trace lines", grouped(handled)),
-            0 => format!("all {lines} trace lines"),
+            // `run` counts the events without their effects, and a trace does not record that number. The words up to
+            // "events" are those of the releases, which scripts may look for.
+            0 => format!("all {lines} events and effects (trace lines)"),
             _ => format!(
                 "{} of {lines} trace lines: --max-size makes room for more",
                 grouped(self.shown as u64)

@@ -269,8 +269,9 @@ fn describe_gap(part: &TracePart) -> String {
         return String::new();
     };
     let text = format!(
-        "This is the last part of a run of {} events. Before event {first}, it has only the faults and the changes of \
-         the nodes' state, so an earlier cause may be missing. `{} explain` on the trace or the capsule reads all of it.",
+        "This is the last part of a run of {} trace lines. Before event {first}, it has only the faults and the \
+         changes of the nodes' state, so an earlier cause may be missing. `{} explain` on the trace or the capsule \
+         reads all of it.",
         grouped(part.trace.footer.events),
         program::name()
     );

@@ -22,6 +22,17 @@ fn recorded(folder: &Path, name: &str, seed: &str) -> String {
 }
 
 #[test]
+fn the_lines_of_a_trace_are_not_counted_as_its_events() {
+    let trace = recorded(&folder("trace-lines"), "run.jsonl", "1");
+    // The header and the footer have no number.
+    let lines = std::fs::read_to_string(&trace).unwrap().lines().count() - 2;
+    let view = squall(&["view", &trace]).out.replace(',', "");
+    assert!(view.contains(&format!("all {lines} events and effects")), "{view}");
+    let diff = squall(&["diff", &trace, &trace]).out.replace(',', "");
+    assert!(diff.contains(&format!("SAME {lines} trace lines")), "{diff}");
+}
+
+#[test]
 fn a_page_is_written_beside_its_trace_or_where_it_is_wanted() {
     let folder = folder("view");
     let trace = recorded(&folder, "run.jsonl.zst", "1");
@@ -91,7 +102,7 @@ fn two_traces_are_the_same_or_part_at_an_event_that_is_shown() {
     let differ = squall(&["diff", &a, &b]);
     assert_eq!(differ.code, Some(103), "{differ:?}");
     assert!(
-        differ.out.contains("equal events, then\n") && differ.out.contains("\nDIFFERENT from event "),
+        differ.out.contains("equal trace lines, then\n") && differ.out.contains("\nDIFFERENT from event "),
         "{}",
         differ.out
     );

@@ -334,7 +334,7 @@ await test("two traces stand beside each other from where they diverge on", asyn
   execFileSync(squall, ["view", `${evil}.jsonl`, "--compare", `${other}.jsonl`, "-o", `${compared}.html`]);
   await open(`${compared}.html`);
   assert.equal(await page.locator("#badge").textContent(), "DIFFERENT");
-  assert.match(await page.locator("#message").textContent(), /equal events, then the traces diverge at .* with event #\d+/);
+  assert.match(await page.locator("#message").textContent(), /equal trace lines, then the traces diverge at .* with event #\d+/);
   const parted = /#(\d+)/.exec(await page.locator("#message").textContent())[1];
   assert.match(await where(), new RegExp(`#${parted} `), "it opens where they diverge");
   assert.deepEqual(await page.locator("#lanes .chip").allTextContents(), ["n0", "n1", "n2", "n3", "n4", "n0′", "n1′", "n2′", "n3′", "n4′", "clients"]);

@@ -75,7 +75,7 @@ impl Bounded {
         Err(FileError::BadFile {
             path: path.to_owned(),
             what: format!(
-                "the trace exceeds the in-memory limit of {} events and {} bytes; \
+                "the trace exceeds the in-memory limit of {} lines and {} bytes; \
                  `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl|edn` take any length",
                 Length::HELD.events,
                 Length::HELD.bytes,

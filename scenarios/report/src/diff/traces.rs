@@ -231,7 +231,7 @@ fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceE
         }
     }
     if diverges {
-        let _ = writeln!(text, "{equal} equal events, then");
+        let _ = writeln!(text, "{equal} equal trace lines, then");
         text.push_str(&side_by_side(before, a, b));
         if !differing.is_empty() {
             let more = differing.len().saturating_sub(LISTED);
@@ -249,7 +249,7 @@ fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceE
     } else if same.is_none() {
         let _ = writeln!(
             text,
-            "{BAD}INCONCLUSIVE{BAD:#} the {equal} events that both have are equal"
+            "{BAD}INCONCLUSIVE{BAD:#} the {equal} trace lines that both have are equal"
         );
     } else if same == Some(true) {
         let others = if described.is_empty() {
@@ -259,11 +259,11 @@ fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceE
         };
         let _ = writeln!(
             text,
-            "{GOOD}SAME{GOOD:#} {equal} events, digest {}{others}",
+            "{GOOD}SAME{GOOD:#} {equal} trace lines, digest {}{others}",
             cut(&a.footer.digest, DETAIL)
         );
     } else {
-        let _ = writeln!(text, "{BAD}DIFFERENT{BAD:#} though all {equal} events are equal");
+        let _ = writeln!(text, "{BAD}DIFFERENT{BAD:#} though all {equal} trace lines are equal");
     }
     let result = DiffResult {
         schema: "squall-diff/1",

@@ -102,7 +102,7 @@ impl TraceBuffer {
             return Ok(self.events);
         }
         let what = format!(
-            "the trace exceeds the in-memory limit of {} events and {} bytes; \
+            "the trace exceeds the in-memory limit of {} lines and {} bytes; \
              `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl|edn` take any length",
             self.limit.events,
             self.limit.bytes,

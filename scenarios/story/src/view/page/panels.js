@@ -31,8 +31,8 @@ function fillComparison() {
   if (differs) Object.assign(byId("to-failure"), { textContent: "divergence", title: "Go to the divergence (f)" });
   byId("signature").textContent = `${a}   ↔   ${b} ′`;
   byId("message").textContent = differs
-    ? `${equal.toLocaleString("en")} equal events, then the traces diverge at ${seconds(t, 1e6)} with event #${seq}. Lanes with a prime (′) belong to the second trace.`
-    : `${open ? "One is cut short: the" : "All"} ${equal.toLocaleString("en")} events${open ? " that both have" : ""} are equal. Lanes with a prime (′) belong to the second trace.`;
+    ? `${equal.toLocaleString("en")} equal trace lines, then the traces diverge at ${seconds(t, 1e6)} with event #${seq}. Lanes with a prime (′) belong to the second trace.`
+    : `${open ? "One is cut short: the" : "All"} ${equal.toLocaleString("en")} trace lines${open ? " that both have" : ""} are equal. Lanes with a prime (′) belong to the second trace.`;
 }
 
 const eventTitle = (data, row) => [data.names[data.kind[row]], data.sort[row] >= 0 ? data.names[data.sort[row]] : ""].filter(Boolean).join(" ");
