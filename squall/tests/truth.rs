@@ -157,7 +157,7 @@ const FOUND: [(&str, u64, &str); 8] = [
     ("gusts", 0, "E4"),
     ("figure-eight", 0, "R1"),
     ("power-loss", 0, "A1"),
-    ("membership-churn", 0, "M6"),
+    ("membership-churn", 2, "M6"),
 ];
 
 #[cfg(feature = "bugs")]

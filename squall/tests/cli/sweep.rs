@@ -405,7 +405,9 @@ fn a_sweep_that_is_given_only_a_time_shares_it_by_yield() {
         ];
         // With liberties, the bug would show its second signature too soon.
         let rest = [out.to_str().unwrap(), "--set", "system.liberties=false"];
-        let json = squall_unsaved(&[&args[..], &rest, more].concat()).json();
+        // Only the number of runs matters here, so their clients do little.
+        let light = ["--set", "workload.operations=10"];
+        let json = squall_unsaved(&[&args[..], &rest, &light, more].concat()).json();
         let runs = |scenario: &Value| scenario["runs"].as_u64().unwrap();
         let runs: Vec<u64> = json["scenarios"].as_array().unwrap().iter().map(runs).collect();
         (runs, json["failures"][0]["replay"].as_str().unwrap().to_owned(), out)

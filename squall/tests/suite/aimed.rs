@@ -103,9 +103,10 @@ fn a_replay_equals_the_run_even_if_many_events_share_an_instant() {
         ("disk.sync", "1ms"),
         ("workload.think", "200ms"),
         ("workload.aimed", "1ns"),
-        ("time.chaos", "3s"),
+        ("time.chaos", "2s"),
     ];
-    for set in [&[][..], &crowded, &[("workload.operations", "2")]] {
+    // A trace of Paxos inspects its whole log at each event, so the busy runs are short.
+    for set in [&[("time.chaos", "5s")][..], &crowded, &[("workload.operations", "2")]] {
         let scenario = chase(set);
         for seed in 0..3 {
             let options = RunOptions {
