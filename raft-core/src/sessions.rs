@@ -77,6 +77,11 @@ impl<R> Sessions<R> {
         });
     }
 
+    /// Forgets a session and its response. Its commands are refused from now on, as if it had expired.
+    pub fn close(&mut self, id: SessionId) {
+        self.sessions.remove(&id);
+    }
+
     /// Decides how to handle operation number `sequence` (at least 1), from the entry at `index`.
     pub fn admit(&mut self, id: SessionId, sequence: u64, index: Index) -> Admission<'_, R> {
         let Some(session) = self.sessions.get_mut(&id) else {
@@ -130,6 +135,32 @@ impl<R> Sessions<R> {
         self.sessions
             .iter()
             .filter_map(|(id, session)| Some((*id, session.sequence, session.response.as_ref()?)))
+    }
+}
+
+#[cfg(feature = "replica")]
+impl<R> Sessions<R> {
+    pub(crate) fn lifetime(&self) -> Option<u64> {
+        self.lifetime
+    }
+
+    /// Returns the last entry that used a session, if it is open.
+    pub(crate) fn last_use(&self, id: SessionId) -> Option<Index> {
+        self.sessions.get(&id).map(|session| session.used)
+    }
+
+    pub(crate) fn last_uses(&self) -> impl Iterator<Item = (Index, SessionId)> {
+        self.sessions.iter().map(|(id, session)| (session.used, *id))
+    }
+
+    /// CBOR and JSON write a response such as `None` or `()` just like the lack of one. But a session has a response
+    /// exactly if it has executed an operation, so this gives such sessions back the response that `read_null` returns.
+    pub(crate) fn restore_null_responses(&mut self, read_null: impl Fn() -> Option<R>) {
+        for session in self.sessions.values_mut() {
+            if session.sequence > 0 && session.response.is_none() {
+                session.response = read_null();
+            }
+        }
     }
 }
 

@@ -51,6 +51,12 @@ impl Incoming {
         self.term == other.term && self.last == other.last && self.total == other.total
     }
 
+    /// Returns the bytes so far, if they are those of `expected`.
+    #[cfg(feature = "replica")]
+    pub(crate) fn prefix_of(&self, expected: &Self) -> Option<&[u8]> {
+        self.is_same_as(expected).then_some(&self.bytes)
+    }
+
     /// The planted bug of `Raft::with_joined_snapshots`: takes the bytes for those of the leader of `term`.
     #[cfg(feature = "bugs")]
     pub(crate) fn attribute_to(&mut self, term: Term) {

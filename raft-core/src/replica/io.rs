@@ -1,6 +1,7 @@
 //! What a replica is asked, and what it gives its driver.
 
 use super::machine::Machine;
+use super::proposal::Proposal;
 use crate::configuration::Members;
 use crate::io::{Persist, Refusal};
 use crate::message::Message;
@@ -27,6 +28,10 @@ pub enum Request<M: Machine> {
     },
     /// Reads the machine, linearizably, at any member.
     Query(M::Query),
+    /// Waits until the machine may be read linearizably, for a driver that runs the query itself.
+    Read,
+    /// Proposes an entry that is encoded already.
+    Propose(Proposal),
     /// Replaces the members.
     Members(Members),
     /// Hands the leadership to this voter.
@@ -37,7 +42,7 @@ pub enum Request<M: Machine> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Response<R> {
-    /// The new session. Its id is the index of the entry that opened it, so no other client has had it.
+    /// The new session. Its id is the one that was asked for, or else the index of the entry that opened it.
     Opened(SessionId),
     /// The machine's reply to a command or a query.
     #[non_exhaustive]
@@ -47,7 +52,9 @@ pub enum Response<R> {
         /// The last entry that the machine had applied. A repeated command took effect at an earlier one.
         index: Index,
     },
-    /// The members have changed, or a transfer has begun a new term.
+    /// [`super::Replica::machine`] may be read, until the next poll.
+    Readable,
+    /// The members have changed, a transfer has begun a new term, or a session is closed.
     Done,
     /// The core has refused this try, which has no effect. `TooLarge`, `BadMembers` and `BadTarget` are final.
     Refused(Refusal),
@@ -89,15 +96,18 @@ pub enum Output<R> {
     },
     /// News: a leader's snapshot has replaced the machine.
     Restored(Arc<Snapshot>),
+    /// News: a leader has sent what this version of the machine cannot read in full. The replica does not acknowledge
+    /// it, and so stays behind until it is upgraded or another leader replaces the entry.
+    Unreadable(Error),
 }
 
 /// Why a replica cannot go on. To skip what it cannot read would let it differ from the replicas that can.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Error {
-    /// The committed entry at this index does not decode, for this reason.
+    /// The entry at this index does not decode in full, for this reason.
     Entry(Index, String),
-    /// The snapshot that ends at this index does not decode, for this reason.
+    /// The snapshot that ends at this index does not decode in full, for this reason.
     Snapshot(Index, String),
     /// The machine at this index cannot be encoded, or its encoding does not decode, for this reason.
     State(Index, String),

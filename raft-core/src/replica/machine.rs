@@ -1,7 +1,7 @@
-//! The trait that an application implements, and the default encoding of its types.
+//! The trait that an application implements.
 
-use alloc::format;
-use alloc::string::{String, ToString};
+use super::cbor;
+use alloc::string::String;
 use alloc::vec::Vec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -21,6 +21,10 @@ pub trait Machine: Default + Serialize + DeserializeOwned {
     /// A session may expire once it has been unused for this many entries. Snapshots keep the value that they had.
     const SESSION_LIFETIME: u64 = 1_000_000;
 
+    /// The names of fields that an earlier version wrote, and that this one drops on purpose. Any other field that it
+    /// does not know is taken for a later version's, and the entry or snapshot that has it is not used.
+    const RETIRED_FIELDS: &'static [&'static str] = &[];
+
     /// Executes a command. To refuse one, return a reply that says so: a panic would stop every replica.
     fn apply(&mut self, command: Self::Command) -> Self::Reply;
 
@@ -35,29 +39,14 @@ pub trait Machine: Default + Serialize + DeserializeOwned {
     /// # Errors
     /// Says why the value cannot be encoded.
     fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, String> {
-        let mut bytes = Vec::new();
-        ciborium::into_writer(value, &mut bytes).map_err(|error| match error {
-            ciborium::ser::Error::Value(why) => why,
-            other => other.to_string(),
-        })?;
-        Ok(bytes)
+        cbor::encode(value)
     }
 
     /// Decodes what [`encode`](Self::encode) has written. Replace both or neither.
     ///
     /// # Errors
     /// Says why the bytes are no `T`.
-    fn decode<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, String> {
-        use ciborium::de::Error;
-        let value = ciborium::from_reader(&mut bytes).map_err(|error| match error {
-            Error::Io(_) => "the bytes end within a value".to_string(),
-            Error::Syntax(offset) => format!("byte {offset} is not CBOR"),
-            Error::Semantic(_, why) => why,
-            Error::RecursionLimitExceeded => "values are nested more than 256 deep".to_string(),
-        })?;
-        if !bytes.is_empty() {
-            return Err(format!("{} bytes follow the value", bytes.len()));
-        }
-        Ok(value)
+    fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+        cbor::decode(bytes)
     }
 }

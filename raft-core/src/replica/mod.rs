@@ -3,14 +3,33 @@
 //! The contract is the core's: **after each input, drain [`Replica::poll_output`], and call [`Replica::timeout`] at
 //! [`Replica::next_deadline`].** The README's rules for messages, writes and restarts hold. Those for the state machine
 //! are kept here, so a driver only sends, writes and responds.
+//!
+//! | module | owns |
+//! |---|---|
+//! | `machine`, `io` | the trait that an application implements, and the requests and outputs |
+//! | `proposal`, `state` | the layout of entries and of snapshots, and what applying an entry does |
+//! | `snapshot_job` | a snapshot that is made on another thread |
+//! | `receiving` | keeps what the machine cannot read from being acknowledged |
+//! | `unread`, `differences`, `items` | finds the part of an encoded value that decoding drops |
+//! | `cbor` | the default encoding |
 
+mod cbor;
+mod differences;
 mod io;
+mod items;
 mod machine;
+mod proposal;
+mod receiving;
+mod snapshot_job;
 mod state;
+mod unread;
 
 pub use io::{Error, Output, Request, Response};
 pub use machine::Machine;
+pub use proposal::{Proposal, Unreadable};
+pub use snapshot_job::SnapshotJob;
 pub use state::{decode_command, decode_snapshot};
+pub use unread::decode_request;
 
 use crate::io::{Answer, Input, Outcome, Output as CoreOutput};
 use crate::message::Message;
@@ -18,7 +37,8 @@ use crate::raft::Raft;
 use crate::sessions::Sessions;
 use crate::types::{Entry, Index, RequestId, Time, WriteId};
 use alloc::collections::{BTreeMap, VecDeque};
-use state::{Proposal, State, decode_proposal, encode_checked};
+use alloc::string::String;
+use state::{State, decode_entry};
 
 /// One node's copy of a machine, with the core that feeds it.
 ///
@@ -36,8 +56,12 @@ pub struct Replica<M: Machine> {
     waiting: BTreeMap<RequestId, Waiting<M::Query>>,
     /// The response to the proposal in entry `applied`, until it is given out.
     latest: Option<Response<M::Reply>>,
-    /// Responses to requests that never reached the core.
-    rejected: VecDeque<(RequestId, Response<M::Reply>)>,
+    /// Outputs about requests and messages that never reached the core.
+    rejected: VecDeque<Output<M::Reply>>,
+    /// The leader's snapshot that ends at this index, from when it was checked until it replaces the state.
+    received: Option<(Index, State<M>)>,
+    /// What a leader has last sent that cannot be read. It is reported once, and not decoded again.
+    unreadable: Option<receiving::Part>,
     /// Set once, when the replica stops.
     error: Option<Error>,
 }
@@ -46,6 +70,7 @@ pub struct Replica<M: Machine> {
 enum Waiting<Q> {
     Proposal,
     Query(Q),
+    Read,
     Operator,
 }
 
@@ -53,7 +78,7 @@ impl<M: Machine> Replica<M> {
     /// Starts a replica on a core that has just been restored. The machine starts from that core's snapshot.
     ///
     /// # Errors
-    /// If the snapshot does not decode.
+    /// If the snapshot does not decode in full.
     pub fn new(raft: Raft) -> Result<Self, Error> {
         let (applied, state) = match raft.snapshot() {
             Some(snapshot) => (snapshot.last.index, State::decode(snapshot.last.index, &snapshot.data)?),
@@ -66,6 +91,8 @@ impl<M: Machine> Replica<M> {
             waiting: BTreeMap::new(),
             latest: None,
             rejected: VecDeque::new(),
+            received: None,
+            unreadable: None,
             error: None,
         })
     }
@@ -77,12 +104,14 @@ impl<M: Machine> Replica<M> {
     pub fn request(&mut self, now: Time, id: RequestId, request: Request<M>) {
         assert!(!self.waiting.contains_key(&id), "{id:?} is still in use");
         let (waiting, input) = match request {
-            Request::Open => return self.propose(now, id, &Proposal::Open),
+            Request::Open => return self.propose(now, id, Proposal::open::<M>(None)),
             Request::Command {
                 session,
                 sequence,
                 command,
-            } => return self.propose(now, id, &Proposal::Command(session, sequence, command)),
+            } => return self.propose(now, id, Proposal::command::<M>(session, sequence, &command)),
+            Request::Propose(proposal) => return self.propose(now, id, Ok(proposal)),
+            Request::Read => (Waiting::Read, Input::Read { id }),
             Request::Query(query) => (Waiting::Query(query), Input::Read { id }),
             Request::Members(members) => (Waiting::Operator, Input::ChangeMembership { id, members }),
             Request::Transfer(to) => (Waiting::Operator, Input::Transfer { id, to }),
@@ -91,19 +120,21 @@ impl<M: Machine> Replica<M> {
         self.raft.handle(now, input);
     }
 
-    fn propose(&mut self, now: Time, id: RequestId, proposal: &Proposal<M::Command>) {
-        match encode_checked::<M, _>(proposal) {
-            Ok(payload) => {
+    fn propose(&mut self, now: Time, id: RequestId, proposal: Result<Proposal, String>) {
+        match proposal {
+            Ok(Proposal { payload }) => {
                 self.waiting.insert(id, Waiting::Proposal);
                 self.raft.handle(now, Input::Propose { id, payload });
             }
-            Err(why) => self.rejected.push_back((id, Response::BadCommand(why))),
+            Err(why) => self.rejected.push_back(Output::Respond(id, Response::BadCommand(why))),
         }
     }
 
     /// Takes a message from another node.
     pub fn receive(&mut self, now: Time, message: Message) {
-        self.raft.handle(now, Input::Message(message));
+        if let Some(message) = self.keep_readable(message) {
+            self.raft.handle(now, Input::Message(message));
+        }
     }
 
     /// Learns that this write, and every write before it, is durable.
@@ -129,13 +160,13 @@ impl<M: Machine> Replica<M> {
     /// Returns the next action or news. Committed entries are applied here, one in a call.
     ///
     /// # Errors
-    /// If an entry or a snapshot does not decode. Stop the node: every later call returns the same error.
+    /// If an entry or a snapshot does not decode in full. Stop the node: every later call returns the same error.
     pub fn poll_output(&mut self, now: Time) -> Result<Option<Output<M::Reply>>, Error> {
         if let Some(error) = &self.error {
             return Err(error.clone());
         }
-        if let Some((id, response)) = self.rejected.pop_front() {
-            return Ok(Some(Output::Respond(id, response)));
+        if let Some(output) = self.rejected.pop_front() {
+            return Ok(Some(output));
         }
         let Some(output) = self.raft.poll_output() else {
             return Ok(None);
@@ -152,14 +183,18 @@ impl<M: Machine> Replica<M> {
             CoreOutput::Persist(persist) => Output::Persist(persist),
             CoreOutput::Apply(entry) => self.apply(now, entry)?,
             CoreOutput::Restore(snapshot) => {
-                self.state = State::decode(snapshot.last.index, &snapshot.data)?;
+                self.state = match self.received.take() {
+                    Some((index, state)) if index == snapshot.last.index => state,
+                    _ => State::decode(snapshot.last.index, &snapshot.data)?,
+                };
                 self.applied = snapshot.last.index;
                 self.raft.handle(now, Input::Applied(self.applied));
                 Output::Restored(snapshot)
             }
             CoreOutput::TakeSnapshot { .. } => {
                 let index = self.applied;
-                let data = encode_checked::<M, _>(&self.state).map_err(|why| Error::State(index, why))?;
+                let data = self.state.encode(index)?;
+                State::<M>::check(index, &data)?;
                 let taken = Input::SnapshotTaken {
                     index,
                     data: data.clone(),
@@ -173,8 +208,8 @@ impl<M: Machine> Replica<M> {
 
     fn apply(&mut self, now: Time, entry: Entry) -> Result<Output<M::Reply>, Error> {
         let mut reply = None;
-        if let Some(proposal) = decode_proposal::<M>(&entry)? {
-            let effect = self.state.apply(entry.index, proposal);
+        if let Some(operation) = decode_entry::<M>(&entry)? {
+            let effect = self.state.apply(entry.index, operation);
             self.latest = Some(effect.response);
             reply = effect.executed;
         }
@@ -190,6 +225,7 @@ impl<M: Machine> Replica<M> {
                 reply: self.state.machine.query(query),
                 index: self.applied,
             },
+            (Waiting::Read, Outcome::Readable { .. }) => Response::Readable,
             (Waiting::Proposal, Outcome::Committed { .. }) => {
                 self.latest.take().expect("the answer comes right after its entry")
             }
@@ -197,6 +233,18 @@ impl<M: Machine> Replica<M> {
             (_, Outcome::Refused(refusal)) => Response::Refused(refusal),
             _ => Response::Unknown,
         }
+    }
+
+    /// Checks that the machine reads every entry after its snapshot in full. A driver does so at its start, to refuse
+    /// a later version's log before it acknowledges any of it.
+    ///
+    /// # Errors
+    /// Names the first entry that it cannot read.
+    pub fn check_log(&self) -> Result<(), Error> {
+        for entry in self.raft.log().from(self.applied + 1) {
+            decode_entry::<M>(entry)?;
+        }
+        Ok(())
     }
 
     /// When to call [`timeout`](Self::timeout), if ever.
