@@ -33,7 +33,7 @@ demo: ## from a fresh clone: check two seeds of every built-in scenario, then fi
 	$(WITHOUT_SETTINGS) cargo run --profile demo -- sweep --seeds 0..2 --verify-determinism off
 	@$(WITHOUT_SETTINGS) tools/demo "$${CARGO_TARGET_DIR:-target}/demo/squall"
 
-NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude squall-libc --exclude kv-server --exclude kv-server-simulated --exclude notes
+NO_TOKIO = --exclude squall-tokio --exclude squall-tokio-core --exclude squall-libc --exclude raft-server --exclude kv-server --exclude kv-server-simulated --exclude notes
 WITH_TOKIO = --workspace --exclude squall-queue --exclude squall-program
 CARGO_TEST = $(WITHOUT_SETTINGS) INNER_WRAPPER="$(RUSTC_WRAPPER)" RUSTC_WRAPPER="$(CURDIR)/tools/rustc-for-tests" cargo test --no-fail-fast
 TEST = $(CARGO_TEST) $(WITH_TOKIO) $(NO_TOKIO)

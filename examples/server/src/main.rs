@@ -1,5 +1,5 @@
 //! The binary `kv-server`.
 
 fn main() -> std::process::ExitCode {
-    kv_server::cli::kv_main()
+    raft_server::cli::kv_main()
 }

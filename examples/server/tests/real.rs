@@ -2,14 +2,19 @@
 
 #![expect(clippy::disallowed_methods, reason = "real processes take real time")]
 
-#[path = "../src/directories.rs"]
+mod damage;
+#[path = "../../../systems/raft-server/src/directories.rs"]
 mod directories;
 #[path = "../../../squall/tests/support/environment.rs"]
 mod environment;
+mod in_process;
+mod operator;
 mod own_machine;
 mod peers;
 mod released;
+mod upgrades;
 
+use serde_json::Value;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -60,6 +65,8 @@ impl Cluster {
     }
 
     fn start_after(&mut self, prelude: &str, id: usize, more: &str) {
+        // The shell empties the file only later, and a test must not see the lines of an earlier start.
+        _ = fs::remove_file(self.path(&format!("{id}.err")));
         let line = format!("{prelude} exec \"$0\" serve --id {id} --data {id} {more} 2>{id}.err");
         self.running[id] = Some(self.shell(&line).spawn().unwrap());
     }
@@ -113,6 +120,33 @@ impl Cluster {
         }
     }
 
+    /// Waits until `status --json` says something, however long that takes, and returns it.
+    fn wait_for_status(&self, holds: impl Fn(&Value) -> bool) -> Value {
+        loop {
+            let status = serde_json::from_slice(&self.run("status --json").stdout).unwrap();
+            if holds(&status) {
+                return status;
+            }
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    }
+
+    /// Waits until these nodes have a leader and lack nothing. Returns the leader.
+    fn wait_until_healthy(&self, nodes: &[usize]) -> usize {
+        let is_healthy = |node: &Value| node["lag"] == 0 && node["problem"].is_null();
+        let status = self.wait_for_status(|status| {
+            let leader = status["leader"].as_u64();
+            leader.is_some() && nodes.iter().all(|id| is_healthy(&status["nodes"][id - 1]))
+        });
+        status["leader"].as_u64().unwrap() as usize
+    }
+
+    /// Copies a directory as an operator would.
+    fn copy(&self, from: &str, to: &str) {
+        let copied = self.shell(&format!("rm -rf {to} && cp -R {from} {to}")).status();
+        assert!(copied.unwrap().success());
+    }
+
     /// Sends bytes to node 1, and returns its answer.
     fn send(&self, bytes: &[u8]) -> String {
         let (mut stream, mut answer) = (TcpStream::connect(("127.0.0.1", self.ports[0])).unwrap(), Vec::new());
@@ -136,6 +170,19 @@ fn start_one() -> Cluster {
     cluster.start(1, "");
     cluster.ask("put a 1");
     cluster
+}
+
+fn start_three(more: &str) -> Cluster {
+    let mut cluster = Cluster::new(3);
+    (1..=3).for_each(|id| cluster.start(id, more));
+    cluster.ask("put a 1");
+    cluster.wait_until_healthy(&[1, 2, 3]);
+    cluster
+}
+
+/// Returns the two of three nodes that are not `leader`.
+fn list_followers(leader: usize) -> [usize; 2] {
+    [leader % 3 + 1, (leader + 1) % 3 + 1]
 }
 
 #[test]
@@ -168,44 +215,25 @@ fn garbage_on_the_port_ends_only_its_connection() {
 }
 
 #[test]
-fn connections_beyond_the_limit_are_turned_away() {
+fn idle_connections_make_way_for_a_client() {
     let _alone = CROWD.lock();
-    let mut cluster = start_one();
+    let cluster = start_one();
     let connect = |_| TcpStream::connect(("127.0.0.1", cluster.ports[0])).unwrap();
-    let crowd: Vec<TcpStream> = (0..520).map(connect).collect();
-    cluster.assert_logged("512 connections are open");
-    drop(crowd);
-    assert_eq!(cluster.ask("get a"), "1");
-}
-
-#[test]
-fn a_torn_end_is_dropped_and_damage_is_refused() {
-    let mut cluster = start_one();
-    cluster.ask("put b 2");
-    cluster.kill(1);
-    let (path, mut bytes) = (cluster.path("1/log"), fs::read(cluster.path("1/log")).unwrap());
-    let middle = bytes.len() / 2;
-    bytes[middle] ^= 1;
-    fs::write(&path, &bytes).unwrap();
-    cluster.assert_refuses("serve --id 1 --data 1", "is damaged; keep the file");
-    assert_eq!(fs::read(&path).unwrap(), bytes);
-
-    bytes[middle] ^= 1;
-    bytes.extend([40, 0, 0, 0, 7, 7]);
-    fs::write(&path, &bytes).unwrap();
-    cluster.start(1, "");
-    cluster.assert_logged("torn write at byte");
-    assert_eq!([cluster.ask("get a"), cluster.ask("get b")], ["1", "2"]);
+    let mut crowd: Vec<TcpStream> = (0..512).map(connect).collect();
+    // Half a line is no request.
+    crowd[0].write_all(b"{\"get\"").unwrap();
+    assert_eq!(cluster.send(b"{\"get\":\"a\"}\n"), "{\"value\":\"1\"}\n");
+    assert_eq!(crowd[0].read(&mut [0]).unwrap_or(0), 0, "the oldest is closed");
 }
 
 #[test]
 fn a_full_disk_stops_the_server_and_loses_nothing() {
     let mut cluster = Cluster::new(1);
-    cluster.start_after("trap '' XFSZ; ulimit -f 16;", 1, "");
+    cluster.start_after("trap '' XFSZ; ulimit -f 256;", 1, "");
     cluster.ask("put a 1");
     let put = format!(
         r#"{{"propose":{{"put":{{"session":2,"sequence":9,"key":"b","value":"{}"}}}}}}"#,
-        "x".repeat(50_000)
+        "x".repeat(500_000)
     );
     assert_eq!(cluster.send(format!("{put}\n").as_bytes()), "");
     cluster.assert_logged("make room for a second copy of it, and start again");

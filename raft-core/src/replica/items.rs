@@ -66,7 +66,10 @@ impl<'a> Item<'a> {
             Header::Simple(value) => value != simple::TRUE,
             Header::Float(value) => value.to_bits() == 0,
             Header::Array(_) | Header::Map(_) => self.children().next().is_none(),
-            header => matches!(header, Header::Positive(0) | Header::Text(Some(0)) | Header::Bytes(Some(0))),
+            header => matches!(
+                header,
+                Header::Positive(0) | Header::Text(Some(0)) | Header::Bytes(Some(0))
+            ),
         }
     }
 
@@ -83,7 +86,10 @@ impl<'a> Item<'a> {
                 let entries = self.entries().map(|(key, value)| mix(key.digest(), value.digest()));
                 (6, entries.fold(0, u64::wrapping_add))
             }
-            _ => (7, self.bytes[len..].iter().fold(1, |hash, byte| mix(hash, (*byte).into()))),
+            _ => (
+                7,
+                self.bytes[len..].iter().fold(1, |hash, byte| mix(hash, (*byte).into())),
+            ),
         };
         mix(kind, content)
     }

@@ -18,4 +18,5 @@ mod snapshots;
 mod stalls;
 mod storage;
 mod transcripts;
+mod versions;
 mod wire;

@@ -185,5 +185,5 @@ fn a_new_machine_has_its_own_name_and_finds_each_of_our_packages() {
         assert!(manifest.contains(&format!("[package]\nname = \"{name}\"")), "{path}");
         ours.push(name.to_owned());
     }
-    assert_eq!(ours, ["kv-server", "raft-core", "raft-machine", "squall"]);
+    assert_eq!(ours, ["raft-core", "raft-machine", "raft-server", "squall"]);
 }

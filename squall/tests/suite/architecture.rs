@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// Each library, and the packages of this workspace that it may use outside its tests.
-const LAYERS: [(&str, &[&str]); 28] = [
+const LAYERS: [(&str, &[&str]); 29] = [
     ("raft-core", &[]),
     ("simulator-trace", &[]),
     ("simulator", &["simulator-trace"]),
@@ -76,6 +76,7 @@ const LAYERS: [(&str, &[&str]); 28] = [
         &["squall-engine", "raft-core", "simulator", "checker", "exhaust"],
     ),
     ("raft-machine", &["squall-engine", "raft-core"]),
+    ("raft-server", &["raft-core", "squall-tokio"]),
     (
         "squall-program",
         &["squall-base", "squall-engine", "squall-files", "simulator", "checker"],
@@ -154,9 +155,9 @@ fn each_library_uses_only_the_layers_below_it() {
                 name != "raft-core" || dependency["optional"] == true,
                 "raft-core must do without {used}"
             );
-            // The facade re-exports `clap` for custom commands.
-            let is_terminal =
-                ["clap", "indicatif", "signal-hook"].contains(&used) && (name, used) != ("squall", "clap");
+            // The facade re-exports `clap` for custom commands, and the server has a command line of its own.
+            let is_exempt = used == "clap" && ["squall", "raft-server"].contains(&name);
+            let is_terminal = ["clap", "indicatif", "signal-hook"].contains(&used) && !is_exempt;
             assert!(
                 !is_terminal || name == "squall-commands",
                 "{name} must leave {used} to the commands"
@@ -212,6 +213,7 @@ fn the_tests_build_no_database_and_no_compiler() {
         "squall-tokio",
         "squall-libc",
         "squall-tokio-core",
+        "raft-server",
         "kv-server",
         "kv-server-simulated",
         "notes",

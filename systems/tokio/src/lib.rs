@@ -44,6 +44,13 @@ pub fn random() -> u64 {
     std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ())
 }
 
+/// Whether sockets and files on this thread are simulated. It is no stable interface.
+#[cfg(not(feature = "harness"))]
+#[doc(hidden)]
+pub fn is_simulated() -> bool {
+    false
+}
+
 /// Returns what `SystemTime::now` does.
 #[cfg(not(feature = "harness"))]
 #[expect(

@@ -1,6 +1,6 @@
 //! The server's mistakes, as planted bugs.
 
-use kv_server::Mistake;
+use raft_server::Mistake;
 
 squall::planted_bugs! {
     /// A planted bug.
@@ -11,18 +11,25 @@ squall::planted_bugs! {
         NoReconnect = "no-reconnect", "a connection to a peer that breaks is not made again", breaks "recovers";
         CancelledCall = "cancelled-call", "a client takes the answer to a cancelled call for that of the next", breaks "linearizable";
         DroppedError = "dropped-error", "the error of a sync is ignored", breaks "keeps-running";
+        DamageAsTorn = "damage-as-torn", "a log that ends before its mark is taken for a torn one", breaks "linearizable";
+        NoIdentity = "no-identity", "a node with other founders is taken to be of this cluster", breaks "linearizable";
+        SkippedField = "skipped-field", "an old version applies a command without the field that it lacks", breaks "linearizable";
     }
 }
 
 impl Bug {
-    pub(crate) fn to_mistake(self) -> Mistake {
-        match self {
+    pub(crate) fn to_mistake(self) -> Option<Mistake> {
+        Some(match self {
             Self::ReplyBeforeSync => Mistake::ReplyBeforeSync,
             Self::NoDirectorySync => Mistake::NoDirectorySync,
             Self::ShortRead => Mistake::ShortRead,
             Self::NoReconnect => Mistake::NoReconnect,
             Self::CancelledCall => Mistake::CancelledCall,
             Self::DroppedError => Mistake::DroppedError,
-        }
+            Self::DamageAsTorn => Mistake::DamageAsTorn,
+            Self::NoIdentity => Mistake::NoIdentity,
+            // This one is in the machine: see `versions`.
+            Self::SkippedField => return None,
+        })
     }
 }

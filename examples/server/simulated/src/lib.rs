@@ -1,23 +1,26 @@
 //! The key-value server and its client as a system under Squall. Neither knows that it is simulated.
 
 mod bugs;
+mod client;
+mod operator;
+mod versions;
 mod words;
 
+pub use client::Client;
+
 use bugs::Bug;
-use kv_server::client::Client;
-use kv_server::protocol::Mode;
-use kv_server::{Addresses, Options};
-use raft_core::{Members, NodeId as RaftId, Role, Status};
+use operator::{DAMAGES_LOG, OMITS_FOUNDERS, UPGRADES};
+use raft_core::{NodeId as RaftId, Role, Status};
+use raft_server::{Addresses, MachineClient, Options};
 use squall::prelude::*;
 use squall::scenario::log::{SNAPSHOT_CHUNK, SNAPSHOT_TAIL, SNAPSHOT_THRESHOLD};
 use squall_tokio::sim::{Description, Error, Host, Node, Service};
 
-/// Lets capsules of earlier servers give the runs that they recorded.
+/// Capsules of earlier servers name this.
 const EDITION: Setting = Setting::edition(
     "server_edition",
     3,
-    "1 runs the server without the options of raft-core, as release ea309e0 did, whose capsules imply it; 1 and 2 \
-     run it without greetings between peers",
+    "1 runs the server without the options of raft-core, as release ea309e0 did, whose capsules imply it",
 );
 
 /// The adapter.
@@ -60,41 +63,22 @@ impl Service for KvServer {
             options.core = raft_core::Options::default();
             options.has_fresh_seed = true;
         }
-        options.greets_peers = cluster.number(EDITION.name) >= 3;
-        options.mistake = Bug::of(&cluster).map(Bug::to_mistake);
-        Ok(kv_server::serve(options, |status| report(&host, status)).await?)
+        options.mistake = Bug::of(&cluster).and_then(Bug::to_mistake);
+        Ok(operator::run_node(&host, options, |status| report(&host, status)).await?)
     }
 
     async fn connect(&self, host: Host, node: NodeId) -> Result<Client, Error> {
-        let mut client = Client::new(list_addresses(&host), RaftId(node.0.into()));
-        client.mistake = Bug::of(&host.cluster()).map(Bug::to_mistake);
-        Ok(client)
+        let (addresses, node) = (list_addresses(&host), RaftId(node.0.into()));
+        if host.cluster().flag(UPGRADES.name) {
+            return Ok(Client::of_versions(MachineClient::new(addresses, node)));
+        }
+        let mut client = raft_server::client::Client::new(addresses, node);
+        client.mistake = Bug::of(&host.cluster()).and_then(Bug::to_mistake);
+        Ok(Client::of_kv(client))
     }
 
     async fn call(&self, client: &mut Client, operation: Operation, _: Attempt) -> Result<Reply, Error> {
-        let to_ids = |nodes: Vec<u16>| nodes.into_iter().map(|node| RaftId(node.into())).collect();
-        let (key, value, mode) = match operation {
-            Operation::Read { key } => {
-                let value = client.get(&format!("k{key}")).await?.into();
-                return Ok(Reply::Value { value });
-            }
-            Operation::Change { voters, learners } => {
-                let (voters, learners) = (to_ids(voters), to_ids(learners));
-                client.set_members(Members { voters, learners }).await?;
-                return Ok(Reply::Done);
-            }
-            Operation::Write { key, value } => (key, value, Mode::Replace),
-            Operation::Append { key, value } => (key, value, Mode::Append),
-            Operation::Cas { key, from, to } => (key, to, Mode::Expect(from.to_string())),
-            _ => return Ok(Reply::Refused),
-        };
-        let compares = matches!(mode, Mode::Expect(_));
-        let swapped = client.put(&format!("k{key}"), &value, mode).await?;
-        Ok(if compares {
-            Reply::Swapped { swapped }
-        } else {
-            Reply::Done
-        })
+        Ok(client.call(operation).await?)
     }
 
     fn survives_minority(&self) -> bool {
@@ -120,16 +104,27 @@ impl Service for KvServer {
     }
 
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
-        vec![("changing-members", include_str!("../scenarios/changing-members.toml"))]
+        vec![
+            ("changing-members", include_str!("../scenarios/changing-members.toml")),
+            ("omitted-founders", include_str!("../scenarios/omitted-founders.toml")),
+            ("damaged-log", include_str!("../scenarios/damaged-log.toml")),
+            ("two-versions", include_str!("../scenarios/two-versions.toml")),
+        ]
+    }
+
+    fn sometimes(&self) -> &'static [Sometimes] {
+        &operator::SITUATIONS
     }
 
     fn settings(&self) -> &'static [Setting] {
-        &[SNAPSHOT_THRESHOLD, SNAPSHOT_TAIL, SNAPSHOT_CHUNK, EDITION]
+        &[SNAPSHOT_THRESHOLD, SNAPSHOT_TAIL, SNAPSHOT_CHUNK, EDITION, OMITS_FOUNDERS, DAMAGES_LOG, UPGRADES]
     }
 
-    /// A node waits half a second for a connection, and a client a third of one at each node that is silent.
+    /// A node waits half a second for a connection, and a client a third of one at each node that is silent. An old
+    /// version may not be able to catch up until it is upgraded.
     fn catch_up(&self, cluster: &Cluster<'_>) -> Duration {
-        Duration::from_millis(500 + 300 * u64::from(cluster.nodes()))
+        let upgrade = u64::from(cluster.flag(UPGRADES.name)) * operator::OLD_VERSION_MAX;
+        Duration::from_millis(upgrade + 500 + 300 * u64::from(cluster.nodes()))
     }
 
     fn properties(&self) -> Vec<OwnProperty<Node>> {
@@ -145,6 +140,9 @@ impl Service for KvServer {
 }
 
 fn report(host: &Host, status: &Status) {
+    if status.fenced {
+        host.sometimes("fenced");
+    }
     host.set_status(NodeStatus {
         word: match status.role {
             Role::Follower => "follower",

@@ -1,6 +1,6 @@
 //! What stories show of the server's messages and state, and a property of that state.
 
-use kv_server::protocol::{Command, Request, Response};
+use raft_server::protocol::{Command, Request, Response};
 use raft_core::wire::{Decoder, Limits};
 use raft_core::{Body, Message, Role, Status};
 use serde::Serialize;
@@ -37,7 +37,18 @@ pub(crate) fn describe(bytes: &[u8]) -> Option<Description> {
         });
     }
     let mut decoder = Decoder::new(Limits::default());
-    decoder.push(bytes);
+    // Peers send sections: a kind, a length, and either a frame or a note.
+    let mut rest = bytes;
+    while let Some(([kind @ (0 | 1), len @ ..], more)) = rest.split_first_chunk::<5>() {
+        let section;
+        (section, rest) = more.split_at_checked(u32::from_le_bytes(*len) as usize)?;
+        if *kind == 0 {
+            decoder.push(section);
+        } else if section.len() + 5 == bytes.len() {
+            let names = ["can-read", "read-answer", "fenced", "acknowledged"];
+            return Some(Description::new(*names.get(usize::from(*section.first()?))?, ()));
+        }
+    }
     let messages: Vec<Message> = decoder.collect::<Result<_, _>>().ok()?;
     Some(match &messages[..] {
         [] => return None,

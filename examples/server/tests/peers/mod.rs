@@ -110,7 +110,6 @@ fn a_wiped_node_refuses_to_run_and_is_replaced() {
         start_founder(&mut cluster, 2);
         cluster.assert_logged_by(2, "start a node with a new id");
         assert_eq!(cluster.running[2].take().unwrap().wait().unwrap().code(), Some(1));
-        fs::remove_file(cluster.path("2.err")).unwrap();
     }
 
     cluster.start(4, "--founders 3");

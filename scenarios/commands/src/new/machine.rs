@@ -18,9 +18,9 @@ const MACHINE: Template = Template {
     name: "my-machine",
     manifest: include_str!("../../template/machine/manifest.toml"),
     packages: &[
-        ("kv-server", "examples/server"),
         ("raft-core", "raft-core"),
         ("raft-machine", "systems/raft-machine"),
+        ("raft-server", "systems/raft-server"),
     ],
     profile: include_str!("../../template/machine/profile.toml"),
     files: &[

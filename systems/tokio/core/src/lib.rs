@@ -26,6 +26,12 @@ pub fn random() -> u64 {
     std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ())
 }
 
+/// Whether sockets and files on this thread are simulated. It is no stable interface.
+#[doc(hidden)]
+pub fn is_simulated() -> bool {
+    machine::with_current(|_| ()).is_some()
+}
+
 /// Returns what `SystemTime::now` does. In simulation it is the node's clock, which starts at `system.date`.
 #[expect(
     clippy::disallowed_types,

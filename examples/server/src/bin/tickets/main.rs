@@ -3,5 +3,5 @@
 mod office;
 
 fn main() -> std::process::ExitCode {
-    kv_server::cli::main::<office::Office>()
+    raft_server::cli::main::<office::Office>()
 }

@@ -32,7 +32,7 @@ pub enum Reply {
     Holders(Vec<String>),
 }
 
-impl kv_server::Machine for Office {
+impl raft_server::Machine for Office {
     type Command = Command;
     type Query = Query;
     type Reply = Reply;

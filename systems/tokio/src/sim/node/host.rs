@@ -201,7 +201,7 @@ impl Host {
         self.report(Report::State(Arc::new(state)));
     }
 
-    /// Reports one of the service's [situations](crate::sim::Service::sometimes).
+    /// Reports one of the service's [situations](crate::sim::Service::sometimes). Only those of nodes are counted.
     pub fn sometimes(&self, name: &'static str) {
         self.report(Report::Sometimes(name));
     }

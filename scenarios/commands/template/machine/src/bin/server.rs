@@ -1,5 +1,5 @@
 //! A real node of a cluster of this machine, and its client.
 
 fn main() -> std::process::ExitCode {
-    kv_server::cli::main::<my_machine::Shop>()
+    raft_server::cli::main::<my_machine::Shop>()
 }

@@ -1,0 +1,26 @@
+//! What a node says of itself when it is asked for its status. It needs no leader for that.
+
+use crate::options::Addresses;
+use raft_core::{Index, NodeId, Role, Term};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Report {
+    pub(crate) id: NodeId,
+    pub(crate) cluster: String,
+    pub(crate) version: String,
+    pub(crate) role: Role,
+    pub(crate) term: Term,
+    pub(crate) last_index: Index,
+    pub(crate) commit: Index,
+    pub(crate) applied: Index,
+    /// What keeps it from voting, following or compacting its log.
+    pub(crate) problem: Option<String>,
+    pub(crate) voters: Vec<NodeId>,
+    pub(crate) learners: Vec<NodeId>,
+    /// Where the nodes listen that it has met.
+    pub(crate) addresses: Addresses,
+    /// On a leader, the last entry that each other member has acknowledged.
+    pub(crate) acknowledged: BTreeMap<NodeId, Index>,
+}

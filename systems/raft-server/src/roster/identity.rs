@@ -1,0 +1,81 @@
+//! Whether another node belongs to this cluster.
+//!
+//! A cluster is its founders and their disks. A node that has stored anything has met a majority of the founders, or
+//! has heard of them from one that has. So two nodes of one cluster agree on some disk. Two clusters either have other
+//! founders, or the same ones on other disks. This needs no agreement through the log, and so holds before any election.
+//!
+//! This does not detect a lost disk of which no running node has heard, or a copy of a whole cluster's directories.
+
+use super::{Cluster, Roster};
+use raft_core::NodeId;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// It is of this cluster.
+    Member,
+    /// This node has founded nothing yet, and must join the other's cluster.
+    Join,
+    /// The same, the other way round. It will come again.
+    Joins,
+    /// It is of another cluster.
+    Foreign,
+    /// This node counts the other among its founders, but that had a cluster already, which this one should have joined.
+    SecondCluster,
+    /// It comes with another disk than it had.
+    LostItsData,
+    /// It knows this node with another disk.
+    LostOwnData,
+}
+
+pub(super) fn judge(ours: &Roster, theirs: &Roster) -> Verdict {
+    let is_founded = ours.cluster.as_ref().is_some_and(|cluster| cluster.is_founded);
+    let is_related = ours.nodes.keys().any(|node| agree(ours, theirs, *node) == Some(true));
+    let is_disputed = ours.nodes.keys().any(|node| agree(ours, theirs, *node) == Some(false));
+    let has_new_disk = theirs.id == ours.id || agree(ours, theirs, theirs.id) == Some(false);
+    if is_disputed && !is_related && is_founded && theirs.cluster.as_ref().is_some_and(|it| it.is_founded) {
+        return Verdict::Foreign;
+    }
+    // This comes before the next, so that a node that has lost its data cannot stop a healthy one.
+    if has_new_disk {
+        return Verdict::LostItsData;
+    }
+    // Nor can a stranger stop a node that has a past.
+    if agree(ours, theirs, ours.id) == Some(false) && (is_related || !is_founded) {
+        return Verdict::LostOwnData;
+    }
+    if is_disputed && !is_related {
+        return Verdict::Foreign;
+    }
+    let (Some(our), Some(their)) = (&ours.cluster, &theirs.cluster) else {
+        return Verdict::Member;
+    };
+    let may_have_guessed =
+        (our.is_inherited && their.is_inherited) || is_related && (our.is_inherited || their.is_inherited);
+    if our.founders == their.founders || (our.is_founded && their.is_founded && may_have_guessed) {
+        Verdict::Member
+    } else if yields(our, their) {
+        Verdict::Join
+    } else if yields(their, our) {
+        Verdict::Joins
+    } else if their.is_founded && is_later_founder(ours, theirs) {
+        Verdict::SecondCluster
+    } else {
+        Verdict::Foreign
+    }
+}
+
+/// Returns whether both rosters have the same disk for `node`, if both have one.
+fn agree(ours: &Roster, theirs: &Roster, node: NodeId) -> Option<bool> {
+    Some(ours.nodes.get(&node)?.disk == theirs.nodes.get(&node)?.disk)
+}
+
+/// Of two nodes that have founded nothing, the one with fewer founders wins: it need not wait for the other.
+fn yields(cluster: &Cluster, to: &Cluster) -> bool {
+    let is_part = !to.founders.is_empty() && to.founders.iter().all(|node| cluster.founders.contains(node));
+    !cluster.is_founded && (to.is_founded || cluster.founders.is_empty() || is_part)
+}
+
+fn is_later_founder(ours: &Roster, theirs: &Roster) -> bool {
+    let was_never_met = !ours.nodes.contains_key(&theirs.id);
+    was_never_met && ours.founders().contains(&theirs.id) && !theirs.founders().contains(&ours.id)
+}
