@@ -120,15 +120,18 @@ impl Cluster {
         }
     }
 
-    /// Waits until `status --json` says something, however long that takes, and returns it.
+    /// Waits until `status --json` says something, and returns it. The bound only keeps a failure from hanging.
+    #[track_caller]
     fn wait_for_status(&self, holds: impl Fn(&Value) -> bool) -> Value {
-        loop {
-            let status = serde_json::from_slice(&self.run("status --json").stdout).unwrap();
+        let mut status = Value::Null;
+        for _ in 0..2_000 {
+            status = serde_json::from_slice(&self.run("status --json").stdout).unwrap();
             if holds(&status) {
                 return status;
             }
-            std::thread::sleep(Duration::from_millis(10));
+            std::thread::sleep(Duration::from_millis(50));
         }
+        panic!("the status stays {status}");
     }
 
     /// Waits until these nodes have a leader and lack nothing. Returns the leader.

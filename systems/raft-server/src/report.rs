@@ -1,10 +1,10 @@
 //! What a node says of itself when it is asked for its status. It needs no leader for that.
 
-use crate::options::Addresses;
 use raft_core::{Index, NodeId, Role, Term};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
+/// It has lists in the place of maps, because serde reads no numeric keys within an untagged enum.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Report {
     pub(crate) id: NodeId,
@@ -20,7 +20,7 @@ pub(crate) struct Report {
     pub(crate) voters: Vec<NodeId>,
     pub(crate) learners: Vec<NodeId>,
     /// Where the nodes listen that it has met.
-    pub(crate) addresses: Addresses,
+    pub(crate) addresses: Vec<(NodeId, SocketAddr)>,
     /// On a leader, the last entry that each other member has acknowledged.
-    pub(crate) acknowledged: BTreeMap<NodeId, Index>,
+    pub(crate) acknowledged: Vec<(NodeId, Index)>,
 }

@@ -47,7 +47,7 @@ pub(super) async fn print(mut addresses: Addresses, is_json: bool) -> io::Result
     // The caller may not have been told of the members that came later.
     let mut later = Addresses::new();
     if let Some(chief) = find_chief(&reports) {
-        later.clone_from(&chief.addresses);
+        later.extend(chief.addresses.iter().copied());
         later.retain(|id, _| !addresses.contains_key(id) && describe_member(chief, *id) != "no");
     }
     reports.extend(ask_all(&later).await);
@@ -132,7 +132,8 @@ fn make_row(id: NodeId, address: SocketAddr, report: &Result<Report, String>, ch
         problem = Some(format!("it is of another cluster, {}", report.cluster));
         has = None;
     } else if report.is_none() {
-        has = chief.and_then(|chief| chief.acknowledged.get(&id).copied());
+        let mut acknowledged = chief.iter().flat_map(|chief| &chief.acknowledged);
+        has = acknowledged.find(|(node, _)| *node == id).map(|(_, index)| *index);
     }
     Row {
         id,
