@@ -11,7 +11,8 @@ use serde::de::DeserializeOwned;
 /// What [`decode`] says of a value that could overflow the stack. Clients choose such values.
 pub(super) const TOO_DEEP: &str = "values are nested more than 256 deep";
 /// A machine keeps commands within its own structures, so a snapshot must be allowed more levels than they are.
-const SNAPSHOT_DEPTH_MAX: usize = 1_024;
+/// Twice as many would overflow a thread's usual stack in an unoptimised build.
+const SNAPSHOT_DEPTH_MAX: usize = 512;
 
 pub(super) fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
@@ -35,7 +36,7 @@ pub(super) fn decode<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, String>
 pub(super) fn decode_deep<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, String> {
     // ciborium takes either another depth or another buffer. A `Value` needs no buffer, but much more memory.
     let decoded = ciborium::de::from_reader_with_recursion_limit::<Value, _>(&mut bytes, SNAPSHOT_DEPTH_MAX);
-    let value = decoded.map_err(|error| explain(error, "values are nested more than 1,024 deep"))?;
+    let value = decoded.map_err(|error| explain(error, "values are nested more than 512 deep"))?;
     refuse_rest(bytes)?;
     value.deserialized().map_err(|ciborium::value::Error::Custom(why)| why)
 }

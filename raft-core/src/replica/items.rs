@@ -56,10 +56,6 @@ impl<'a> Item<'a> {
         core::iter::from_fn(move || children.next().zip(children.next()))
     }
 
-    pub(super) fn is_null(self) -> bool {
-        self.header() == Header::Simple(simple::NULL)
-    }
-
     /// Whether this is null, false, zero or without content, as what `Default` gives mostly is.
     pub(super) fn is_empty(self) -> bool {
         match self.header() {

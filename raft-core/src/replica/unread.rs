@@ -32,7 +32,7 @@ const OTHER_TEXT: &[u8] = &[0x62, 0, b'?'];
 pub(super) enum Source {
     /// A replica, which has applied all of it.
     Replica,
-    /// A client. Its nulls say nothing, and the types may round its values, since no replica has seen them yet.
+    /// A client. No replica has seen its values yet, so the types may round them, and drop those that ask for nothing.
     Client,
 }
 
@@ -41,7 +41,7 @@ pub(super) type Decode<T> = fn(&[u8]) -> Result<T, String>;
 /// Decodes a command or a query that a client has encoded.
 ///
 /// # Errors
-/// If the bytes are no `T`, or set a field that `T` does not have.
+/// If the bytes are no `T`, or have a field that `T` lacks, with a value other than null, false, zero or empty.
 pub fn decode_request<M: Machine, T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     decode_in_full::<M, T>(bytes, M::decode, Source::Client)
 }
@@ -65,7 +65,7 @@ pub(super) fn decode_in_full<M: Machine, T: Serialize>(
     let mut suspects = differences::list(&original, &kept);
     suspects.retain(|suspect| !M::RETIRED_FIELDS.contains(&suspect.name));
     if source == Source::Client {
-        suspects.retain(|suspect| suspect.kind == Kind::Missing && !suspect.value.is_null());
+        suspects.retain(|suspect| suspect.kind == Kind::Missing && !suspect.value.is_empty());
     }
     refuse_unread(&original, &kept, suspects, &|altered| {
         let value = decode(&from_cbor::<M>(altered)?)?;

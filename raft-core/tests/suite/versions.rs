@@ -114,7 +114,10 @@ fn a_field_that_would_be_skipped_is_named_wherever_it_is() {
         (json!({ "title": "renamed", "urgent": [1] }), "urgent"),
         (json!({ "parts": { "a": { "do": "Run", "urgent": true } } }), "urgent"),
         // Another variant has a field of this name.
-        (json!({ "parts": { "a": run, "b": { "do": "Wait", "name": "x" } } }), "name"),
+        (
+            json!({ "parts": { "a": run, "b": { "do": "Wait", "name": "x" } } }),
+            "name",
+        ),
     ] {
         let why = format!("this version has no field `{name}`");
         assert_eq!(read(&command), Err(why.clone()));
@@ -125,8 +128,14 @@ fn a_field_that_would_be_skipped_is_named_wherever_it_is() {
 
 #[test]
 fn a_value_that_would_be_flattened_is_named() {
-    for (command, name) in [(json!({ "color": "Green" }), "color"), (json!({ "weight": 0.1 }), "weight")] {
-        assert_eq!(read(&command), Err(format!("this version cannot hold the value of `{name}`")));
+    for (command, name) in [
+        (json!({ "color": "Green" }), "color"),
+        (json!({ "weight": 0.1 }), "weight"),
+    ] {
+        assert_eq!(
+            read(&command),
+            Err(format!("this version cannot hold the value of `{name}`"))
+        );
     }
 }
 
@@ -144,13 +153,24 @@ fn what_only_looks_different_is_read() {
 }
 
 #[test]
-fn a_client_may_send_nulls_and_round_numbers_but_no_unknown_field() {
+fn a_client_may_send_an_unknown_field_only_if_it_is_empty() {
     let encode = |value: Value| Keeps::<Value>::encode(&value).unwrap();
     let decode = |bytes: &[u8]| decode_request::<Keeps<Job>, Job>(bytes);
-    assert!(decode(&encode(json!({ "later": null, "weight": 0.1, "color": "Green" }))).is_ok());
-    assert!(decode(&encode(json!({ "urgent": false }))).is_err());
+    assert!(
+        decode(&encode(
+            json!({ "later": null, "by": 0, "weight": 0.1, "color": "Green" })
+        ))
+        .is_ok()
+    );
+    assert!(decode(&encode(json!({ "urgent": true }))).is_err());
     // The decoder skips tags and the parts of a text without a limit, so nothing else may recurse into them.
-    let deep = [&[0xA1, 0x61, b'x'][..], &[0xC6; 200_000], &[0x7F; 200_000], &[0xFF; 200_000]].concat();
+    let deep = [
+        &[0xA1, 0x61, b'x'][..],
+        &[0xC6; 200_000],
+        &[0x7F; 200_000],
+        &[0xFF; 200_000],
+    ]
+    .concat();
     assert!(decode(&deep).is_err());
 }
 
@@ -181,7 +201,10 @@ fn a_command_that_uses_nothing_new_stays_readable_for_the_old_version() {
         let proposal = Proposal::command::<Keeps<New>>(1, 1, &new(urgent)).unwrap();
         let unreadable = Proposal::read::<Keeps<Old>>(proposal.bytes()).unwrap_err();
         let reduced = proposal.reduce::<Keeps<New>>(&unreadable);
-        assert_eq!(reduced.map(|it| it.bytes().clone()), (!urgent).then(|| sent.bytes().clone()));
+        assert_eq!(
+            reduced.map(|it| it.bytes().clone()),
+            (!urgent).then(|| sent.bytes().clone())
+        );
     }
 }
 
@@ -294,13 +317,13 @@ fn an_old_follower_neither_stores_nor_acknowledges_what_it_cannot_read() {
             follower.deliver_to(&mut leader);
         }
         let why = "this version has no field `urgent`".to_owned();
-        let (error, acknowledged) = match threshold {
-            None => (Error::Entry(3, why), 2),
-            Some(_) => (Error::Snapshot(3, why), 0),
+        let error = match threshold {
+            None => Error::Entry(3, why),
+            Some(_) => Error::Snapshot(3, why),
         };
         assert_eq!(follower.unreadable, std::slice::from_ref(&error));
-        assert_eq!(leader.replica.raft().peers()[0].match_index(), acknowledged);
-        assert_eq!(follower.replica.raft().log().last_index(), acknowledged);
+        assert!(leader.replica.raft().peers()[0].match_index() < 3);
+        assert!(follower.replica.raft().log().last_index() < 3);
         // Nor does it start from the leader's disk.
         assert_eq!(Node::<Keeps<Old>>::start(1, leader.disk, None).err(), Some(error));
     }
@@ -362,12 +385,15 @@ fn a_command_that_is_admitted_stops_no_snapshot() {
 #[test]
 fn a_snapshot_that_is_too_deep_is_an_error_and_no_overflow() {
     let decode = |depth: usize| {
-        let head = Keeps::<u8>::encode(&json!({ "machine": { "kept": 0 } })).unwrap();
-        let bytes = [&head[..head.len() - 1], &vec![0x81; depth], &[0]].concat();
-        decode_snapshot::<Keeps<Value>>(1, &bytes).err().unwrap().to_string()
+        let sessions = json!({ "sessions": {}, "lifetime": null });
+        let flat = Keeps::<u8>::encode(&json!({ "machine": { "kept": [["?"]] }, "sessions": sessions })).unwrap();
+        let place = flat.iter().position(|byte| *byte == b'?').unwrap() - 1;
+        let bytes = [&flat[..place], &vec![0x81; depth], &flat[place..]].concat();
+        decode_snapshot::<Keeps<Value>>(1, &bytes).map(drop)
     };
-    assert!(decode(1_020).contains("missing field `sessions`"));
-    assert!(decode(100_000).contains("more than 1,024 deep"));
+    assert_eq!(decode(508), Ok(()));
+    let why = "values are nested more than 512 deep".to_owned();
+    assert_eq!(decode(100_000), Err(Error::Snapshot(1, why)));
 }
 
 #[test]

@@ -117,7 +117,15 @@ impl Service for KvServer {
     }
 
     fn settings(&self) -> &'static [Setting] {
-        &[SNAPSHOT_THRESHOLD, SNAPSHOT_TAIL, SNAPSHOT_CHUNK, EDITION, OMITS_FOUNDERS, DAMAGES_LOG, UPGRADES]
+        &[
+            SNAPSHOT_THRESHOLD,
+            SNAPSHOT_TAIL,
+            SNAPSHOT_CHUNK,
+            EDITION,
+            OMITS_FOUNDERS,
+            DAMAGES_LOG,
+            UPGRADES,
+        ]
     }
 
     /// A node waits half a second for a connection, and a client a third of one at each node that is silent. An old

@@ -12,18 +12,27 @@ use squall_tokio::sim::Host;
 use squall_tokio::time::{Duration, sleep, timeout};
 use std::io::{self, SeekFrom};
 
-pub(crate) const OMITS_FOUNDERS: Setting =
-    Setting::flag("omits_founders", false, "spares start late, and are told that all nodes are founders")
-        .cluster_wide()
-        .added_later();
-pub(crate) const DAMAGES_LOG: Setting =
-    Setting::flag("damages_log", false, "the end of n1's log is damaged before most of its starts")
-        .cluster_wide()
-        .added_later();
-pub(crate) const UPGRADES: Setting =
-    Setting::flag("upgrades", false, "a node starts with an old version if it can, and is upgraded within seconds")
-        .cluster_wide()
-        .added_later();
+pub(crate) const OMITS_FOUNDERS: Setting = Setting::flag(
+    "omits_founders",
+    false,
+    "spares start late, and are told that all nodes are founders",
+)
+.cluster_wide()
+.added_later();
+pub(crate) const DAMAGES_LOG: Setting = Setting::flag(
+    "damages_log",
+    false,
+    "the end of n1's log is damaged before most of its starts",
+)
+.cluster_wide()
+.added_later();
+pub(crate) const UPGRADES: Setting = Setting::flag(
+    "upgrades",
+    false,
+    "a node starts with an old version if it can, and is upgraded within seconds",
+)
+.cluster_wide()
+.added_later();
 
 pub(crate) const SITUATIONS: [Sometimes; 2] = [
     Sometimes {

@@ -1,8 +1,8 @@
 //! What stories show of the server's messages and state, and a property of that state.
 
-use raft_server::protocol::{Command, Request, Response};
 use raft_core::wire::{Decoder, Limits};
 use raft_core::{Body, Message, Role, Status};
+use raft_server::protocol::{Command, Request, Response};
 use serde::Serialize;
 use serde_json::{Value, json};
 use squall::prelude::*;

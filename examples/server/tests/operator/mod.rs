@@ -179,5 +179,8 @@ fn status_shows_a_node_that_is_down_and_logs_have_times() {
     assert_eq!(shape, "0000-00-00T00:00:00.000Z info: ");
     (1..=2).for_each(|id| cluster.kill(id));
     cluster.assert_refuses("status", "no node has told its status");
-    cluster.assert_refuses("serve --id 1 --data 1 --heartbeat 1s", "at most half of `--election-timeout`");
+    cluster.assert_refuses(
+        "serve --id 1 --data 1 --heartbeat 1s",
+        "at most half of `--election-timeout`",
+    );
 }

@@ -69,7 +69,10 @@ fn start_mixed() -> (Cluster, usize) {
 #[test]
 fn a_leader_refuses_what_a_running_member_cannot_read() {
     let (cluster, old) = start_mixed();
-    cluster.assert_refuses(URGENT, &format!("n{old} cannot read the command (this version has no field `urgent`)"));
+    cluster.assert_refuses(
+        URGENT,
+        &format!("n{old} cannot read the command (this version has no field `urgent`)"),
+    );
     cluster.assert_refuses(r#"command '{"do":"withdraw"}'"#, "unknown variant `withdraw`");
     // The new client sends `urgent: false`, which means nothing new.
     assert_eq!(cluster.ask(ISSUE), r#"{"ticket":1}"#);
