@@ -3,6 +3,8 @@
 use super::{Cluster, list_followers, start_one, start_three};
 use serde_json::Value;
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
 
 /// Starts node 1 as a cluster of its own, with one value.
 fn start_first_of_three() -> Cluster {
@@ -183,4 +185,22 @@ fn status_shows_a_node_that_is_down_and_logs_have_times() {
         "serve --id 1 --data 1 --heartbeat 1s",
         "at most half of `--election-timeout`",
     );
+}
+
+#[test]
+fn new_nodes_leave_the_founding_to_an_older_server() {
+    let mut cluster = Cluster::new(3);
+    let older = TcpListener::bind(("127.0.0.1", cluster.ports[0])).unwrap();
+    let address = older.local_addr().unwrap();
+    std::thread::spawn(move || {
+        for stream in older.incoming() {
+            let mut stream = BufReader::new(stream.unwrap());
+            _ = stream.skip_until(b'\n');
+            let roster = format!(r#"{{"id":1,"nodes":{{"1":{{"address":"{address}","disk":7}}}}}}"#);
+            _ = writeln!(stream.get_mut(), "{roster}");
+        }
+    });
+    (2..=3).for_each(|id| cluster.start(id, ""));
+    let status = cluster.wait_for_status(|status| (1..3).all(|at| status["nodes"][at]["role"] == "follower"));
+    assert_eq!(status["nodes"][1]["member"], "no");
 }

@@ -17,7 +17,8 @@ const SILENCE_MAX: u64 = 5_000_000_000;
 
 #[derive(Default)]
 pub(super) struct Changes {
-    queue: VecDeque<(RequestId, Members)>,
+    /// Each with the time at which it came.
+    queue: VecDeque<(RequestId, Members, Time)>,
     /// The change that is held up by silent nodes, with the first and the last time that it was.
     stalled: Option<(Members, Time, Time)>,
 }
@@ -42,20 +43,20 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
                 "this node has no address of {stranger}: start {stranger} with all addresses, and try again"
             ));
         }
-        self.changes.queue.push_back((id, members));
+        self.changes.queue.push_back((id, members, self.now()));
         Ok(())
     }
 
     /// Takes the next step of the oldest change that somebody still waits for.
     pub(super) fn change_members(&mut self) {
-        while let Some((id, members)) = self.changes.queue.front().cloned() {
+        while let Some((id, members, asked)) = self.changes.queue.front().cloned() {
             let has_left = self.waiting.get(&id).is_none_or(|waiting| waiting.client.is_closed());
             if has_left || self.raft().role() != Role::Leader {
                 self.changes.queue.pop_front();
                 self.send_to_leader(id);
                 continue;
             }
-            match self.find_step(&members) {
+            match self.find_step(&members, asked) {
                 Step::Wait => {}
                 Step::WaitFor(silent) => self.give_up_if_due(members, &silent),
                 Step::AddLearners(members) => {
@@ -73,7 +74,7 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
         }
     }
 
-    fn find_step(&self, wanted: &Members) -> Step {
+    fn find_step(&self, wanted: &Members, asked: Time) -> Step {
         let raft = self.raft();
         let (index, current) = raft.configuration();
         if current.is_joint() || index > raft.commit_index() {
@@ -92,21 +93,31 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
                 learners: kept.chain(&new).copied().collect(),
             });
         }
+        let is_blocked_by =
+            |nodes: &[NodeId]| 2 * nodes.len() >= wanted.voters.len() || nodes.iter().any(|id| new.contains(id));
         let mut silent = wanted.voters.clone();
         silent.retain(|id| !self.is_answering(*id));
-        if 2 * silent.len() >= wanted.voters.len() || silent.iter().any(|id| new.contains(id)) {
+        if is_blocked_by(&silent) {
             return Step::WaitFor(silent);
         }
-        // In a short log, even a node that has nothing is within the lag.
-        let needed = index.max(raft.log().last_index().saturating_sub(raft.config().max_promotion_lag));
-        let behind = raft.peers().iter().filter(|peer| peer.match_index() < needed);
-        let mut unready = silent;
-        unready.extend(behind.map(|peer| peer.id).filter(|id| self.is_answering(*id)));
-        unready.retain(|id| wanted.voters.contains(id));
-        if 2 * unready.len() >= wanted.voters.len() || unready.iter().any(|id| new.contains(id)) {
+        let mut unready = wanted.voters.clone();
+        unready.retain(|id| silent.contains(id) || !self.is_ready_to_vote(*id, asked));
+        if is_blocked_by(&unready) {
             return Step::Wait;
         }
         Step::Finish
+    }
+
+    /// Whether a member has caught up, and has answered since `asked`: it may have been stopped just before that.
+    fn is_ready_to_vote(&self, node: NodeId, asked: Time) -> bool {
+        let raft = self.raft();
+        let Some(peer) = raft.peers().iter().find(|peer| peer.id == node) else {
+            return node == raft.config().id;
+        };
+        // In a short log, even a node that has nothing is within the lag.
+        let (configured, _) = raft.configuration();
+        let needed = configured.max(raft.log().last_index().saturating_sub(raft.config().max_promotion_lag));
+        peer.match_index() >= needed && self.heard.get(&node).is_some_and(|heard| *heard >= asked)
     }
 
     /// A client asks again and again on new connections, so the time is kept for the change and not for a request.
@@ -124,11 +135,11 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
             "the voters stay as they are, since no answer comes from {}: see `status`, and try again",
             names.join(" or ")
         );
-        for (id, queued) in std::mem::take(&mut self.changes.queue) {
+        for (id, queued, asked) in std::mem::take(&mut self.changes.queue) {
             if queued == members {
                 self.answer_plainly(id, Response::Refused(why.clone()));
             } else {
-                self.changes.queue.push_back((id, queued));
+                self.changes.queue.push_back((id, queued, asked));
             }
         }
     }

@@ -47,7 +47,9 @@ pub(super) fn judge(ours: &Roster, theirs: &Roster) -> Verdict {
         return Verdict::Foreign;
     }
     let (Some(our), Some(their)) = (&ours.cluster, &theirs.cluster) else {
-        return Verdict::Member;
+        // An older server does not say whether it has a cluster. If it has none, it can found this one itself.
+        let might_have_one = !is_founded && ours.founders().contains(&theirs.id);
+        return if might_have_one { Verdict::Join } else { Verdict::Member };
     };
     let may_have_guessed =
         (our.is_inherited && their.is_inherited) || is_related && (our.is_inherited || their.is_inherited);
@@ -69,10 +71,18 @@ fn agree(ours: &Roster, theirs: &Roster, node: NodeId) -> Option<bool> {
     Some(ours.nodes.get(&node)?.disk == theirs.nodes.get(&node)?.disk)
 }
 
-/// Of two nodes that have founded nothing, the one with fewer founders wins: it need not wait for the other.
 fn yields(cluster: &Cluster, to: &Cluster) -> bool {
-    let is_part = !to.founders.is_empty() && to.founders.iter().all(|node| cluster.founders.contains(node));
-    !cluster.is_founded && (to.is_founded || cluster.founders.is_empty() || is_part)
+    if cluster.is_founded {
+        return false;
+    }
+    if to.is_founded || *to == Cluster::of_older_server() {
+        return true;
+    }
+    if cluster.founders.is_empty() {
+        return *cluster != Cluster::of_older_server();
+    }
+    // Of two nodes that have founded nothing, the one with fewer founders wins: it need not wait for the other.
+    !to.founders.is_empty() && to.founders.iter().all(|node| cluster.founders.contains(node))
 }
 
 fn is_later_founder(ours: &Roster, theirs: &Roster) -> bool {

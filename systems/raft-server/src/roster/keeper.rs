@@ -125,7 +125,7 @@ impl Keeper {
     }
 
     fn join(&self, other: Roster) -> Cluster {
-        if !self.roster.founders().is_empty() {
+        if !self.roster.founders().is_empty() && !other.founders().is_empty() {
             let (ours, theirs) = (list(self.roster.founders()), list(other.founders()));
             log::warn!(
                 "{} was told to found a cluster of {ours}, but {} has one that began with {theirs}. It joins that one",
@@ -136,7 +136,7 @@ impl Keeper {
         // It is bound only once it has met that node again, and so knows the cluster's disks.
         Cluster {
             is_founded: false,
-            ..other.cluster.unwrap_or_default()
+            ..other.cluster.unwrap_or_else(Cluster::of_older_server)
         }
     }
 

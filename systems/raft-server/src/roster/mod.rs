@@ -64,6 +64,14 @@ impl Cluster {
         }
     }
 
+    /// Returns the cluster of a node that leaves it to a server of release 99978be to add it, or to found one.
+    fn of_older_server() -> Self {
+        Self {
+            is_inherited: true,
+            ..Self::default()
+        }
+    }
+
     /// Returns the cluster of a node that has a past, but no record of how that began.
     fn inherit(state: &DurableState, intended: Self) -> Self {
         let logged = state.entries.iter().find_map(|entry| match &entry.content {
