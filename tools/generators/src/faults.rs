@@ -80,8 +80,9 @@ pub fn file() -> String {
         The faults that can be injected, by class. `squall list faults` says the same. A fault is counted only when it has an\n\
         effect. In brackets: the kind of value, and the default; every setting is described in full by\n\
         `squall list settings` and `squall schema scenario`.\n\n\
-        A sweep of the scenarios in the last column fails when the class never fires in it (`[expect] fired`); `swarm` names all\n\
-        but `impaired-link`. This file is written by `cargo run -p squall-generators -- faults`, and a test compares the two.\n\n\
+        A sweep of the scenarios in the last column is inconclusive if the class never fires in it (`[expect] fired`); `swarm`\n\
+        names all but `impaired-link`. This file is written by `cargo run -p squall-generators -- faults`, and a test compares\n\
+        the two.\n\n\
         | class | what is counted | what sets it off | shown by the test | must fire in |\n|---|---|---|---|---|\n"
         .to_owned();
     for class in FaultClass::ALL {

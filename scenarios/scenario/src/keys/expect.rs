@@ -94,7 +94,7 @@ pub(super) fn declare_generic(keys: &mut Keys<'_>, scenario: &mut Scenario) -> R
     keys.key(
         "generic",
         "whether the scenario is meant for any system; if so, a fault that never has an effect is reported, but does \
-         not fail the sweep",
+         not make the sweep inconclusive",
     )
     .added_later()
     .flag(&mut scenario.settings.extensions.is_generic, false)

@@ -1,6 +1,7 @@
 //! One life of a node in a process of its own, for which this module is the kernel.
 //!
-//! The process runs the real Tokio, `std` and C library, and is stopped at each system call (`squall_libc::tracer`).
+//! The process runs the real Tokio, `std` and C library, and is stopped at its system calls (`squall_libc::tracer`).
+//! Only those that concern nothing but the process itself, such as its memory and its signal handlers, pass unseen.
 //! All state is on this side, and one thread of the process runs at a time, so the real machine decides nothing. A call
 //! that is not known here is refused, and only reading the real machine's libraries and the like is left to Linux.
 //!
