@@ -104,11 +104,14 @@ impl Report<'_> {
                 .map(|mutant| self.trials.of(mutant, view).micros)
                 .sum::<u64>()
         };
-        text += &row("CPU seconds", &|view| (spent(view) / 1_000_000).to_string());
+        text += &row("CPU seconds", &|view| match spent(view) / 1_000_000 {
+            0 => "under 1".to_owned(),
+            seconds => seconds.to_string(),
+        });
         let runs = self.trials.baseline.runs();
         let seconds = runs.values().map(|run| run.micros).sum::<u64>() / 1_000_000;
         text + &format!(
-            "\nThe baseline took another {seconds} CPU seconds for {} runs.\n",
+            "\nThe mutants were compared with {} runs of the unchanged code, which took {seconds} CPU seconds more.\n",
             runs.len()
         )
     }
