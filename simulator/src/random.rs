@@ -125,6 +125,24 @@ impl Stream {
         }
     }
 
+    /// Returns the stream's key and how many words it has given, for [`at_position`](Self::at_position). The count
+    /// stops at `u32::MAX`, which bounds the time that a stored position can cost.
+    #[doc(hidden)]
+    pub fn position(&self) -> ([u8; 32], u32) {
+        let (key, words) = self.generator.position();
+        (key, u32::try_from(words).unwrap_or(u32::MAX))
+    }
+
+    /// Creates a stream that draws what another drew after its [`position`](Self::position) was this. It has no tape.
+    #[doc(hidden)]
+    pub fn at_position(key: [u8; 32], words: u32) -> Self {
+        let mut generator = Generator::new(key);
+        for _ in 0..words {
+            generator.next_u64();
+        }
+        Self { generator, tape: None }
+    }
+
     /// Sets the source of this stream's decisions and their initial subject.
     pub(crate) fn taped(mut self, chance: &DecisionSource, topic: Topic, scope: DecisionScope) -> Self {
         self.tape = Tape::new(chance, Subject { topic, scope });

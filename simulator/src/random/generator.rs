@@ -1,7 +1,7 @@
 //! ChaCha8, read a block at a time, so that a draw is a comparison and a load that can be inlined anywhere.
 
 use super::Ratio;
-use rand_chacha::ChaCha8Core;
+use rand_chacha::{ChaCha8Core, ChaCha8Rng};
 use rand_core::SeedableRng;
 use rand_core::block::Generator as _;
 
@@ -23,6 +23,14 @@ impl Generator {
             next: WORDS,
             chacha: ChaCha8Core::from_seed(key),
         }
+    }
+
+    /// Returns the key, and how many words have been drawn.
+    pub fn position(&self) -> ([u8; 32], u128) {
+        let library = ChaCha8Rng::from(self.chacha.clone());
+        // The library counts halves of words, up to the end of the block that it has last generated.
+        let unread = (WORDS - self.next) as u128;
+        (library.get_seed(), library.get_word_pos() / 2 - unread)
     }
 
     #[inline(always)]
@@ -88,7 +96,6 @@ impl Generator {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rand_chacha::ChaCha8Rng;
     use rand_core::Rng;
 
     #[test]
@@ -97,6 +104,15 @@ mod tests {
         let mut library = ChaCha8Rng::from_seed([7; 32]);
         for _ in 0..3 * WORDS {
             assert_eq!(ours.next_u64(), library.next_u64());
+        }
+    }
+
+    #[test]
+    fn the_position_counts_the_words_across_blocks() {
+        let mut generator = Generator::new([7; 32]);
+        for words in 0..3 * WORDS as u128 {
+            assert_eq!(generator.position(), ([7; 32], words));
+            generator.next_u64();
         }
     }
 }

@@ -29,6 +29,7 @@ pub struct Commands<S, C, R> {
     reads: Option<Arc<Question<C, bool>>>,
     pub(super) final_reads: Option<Arc<FinalReads<C, R>>>,
     pub(super) retries: bool,
+    pub(super) objects: Option<Arc<Question<C, Option<String>>>>,
 }
 
 impl<S, C, R> Commands<S, C, R> {
@@ -47,6 +48,7 @@ impl<S, C, R> Commands<S, C, R> {
             reads: None,
             final_reads: None,
             retries: false,
+            objects: None,
         }
     }
 
@@ -84,6 +86,15 @@ impl<S, C, R> Commands<S, C, R> {
         self
     }
 
+    /// Has `objects` look at each command as it is drawn. What it says reaches the nodes through
+    /// [`objection`](super::objection()).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn objecting(mut self, objects: impl Fn(&C) -> Option<String> + Send + Sync + 'static) -> Self {
+        self.objects = Some(Arc::new(objects));
+        self
+    }
+
     pub(super) fn is_read(&self, command: &C) -> bool {
         self.reads.as_ref().is_some_and(|is_read| is_read(command))
     }
@@ -115,6 +126,7 @@ impl<S, C, R> Clone for Commands<S, C, R> {
             reads: self.reads.clone(),
             final_reads: self.final_reads.clone(),
             retries: self.retries,
+            objects: self.objects.clone(),
         }
     }
 }
@@ -144,6 +156,11 @@ pub(super) fn to_operation<C: Serialize + Debug>(command: &C) -> serde_json::Res
         json: &json::encode(command)?,
     };
     Ok(carried.to_operation())
+}
+
+/// Like [`to_operation`], within a run.
+pub(super) fn encode_command<C: Serialize + Debug>(command: &C) -> Operation {
+    to_operation(command).unwrap_or_else(|error| give_up_on(&name(command), &error))
 }
 
 /// Ends the run without a verdict, because serde cannot handle a command. That says nothing about the system.

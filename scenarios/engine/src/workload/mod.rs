@@ -49,6 +49,7 @@
 //
 // - `json` encodes commands and replies, and `commands` is the builder.
 // - `script` is what one client does, and `past` what it remembers. `last` chooses its commands after the faults.
+//   `objection` carries what a system has against a command as it was drawn.
 // - `bridge` is what the run sees of all that.
 // - `calls` is a history. `check` judges one: it tries a `guess` and then the checker's search, both on numbered
 //   `states`. `explain` words a violation.
@@ -61,6 +62,7 @@ mod explain;
 mod guess;
 mod json;
 mod last;
+mod objection;
 mod past;
 mod script;
 mod states;
@@ -94,6 +96,12 @@ pub fn command<C: DeserializeOwned>(operation: &Operation) -> Option<C> {
             std::any::type_name::<C>()
         ),
     }
+}
+
+/// Returns what the function of [`Commands::objecting`] has said of the command in `operation`, if anything.
+#[doc(hidden)]
+pub fn objection(operation: &Operation) -> Option<String> {
+    Some(objection::Objection::of(operation)?.words)
 }
 
 /// Returns the [`Reply`] that gives a client the result of its command.

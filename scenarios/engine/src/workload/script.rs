@@ -1,6 +1,7 @@
 //! One client of the user's commands: it draws them, remembers their replies, and shows both in the trace.
 
-use super::commands::{Commands, Draw, give_up_on, name, to_operation};
+use super::commands::{Commands, Draw, encode_command, give_up_on};
+use super::objection::{Objection, draw_operation};
 use super::past::Past;
 use super::{json, last};
 use serde::Serialize;
@@ -42,10 +43,6 @@ pub(super) fn decode_command<C: DeserializeOwned>(operation: &Operation) -> C {
     json::decode(carried(operation).json).unwrap_or_else(|error| give_up_on(&operation.to_string(), &error))
 }
 
-fn encode_command<C: Serialize + Debug>(command: &C) -> Operation {
-    to_operation(command).unwrap_or_else(|error| give_up_on(&name(command), &error))
-}
-
 impl<S, C, R> OwnScript for Script<S, C, R>
 where
     S: 'static,
@@ -53,7 +50,14 @@ where
     R: Clone + DeserializeOwned + Send + Sync + 'static,
 {
     fn draw(&mut self, stream: &mut Stream) -> Operation {
-        encode_command(&(self.draw)(stream, &self.past))
+        draw_operation(&self.commands, &*self.draw, stream, &self.past)
+    }
+
+    fn renew(&self, stored: &Operation) -> Operation {
+        match Objection::of(stored) {
+            Some(objection) => draw_operation(&self.commands, &*self.draw, &mut objection.rewind(), &self.past),
+            None => stored.clone(),
+        }
     }
 
     fn note_invoked(&mut self, operation: &Operation) {

@@ -14,6 +14,8 @@ pub const MAP: &str = "$map";
 pub const NUMBER: &str = "$number";
 /// See [`MAP`].
 pub const SOME: &str = "$some";
+/// The only key of an object that has a command in its field `command`. The engine's `workload::objection` writes it.
+pub const OBJECTION: &str = "$objection";
 
 /// A command that an operation carries.
 #[derive(Clone, Copy, Debug)]
@@ -103,6 +105,7 @@ fn simplify(value: &Value) -> Value {
     for (key, inner) in fields {
         match (key.as_str(), inner) {
             (NUMBER, _) => return inner.clone(),
+            (OBJECTION, _) => return simplify(&inner["command"]),
             (SOME, _) => _ = simple.insert("Some".to_owned(), simplify(inner)),
             (MAP, Value::Array(pairs)) => {
                 for pair in pairs {

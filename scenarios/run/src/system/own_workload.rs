@@ -128,6 +128,11 @@ pub trait OwnScript: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
     /// Draws an operation of the fault phase. A capsule has those written down, so this may never be called.
     fn draw(&mut self, stream: &mut Stream) -> Operation;
 
+    /// Returns the operation to send in place of one that a capsule has stored.
+    fn renew(&self, stored: &Operation) -> Operation {
+        stored.clone()
+    }
+
     /// Learns of an operation that the client begins, whether it was drawn or stored.
     fn note_invoked(&mut self, _operation: &Operation) {}
 

@@ -407,7 +407,10 @@ impl Client {
     fn draw<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
         if let Some(given) = &self.config.given {
             let task = given.tasks.get(self.started as usize)?;
-            return Some(task.operation.clone());
+            return Some(match &self.own {
+                Some(own) => own.script.renew(&task.operation),
+                None => task.operation.clone(),
+            });
         }
         if self.started >= self.config.operations {
             return None;

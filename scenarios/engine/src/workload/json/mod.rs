@@ -15,7 +15,7 @@ mod write;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Error, Value};
-use squall_run::operation::carried::{MAP, NUMBER, SOME};
+use squall_run::operation::carried::{MAP, NUMBER, OBJECTION, SOME};
 
 pub(super) fn encode<T: Serialize>(value: &T) -> Result<String, Error> {
     Ok(value.serialize(write::Writer)?.to_string())
@@ -27,7 +27,12 @@ pub(super) fn decode<T: DeserializeOwned>(text: &str) -> Result<T, Error> {
 
 /// Is not generic, so that no user's crate compiles the parser again.
 fn parse(text: &str) -> Result<Value, Error> {
-    serde_json::from_str(text)
+    let value = serde_json::from_str(text)?;
+    Ok(match find_only_field(&value) {
+        // An objection is no part of the command that it wraps.
+        Some((OBJECTION, objection)) => objection["command"].clone(),
+        _ => value,
+    })
 }
 
 /// Returns the key and the value of an object that has only one.
