@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `linearizable` | the clients' replies are those of one machine that executes each command once |
 //! | `snapshot-complete` | a snapshot decodes to the live state |
+//! | `encoding-complete` | each command, query and reply decodes to what was encoded |
 //! | `replicas-agree` | replicas give equal replies, and are equal after the same entry |
 //! | each of your [invariants](Simulation::invariant) | it is true after each command |
 //! | `recovers`, and the properties of logs | the cluster serves again after the faults, and Raft keeps its promises |

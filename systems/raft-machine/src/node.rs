@@ -3,6 +3,7 @@
 use crate::blame::raise_panic;
 use crate::checks::agreement::Deed;
 use crate::checks::audit::{Audit, Invariant};
+use crate::checks::encoding::check_reply;
 use crate::disk::{self, Writes};
 use crate::machine::Simulated;
 use crate::message::RaftMessage;
@@ -17,6 +18,7 @@ use squall::operation::Reply;
 use squall::panics::caught;
 use squall::simulator::{ClientId, Context, DiskError, DiskImage, LocalTime, NodeId, Process, SyncToken};
 use squall::system::Watched;
+use squall::workload;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -147,6 +149,11 @@ impl<M: Simulated> Process for Node<M> {
             self.replica.campaign(now(ctx));
             return self.carry_out(ctx);
         };
+        // The request has been encoded on its way here, so only its client could tell whether that has changed it.
+        if let Some(how) = workload::objection(&request.operation) {
+            let is_query = matches!(asked, replica::Request::Query(_));
+            self.audit.note_changed(if is_query { "query" } else { "command" }, how);
+        }
         let id = RequestId(self.next_request);
         self.next_request += 1;
         let mut query = None;
@@ -255,6 +262,11 @@ impl<M: Simulated> Node<M> {
             let index = *index;
             self.report.book.note(Observation::ReadServed { read: id.0, index });
             self.deeds.push(Deed::Answered(query));
+        }
+        if let replica::Response::Reply { reply, .. } = &response
+            && let Some(how) = check_reply::<M>(reply)
+        {
+            self.audit.note_changed("reply", how);
         }
         let reply = waiting.request.read_response(response);
         self.reply(waiting.client, &waiting.request, reply, ctx);

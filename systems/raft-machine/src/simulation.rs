@@ -1,6 +1,7 @@
 //! The builder with which a user describes the simulation of a machine.
 
 use crate::checks::audit::Invariant;
+use crate::checks::encoding::check_request;
 use crate::machine::{Past, Request, Simulated};
 use crate::system::MachineSystem;
 use squall::Registered;
@@ -55,7 +56,8 @@ fn describe_model<M: Simulated>() -> Commands<M, Request<M>, M::Reply> {
         Request::<M>::Command(command) => machine.apply(command),
         Request::Query(query) => machine.query(query),
     });
-    commands.reads(|request| matches!(request, Request::Query(_))).retries()
+    let commands = commands.reads(|request| matches!(request, Request::Query(_)));
+    commands.retries().objecting(check_request)
 }
 
 impl<M: Simulated> From<Simulation<M>> for Registered {

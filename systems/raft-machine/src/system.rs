@@ -2,6 +2,7 @@
 
 use crate::checks::agreement::{Agreement, REPLICAS_AGREE};
 use crate::checks::audit::{Invariant, SNAPSHOT_COMPLETE};
+use crate::checks::encoding::ENCODING_COMPLETE;
 use crate::disk::{FOUNDED_AT, Writes};
 use crate::machine::Simulated;
 use crate::node::{Node, NodeConfig};
@@ -124,6 +125,10 @@ impl<M: Simulated> System for MachineSystem<M> {
         let mut properties = vec![
             audited(SNAPSHOT_COMPLETE, "a snapshot of the machine decodes to its live state"),
             agreement.watching(|node: &Node<M>| &node.deeds),
+            audited(
+                ENCODING_COMPLETE,
+                "each command, query and reply decodes to what was encoded",
+            ),
         ];
         for invariant in &self.invariants {
             properties.push(audited(

@@ -4,6 +4,7 @@
 //! itself, and keeps the first violation for a property to report.
 
 use super::difference::{describe, is_same, show_state};
+use super::encoding::ENCODING_COMPLETE;
 use super::name_entry;
 use crate::machine::Simulated;
 use raft_core::replica::decode_snapshot;
@@ -91,6 +92,11 @@ impl<M: Simulated> Audit<M> {
     /// Notes that the replica has stopped, because something that it has encoded does not decode.
     pub(crate) fn note_undecodable(&mut self, why: String) {
         self.keep(SNAPSHOT_COMPLETE, Broken::new("undecodable", why));
+    }
+
+    /// Notes that a command, a query or a reply does not survive its encoding. `rule` says which of the three.
+    pub(crate) fn note_changed(&mut self, rule: &'static str, how: String) {
+        self.keep(ENCODING_COMPLETE, Broken::new(rule, how));
     }
 
     fn compare(&mut self, live: &M, decoded: Result<M, String>, moment: impl Fn() -> String) {

@@ -16,7 +16,12 @@ const STATE_SHOWN_MAX: usize = 2_000;
 /// Returns whether two values are equal. A value with a NaN is not even equal to itself, so then `Debug` decides.
 #[expect(clippy::eq_op, reason = "that is how a NaN shows")]
 pub(super) fn is_same<T: PartialEq + Debug>(one: &T, other: &T) -> bool {
-    one == other || (one != one && sort(&format!("{one:?}")) == sort(&format!("{other:?}")))
+    one == other || (one != one && is_printed_alike(one, other))
+}
+
+/// Returns whether `Debug` shows no difference but the order of maps and sets.
+pub(super) fn is_printed_alike<T: Debug>(one: &T, other: &T) -> bool {
+    sort(&format!("{one:?}")) == sort(&format!("{other:?}"))
 }
 
 /// Says how two values differ, as in "`orders[7].paid` is true in n1 and false in n2". Each comes with its place.

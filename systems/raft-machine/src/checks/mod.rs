@@ -2,10 +2,12 @@
 //!
 //! [`audit`] looks at one replica between two entries: at its snapshot, and at the user's invariants. [`agreement`]
 //! compares replicas. Both look less often as the state grows, so that their cost for each entry stays bounded.
+//! [`encoding`] looks at each request and reply.
 
 pub(crate) mod agreement;
 pub(crate) mod audit;
 mod difference;
+pub(crate) mod encoding;
 
 pub(crate) use difference::show;
 

@@ -5,19 +5,25 @@ extern crate squall as squall_engine;
 
 #[path = "../../../../squall/tests/support/claims.rs"]
 mod claims;
+mod encoding;
 mod pool;
+mod terms;
 
 use pool::{Command, Pool, Query, system};
 use raft_machine::{Request, Simulation};
 use squall::Registered;
 use squall::run::{RunOptions, RunReport, run};
+use squall::scenario::Scenario;
 use squall::verdict::{Failure, FailureKind};
 
-fn run_in(system: Registered, scenario: &str, seed: u64) -> RunReport {
+fn read_scenario(system: Registered, name: &str) -> Scenario {
     let info = system.info();
-    let text = info.scenario(scenario).unwrap().text;
-    let scenario = squall::scenario::parse(scenario, text, &[], &info.known).unwrap();
-    run(&scenario, seed, RunOptions::default())
+    let text = info.scenario(name).unwrap().text;
+    squall::scenario::parse(name, text, &[], &info.known).unwrap()
+}
+
+fn run_in(system: Registered, scenario: &str, seed: u64) -> RunReport {
+    run(&read_scenario(system, scenario), seed, RunOptions::default())
 }
 
 /// Returns the failure of a system's first run, which needs no fault.
@@ -131,8 +137,7 @@ fn an_invariant_must_hold_of_the_new_machine() {
 #[test]
 fn a_trace_has_wide_numbers_without_their_encoding() {
     let simulation = Simulation::<Pool>::new("wide", |_, _| Request::Query(Query::Echo(u128::MAX)));
-    let info = Registered::from(simulation).info();
-    let scenario = squall::scenario::parse("calm", info.scenario("calm").unwrap().text, &[], &info.known).unwrap();
+    let scenario = read_scenario(simulation.into(), "calm");
     let options = RunOptions {
         trace: true,
         ..RunOptions::default()

@@ -4,6 +4,7 @@
 
 #![expect(clippy::disallowed_types, reason = "users have these")]
 
+use crate::terms::{Terms, Unreadable};
 use raft_machine::{Machine, Past, Request, Simulation, Stream};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
@@ -32,6 +33,9 @@ pub enum Command {
     Tag(HashSet<u64>),
     /// Makes the state large.
     Pad,
+    /// These are mistakes only with some terms.
+    Offer(Terms),
+    Extend(u64),
     // The mistakes.
     RenewUnsaved(u64),
     StampWithClock(u64),
@@ -45,7 +49,11 @@ pub enum Query {
     Tags,
     Count,
     Echo(u128),
+    /// These are mistakes only with some terms.
+    Quote(Terms),
+    TermsFor(u64),
     // The mistakes.
+    Code,
     AnyLease,
     Implode,
 }
@@ -58,6 +66,8 @@ pub enum Reply {
     Number(Option<u64>),
     Tags(HashSet<u64>),
     Echo(u128),
+    Terms(Terms),
+    Code(Unreadable),
 }
 
 impl Machine for Pool {
@@ -77,6 +87,8 @@ impl Machine for Pool {
             Command::Release(id) => return self.leases.remove(&id).map_or(Reply::Refused, |_| Reply::Done),
             Command::Tag(tags) => self.tags = &self.tags ^ &tags,
             Command::Pad => self.padding.push("x".repeat(200)),
+            Command::Offer(_) => {}
+            Command::Extend(seconds) => return self.query(Query::TermsFor(seconds)),
             Command::RenewUnsaved(id) => {
                 self.leases.entry(id).and_modify(|lease| lease.renewals += 1);
             }
@@ -98,6 +110,12 @@ impl Machine for Pool {
             Query::Tags => Reply::Tags(self.tags.clone()),
             Query::Count => Reply::Number(Some(self.leases.len() as u64)),
             Query::Echo(number) => Reply::Echo(number),
+            Query::Quote(_) => Reply::Done,
+            Query::TermsFor(seconds) => Reply::Terms(Terms {
+                seconds,
+                ..Terms::default()
+            }),
+            Query::Code => Reply::Code(Unreadable::Old),
             Query::AnyLease => Reply::Number(self.leases.keys().next().copied()),
             Query::Implode => panic!("bang"),
         }
