@@ -3,8 +3,10 @@
 use crate::machine::{self, Simulated};
 use crate::report::in_world;
 use raft_core::{Members, NodeId, Raft, Refusal, replica};
+use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
-use squall::operation::{Operation, Reply, carried};
+use squall::operation::carried::{self, Carried};
+use squall::operation::{Operation, Reply};
 use squall::panics::raise;
 use squall::simulator::{Payload, Stamp};
 use squall::verdict::{Failure, FailureKind};
@@ -15,7 +17,7 @@ use squall::workload;
 pub(crate) struct Request {
     pub session: u32,
     pub sequence: u64,
-    #[serde(serialize_with = "in_words")]
+    #[serde(serialize_with = "show_operation")]
     pub operation: Operation,
 }
 
@@ -29,14 +31,24 @@ pub(crate) struct Response {
     pub applied: u64,
 }
 
-fn in_words<S: Serializer>(value: &impl std::fmt::Display, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_str(value)
+// The user's values are JSON inside a text. A trace gets them as the values that they are, in the form that they have
+// in the clients' own events, so that a story can shorten their long parts and keep the rest.
+
+fn show_operation<S: Serializer>(operation: &Operation, serializer: S) -> Result<S::Ok, S::Error> {
+    let Some(command) = Carried::of(operation) else {
+        return operation.serialize(serializer);
+    };
+    let mut fields = serializer.serialize_map(None)?;
+    fields.serialize_entry("op", command.name)?;
+    if let Some(arguments) = command.find_arguments() {
+        fields.serialize_entry("value", &arguments)?;
+    }
+    fields.end()
 }
 
 fn show_reply<S: Serializer>(reply: &Reply, serializer: S) -> Result<S::Ok, S::Error> {
     match reply {
-        // This is JSON, whose quotes a story would escape.
-        Reply::Value { value } => serializer.serialize_str(&carried::show(value).to_string().replace('"', "")),
+        Reply::Value { value } => serializer.collect_map([("own-reply", carried::show(value))]),
         _ => reply.serialize(serializer),
     }
 }

@@ -4,7 +4,8 @@
 //! its own hashers and reads the clock at its own moment. Three nodes often pick the same key of a small hash map by
 //! chance, and a dozen witnesses hardly ever do. So a run fails at the same entry each time, and can be shrunk.
 
-use super::difference::{is_same, name_field, show};
+use super::difference::{is_same, name_field};
+use super::show::show;
 use crate::machine::Simulated;
 use raft_core::replica::decode_command;
 use raft_core::{Entry, Index};

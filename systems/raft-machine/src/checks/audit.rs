@@ -3,9 +3,10 @@
 //! A property sees a node only after an event, in which it may apply many entries. So the node makes these checks
 //! itself, and keeps the first violation for a property to report.
 
-use super::difference::{describe, is_same, show_state};
+use super::difference::{describe, is_same};
 use super::encoding::ENCODING_COMPLETE;
 use super::name_entry;
+use super::show::show_state;
 use crate::machine::Simulated;
 use raft_core::replica::decode_snapshot;
 use raft_core::{Entry, Index};

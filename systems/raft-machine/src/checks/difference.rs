@@ -3,15 +3,13 @@
 //! It reads what `Debug` prints, because a field that serde skips is missing from every serialised form. What stands
 //! in braces has no order, so two equal hash maps do not differ. It runs only once `PartialEq` has found a difference.
 
-use std::collections::{BTreeMap, BTreeSet};
+use super::printed::{Compound, find_outermost, sort};
+use super::show::{contrast, shorten};
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 /// The most fields that a message names.
 const FIELDS_MAX: usize = 3;
-/// The most characters that a message shows of a value.
-const SHOWN_MAX: usize = 120;
-/// The same for a whole state, in which the reader must find what is wrong.
-const STATE_SHOWN_MAX: usize = 2_000;
 
 /// Returns whether two values are equal. A value with a NaN is not even equal to itself, so then `Debug` decides.
 #[expect(clippy::eq_op, reason = "that is how a NaN shows")]
@@ -58,27 +56,6 @@ pub(super) fn name_field<T: Debug>(one: &T, other: &T) -> String {
     }
 }
 
-/// Returns what `Debug` prints, cut to a length that fits a message.
-pub(crate) fn show(value: &impl Debug) -> String {
-    shorten(&sort(&format!("{value:?}")))
-}
-
-/// Like [`show`], for a machine's whole state.
-pub(super) fn show_state(machine: &impl Debug) -> String {
-    cut(&sort(&format!("{machine:?}")), STATE_SHOWN_MAX)
-}
-
-fn shorten(text: &str) -> String {
-    cut(text, SHOWN_MAX)
-}
-
-fn cut(text: &str, length: usize) -> String {
-    match text.char_indices().nth(length) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
-}
-
 struct Difference {
     path: String,
     one: String,
@@ -101,109 +78,8 @@ fn compare(path: String, one: &str, other: &str, found: &mut Vec<Difference>) {
         }
         return;
     }
-    let one = shorten(&sort(one));
-    let other = shorten(&sort(other));
+    let (one, other) = contrast(&sort(one), &sort(other));
     found.push(Difference { path, one, other });
-}
-
-/// Returns the text with the items of all maps and sets in order.
-fn sort(text: &str) -> String {
-    if let Some((key, value)) = split_key(text) {
-        return format!("{}: {}", sort(key), sort(value));
-    }
-    let Some(Compound { name, bracket, parts }) = Compound::parse(text) else {
-        return text.to_owned();
-    };
-    let mut parts: Vec<String> = parts.into_iter().map(sort).collect();
-    if bracket == '{' && name.is_empty() {
-        parts.sort();
-    }
-    let parts = parts.join(", ");
-    match bracket {
-        '(' => format!("{name}({parts})"),
-        '[' => format!("{name}[{parts}]"),
-        _ if name.is_empty() => format!("{{{parts}}}"),
-        _ => format!("{name}{{ {parts} }}"),
-    }
-}
-
-/// A struct, a variant, a tuple, a list, a map or a set.
-struct Compound<'a> {
-    /// What stands before the bracket. Only structs and variants have a name.
-    name: &'a str,
-    bracket: char,
-    parts: Vec<&'a str>,
-}
-
-impl<'a> Compound<'a> {
-    fn parse(text: &'a str) -> Option<Self> {
-        let (open, bracket) = find_outermost(text).into_iter().find(|(_, c)| "([{".contains(*c))?;
-        let inner = text[open + 1..].strip_suffix([')', ']', '}'])?;
-        let mut parts = Vec::new();
-        let mut start = 0;
-        for (comma, _) in find_outermost(inner).into_iter().filter(|(_, c)| *c == ',') {
-            parts.push(inner[start..comma].trim());
-            start = comma + 1;
-        }
-        parts.push(inner[start..].trim());
-        parts.retain(|part| !part.is_empty());
-        let name = &text[..open];
-        Some(Self { name, bracket, parts })
-    }
-
-    /// Returns each part under what it adds to a path. The number keeps the items of a list in order.
-    fn parts_by_step(&self) -> BTreeMap<(usize, String), &'a str> {
-        let mut by_step = BTreeMap::new();
-        for (at, part) in self.parts.iter().copied().enumerate() {
-            let (step, value) = match (self.bracket, split_key(part)) {
-                ('{', Some((key, value))) if self.name.is_empty() => ((0, format!("[{}]", sort(key))), value),
-                ('{', Some((field, value))) => ((at, format!(".{field}")), value),
-                ('{', None) => ((0, format!("[{}]", sort(part))), "present"),
-                // `Some` and newtypes add nothing that a reader needs.
-                ('(', _) if self.parts.len() == 1 => ((0, String::new()), part),
-                ('(', _) => ((at, format!(".{at}")), part),
-                _ => ((at, format!("[{at}]")), part),
-            };
-            by_step.insert(step, value);
-        }
-        by_step
-    }
-}
-
-/// Splits `key: value`.
-fn split_key(text: &str) -> Option<(&str, &str)> {
-    let mut outermost = find_outermost(text).into_iter();
-    let (colon, _) = outermost.find(|(at, _)| text[*at..].starts_with(": "))?;
-    Some((&text[..colon], &text[colon + 2..]))
-}
-
-/// Returns the characters that stand in no quotes and no brackets, with their offsets. An opening bracket is one.
-fn find_outermost(text: &str) -> Vec<(usize, char)> {
-    let mut outermost = Vec::new();
-    let mut depth = 0_usize;
-    let mut quote = None;
-    let mut characters = text.char_indices();
-    while let Some((at, character)) = characters.next() {
-        if quote.is_some() {
-            if character == '\\' {
-                characters.next();
-            } else if quote == Some(character) {
-                quote = None;
-            }
-            continue;
-        }
-        if depth == 0 {
-            outermost.push((at, character));
-        }
-        match character {
-            '"' | '\'' => quote = Some(character),
-            '(' | '[' | '{' => depth += 1,
-            // A `Debug` that is written by hand need not balance its brackets.
-            ')' | ']' | '}' => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-    }
-    outermost
 }
 
 #[cfg(test)]

@@ -3,7 +3,8 @@
 //!
 //! Linearizability cannot tell: the model gets the same changed command as the replicas.
 
-use super::difference::{describe, is_printed_alike, is_same, show};
+use super::difference::{describe, is_printed_alike, is_same};
+use super::show::show;
 use crate::machine::{Plain, Request, Simulated};
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -8,8 +8,10 @@ pub(crate) mod agreement;
 pub(crate) mod audit;
 mod difference;
 pub(crate) mod encoding;
+mod printed;
+mod show;
 
-pub(crate) use difference::show;
+pub(crate) use show::show;
 
 use crate::machine::Simulated;
 use raft_core::Entry;

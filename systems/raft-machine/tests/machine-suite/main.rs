@@ -144,7 +144,10 @@ fn a_trace_has_wide_numbers_without_their_encoding() {
     };
     let trace = run(&scenario, 0, options).trace;
     let lines: String = trace.iter().filter_map(|event| event.fields.line()).collect();
-    assert!(lines.contains(&format!("{{Echo:{}}}", u128::MAX)));
+    let request = format!(r#""operation":{{"op":"Echo","value":"{}"}},"sequence""#, u128::MAX);
+    let response = format!(r#""reply":{{"own-reply":{{"Echo":"{}"}}}},"sequence""#, u128::MAX);
+    assert!(lines.contains(&request), "no {request}");
+    assert!(lines.contains(&response), "no {response}");
     assert!(!lines.contains("$number"));
 }
 
