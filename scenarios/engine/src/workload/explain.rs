@@ -1,8 +1,8 @@
 //! Says why a history has no linearization, in the user's commands and replies.
 
+use super::brief::{Difference, find_difference, is_long, show};
 use checker::history::Clock;
 use checker::linearizability::{OperationLine, Refusal};
-use serde_json::Value;
 use squall_run::operation::Operation;
 use squall_run::operation::carried::{self, Carried};
 
@@ -11,9 +11,6 @@ const ROWS_MAX: usize = 20;
 
 /// How many commands are shown of the order that comes nearest.
 const ORDER_MAX: usize = 4;
-
-/// The most characters of one command or reply.
-const SHOWN_MAX: usize = 200;
 
 /// One call as text.
 pub(super) struct Line {
@@ -60,16 +57,23 @@ impl Line {
     }
 }
 
-fn show(value: &Value) -> String {
-    let text = value.to_string();
-    match text.char_indices().nth(SHOWN_MAX) {
-        Some((cut, _)) => format!("{}… ({} bytes)", &text[..cut], text.len()),
-        None => text,
-    }
-}
-
 fn show_text(text: &str) -> String {
     show(&carried::show(text))
+}
+
+/// Says where two replies differ, if one is too long to be shown whole. Both are JSON.
+fn contrast(seen: &str, expected: &str) -> Option<String> {
+    let seen = carried::show(seen);
+    let expected = carried::show(expected);
+    if !is_long(&seen) && !is_long(&expected) {
+        return None;
+    }
+    let Difference { path, one, other } = find_difference(&seen, &expected)?;
+    let place = match path.trim_start_matches('.') {
+        "" => "the reply".to_owned(),
+        field => format!("`{field}`"),
+    };
+    Some(format!("{place} is {one} for the client, and {other} for `apply`"))
 }
 
 /// A violation. Calls are named by their indexes.
@@ -134,6 +138,9 @@ pub(super) fn explain(lines: &[Line], refusal: &Refusal, predict: &Predict<'_>) 
         };
         for call in &before[before.len().saturating_sub(ORDER_MAX)..] {
             details += &format!("\n{}", lines[*call].show_row(clock));
+        }
+        if let Some(difference) = line.answer.as_ref().and_then(|(_, seen)| contrast(seen, &expected)) {
+            details += &format!("\n{difference}");
         }
     }
     Explanation {

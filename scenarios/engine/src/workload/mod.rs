@@ -52,9 +52,10 @@
 //   `objection` carries what a system has against a command as it was drawn.
 // - `bridge` is what the run sees of all that.
 // - `calls` is a history. `check` judges one: it tries a `guess` and then the checker's search, both on numbered
-//   `states`. `explain` words a violation.
+//   `states`. `explain` words a violation, with long values made `brief`.
 
 mod bridge;
+mod brief;
 mod calls;
 mod check;
 mod commands;

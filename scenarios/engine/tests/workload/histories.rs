@@ -28,6 +28,22 @@ fn a_violation_says_what_apply_replies() {
 }
 
 #[test]
+fn a_violation_with_long_replies_says_where_they_differ() {
+    let all: Vec<u32> = (0..5_000).collect();
+    let mut seen = all.clone();
+    seen.remove(2_500);
+    let list = Commands::new(|| (), move |(), _: String| all.clone());
+    let verdict = list
+        .check(&[Call::new(0, 1, "x".repeat(200_000)).answered(2, seen)])
+        .to_string();
+    assert!(verdict.len() < 1_000, "{verdict}");
+    assert!(
+        verdict.ends_with("`[2500]` is absent for the client, and 2500 for `apply`"),
+        "{verdict}"
+    );
+}
+
+#[test]
 fn a_command_of_unknown_outcome_may_have_happened() {
     let unknown = r#"{"client":3,"called":45,"command":{"Cancel":{"order":1}}}"#;
     let verdict = check_file(format!("{SOLD_TWICE}{unknown}").as_bytes()).unwrap();

@@ -10,6 +10,8 @@ use std::fmt::{self, Display, Formatter};
 
 /// The most characters of a value that a message shows. A value may have megabytes.
 const SHOWN_MAX: usize = 32;
+/// The most items of a list.
+const ITEMS_MAX: usize = 32;
 
 /// A text in quotes, with control characters escaped. A long one is cut, and followed by its length.
 struct Quoted<'a>(&'a str);
@@ -135,7 +137,15 @@ fn describe_datum(datum: &Datum) -> String {
         Datum::Number(number) => number.to_string(),
         Datum::Name(name) => Quoted(name).to_string(),
         Datum::List(items) if items.is_empty() => "an empty list".to_owned(),
-        Datum::List(items) => format!("[{}]", items.iter().map(describe_datum).collect::<Vec<_>>().join(", ")),
+        Datum::List(items) => {
+            let mut parts: Vec<String> = items.iter().map(describe_datum).collect();
+            // The last item stays, because it is the newest.
+            if items.len() > ITEMS_MAX {
+                parts[ITEMS_MAX - 1] = format!("… {} more", items.len() - ITEMS_MAX);
+                parts.drain(ITEMS_MAX..items.len() - 1);
+            }
+            format!("[{}]", parts.join(", "))
+        }
     }
 }
 
@@ -176,5 +186,11 @@ mod tests {
         let value = format!("\n{}", "é".repeat(99)).into();
         let expected = format!("write \"\\n{}…\" (199 bytes) to k4", "é".repeat(31));
         assert_eq!(Operation::Write { key: 4, value }.to_string(), expected);
+    }
+
+    #[test]
+    fn a_long_list_loses_its_middle() {
+        let words = describe_datum(&Datum::List((0..5_000).map(Datum::Number).collect()));
+        assert!(words.ends_with(" 29, 30, … 4968 more, 4999]"), "{words}");
     }
 }

@@ -32,6 +32,10 @@ const DETAILS: [Detail; 5] = [
 const STRING_MAX: usize = 40;
 /// The most characters of a string of several words, which may be a whole message.
 const WORDS_MAX: usize = 90;
+/// A longer string is a payload, which is known by its ends and its length.
+const PAYLOAD_MIN: usize = 256;
+/// An object with more fields is a map, which may lose some, and not a struct.
+const FIELDS_MAX: usize = 64;
 
 /// Describes a value in about `most` characters, with brackets around it if it has parts.
 pub(crate) fn describe(value: &Value, most: usize) -> String {
@@ -106,7 +110,8 @@ fn render(value: &Value, detail: Detail) -> String {
             format!("[{}]", abridge(items, 3, |item| render(item, inner)))
         }
         Value::Array(items) if inner.depth == 0 => {
-            format!("[{}]", counted(items.len() as u64, "item"))
+            let (kept, dropped) = split_dropped(items);
+            format!("[{}]", counted(dropped.saturating_add(kept.len() as u64), "item"))
         }
         Value::Array(items) => format!("[{}]", render_items(items, inner)),
         Value::Object(fields) if fields.is_empty() => "empty".to_owned(),
@@ -171,6 +176,9 @@ fn render_string(text: &str) -> String {
     if text.split_whitespace().nth(2).is_some() || text.ends_with('\n') {
         return render_words(text);
     }
+    if let Some(payload) = render_payload(text) {
+        return payload;
+    }
     let is_word =
         text.starts_with(char::is_alphabetic) && text.chars().all(|c| c.is_alphanumeric() || "-_".contains(c));
     let mut head: String = text.chars().take(STRING_MAX).collect();
@@ -185,6 +193,23 @@ fn render_string(text: &str) -> String {
     } else {
         format!("\"{head}\"")
     }
+}
+
+/// Quotes the ends of a very long string and adds its length, so that it leaves room for the fields beside it.
+fn render_payload(text: &str) -> Option<String> {
+    const HEAD: usize = 16;
+    const TAIL: usize = 8;
+    let head: String = text.chars().take(HEAD).collect();
+    // Of a string in a long message, the trace's reader has kept only the beginning and the length.
+    if let Some((_, length)) = operations::split_abbreviated(text) {
+        return Some(format!("\"{head}…\" ({length})"));
+    }
+    let length = text.chars().count();
+    if length <= PAYLOAD_MIN {
+        return None;
+    }
+    let tail: String = text.chars().skip(length - TAIL).collect();
+    Some(format!("\"{head}…{tail}\" ({length})"))
 }
 
 /// Quotes a text of several words. A long one loses its middle, since messages tend to begin alike and end in data.
@@ -208,7 +233,28 @@ fn render_http(text: &str) -> Option<String> {
     Some(format!("\"{}\"", fit(LENGTH_MAX, |_| message.trim_end().to_owned())))
 }
 
+/// Returns a list's items, and how many further ones the trace's reader has dropped from a long message.
+fn split_dropped(items: &[Value]) -> (&[Value], u64) {
+    let note = items.last().and_then(Value::as_str);
+    let count = note.and_then(|note| note.strip_prefix("… (")?.strip_suffix(" more)")?.parse().ok());
+    match count {
+        Some(dropped) => (&items[..items.len() - 1], dropped),
+        None => (items, 0),
+    }
+}
+
 fn render_items(items: &[Value], detail: Detail) -> String {
+    if let (kept, dropped @ 1..) = split_dropped(items) {
+        // The last item is not known, so the list ends with its gap.
+        let mut parts: Vec<String> = kept
+            .iter()
+            .take(detail.items)
+            .map(|item| render(item, detail))
+            .collect();
+        let left_out = dropped.saturating_add((kept.len() - parts.len()) as u64);
+        parts.push(format!("… {left_out} more"));
+        return parts.join(", ");
+    }
     // JSON has no tuples. A short list of mixed types is taken for one, and none of its items is left out.
     const TUPLE_MAX: usize = 6;
     let is_mixed = |pair: &[Value]| std::mem::discriminant(&pair[0]) != std::mem::discriminant(&pair[1]);
@@ -233,13 +279,15 @@ fn render_fields(fields: &Map<String, Value>, detail: Detail) -> String {
     let mut told: Vec<_> = fields.iter().filter(|(_, value)| !value.is_null()).collect();
     // Put nested values last, since the text may be truncated.
     sort::by_any_key(&mut told, |(_, value)| value.is_object() || value.is_array());
-    let told = told
-        .into_iter()
-        .map(|(name, value)| match (name.as_str(), value.as_u64()) {
-            ("node", Some(node)) => format!("n{node}"),
-            _ => format!("{name} {}", render(unwrap(name, value), detail)),
-        });
-    told.collect::<Vec<_>>().join(", ")
+    let most = if told.len() > FIELDS_MAX {
+        detail.items
+    } else {
+        FIELDS_MAX
+    };
+    abridge(&told, most, |(name, value)| match (name.as_str(), value.as_u64()) {
+        ("node", Some(node)) => format!("n{node}"),
+        _ => format!("{name} {}", render(unwrap(name, value), detail)),
+    })
 }
 
 /// Lists at most `most` items. The last is always among them, because it is the newest entry of a log.
@@ -299,6 +347,41 @@ mod tests {
     fn a_list_whose_start_is_hidden_has_its_whole_length() {
         let log = json!({"…": 400, "400": 7, "401": 8});
         assert_eq!(describe(&log, 60), "[402 items, the last 401 = 8]");
+    }
+
+    #[test]
+    fn a_payload_or_a_large_map_leaves_room_for_the_other_fields() {
+        let payload = "ab".repeat(100_000) + "-12";
+        let command = json!({ "op": "Put", "value": { "new": payload, "old": "x".repeat(300), "zone": 7 } });
+        assert_eq!(
+            describe(&command, 200),
+            r#"Put (new "abababababababab…babab-12" (200003), old "xxxxxxxxxxxxxxxx…xxxxxxxx" (300), zone 7)"#
+        );
+        let tags: Map<String, Value> = (100..400).map(|tag| (format!("t{tag}"), json!(1))).collect();
+        let reply = json!({ "tags": tags, "users": [7] });
+        assert_eq!(
+            describe(&reply, 84),
+            "(tags (t100 1, t101 1, … 297 more, t399 1), users [7])"
+        );
+    }
+
+    #[test]
+    fn what_the_reader_of_a_trace_has_dropped_is_counted() {
+        let mut items: Vec<Value> = (0..32).map(Value::from).collect();
+        items.push("… (4968 more)".into());
+        let message = json!({ "items": items, "text": "ab".repeat(24) + "… (10000)" });
+        assert_eq!(
+            describe_parts(&message, 70),
+            r#"text "abababababababab…" (10000), items [0, 1, 2, … 4997 more]"#
+        );
+        assert_eq!(describe(&message["items"], 14), "[5,000 items]");
+    }
+
+    #[test]
+    fn a_reply_that_is_one_long_text_is_abbreviated() {
+        assert_eq!(operations::answered(&json!("not found")), "not found");
+        let long = operations::answered(&json!("0123456789".repeat(300)));
+        assert_eq!(long, r#""0123456789012345…23456789" (3000)"#);
     }
 
     #[test]

@@ -9,10 +9,9 @@ const SHOWN: usize = 28;
 /// Abbreviates a value by removing padding and excess characters, and appends its original length.
 /// Workloads pad a value to its size by repeating one character, so 200 characters may become `"c1-7…" (200)`.
 fn abbreviate(value: &Value) -> String {
-    if let Some(text) = value.as_str().filter(|text| is_abbreviated(text)) {
+    if let Some((head, length)) = value.as_str().and_then(split_abbreviated) {
         // The trace's reader has shortened it already, and only the quotes are missing.
-        let (head, length) = text.rsplit_once("… (").unwrap_or((text, ""));
-        return format!("{:?} ({length}", format!("{head}…"));
+        return format!("{:?} ({length})", format!("{head}…"));
     }
     if value.is_object() || value.is_array() || value.is_null() {
         return super::describe(value, 3 * SHOWN);
@@ -35,10 +34,10 @@ fn abbreviate(value: &Value) -> String {
     format!("{head}…{quote} ({length})")
 }
 
-/// Returns whether the text is already abbreviated and ends with its length, as in long messages.
-fn is_abbreviated(text: &str) -> bool {
-    let length = text.rsplit_once("… (").and_then(|(_, length)| length.strip_suffix(')'));
-    text.len() <= 400 && length.is_some_and(|length| length.parse::<u64>().is_ok())
+/// Returns the beginning and the length of a text that is already abbreviated, as in long messages.
+pub(super) fn split_abbreviated(text: &str) -> Option<(&str, u64)> {
+    let (head, length) = text.rsplit_once("… (").filter(|_| text.len() <= 400)?;
+    Some((head, length.strip_suffix(')')?.parse().ok()?))
 }
 
 /// Describes an operation by its name, key and remaining fields.
@@ -119,7 +118,12 @@ pub(crate) fn answered(reply: &Value) -> String {
         Some(Output::Done(swapped)) => if swapped { "swapped" } else { "not swapped" }.to_owned(),
         _ => match reply.get("answer").and_then(|answer| answer.get("answer")) {
             Some(answer) => describe_object_answer(answer),
-            None => reply.as_str().map_or_else(|| abbreviate(reply), str::to_owned),
+            None => match reply.as_str() {
+                // A short text is the name of a result, such as `done`, and needs no quotes.
+                Some(words) if words.chars().count() <= 3 * SHOWN => words.to_owned(),
+                Some(_) => super::describe(reply, 4 * SHOWN),
+                None => abbreviate(reply),
+            },
         },
     }
 }
