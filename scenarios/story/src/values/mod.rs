@@ -17,15 +17,23 @@ struct Detail {
     items: usize,
     /// The most levels of nesting.
     depth: usize,
+    /// The characters that are shown of the beginning of a payload. Of its end, half as many are.
+    head: usize,
+}
+
+impl Detail {
+    const fn new(items: usize, depth: usize, head: usize) -> Self {
+        Self { items, depth, head }
+    }
 }
 
 /// The levels of detail that are tried, fullest first.
 const DETAILS: [Detail; 5] = [
-    Detail { items: 12, depth: 6 },
-    Detail { items: 3, depth: 4 },
-    Detail { items: 1, depth: 3 },
-    Detail { items: 1, depth: 2 },
-    Detail { items: 1, depth: 1 },
+    Detail::new(12, 6, 16),
+    Detail::new(3, 4, 16),
+    Detail::new(1, 3, 8),
+    Detail::new(1, 2, 8),
+    Detail::new(1, 1, 8),
 ];
 
 /// The most characters of a string.
@@ -100,7 +108,7 @@ fn render(value: &Value, detail: Detail) -> String {
         Value::Null => "none".to_owned(),
         // An enum's variant `None` is serialized as a string.
         Value::String(text) if text == "None" => "none".to_owned(),
-        Value::String(text) => render_string(text),
+        Value::String(text) => render_string(text, detail),
         // The largest number stands for "never" or "no limit", and its twenty digits say nothing.
         Value::Number(number) if number.as_u64() == Some(u64::MAX) => "max".to_owned(),
         Value::Number(_) | Value::Bool(_) => value.to_string(),
@@ -169,15 +177,20 @@ fn summarize(fields: &Map<String, Value>, detail: Detail) -> String {
 }
 
 /// Quotes a string unless it is a plain word, such as the name of a variant, or a time such as `1.5 s`.
-fn render_string(text: &str) -> String {
+fn render_string(text: &str, detail: Detail) -> String {
     if let Some(message) = render_http(text) {
         return message;
     }
-    if text.split_whitespace().nth(2).is_some() || text.ends_with('\n') {
-        return render_words(text);
-    }
-    if let Some(payload) = render_payload(text) {
+    let has_words = text.split_whitespace().nth(2).is_some() || text.ends_with('\n');
+    // Words may be a whole message, so they count as a payload only once the value has proved too long.
+    let is_fullest = detail.items == DETAILS[0].items;
+    if !(has_words && is_fullest)
+        && let Some(payload) = render_payload(text, detail)
+    {
         return payload;
+    }
+    if has_words {
+        return render_words(text);
     }
     let is_word =
         text.starts_with(char::is_alphabetic) && text.chars().all(|c| c.is_alphanumeric() || "-_".contains(c));
@@ -196,10 +209,8 @@ fn render_string(text: &str) -> String {
 }
 
 /// Quotes the ends of a very long string and adds its length, so that it leaves room for the fields beside it.
-fn render_payload(text: &str) -> Option<String> {
-    const HEAD: usize = 16;
-    const TAIL: usize = 8;
-    let head: String = text.chars().take(HEAD).collect();
+fn render_payload(text: &str, detail: Detail) -> Option<String> {
+    let head: String = text.chars().take(detail.head).collect();
     // Of a string in a long message, the trace's reader has kept only the beginning and the length.
     if let Some((_, length)) = operations::split_abbreviated(text) {
         return Some(format!("\"{head}…\" ({length})"));
@@ -208,7 +219,7 @@ fn render_payload(text: &str) -> Option<String> {
     if length <= PAYLOAD_MIN {
         return None;
     }
-    let tail: String = text.chars().skip(length - TAIL).collect();
+    let tail: String = text.chars().skip(length - detail.head / 2).collect();
     Some(format!("\"{head}…{tail}\" ({length})"))
 }
 
@@ -339,8 +350,11 @@ mod tests {
     #[test]
     fn http_is_shown_without_its_headers() {
         let request = "PUT /k0 HTTP/1.1\r\ncontent-type: application/json\r\nhost: n0\r\n\r\n[1]";
-        assert_eq!(render_string(request), "\"PUT /k0 [1]\"");
-        assert_eq!(render_string("HTTP/1.1 200 OK\r\nage: 0\r\n\r\n"), "\"200 OK\"");
+        assert_eq!(render_string(request, DETAILS[0]), "\"PUT /k0 [1]\"");
+        assert_eq!(
+            render_string("HTTP/1.1 200 OK\r\nage: 0\r\n\r\n", DETAILS[0]),
+            "\"200 OK\""
+        );
     }
 
     #[test]
@@ -352,10 +366,10 @@ mod tests {
     #[test]
     fn a_payload_or_a_large_map_leaves_room_for_the_other_fields() {
         let payload = "ab".repeat(100_000) + "-12";
-        let command = json!({ "op": "Put", "value": { "new": payload, "old": "x".repeat(300), "zone": 7 } });
+        let command = json!({ "op": "Put", "value": { "new": payload, "old": "a word ".repeat(50), "zone": 7 } });
         assert_eq!(
             describe(&command, 200),
-            r#"Put (new "abababababababab…babab-12" (200003), old "xxxxxxxxxxxxxxxx…xxxxxxxx" (300), zone 7)"#
+            r#"Put (new "abababab…b-12" (200003), old "a word a…ord " (350), zone 7)"#
         );
         let tags: Map<String, Value> = (100..400).map(|tag| (format!("t{tag}"), json!(1))).collect();
         let reply = json!({ "tags": tags, "users": [7] });
