@@ -174,8 +174,8 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn say(one: Value, other: Value) -> String {
-        let Difference { path, one, other } = find_difference(&one, &other).unwrap();
+    fn say(one: &Value, other: &Value) -> String {
+        let Difference { path, one, other } = find_difference(one, other).unwrap();
         format!("{path}: {one} and {other}")
     }
 
@@ -200,11 +200,11 @@ mod tests {
         let text = |middle: &str| json!({ "id": 1, "text": format!("{}{middle}{}", "a".repeat(999), "z".repeat(999)) });
         let around = |middle: &str| format!("\"…{}{middle}{}…\"", "a".repeat(16), "z".repeat(31));
         assert_eq!(
-            say(text("1"), text("2")),
+            say(&text("1"), &text("2")),
             format!(".text: {} and {}", around("1"), around("2"))
         );
-        assert_eq!(say(json!([3, 1]), json!([1, 2, 3])), "[1]: absent and 2");
-        assert_eq!(say(json!([1, 2]), json!([2, 1])), "[0]: 1 and 2");
-        assert_eq!(say(json!([0, { "n": 1 }]), json!([0, { "n": 2 }])), "[1].n: 1 and 2");
+        assert_eq!(say(&json!([3, 1]), &json!([1, 2, 3])), "[1]: absent and 2");
+        assert_eq!(say(&json!([1, 2]), &json!([2, 1])), "[0]: 1 and 2");
+        assert_eq!(say(&json!([0, { "n": 1 }]), &json!([0, { "n": 2 }])), "[1].n: 1 and 2");
     }
 }
