@@ -10,7 +10,7 @@ squall::planted_bugs! {
         ShortRead = "short-read", "one call of `read` is taken to return the whole log file", breaks "keeps-running";
         NoReconnect = "no-reconnect", "a connection to a peer that breaks is not made again", breaks "recovers";
         CancelledCall = "cancelled-call", "a client takes the answer to a cancelled call for that of the next", breaks "linearizable";
-        DroppedError = "dropped-error", "the error of a sync is ignored", breaks "keeps-running";
+        DroppedError = "dropped-error", "the error of a sync is ignored", breaks "recovers";
         DamageAsTorn = "damage-as-torn", "a log that ends before its mark is taken for a torn one", breaks "linearizable";
         NoIdentity = "no-identity", "a node with other founders is taken to be of this cluster", breaks "linearizable";
         SkippedField = "skipped-field", "an old version applies a command without the field that it lacks", breaks "linearizable";

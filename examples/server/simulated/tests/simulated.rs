@@ -52,18 +52,17 @@ fn each_mistake_is_found_where_the_server_passes() {
             "recovers/",
         ),
         ("cancelled-call", "pauses --set workload.timeout=100ms", "linearizable/"),
-        (
-            "dropped-error",
-            "unsynced-names --set disk.error=5%",
-            "keeps-running/stops",
-        ),
+        ("dropped-error", "unsynced-names --set disk.error=5%", "recovers/"),
+        ("damage-as-torn", "damaged-log", "has lost its data"),
+        ("no-identity", "omitted-founders", "one-leader/two"),
+        ("skipped-field", "two-versions", "linearizable/kv"),
     ] {
         let folder = tempfile::tempdir().unwrap();
         let options = "--seeds 0..40 -j 1 --shrink off --verify-determinism off --set time.chaos=3s";
         let text = run(
             folder.path(),
             &format!("sweep {scenario} {options} --bug {bug}"),
-            if bug == "no-reconnect" { 102 } else { 100 },
+            if signature == "recovers/" { 102 } else { 100 },
         );
         let seed = text.split(' ').find(|word| word.starts_with("0x")).unwrap();
         assert!(text.contains(signature), "{bug}: {text}");
