@@ -56,6 +56,10 @@ async fn run_in<M: Machine, L: Dialect<M>>(
     let replica = restore::<M>(options, &found, roster.founders())?;
     let has_past = found.state.hard_state.term > 0;
     let fence = found.state.fence;
+    if has_past && !found.is_current {
+        // The earliest servers kept no roster, but a converted log without one looks as if that had been lost.
+        roster.store(&folder).await?;
+    }
     let writer = Writer::begin(&folder, id, found).await?;
     let (keeper, roster) = Keeper::start(folder, roster, options.addresses.clone()).await?;
 

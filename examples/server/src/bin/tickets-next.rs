@@ -17,6 +17,7 @@ struct Office {
 enum Command {
     Issue {
         holder: String,
+        /// A default that is false, zero or empty needs no `skip_serializing_if` in a command.
         #[serde(default)]
         urgent: bool,
     },

@@ -124,6 +124,7 @@ fn one_node_goes_on_after_a_lost_majority_and_refuses_the_old_members() {
     cluster.start(1, "");
     cluster.assert_logged_by(2, "n1 is ignored: it is of the cluster");
     assert_eq!(cluster.ask("get a"), "1");
+    cluster.assert_refuses("members 1 2 3", "n1 and n2 are of different clusters");
 }
 
 fn open_session(cluster: &Cluster) -> u64 {
@@ -203,4 +204,20 @@ fn new_nodes_leave_the_founding_to_an_older_server() {
     (2..=3).for_each(|id| cluster.start(id, ""));
     let status = cluster.wait_for_status(|status| (1..3).all(|at| status["nodes"][at]["role"] == "follower"));
     assert_eq!(status["nodes"][1]["member"], "no");
+}
+
+#[test]
+fn a_majority_that_starts_on_empty_directories_stops_when_it_meets_the_rest() {
+    let mut cluster = start_three("");
+    cluster.wait_until_acquainted(&[3], 1);
+    cluster.wait_until_acquainted(&[3], 2);
+    (1..=3).for_each(|id| cluster.kill(id));
+    for id in [1, 2] {
+        fs::remove_dir_all(cluster.path(&id.to_string())).unwrap();
+        cluster.start(id, "");
+    }
+    assert_eq!(cluster.ask("get a"), "");
+    cluster.start(3, "");
+    (1..=2).for_each(|id| cluster.assert_logged_by(id, "has founded a second cluster"));
+    cluster.wait_for_status(|status| status["nodes"][2]["last_index"].as_u64() > Some(1));
 }

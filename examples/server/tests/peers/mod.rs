@@ -122,11 +122,13 @@ fn a_wiped_node_refuses_to_run_and_is_replaced() {
 }
 
 #[test]
-fn a_damaged_roster_is_refused() {
+fn a_damaged_or_missing_roster_is_refused() {
     let mut cluster = super::start_one();
     cluster.kill(1);
     fs::write(cluster.path("1/peers"), "{").unwrap();
     cluster.assert_refuses("serve --id 1 --data 1", "peers: it is damaged");
+    fs::remove_file(cluster.path("1/peers")).unwrap();
+    cluster.assert_refuses("serve --id 1 --data 1", "peers: it is gone");
 }
 
 #[test]
@@ -150,7 +152,7 @@ fn a_server_from_before_greetings_is_sent_frames() {
 
 impl Cluster {
     /// Waits until each of `nodes` has stored what it knows of `other`.
-    fn wait_until_acquainted(&self, nodes: &[usize], other: usize) {
+    pub(super) fn wait_until_acquainted(&self, nodes: &[usize], other: usize) {
         for node in nodes {
             let path = self.path(&format!("{node}/peers"));
             while !fs::read_to_string(&path).is_ok_and(|text| text.contains(&format!("\"{other}\":"))) {

@@ -83,7 +83,7 @@ impl Serve {
         options.raft.election_timeout_min = self.election_timeout;
         options.raft.election_timeout_max = 2 * self.election_timeout;
         options.raft.heartbeat_interval = heartbeat;
-        node::run::<M, L>(options, log_leaders()).await
+        node::run::<M, L>(options, log_changes()).await
     }
 }
 
@@ -119,10 +119,15 @@ impl Node {
     }
 }
 
-/// Returns an observer that logs the leader of each term.
-fn log_leaders() -> impl FnMut(&Status) {
+/// Returns an observer that logs the leader of each term, and when the node gains or loses its vote.
+fn log_changes() -> impl FnMut(&Status) {
     let mut known = None;
+    let mut was_voter = None;
     move |status| {
+        if was_voter.replace(status.voter) == Some(!status.voter) {
+            let now = if status.voter { "now" } else { "no longer" };
+            log::info!("{} is {now} a voter", status.id);
+        }
         if let Some(leader) = status.leader
             && known.replace(status.term) != Some(status.term)
         {

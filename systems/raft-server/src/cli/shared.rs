@@ -83,6 +83,9 @@ async fn set_voters(addresses: Addresses, voters: Vec<u64>) -> io::Result<()> {
         voters: voters.into_iter().map(NodeId).collect(),
         learners: Vec::new(),
     };
+    let mut named = addresses.clone();
+    named.retain(|id, _| members.voters.contains(id));
+    status::check_one_cluster(&named).await?;
     let why = "no answer in 10 s: does a majority of `--nodes` run? A new voter may also still be catching up. See \
                `status`, and repeat the command";
     let mut client = Client::new(addresses, NodeId(1));
@@ -91,7 +94,8 @@ async fn set_voters(addresses: Addresses, voters: Vec<u64>) -> io::Result<()> {
 }
 
 pub(super) async fn wait<T>(call: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    let why = "no answer in 10 s: does a majority of `--nodes` run? If this was a change, it may still take effect";
+    let why = "no answer in 10 s: see `status` for whether there is a leader, and whether `--nodes` has it. If this \
+               was a change, it may still take effect";
     timeout(PATIENCE, call).await.map_err(|_| Error::other(why))?
 }
 

@@ -74,6 +74,21 @@ pub(super) async fn print(mut addresses: Addresses, is_json: bool) -> io::Result
     Ok(())
 }
 
+/// Fails if two of these nodes hold the data of different clusters. A change of members might then reach either.
+pub(super) async fn check_one_cluster(addresses: &Addresses) -> io::Result<()> {
+    let reports = ask_all(addresses).await;
+    let mut with_data = reports.values().flatten().filter(|report| report.last_index > 0);
+    if let Some(first) = with_data.next()
+        && let Some(other) = with_data.find(|other| other.cluster != first.cluster)
+    {
+        return Err(Error::other(format!(
+            "{} and {} are of different clusters; see `status`. A node that joins needs an empty directory",
+            first.id, other.id
+        )));
+    }
+    Ok(())
+}
+
 async fn ask_all(addresses: &Addresses) -> Reports {
     let mut tasks = JoinSet::new();
     for (id, address) in addresses.clone() {
@@ -129,7 +144,10 @@ fn make_row(id: NodeId, address: SocketAddr, report: &Result<Report, String>, ch
     if let Some((report, chief)) = report.zip(chief)
         && report.cluster != chief.cluster
     {
-        problem = Some(format!("it is of another cluster, {}", report.cluster));
+        problem = Some(format!(
+            "it is of another cluster, {}; check which one has your data",
+            report.cluster
+        ));
         has = None;
     } else if report.is_none() {
         let mut acknowledged = chief.iter().flat_map(|chief| &chief.acknowledged);

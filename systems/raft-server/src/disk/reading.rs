@@ -19,7 +19,7 @@ pub(crate) struct Found {
     /// The highest number that a record has had.
     pub(super) number: u64,
     /// Whether the log is `kv-log 2`, and so the other two files belong to it.
-    pub(super) is_current: bool,
+    pub(crate) is_current: bool,
 }
 
 pub(crate) struct Damage {

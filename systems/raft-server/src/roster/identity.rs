@@ -33,7 +33,7 @@ pub(super) fn judge(ours: &Roster, theirs: &Roster) -> Verdict {
     let is_disputed = ours.nodes.keys().any(|node| agree(ours, theirs, *node) == Some(false));
     let has_new_disk = theirs.id == ours.id || agree(ours, theirs, theirs.id) == Some(false);
     if is_disputed && !is_related && is_founded && theirs.cluster.as_ref().is_some_and(|it| it.is_founded) {
-        return Verdict::Foreign;
+        return judge_other_cluster(ours, theirs);
     }
     // This comes before the next, so that a node that has lost its data cannot stop a healthy one.
     if has_new_disk {
@@ -59,8 +59,8 @@ pub(super) fn judge(ours: &Roster, theirs: &Roster) -> Verdict {
         Verdict::Join
     } else if yields(their, our) {
         Verdict::Joins
-    } else if their.is_founded && is_later_founder(ours, theirs) {
-        Verdict::SecondCluster
+    } else if their.is_founded {
+        judge_other_cluster(ours, theirs)
     } else {
         Verdict::Foreign
     }
@@ -85,7 +85,12 @@ fn yields(cluster: &Cluster, to: &Cluster) -> bool {
     !to.founders.is_empty() && to.founders.iter().all(|node| cluster.founders.contains(node))
 }
 
-fn is_later_founder(ours: &Roster, theirs: &Roster) -> bool {
-    let was_never_met = !ours.nodes.contains_key(&theirs.id);
-    was_never_met && ours.founders().contains(&theirs.id) && !theirs.founders().contains(&ours.id)
+/// This cluster is the later one if it was founded without the other node, which it counts among its founders, and if
+/// that node's cluster either began without this node or has known it on another disk.
+fn judge_other_cluster(ours: &Roster, theirs: &Roster) -> Verdict {
+    let was_left_out = ours.founders().contains(&theirs.id) && !ours.nodes.contains_key(&theirs.id);
+    if was_left_out && (!theirs.founders().contains(&ours.id) || theirs.nodes.contains_key(&ours.id)) {
+        return Verdict::SecondCluster;
+    }
+    Verdict::Foreign
 }

@@ -1,7 +1,7 @@
 //! The task that owns the roster and its file, and acts on what other nodes turn out to be.
 
 use super::identity::{Verdict, judge};
-use super::{Cluster, NODES_MAX, Roster, explain_loss};
+use super::{Cluster, NODES_MAX, REPLACE, Roster, explain_loss};
 use crate::disk::Folder;
 use crate::event::Event;
 use crate::options::{Addresses, Mistake};
@@ -149,8 +149,9 @@ impl Keeper {
             }
             Verdict::SecondCluster => {
                 return Err(Error::other(format!(
-                    "{}: {own} has founded a second cluster while {id}, which had one, was out of reach. To join that, \
-                     start it with `--join` and an empty directory. This directory has what the second was sent",
+                    "{}: {own} has founded a second cluster while {id}, which had one, was out of reach. This directory \
+                     has what the second was sent. If {own} has another from before, start it with that. If it is new, \
+                     start it with `--join` and an empty one. If it has lost its data, {REPLACE}",
                     self.folder.path.display()
                 )));
             }

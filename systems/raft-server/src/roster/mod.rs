@@ -96,6 +96,11 @@ impl Roster {
         if found.lacks_log && (stored.is_some() || found.damage.is_some()) {
             return Err(explain_loss(id, &folder.path, "the file `log` is gone"));
         }
+        if found.is_current && found.state.hard_state.term > 0 && stored.is_none() {
+            let why =
+                format!("it is gone, so {id} does not know its cluster; {REPLACE}. Without a majority, use `recover`");
+            return Err(folder.explain(FILE, &Error::new(ErrorKind::NotFound, why)));
+        }
         let address = options.addresses[&id];
         let mut roster = stored.unwrap_or_else(|| Self::new(id, address));
         let own = roster.nodes.get_mut(&id).expect("a roster has its own node");
