@@ -15,7 +15,8 @@ pub(super) const TOO_DEEP: &str = "values are nested more than 256 deep";
 const SNAPSHOT_DEPTH_MAX: usize = 512;
 
 pub(super) fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, String> {
-    let mut bytes = Vec::new();
+    // Most entries fit, and so need no second allocation.
+    let mut bytes = Vec::with_capacity(256);
     ciborium::into_writer(value, &mut bytes).map_err(|error| match error {
         ciborium::ser::Error::Value(why) => why,
         other => other.to_string(),

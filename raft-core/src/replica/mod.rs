@@ -38,7 +38,7 @@ use crate::sessions::Sessions;
 use crate::types::{Entry, Index, RequestId, Time, WriteId};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
-use state::{State, decode_entry};
+use state::{State, decode_checked_entry, decode_entry};
 
 /// One node's copy of a machine, with the core that feeds it.
 ///
@@ -52,6 +52,8 @@ pub struct Replica<M: Machine> {
     state: State<M>,
     /// The last entry that `state` covers.
     applied: Index,
+    /// The last entry that was on the disk at the start. Later ones were checked when they came.
+    last_stored: Index,
     /// The requests that the core has not answered.
     waiting: BTreeMap<RequestId, Waiting<M::Query>>,
     /// The response to the proposal in entry `applied`, until it is given out.
@@ -84,10 +86,12 @@ impl<M: Machine> Replica<M> {
             Some(snapshot) => (snapshot.last.index, State::decode(snapshot.last.index, &snapshot.data)?),
             None => (0, State::new()),
         };
+        let last_stored = raft.log().last_index();
         Ok(Self {
             raft,
             state,
             applied,
+            last_stored,
             waiting: BTreeMap::new(),
             latest: None,
             rejected: VecDeque::new(),
@@ -208,7 +212,12 @@ impl<M: Machine> Replica<M> {
 
     fn apply(&mut self, now: Time, entry: Entry) -> Result<Output<M::Reply>, Error> {
         let mut reply = None;
-        if let Some(operation) = decode_entry::<M>(&entry)? {
+        let operation = if entry.index <= self.last_stored {
+            decode_entry::<M>(&entry)?
+        } else {
+            decode_checked_entry::<M>(&entry)?
+        };
+        if let Some(operation) = operation {
             let effect = self.state.apply(entry.index, operation);
             self.latest = Some(effect.response);
             reply = effect.executed;

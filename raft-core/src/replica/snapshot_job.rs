@@ -6,7 +6,7 @@
 use super::Replica;
 use super::io::Error;
 use super::machine::Machine;
-use super::state::{State, decode_entry};
+use super::state::{State, decode_checked_entry};
 use crate::configuration::Configuration;
 use crate::io::Input;
 use crate::types::{Entry, EntryId, Payload, Snapshot, Time};
@@ -47,7 +47,7 @@ fn encode<M: Machine>(job: &SnapshotJob) -> Result<Payload, Error> {
         None => State::new(),
     };
     for entry in &job.entries {
-        if let Some(operation) = decode_entry::<M>(entry)? {
+        if let Some(operation) = decode_checked_entry::<M>(entry)? {
             state.apply(entry.index, operation);
         }
     }

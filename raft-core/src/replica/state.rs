@@ -132,6 +132,14 @@ pub(super) fn decode_entry<M: Machine>(entry: &Entry) -> Result<Option<Operation
     Ok(Some(operation))
 }
 
+/// The same, but faster, for an entry that is known to decode in full.
+pub(super) fn decode_checked_entry<M: Machine>(entry: &Entry) -> Result<Option<Operation<M::Command>>, Error> {
+    let Content::Command(bytes) = &entry.content else {
+        return Ok(None);
+    };
+    M::decode(bytes).map(Some).map_err(|why| Error::Entry(entry.index, why))
+}
+
 /// Returns the session, the sequence number and the command in an entry, if it has a command of the machine.
 ///
 /// # Errors

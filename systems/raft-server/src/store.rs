@@ -51,7 +51,8 @@ impl Machine for Store {
     }
 
     fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, String> {
-        postcard::to_allocvec(value).map_err(|error| error.to_string())
+        // Most entries fit, and so need no second allocation.
+        postcard::to_extend(value, Vec::with_capacity(256)).map_err(|error| error.to_string())
     }
 
     fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {

@@ -6,9 +6,11 @@
 //! | `upgrades` | asks members of other versions before a command is proposed |
 //! | `members` | lets a new member catch up before it votes |
 //! | `snapshots` | has snapshots made beside the driver |
+//! | `heartbeats` | saves the heartbeats that the next entries make needless |
 //! | `repairs` | follows up on a node that has lost entries |
 
 mod clients;
+mod heartbeats;
 mod members;
 mod repairs;
 mod snapshots;
@@ -53,6 +55,7 @@ pub(crate) struct Driver<M: Machine, L> {
     polls: upgrades::Polls,
     changes: members::Changes,
     snapshots: snapshots::Snapshots,
+    heartbeats: heartbeats::Heartbeats,
     /// When each peer was last heard, and when this node last did not lead.
     heard: BTreeMap<NodeId, Time>,
     followed_until: Time,
@@ -74,6 +77,7 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
             polls: upgrades::Polls::new(),
             changes: members::Changes::default(),
             snapshots: snapshots::Snapshots::new(options),
+            heartbeats: heartbeats::Heartbeats::default(),
             heard: BTreeMap::new(),
             followed_until: Time(0),
             fence,
@@ -96,7 +100,8 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
             self.lift_fence(&status)?;
             // Receiving is safe to cancel: an event is either in the channel or in `events`.
             let receive = inbox.recv_many(&mut events, BATCH_MAX);
-            match self.replica.next_deadline() {
+            let deadlines = [self.replica.next_deadline(), self.heartbeats.next_deadline()];
+            match deadlines.into_iter().flatten().min() {
                 Some(Time(deadline)) => _ = timeout_at(self.start + Duration::from_nanos(deadline), receive).await,
                 None => _ = receive.await,
             }
@@ -113,6 +118,9 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
             self.change_members();
             while let Some(output) = self.replica.poll_output(self.now()).map_err(io::Error::other)? {
                 self.carry_out(output)?;
+            }
+            for heartbeat in self.heartbeats.take_due(self.now()) {
+                self.links.peers.send(heartbeat);
             }
             self.begin_snapshot_if_due();
         }
@@ -167,7 +175,11 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
 
     fn carry_out(&mut self, output: Output<M::Reply>) -> io::Result<()> {
         match output {
-            Output::Send(message) => self.links.peers.send(message),
+            Output::Send(message) => {
+                if let Some(message) = self.heartbeats.hold(self.now(), message) {
+                    self.links.peers.send(message);
+                }
+            }
             Output::Persist(persist) => self.give_to_disk(Job::Write(persist))?,
             Output::Respond(id, response) => self.respond(id, response),
             Output::Applied { entry, .. } => self.snapshots.count(&entry),
