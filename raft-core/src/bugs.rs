@@ -251,8 +251,10 @@ impl Server {
 
     /// `CompactBeforeSnapshotDurable`.
     pub(crate) fn compact_at_once(&mut self) {
-        self.storage
-            .compact_if_due(WriteId(u64::MAX), self.config.snapshot_tail);
+        let tail = self.config.snapshot_tail;
+        if let Some(start) = self.storage.take_due_compaction(WriteId(u64::MAX), tail) {
+            self.storage.compact(start);
+        }
     }
 
     /// `PurgedPrevIsConflict` treats entries that begin before the start of the log as a conflict and clears the log.

@@ -65,7 +65,8 @@ pub struct Config {
     /// the driver.
     pub snapshot_threshold: Option<u64>,
     /// How many entries before a snapshot stay in the log, for followers that are a little behind. It should
-    /// cover what is written while a snapshot is sent, or the receiver needs the next snapshot too.
+    /// cover what is written while a snapshot is sent, or the receiver needs the next snapshot too, unless
+    /// [`Options::keep_entries_for_followers`](crate::Options::keep_entries_for_followers) is on.
     pub snapshot_tail: u64,
     /// The size of a snapshot chunk in bytes; at least 1.
     pub snapshot_chunk_bytes: usize,

@@ -53,6 +53,8 @@
 //! | `promises` | the promises that a node may have forgotten |
 //! | `recovery` | what a crash in the middle of a write leaves on the disk |
 //! | `stalls` | when a leader that cannot commit steps down, and a voter that cannot write refuses pre-votes |
+//! | `pacing` | how much a follower's link carries at a time |
+//! | `retention` | the entries that a leader keeps for followers that lag |
 //! | `config`, `options` | the settings, and the optional behaviour |
 //! | `state_hash` | server equivalence: a `Hash` that ignores time, randomness and names |
 //! | `sessions` | the exactly-once session table; part of the state machine, outside the core |
@@ -88,7 +90,7 @@
 //! | the last configuration in the log is in force | `Configurations::active` | thesis, section 4.1 |
 //! | one change at a time, none before a commit in the current term | `Leader::refuses_change` | thesis, chapter 4 |
 //! | a joint configuration is left when it is committed | `Leader::configuration_committed` | thesis, section 4.3 |
-//! | the log is compacted only after a durable snapshot | `Storage::compact_if_due` | section 7 |
+//! | the log is compacted only after a durable snapshot | `Storage::take_due_compaction` | section 7 |
 //! | a stale snapshot is not installed | `Server::on_install_snapshot` | section 7 |
 //! | all chunks of a snapshot come from one leader | `Incoming::is_same_as` | section 7 |
 //! | a node that may have forgotten a promise makes none | `Promises`, `Progress::vouched_for` | module `promises` |
@@ -118,6 +120,7 @@ mod membership;
 mod message;
 mod options;
 mod outbox;
+mod pacing;
 mod peers;
 mod progress;
 mod promises;
@@ -132,6 +135,7 @@ mod recovery;
 #[cfg(feature = "replica")]
 pub mod replica;
 mod replication;
+mod retention;
 mod rounds;
 mod server;
 pub mod sessions;

@@ -274,7 +274,7 @@ impl Leader {
         self.begin_round(server);
         self.confirm_rounds(server);
         for peer in self.peers.change_all() {
-            peer.tick(server.options);
+            peer.tick(server.now, server.options);
         }
         if self.may_go_quiet(server) {
             for peer in self.peers.change_all() {

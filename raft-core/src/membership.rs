@@ -4,6 +4,7 @@
 use crate::configuration::Members;
 use crate::io::{Outcome, Refusal};
 use crate::leader::{FormerMembers, Leader, Tenure};
+use crate::pacing::Pacer;
 use crate::progress::Progress;
 use crate::server::Server;
 use crate::types::{Content, Index, NodeId, RequestId};
@@ -132,6 +133,10 @@ impl Server {
     pub(crate) fn new_session(&mut self, follower: NodeId) -> Progress {
         self.stamp.session += 1;
         let next_index = self.storage.log().last_index();
-        Progress::new(follower, self.stamp.session, next_index, self.now, self.planted)
+        let mut peer = Progress::new(follower, self.stamp.session, next_index, self.now, self.planted);
+        if self.options.pace_replication {
+            peer.pacer = Some(Box::new(Pacer::new(&self.config, self.now)));
+        }
+        peer
     }
 }

@@ -22,6 +22,14 @@ pub struct Options {
     /// A leader whose log removes it from the voters refuses proposals, and tells a voter to take over once that is
     /// committed. Otherwise the cluster has no leader for an election timeout.
     pub hand_over_on_removal: bool,
+    /// A leader measures each follower's link, and sends no more at a time than it carries, within the limits of
+    /// [`Config`](crate::Config). It sends entries or chunks again only when a reply shows that they were lost.
+    /// Otherwise it does so after three heartbeat intervals, and on a narrow link the copies crowd out all else.
+    pub pace_replication: bool,
+    /// A leader does not compact the entries that a lagging follower needs next, or after the snapshot that it is
+    /// receiving. It keeps at most the size of its snapshot plus 64 KiB for that, until its next snapshot. Otherwise
+    /// a follower needs one snapshot after another if more than `snapshot_tail` is written while it receives one.
+    pub keep_entries_for_followers: bool,
 }
 
 impl Options {
@@ -33,6 +41,8 @@ impl Options {
             resend_chunks_sparingly: true,
             skip_matching_snapshots: true,
             hand_over_on_removal: true,
+            pace_replication: true,
+            keep_entries_for_followers: true,
         }
     }
 }

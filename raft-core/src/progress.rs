@@ -1,11 +1,15 @@
 //! A leader's state for one follower (paper, figure 2: `nextIndex` and `matchIndex`), including flow control and
-//! heartbeat timing.
+//! heartbeat timing. `paced` has what differs if replication is paced.
+
+mod paced;
 
 use crate::bugs::Planted;
 use crate::config::Config;
 use crate::options::Options;
+use crate::pacing::Pacer;
 use crate::state_hash::ago;
 use crate::types::{EntryId, Index, NodeId, Snapshot, Time};
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use core::hash::{Hash, Hasher};
@@ -54,6 +58,8 @@ pub struct Progress {
     state: ProgressState,
     /// The snapshot that the follower is receiving.
     snapshot: Option<Arc<Snapshot>>,
+    /// Whether the leader has stopped keeping the entries after that snapshot, because the follower was silent.
+    is_snapshot_outdated: bool,
     /// The follower may have forgotten its promises, so its acknowledgements do not count. This lasts for the rest of
     /// the session, since older acknowledgements may still arrive.
     pub(crate) amnesia: bool,
@@ -77,11 +83,16 @@ pub struct Progress {
     pub(crate) is_silent: bool,
     /// The highest commit index that the follower can have taken from a request. Only kept if commits are announced.
     pub(crate) commit_told: Index,
+    /// The measure of the follower's link, if replication is paced.
+    pub(crate) pacer: Option<Box<Pacer>>,
+    /// Whether the last heartbeat to a paced follower that had stalled asked for the entries in flight.
+    has_asked: bool,
     planted: Planted,
 }
 
 impl Progress {
-    /// The number of heartbeat intervals without progress after which in-flight messages are considered lost.
+    /// The number of heartbeat intervals without progress after which in-flight messages are considered lost. With
+    /// [`Options::pace_replication`], a reply has to show the loss.
     pub const MAX_STALLED: u8 = 3;
 
     /// Creates the state for a new session, which starts by probing at `next_index` (paper, section 5.3).
@@ -94,6 +105,7 @@ impl Progress {
             next_index,
             state: ProgressState::Probe { sent: false },
             snapshot: None,
+            is_snapshot_outdated: false,
             amnesia: false,
             inflight: VecDeque::new(),
             inflight_bytes: 0,
@@ -105,6 +117,8 @@ impl Progress {
             ticks_behind: 0,
             is_silent: false,
             commit_told: 0,
+            pacer: None,
+            has_asked: false,
             planted,
         }
     }
@@ -157,7 +171,7 @@ impl Progress {
             }
             ProgressState::Snapshot { .. } => false,
         };
-        is_open && self.next_index <= last_index
+        is_open && self.next_index <= last_index && self.has_room(window.messages)
     }
 
     /// Records that a message was sent with `bytes` bytes of entries, up to `last_sent`.
@@ -185,10 +199,16 @@ impl Progress {
     pub(crate) fn accepted(&mut self, match_index: Index) -> bool {
         let progressed = match_index > self.match_index;
         self.match_index = mutate!(self, MatchRegress, self.match_index.max(match_index) => match_index);
-        match &mut self.state {
+        match self.state {
+            // This answers a request from before the probe. Rejections of such requests may follow, and would each
+            // count as a new loss if the probing ended now.
+            ProgressState::Probe { sent: true } if match_index < self.next_index && self.is_still_on_its_way() => {}
             // A reply to a heartbeat, which starts from `match_index`, says nothing about the entries before
             // `next_index`. But it shows that the follower is alive, so probe again.
-            ProgressState::Probe { sent } if match_index + 1 < self.next_index => *sent = false,
+            ProgressState::Probe { .. } if match_index + 1 < self.next_index => {
+                self.state = ProgressState::Probe { sent: false };
+                self.forget_paced();
+            }
             ProgressState::Probe { .. } => self.enter(ProgressState::Replicate),
             ProgressState::Replicate => {
                 while let Some((_, bytes)) = self.inflight.pop_front_if(|(last, _)| *last <= match_index) {
@@ -251,6 +271,22 @@ impl Progress {
         }
     }
 
+    /// Records that a silent follower should get the snapshot that ends at `latest`, and not an earlier one.
+    pub(crate) fn outdate_snapshot(&mut self, latest: Index) {
+        if matches!(self.state, ProgressState::Snapshot { last, .. } if last.index < latest) {
+            self.is_snapshot_outdated = true;
+            self.is_silent = true;
+        }
+    }
+
+    /// Gives up the transfer of an outdated snapshot, once the follower has answered. Starting again sooner would send
+    /// it a window of each new snapshot, and those may be what delays its answer.
+    pub(crate) fn abandon_outdated_snapshot(&mut self) {
+        if self.is_snapshot_outdated && !self.is_silent {
+            self.probe_from(self.next_index);
+        }
+    }
+
     /// The snapshot that the follower is receiving.
     pub(crate) fn snapshot(&self) -> Option<&Arc<Snapshot>> {
         self.snapshot.as_ref()
@@ -273,7 +309,7 @@ impl Progress {
             if bytes > *received {
                 *sent = bytes.max(*sent);
                 self.ticks_behind = 0;
-            } else if !options.resend_chunks_sparingly {
+            } else if !options.resend_chunks_sparingly && !options.pace_replication {
                 // If the reply was only late, each of these chunks may cause another late one. A sparing leader
                 // leaves it to `tick` to notice that the transfer has stopped.
                 *sent = bytes;
@@ -289,9 +325,12 @@ impl Progress {
     }
 
     /// Handles the end of a heartbeat interval. Anything that has been in flight for too long will be resent.
-    pub(crate) fn tick(&mut self, options: Options) {
+    pub(crate) fn tick(&mut self, now: Time, options: Options) {
         let is_waiting = !self.inflight.is_empty() || matches!(self.state, ProgressState::Snapshot { .. });
         self.stalled = if is_waiting { self.stalled + 1 } else { 0 };
+        if self.pacer.is_some() {
+            return self.tick_paced(now);
+        }
         if self.stalled < Self::MAX_STALLED {
             return;
         }
@@ -335,6 +374,7 @@ impl Progress {
             next_index,
             state: mode,
             snapshot,
+            is_snapshot_outdated,
             amnesia,
             inflight,
             inflight_bytes,
@@ -344,11 +384,20 @@ impl Progress {
             unanswered,
             stalled,
             ticks_behind,
-            // The leader knows whether its options use these two.
-            is_silent: _,
+            is_silent,
+            // The leader knows whether its options use this, and `is_silent` otherwise.
             commit_told: _,
+            pacer,
+            has_asked,
             planted: _,
         } = self;
+        if *is_snapshot_outdated {
+            is_silent.hash(state);
+        }
+        if let Some(pacer) = pacer {
+            pacer.distinguish(now, state);
+            has_asked.hash(state);
+        }
         (id, session, match_index, next_index, mode).hash(state);
         (snapshot, amnesia, inflight, inflight_bytes, stalled, ticks_behind).hash(state);
         if confirms {
@@ -371,9 +420,11 @@ impl Progress {
     fn enter(&mut self, state: ProgressState) {
         self.state = state;
         self.snapshot = None;
+        self.is_snapshot_outdated = false;
         self.inflight.clear();
         mutate!(self, InflightLeak, self.inflight_bytes = 0 => ());
         self.stalled = 0;
+        self.forget_paced();
     }
 }
 
@@ -459,7 +510,7 @@ mod tests {
         assert_eq!(peer.state, ProgressState::Replicate);
         peer.sent(3, 1);
         for _ in 0..Progress::MAX_STALLED {
-            peer.tick(Options::default());
+            peer.tick(Time(0), Options::default());
         }
         assert_eq!((peer.state, peer.next_index), (ProgressState::Probe { sent: false }, 1));
     }
@@ -470,8 +521,8 @@ mod tests {
         peer.accepted(0);
         for last in 1..=4 {
             peer.sent(last, 10);
-            peer.tick(Options::default());
-            peer.tick(Options::default());
+            peer.tick(Time(0), Options::default());
+            peer.tick(Time(0), Options::default());
             peer.accepted(last);
             assert_eq!((peer.state, peer.in_flight()), (ProgressState::Replicate, (0, 0)));
         }
@@ -503,7 +554,7 @@ mod tests {
         peer.snapshot_received(last, 100, options);
         assert_eq!(peer.state, state(100, 400));
         for _ in 0..Progress::MAX_STALLED {
-            peer.tick(options);
+            peer.tick(Time(0), options);
         }
         assert_eq!(peer.state, state(100, 100));
     }
@@ -526,7 +577,7 @@ mod tests {
         peer.snapshot_received(last, 100, Options::default());
         peer.snapshot_received(EntryId { term: 1, index: 8 }, 200, Options::default());
         for _ in 0..Progress::MAX_STALLED {
-            peer.tick(Options::default());
+            peer.tick(Time(0), Options::default());
         }
         assert_eq!(
             peer.state,

@@ -269,8 +269,24 @@ impl Raft {
             self.server.reset_election_timer();
         }
         self.count_own_vote_if_durable();
-        self.server.storage.compact_if_due(id, self.server.config.snapshot_tail);
+        let tail = self.server.config.snapshot_tail;
+        if let Some(due) = self.server.storage.take_due_compaction(id, tail) {
+            self.compact(due);
+        }
         mutate!(self.server, SingleVoterNeverCommits, self.lead(Leader::advance_commit) => ());
+    }
+
+    /// Compacts the log up to the entry `due`, except for what a leader keeps for its followers.
+    #[cold]
+    fn compact(&mut self, due: Index) {
+        let server = &mut self.server;
+        let start = match &mut self.role {
+            RoleState::Leader(leader) if server.options.keep_entries_for_followers => {
+                leader.limit_compaction(server, due)
+            }
+            _ => due,
+        };
+        server.storage.compact(start);
     }
 
     /// Handles the failure of write `id`. The node now behaves as if partitioned (see `promises`): queued messages are

@@ -100,6 +100,7 @@ impl Leader {
         }
         let peer = self.peers.change(place);
         peer.amnesia |= amnesia;
+        peer.pace_by_acceptance(match_index, server.now, stamp.round);
         let has_progressed = peer.accepted(match_index);
         self.round_answered(server, place, stamp.round);
         if !has_progressed {
@@ -138,6 +139,9 @@ impl Leader {
             return;
         };
         let peer = self.peers.change(place);
+        if let Some(pacer) = &mut peer.pacer {
+            pacer.replied(0, server.now, stamp.round);
+        }
         // The follower's entry at the hint may be from a different term, in which case it has lost the leader's entry
         // there too.
         if lost && peer.match_index() > hint.index.min(bound) {
@@ -155,11 +159,14 @@ impl Server {
     #[inline(never)]
     fn send_next_entries(&mut self, peer: &mut Progress) {
         let (next, config) = (peer.next_index(), &self.config);
-        let limits = (config.max_entries_per_append, config.max_bytes_per_append);
-        let (entries, bytes) = self.storage.log().batch(next, limits.0, limits.1);
+        let max_bytes = peer.limit_message(config.max_bytes_per_append, config.max_inflight);
+        let (entries, bytes) = self.storage.log().batch(next, config.max_entries_per_append, max_bytes);
         let last_sent = next + entries.len() as Index - 1;
         self.send_append_entries(peer, next - 1, entries, false);
         peer.sent(last_sent, bytes);
+        if let Some(pacer) = &mut peer.pacer {
+            pacer.sent(last_sent, bytes, self.config.max_inflight, self.now, self.stamp.round);
+        }
     }
 
     #[inline(always)]
@@ -179,11 +186,11 @@ impl Server {
         self.send_to_peer(peer, body);
     }
 
-    /// Sends a heartbeat. It starts where the logs are known to agree, so that the follower does not refuse it, or
-    /// where the leader's log starts, if that is later.
+    /// Sends a heartbeat. It starts where the follower's progress says, or where the leader's log starts, if that is
+    /// later.
     #[inline]
     pub(crate) fn send_heartbeat(&mut self, peer: &mut Progress, quiesce: bool) {
-        let prev_index = peer.match_index().max(self.storage.log().start().index);
+        let prev_index = peer.choose_heartbeat_index().max(self.storage.log().start().index);
         self.send_append_entries(peer, prev_index, Vec::new(), quiesce);
         peer.heartbeat_sent();
     }

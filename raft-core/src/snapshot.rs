@@ -126,23 +126,30 @@ impl Server {
 
     #[cold]
     fn send_snapshot(&mut self, peer: &mut Progress) {
-        // A snapshot that is being sent is finished even if there is a newer one; otherwise a slow follower might never
-        // get any.
+        peer.abandon_outdated_snapshot();
+        // Any other snapshot that is being sent is finished even if there is a newer one; otherwise a slow follower
+        // might never get any.
         let Some(snapshot) = peer.snapshot().or(self.storage.snapshot()).cloned() else {
             return;
         };
         peer.start_snapshot(&snapshot);
         let (total, size) = (snapshot.data.len() as u64, self.config.snapshot_chunk_bytes as u64);
-        let window = size.saturating_mul(self.config.max_snapshot_chunks_inflight as u64);
+        let chunks_max = self.config.max_snapshot_chunks_inflight;
+        let window = size.saturating_mul(chunks_max as u64);
         while let ProgressState::Snapshot { received, sent, .. } = peer.state() {
             // An empty snapshot is one empty chunk.
-            if sent >= total.max(1) || sent - received >= window {
+            if sent >= total.max(1) || sent - received >= window || !peer.has_room(chunks_max) {
                 break;
             }
-            let end = sent.saturating_add(size).min(total);
+            let size = peer.limit_message(self.config.snapshot_chunk_bytes, chunks_max);
+            let end = sent.saturating_add(size as u64).min(total);
             self.send_chunk(peer, &snapshot, sent as usize..end as usize);
             // The empty chunk is recorded as one byte, to mark it as sent.
             peer.snapshot_sent(end.max(1));
+            if let Some(pacer) = &mut peer.pacer {
+                let bytes = (end - sent) as usize;
+                pacer.sent(end.max(1), bytes, chunks_max, self.now, self.stamp.round);
+            }
         }
     }
 
@@ -169,9 +176,9 @@ impl Leader {
         stamp: RequestStamp,
     ) {
         if let Some(place) = self.answering_peer(server.now, from, stamp) {
-            self.peers
-                .change(place)
-                .snapshot_received(last, received, server.options);
+            let peer = self.peers.change(place);
+            peer.pace_by_chunks(last, received, server.now, stamp.round);
+            peer.snapshot_received(last, received, server.options);
             self.round_answered(server, place, stamp.round);
         }
     }

@@ -260,14 +260,15 @@ impl Storage {
         removed
     }
 
-    /// Removes the entries covered by the latest snapshot, if that snapshot is in the newly durable write `written` or
-    /// an earlier one. Keeps `tail` entries for followers that are slightly behind.
-    pub(crate) fn compact_if_due(&mut self, written: WriteId, tail: u64) {
-        if self.compact_after.is_none_or(|due| written < due) {
-            return;
-        }
-        self.compact_after = None;
-        let start = self.snapshot_index().saturating_sub(tail);
+    /// Returns the last entry that may be compacted, once for each snapshot: when that snapshot is in the newly durable
+    /// write `written` or an earlier one. Leaves `tail` entries for followers that are slightly behind.
+    pub(crate) fn take_due_compaction(&mut self, written: WriteId, tail: u64) -> Option<Index> {
+        self.compact_after.take_if(|due| *due <= written)?;
+        Some(self.snapshot_index().saturating_sub(tail))
+    }
+
+    /// Removes the entries up to `start`, which a durable snapshot covers.
+    pub(crate) fn compact(&mut self, start: Index) {
         if start > self.log.start().index {
             self.log.compact(start);
             self.writes.compacted(self.log.start());

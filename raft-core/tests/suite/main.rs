@@ -1,6 +1,7 @@
 //! Tests of the core's public API. They form one binary, because each additional one would have to be linked
 //! separately.
 
+mod catching_up;
 mod common;
 mod drivers;
 mod elections;

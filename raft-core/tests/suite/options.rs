@@ -1,4 +1,4 @@
-//! Each of the [`Options`], beside what a node does without it.
+//! Each of the [`Options`], beside what a node does without it. Those for followers that lag are in `catching_up`.
 
 use crate::common::alone::{core, from_2};
 use crate::common::orders::{defaults, outputs, refused};
@@ -6,7 +6,7 @@ use crate::common::{Cluster, MILLISECOND, snapshot_bytes};
 use raft_core::{Body, Config, Configuration, EntryId, NodeId, Options, Outcome, Output, Refusal, RequestStamp, Role};
 
 /// Three nodes with the `options`, led by node 1.
-fn led(options: Options, configure: fn(&mut Config)) -> Cluster {
+pub fn led(options: Options, configure: fn(&mut Config)) -> Cluster {
     let mut cluster = Cluster::new(3, 1, configure);
     for node in cluster.nodes.values_mut() {
         node.raft = node.raft.clone().with_options(options);
@@ -45,7 +45,9 @@ fn the_pause_between_two_messages_to_a_follower_is_below_two_heartbeat_intervals
 
 #[test]
 fn a_dead_follower_gets_one_window_of_chunks_and_the_rest_when_it_returns() {
-    for (options, windows) in [(Options::default(), 30..40), (Options::recommended(), 1..2)] {
+    let mut sparing = Options::default();
+    sparing.resend_chunks_sparingly = true;
+    for (options, windows) in [(Options::default(), 30..40), (sparing, 1..2)] {
         let mut cluster = led(options, |config| {
             config.snapshot_threshold = Some(1);
             config.snapshot_tail = 0;

@@ -169,6 +169,8 @@ pub fn draw_options(dice: &mut Dice) -> Options {
     options.resend_chunks_sparingly = dice.chance(50);
     options.skip_matching_snapshots = dice.chance(50);
     options.hand_over_on_removal = dice.chance(50);
+    options.pace_replication = dice.chance(50);
+    options.keep_entries_for_followers = dice.chance(50);
     options
 }
 
