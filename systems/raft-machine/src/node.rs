@@ -25,6 +25,7 @@ use std::sync::Arc;
 pub(crate) struct NodeConfig<M> {
     /// The core's settings. The seed is drawn at each boot.
     pub raft: Config,
+    pub options: Options,
     pub follower_reads: bool,
     pub clients: u16,
     pub invariants: Vec<Arc<Invariant<M>>>,
@@ -84,7 +85,7 @@ impl<M: Simulated> Process for Node<M> {
             let mut settings = config.raft.clone();
             settings.seed = seed;
             let raft = Raft::restore(settings, durable, now(ctx)).expect("the scenario's settings suit the core");
-            Replica::new(raft.with_options(Options::recommended()))
+            Replica::new(raft.with_options(config.options))
         };
         let replica = restore(durable).unwrap_or_else(|error| {
             audit.note_undecodable(error.to_string());

@@ -1,12 +1,21 @@
 //! The settings that a scenario may set, and the configuration of a core that follows from them.
 
-use raft_core::{Config, NodeId};
+use raft_core::{Config, NodeId, Options};
 use squall::scenario::SettingValue::Number;
 use squall::scenario::{Setting, log};
 use squall::system::Cluster;
 
-/// Those of any replicated log but `codec`: messages travel as values.
-pub(crate) const SETTINGS: [Setting; 12] = [
+/// `system.flow_control`. It is off by default, so that seeds and capsules from before it keep their runs.
+const FLOW_CONTROL: Setting = Setting::flag(
+    "flow_control",
+    false,
+    "raft-core's options for narrow links are on: a leader paces what it sends, sends again only what was lost, and \
+     keeps the entries that a lagging follower needs",
+)
+.added_later();
+
+/// Those of any replicated log but `codec`, since messages travel as values, and one of the core's own.
+pub(crate) const SETTINGS: [Setting; 13] = [
     log::PRE_VOTE,
     log::CHECK_QUORUM,
     log::LEASE,
@@ -20,7 +29,16 @@ pub(crate) const SETTINGS: [Setting; 12] = [
     log::SNAPSHOT_THRESHOLD.drawn(&[Number(0), Number(10), Number(20), Number(50)]),
     log::SNAPSHOT_TAIL,
     log::SNAPSHOT_CHUNK.drawn(&[Number(256), Number(4096)]),
+    FLOW_CONTROL,
 ];
+
+/// Returns the options of a node's core.
+pub(crate) fn choose_options(cluster: &Cluster<'_>) -> Options {
+    let mut options = Options::recommended();
+    options.pace_replication = cluster.flag(FLOW_CONTROL.name);
+    options.keep_entries_for_followers = cluster.flag(FLOW_CONTROL.name);
+    options
+}
 
 /// Returns the configuration of a node's core, but for its seed. A spare knows no voters.
 pub(crate) fn configure(cluster: &Cluster<'_>, node: u16) -> Config {

@@ -88,6 +88,7 @@ impl<M: Simulated> System for MachineSystem<M> {
     fn boot(&self, cluster: &Cluster<'_>, node: NodeId) -> NodeConfig<M> {
         NodeConfig {
             raft: settings::configure(cluster, node.0),
+            options: settings::choose_options(cluster),
             follower_reads: cluster.flag(log::FOLLOWER_READS.name),
             clients: cluster.clients(),
             invariants: self.invariants.clone(),
