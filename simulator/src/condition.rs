@@ -28,6 +28,10 @@ pub struct LinkCondition {
     pub is_blocked: bool,
     /// Whether a fault holds back some of its messages, or limits its bandwidth.
     pub is_restricted: bool,
+    /// Whether a fault holds back some of its messages.
+    pub is_held: bool,
+    /// The bytes per second that it carries, if a fault or the network's settings limit that.
+    pub bandwidth: Option<u64>,
     /// An upper bound on the share of messages that are lost, damaged or overtaken, in parts per million.
     pub loss_ppm: u64,
     /// The most that a slow link and impairments add to the usual latency.

@@ -27,6 +27,7 @@ impl Network {
             for share in [config.loss, config.reorder, config.links.huge, config.links.corrupt] {
                 condition.loss_ppm += u64::from(share.ppm());
             }
+            condition.bandwidth = (config.links.bandwidth > 0).then_some(config.links.bandwidth);
             let has_profile = !config.links.is_plain();
             if has_profile && self.profiles.as_ref().is_some_and(|links| links.is_slow(index)) {
                 let factor = config.links.slow_factor.saturating_sub(1);
@@ -38,7 +39,10 @@ impl Network {
                 condition.is_blocked |= by.loss == Ratio::ONE;
                 condition.loss_ppm += u64::from(by.loss.ppm());
             }
-            condition.is_restricted |= by.bandwidth > 0;
+            if by.bandwidth > 0 {
+                condition.is_restricted = true;
+                condition.bandwidth = Some(by.bandwidth.min(condition.bandwidth.unwrap_or(u64::MAX)));
+            }
             condition.extra_latency = condition.extra_latency + by.latency.max;
         }
         condition

@@ -39,6 +39,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             if links.binary_search(&link).is_ok() {
                 condition.is_blocked |= chosen.is_all();
                 condition.is_restricted = true;
+                condition.is_held = true;
             }
         }
         condition
