@@ -15,6 +15,10 @@ pub const RECOVERS: &str = "recovers";
 #[doc(hidden)]
 pub const PROGRESS: &str = "progress";
 
+/// The property that a follower catches up under load, if its link can carry that load.
+#[doc(hidden)]
+pub const CATCH_UP: &str = "catch-up";
+
 /// The property that no situation of `[expect] never` is reached.
 pub const MUST_NOT_HAPPEN: &str = "must-not-happen";
 

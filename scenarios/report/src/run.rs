@@ -103,6 +103,9 @@ pub struct RunResult {
     /// With `expect.progress`, whether the run has put that demand to the test.
     #[serde(skip_serializing_if = "Option::is_none")]
     progress_tested: Option<bool>,
+    /// With `expect.catch_up`, whether the run has put that demand to the test.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    catch_up_tested: Option<bool>,
     /// With `time.heal_majority`, the nodes that were healed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     healed: Vec<String>,
@@ -189,6 +192,7 @@ impl RunResult {
             recovery: Recovered::of(report.recovered.map(Option::unwrap_or_default)),
             outage: Outage::read(&report.exposure).map(RunOutage::new),
             progress_tested: ProgressCount::of(&report.exposure).map(|count| count.tested > 0),
+            catch_up_tested: ProgressCount::of_catching_up(&report.exposure).map(|count| count.tested > 0),
             healed: Counter::Healed
                 .list(&report.exposure)
                 .map(|(node, _)| node.to_owned())
@@ -336,6 +340,10 @@ impl RunResult {
         // A run that has failed for another reason ended too early to tell.
         if self.progress_tested == Some(false) && self.ended().is_none() {
             let why = "progress: no fault fired, or no healthy majority got writes for the whole bound after one";
+            text += &layout.fit(&layout.label("unchecked", &[why.to_owned()]), 12);
+        }
+        if self.catch_up_tested == Some(false) && self.ended().is_none() {
+            let why = "catch-up: no follower lagged under load, or its link could not bring it up to date in time";
             text += &layout.fit(&layout.label("unchecked", &[why.to_owned()]), 12);
         }
         if let Some(figures) = &self.figures {

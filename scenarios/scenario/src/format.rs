@@ -71,5 +71,5 @@ pub use crate::text::catalog::FOR_CLAIMED_PROGRESS;
 pub use crate::text::catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
 pub use crate::text::parse::parse;
 pub use crate::text::schema::{json_schema, keys};
-pub use crate::warnings::progress::find_untestable_progress;
+pub use crate::warnings::progress::{find_untestable_catching_up, find_untestable_progress};
 pub use crate::warnings::{find_breach_warnings, find_warnings};

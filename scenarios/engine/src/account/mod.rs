@@ -3,7 +3,8 @@
 //! Runs that do not fail are a pass only if every scenario has run, and every kind of operation has succeeded. This
 //! module tells [`crate::judge`] that from the tallies alone, so a resumed or merged sweep comes to the same result.
 //! `faults` names what was not applied, and `sizes` tells whether a failure belongs to one size of cluster. `progress`
-//! tells whether `expect.progress` was tested. The rest of `[expect]` is left to [`crate::expectation`].
+//! tells whether `expect.progress` and `expect.catch_up` were tested. The rest of `[expect]` is left to
+//! [`crate::expectation`].
 
 mod faults;
 mod progress;
@@ -122,6 +123,9 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
     // One is enough, since they would all have the same signature.
     let mut all = scenarios.iter().zip(tallies).enumerate();
     omissions.extend(all.find_map(|(index, (scenario, tally))| progress::find_untested(index, scenario, tally)));
+    let mut all = scenarios.iter().zip(tallies).enumerate();
+    omissions
+        .extend(all.find_map(|(index, (scenario, tally))| progress::find_untested_catching_up(index, scenario, tally)));
     omissions
 }
 

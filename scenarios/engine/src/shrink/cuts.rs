@@ -15,7 +15,7 @@ use super::settings;
 use crate::capsule::{Capsule, ScheduledFault};
 use checker::sort;
 use simulator::{Duration, FaultAction, Subject, Time};
-use squall_base::names::PROGRESS;
+use squall_base::names::{CATCH_UP, PROGRESS};
 use squall_run::setup::Parameters;
 use squall_run::verdict::RECOVERS;
 use std::ops::Range;
@@ -195,9 +195,11 @@ fn to_supported_size(mut capsule: Capsule) -> Option<Capsule> {
     }
     // Many systems cannot serve with a single node, and do not declare a minimum size. A lone node of theirs would fail
     // to recover for that reason, which could not be told from the failure that is being shrunk.
-    let is_of_recovery = capsule
-        .signature()
-        .is_some_and(|signature| signature.starts_with(RECOVERS) || signature.starts_with(PROGRESS));
+    let is_of_recovery = capsule.signature().is_some_and(|signature| {
+        [RECOVERS, PROGRESS, CATCH_UP]
+            .iter()
+            .any(|name| signature.starts_with(name))
+    });
     if is_of_recovery && sizes.all_nodes() == 1 && !shape.declares_sizes() {
         return None;
     }

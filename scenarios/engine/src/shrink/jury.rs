@@ -116,10 +116,10 @@ impl Jury {
     }
 }
 
-/// Returns whether a failure is that the cluster does not recover, or makes no progress.
+/// Returns whether a failure is that the cluster does not recover, makes no progress, or leaves a follower behind.
 pub(super) fn is_stall(signature: &str) -> bool {
-    let property = signature.split('/').next();
-    property == Some(squall_base::names::RECOVERS) || property == Some(squall_base::names::PROGRESS)
+    use squall_base::names::{CATCH_UP, PROGRESS, RECOVERS};
+    matches!(signature.split('/').next(), Some(RECOVERS | PROGRESS | CATCH_UP))
 }
 
 /// Returns whether the capsule would parse from its file. Settings constrain each other and the run plan.

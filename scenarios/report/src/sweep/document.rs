@@ -162,6 +162,9 @@ pub(super) struct ScenarioRow {
     /// With `expect.progress`, in how many runs it was demanded and tested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) progress: Option<ProgressCount>,
+    /// With `expect.catch_up`, in how many runs it was demanded and tested.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) catch_up: Option<ProgressCount>,
     /// How often each fault class fired.
     pub(super) faults: Counts,
     /// Planned faults that found no target.
@@ -417,6 +420,7 @@ impl ScenarioRow {
         Self {
             outage: SweepOutage::of(&name, tally),
             progress: ProgressCount::of(&tally.exposure),
+            catch_up: ProgressCount::of_catching_up(&tally.exposure),
             name,
             runs: tally.runs,
             failed: tally.failed,

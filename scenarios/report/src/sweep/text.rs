@@ -226,13 +226,14 @@ impl SweepResult {
         if let Some(outage) = &self.total.outage {
             lines.push(("outage", outage.words()));
         }
-        if let Some(count) = self.total.progress {
+        for (demand, count) in [("progress", self.total.progress), ("catch-up", self.total.catch_up)] {
+            let Some(count) = count else { continue };
             let tested = format!(
                 "tested in {} of {}",
                 grouped(count.tested),
                 counted(count.demanded, "run")
             );
-            lines.push(("progress", vec![tested]));
+            lines.push((demand, vec![tested]));
         }
         // A failure would already say so, if chance did not explain it.
         if self.failures.is_empty() {
@@ -240,8 +241,10 @@ impl SweepResult {
             let unchecked = unchecked.map(|count| format!("{}, which never succeeded: run more seeds", count.kind));
             let mut unchecked: Vec<String> = unchecked.collect();
             for row in &self.scenarios {
-                if row.progress.is_some_and(|count| count.tested == 0) {
-                    unchecked.push(format!("progress in {}: run more seeds", row.name));
+                for (demand, count) in [("progress", row.progress), ("catch-up", row.catch_up)] {
+                    if count.is_some_and(|count| count.tested == 0) {
+                        unchecked.push(format!("{demand} in {}: run more seeds", row.name));
+                    }
                 }
             }
             lines.push(("unchecked", unchecked));

@@ -9,7 +9,7 @@ use crate::system::System;
 use crate::system::hooks::HostHooks;
 use crate::workloads::client::Client;
 use simulator::{Duration, Exposure};
-use squall_base::names::PROGRESS;
+use squall_base::names::{CATCH_UP, PROGRESS};
 use squall_scenario::scenario::Scenario;
 use std::borrow::Cow;
 
@@ -94,6 +94,10 @@ impl<S: System> Run<'_, S> {
         if let Some(watch) = &self.progress {
             Counter::Demanded.add(&mut counts, PROGRESS, 1);
             Counter::Tested.add(&mut counts, PROGRESS, watch.was_tested().into());
+        }
+        if let Some(watch) = &self.catch_up {
+            Counter::Demanded.add(&mut counts, CATCH_UP, 1);
+            Counter::Tested.add(&mut counts, CATCH_UP, watch.was_tested.into());
         }
         for node in &self.healed {
             Counter::Healed.add(&mut counts, &node.to_string(), 1);

@@ -17,7 +17,7 @@
 // - `growth`, `refusals`, `steady` and `spinning` check bounded logs, final refusals, service and commands without
 //   faults, and runaway timers.
 // - `outage` measures how long no write succeeded, and `progress` bounds that beside a healthy majority, which
-//   `healing` can bring about.
+//   `healing` can bring about. `catch_up` bounds how long a follower lags.
 // - `allowance` abandons a run that is too large for the shrinker, and `screening` makes the runs of a sweep cheaper.
 // - `memory` stops a run that holds too much data.
 
@@ -27,6 +27,7 @@ mod aimed;
 mod allowance;
 mod assumed;
 mod branch;
+mod catch_up;
 #[doc(hidden)]
 pub mod compat;
 mod cues;
@@ -266,6 +267,8 @@ struct Run<'a, S: System> {
     steady: Option<Box<steady::SteadyWatch>>,
     /// Present if the scenario demands progress while faults last.
     progress: Option<Box<progress::ProgressWatch>>,
+    /// Present if the scenario demands that followers catch up while faults last.
+    catch_up: Option<Box<catch_up::CatchUpWatch>>,
     /// The nodes that `time.heal_majority` has healed.
     healed: Vec<NodeId>,
     /// How fast each node's timer fires.
@@ -380,6 +383,7 @@ impl<S: System> Run<'_, S> {
             next_call: self.next_call,
             steady: self.steady.clone(),
             progress: self.progress.clone(),
+            catch_up: self.catch_up.clone(),
             healed: self.healed.clone(),
             spins: self.spins.clone(),
             run_plan: self.run_plan,

@@ -2,6 +2,7 @@
 
 use super::aimed::NextCall;
 use super::allowance::Allowance;
+use super::catch_up::CatchUpWatch;
 use super::progress::ProgressWatch;
 use super::spinning::Spin;
 use super::steady::SteadyWatch;
@@ -111,6 +112,7 @@ pub(super) fn prepare<'a, S: System>(
         next_call: NextCall::NEVER,
         steady: SteadyWatch::new(system, &cluster),
         progress: watch_progress(system, &cluster),
+        catch_up: watch_catching_up(system, &cluster),
         healed: Vec::new(),
         spins: vec![Spin::default(); draw.all_nodes().into()],
         run_plan,
@@ -144,6 +146,16 @@ fn watch_progress<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<Pr
     }
     let own_election = system.assumptions(cluster).election();
     ProgressWatch::new(scenario, draw, own_election.unwrap_or(scenario.cluster.election))
+}
+
+/// Returns the watch of `expect.catch_up`, if the scenario has that key.
+fn watch_catching_up<S: System>(system: &S, cluster: &Cluster<'_>) -> Option<Box<CatchUpWatch>> {
+    let Cluster { scenario, draw, .. } = *cluster;
+    if !scenario.demands_catching_up() {
+        return None;
+    }
+    let own_election = system.assumptions(cluster).election();
+    CatchUpWatch::new(scenario, draw, own_election.unwrap_or(scenario.cluster.election))
 }
 
 /// Returns whether the history is checked while it grows.

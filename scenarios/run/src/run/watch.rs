@@ -56,6 +56,9 @@ impl<S: System> Run<'_, S> {
             self.plant_if_due(bug);
         }
         self.nothing_forbidden(step)?;
+        if self.catch_up.is_some() {
+            self.hold_to_catching_up(step)?;
+        }
         self.check_progress(step)
     }
 

@@ -54,6 +54,12 @@ pub trait HostHooks<P: Process> {
         None
     }
 
+    /// Returns what this leader's replication takes on the network. Without it, `expect.catch_up` cannot tell whether
+    /// a narrow link can carry the load, and demands nothing behind one.
+    fn replication_sizes(&self, _leader: &P) -> Option<ReplicationSizes> {
+        None
+    }
+
     /// Holds a run of an [own workload](Self::own_workload) to what is demanded beside a correct history, such as
     /// availability. The node is any that is up.
     fn grade(&self, _node: &P, _run: &FinishedRun<'_>) -> Option<Failure> {
@@ -74,6 +80,29 @@ pub trait HostHooks<P: Process> {
     /// Returns what usually makes two runs of one seed differ, if that is not what it is for a state machine.
     fn nondeterminism_causes(&self) -> Option<&'static str> {
         None
+    }
+}
+
+/// Upper bounds on what a leader sends a follower, in the bytes that the network counts.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct ReplicationSizes {
+    /// A message without entries.
+    pub message: u64,
+    /// What one entry adds to a message.
+    pub entry: u64,
+    /// The whole snapshot, or 0 if there is none.
+    pub snapshot: u64,
+}
+
+impl ReplicationSizes {
+    /// Returns the sizes.
+    pub fn new(message: u64, entry: u64, snapshot: u64) -> Self {
+        Self {
+            message,
+            entry,
+            snapshot,
+        }
     }
 }
 

@@ -115,17 +115,29 @@ pub(super) fn declare_promises(keys: &mut Keys<'_>, scenario: &mut Scenario) -> 
     )
     .added_later()
     .flag(&mut strictness.is_steady, false)?;
-    declare_progress(keys, &mut strictness.progress)
+    declare_demand(
+        keys,
+        "progress",
+        "how long writes may fail while clients can reach a healthy, connected majority; `auto` derives it from the \
+         timeouts",
+        &mut strictness.progress,
+    )?;
+    declare_demand(
+        keys,
+        "catch_up",
+        "how long a follower may lag under load after its link could have brought it up to date; `auto` derives it \
+         from the timeouts",
+        &mut strictness.catch_up,
+    )
 }
 
-fn declare_progress(keys: &mut Keys<'_>, demand: &mut ProgressDemand) -> Result<()> {
-    let key = keys
-        .key(
-            "progress",
-            "how long writes may fail while clients can reach a healthy, connected majority; `auto` derives it from \
-             the timeouts",
-        )
-        .added_later();
+fn declare_demand(
+    keys: &mut Keys<'_>,
+    name: &'static str,
+    about: &'static str,
+    demand: &mut ProgressDemand,
+) -> Result<()> {
+    let key = keys.key(name, about).added_later();
     match key.pass() {
         Pass::Read => *demand = key.read(ProgressDemand::Off, &read_progress)?,
         Pass::Write => match *demand {

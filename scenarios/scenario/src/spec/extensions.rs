@@ -88,9 +88,11 @@ pub struct Strictness {
     pub infers_leader: bool,
     /// `expect.progress`: how long writes may fail while a healthy, connected majority exists.
     pub progress: ProgressDemand,
+    /// `expect.catch_up`: how long a follower may lag after its link could have brought it up to date.
+    pub catch_up: ProgressDemand,
 }
 
-/// The value of `expect.progress`.
+/// The value of `expect.progress` or `expect.catch_up`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 #[doc(hidden)]

@@ -60,6 +60,13 @@ impl Scenario {
         self.strictness().progress != ProgressDemand::Off
     }
 
+    /// Returns whether `expect.catch_up` is set.
+    #[doc(hidden)]
+    #[inline]
+    pub fn demands_catching_up(&self) -> bool {
+        self.strictness().catch_up != ProgressDemand::Off
+    }
+
     /// Returns `time.heal_majority`, if it is set and lies within the fault phase.
     #[doc(hidden)]
     #[inline]

@@ -32,6 +32,7 @@ pub fn find_warnings(scenario: &Scenario) -> Vec<Warning> {
             .into_iter()
             .chain(progress::find_late_for_healing(variant))
             .chain(progress::find_untestable_progress(variant))
+            .chain(progress::find_untestable_catching_up(variant))
             .chain(overlap::find_overlaps(variant));
         add_new(&mut all, of_script.chain(limits.into_iter().flatten()));
     }

@@ -1,4 +1,5 @@
-//! Warns of a demand for progress that no run can put to the test, and of what `time.heal_majority` makes pointless.
+//! Warns of a demand for progress or for catching up that no run can put to the test, and of what `time.heal_majority`
+//! makes pointless.
 
 use crate::assumptions::Assumptions;
 use crate::parameters::Parameters;
@@ -24,8 +25,40 @@ pub fn find_untestable_progress(scenario: &Scenario) -> Option<Warning> {
     Some(Warning::new("expect.progress", &what, &remedy))
 }
 
-/// Returns the reason and its remedy.
-fn find_obstacle(scenario: &Scenario) -> Option<(String, String)> {
+/// Returns why no run of a scenario can test its `expect.catch_up`, if the scenario alone shows that.
+#[doc(hidden)]
+pub fn find_untestable_catching_up(scenario: &Scenario) -> Option<Warning> {
+    if !scenario.demands_catching_up() {
+        return None;
+    }
+    let bound_ns = find_times(scenario).find_bound(scenario.strictness().catch_up)?;
+    let first_fault_ns = scenario.faults.iter().map(|fault| fault.when.earliest().1).min();
+    let needed_ns = bound_ns.saturating_add(first_fault_ns.unwrap_or(0));
+    let (why, remedy) = if scenario.cluster.nodes.largest() < 3 {
+        let why = "with fewer than three nodes, nothing is decided while one lags";
+        (why.to_owned(), "raise `cluster.nodes`".to_owned())
+    } else if scenario.time.chaos_ns <= needed_ns {
+        (
+            format!(
+                "the fault phase ends before a follower can lag for {}",
+                duration(bound_ns)
+            ),
+            format!("make `time.chaos` longer than {}", duration(needed_ns)),
+        )
+    } else {
+        find_obstacle_to_writes(scenario)?
+    };
+    let what = format!("`expect.catch_up` cannot be tested: {why}");
+    Some(Warning::new("expect.catch_up", &what, &remedy))
+}
+
+fn find_times(scenario: &Scenario) -> ProgressTimes {
+    let own_election = Assumptions::find(scenario, &Parameters::new(scenario, 0)).election();
+    ProgressTimes::new(scenario, own_election.unwrap_or(scenario.cluster.election))
+}
+
+/// Returns why no writes pass links that count as working, and the remedy.
+fn find_obstacle_to_writes(scenario: &Scenario) -> Option<(String, String)> {
     let Scenario { workload, network, .. } = scenario;
     if !scenario.system_shape().has_clients() {
         return Some(("the system has no clients".to_owned(), "remove the key".to_owned()));
@@ -46,11 +79,17 @@ fn find_obstacle(scenario: &Scenario) -> Option<(String, String)> {
             "lower `loss`, `reorder`, `huge` or `corrupt` in [network]".to_owned(),
         ));
     }
+    None
+}
 
-    let own_election = Assumptions::find(scenario, &Parameters::new(scenario, 0)).election();
-    let times = ProgressTimes::new(scenario, own_election.unwrap_or(scenario.cluster.election));
+/// Returns why `expect.progress` cannot be tested, and the remedy.
+fn find_obstacle(scenario: &Scenario) -> Option<(String, String)> {
+    if let Some(obstacle) = find_obstacle_to_writes(scenario) {
+        return Some(obstacle);
+    }
+    let times = find_times(scenario);
     let bound_ns = times.find_bound(scenario.strictness().progress)?;
-    if workload.timeout_ns < times.write_ns {
+    if scenario.workload.timeout_ns < times.write_ns {
         let write = duration(times.write_ns);
         return Some((
             format!("a write may take {write}, and clients give up sooner"),

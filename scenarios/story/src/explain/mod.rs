@@ -338,8 +338,8 @@ impl Chronicle {
 }
 
 fn is_liveness(signature: &str) -> bool {
-    let name = signature.split('/').next();
-    name == Some(names::RECOVERS) || name == Some(names::PROGRESS) || name == Some("runs-on")
+    let name = signature.split('/').next().unwrap_or(signature);
+    [names::RECOVERS, names::PROGRESS, names::CATCH_UP, "runs-on"].contains(&name)
 }
 
 fn property(signature: &str) -> PropertyDescription {
@@ -350,6 +350,7 @@ fn property(signature: &str) -> PropertyDescription {
         names::MUST_NOT_HAPPEN => Some("no situation that the scenario's `[expect] never` names is reached"),
         names::RECOVERS => Some("once no fault is active, the cluster serves every client within a bound"),
         names::PROGRESS => Some("writes succeed within a bound while clients can reach a healthy, connected majority"),
+        names::CATCH_UP => Some("a follower catches up within a bound if its link can carry the load"),
         _ if names::is_conformance(name) => Some(
             "behaviour changed; this conformance check pins down one implementation, so the change need not be a bug",
         ),

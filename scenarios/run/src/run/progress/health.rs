@@ -48,7 +48,7 @@ pub(super) struct Sight<'a> {
 
 /// How much a working link or disk may fall behind its usual pace.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Tolerance {
+pub(in crate::run) struct Tolerance {
     /// For each message. An election takes four in a row, and must still fit well into its timeout.
     latency: Duration,
     /// For a queue, which passes. No follower times out because of it.
@@ -57,7 +57,7 @@ pub(super) struct Tolerance {
 }
 
 impl Tolerance {
-    pub(super) fn new(shortest_election: Duration, longest_sync: Duration) -> Self {
+    pub(in crate::run) fn new(shortest_election: Duration, longest_sync: Duration) -> Self {
         let backlog = Duration(shortest_election.0 / 2);
         Self {
             latency: Duration(shortest_election.0 / 8),
@@ -74,7 +74,7 @@ impl Tolerance {
             && link.backlog <= self.backlog
     }
 
-    fn admits_node(&self, node: NodeCondition) -> bool {
+    pub(in crate::run) fn admits_node(&self, node: NodeCondition) -> bool {
         node.is_running && !node.has_disk_fault && !node.has_clock_fault && node.sync_backlog <= self.sync_backlog
     }
 }

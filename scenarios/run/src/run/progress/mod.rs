@@ -12,6 +12,7 @@ mod health;
 mod majority;
 mod watch;
 
+pub(super) use health::Tolerance;
 pub(super) use watch::ProgressWatch;
 
 use super::{Checked, Run};

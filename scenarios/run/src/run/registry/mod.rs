@@ -15,7 +15,7 @@ use crate::system::hooks::{HostHooks, Origin};
 use crate::system::own_workload::OwnWorkload;
 use crate::system::shorthands::Shorthands;
 use squall_base::names::{self, SystemLookup};
-use squall_scenario::scenario::{Scenario, find_untestable_progress};
+use squall_scenario::scenario::{Scenario, find_untestable_catching_up, find_untestable_progress};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 /// All that is known of one system. Users can write an [`Info`] as a literal, so new facts go here.
@@ -210,7 +210,7 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
 #[doc(hidden)]
 pub fn runs_by_default(scenario: &Scenario) -> bool {
     // An override that is meant for all scenarios, such as a short `time.chaos`, may leave this one nothing to test.
-    if find_untestable_progress(scenario).is_some() {
+    if find_untestable_progress(scenario).is_some() || find_untestable_catching_up(scenario).is_some() {
         return false;
     }
     find_runner(scenario).is_none_or(|runner| runner.runs_by_default(scenario))
