@@ -5,6 +5,7 @@ mod aimed;
 mod architecture;
 mod assumptions;
 mod catalogue;
+mod catch_up;
 #[path = "../support/claims.rs"]
 mod claims;
 mod cues;

@@ -57,6 +57,11 @@ impl Sizes {
         if !is_prompt {
             return promised;
         }
+        // What a leader has kept for a follower stays until its next snapshot. The contract bounds that, in bytes.
+        if raft.options().keep_entries_for_followers {
+            let applied = raft.status().applied.saturating_sub(find_snapshot_index(raft));
+            return promised.limit_log(applied, threshold - 1);
+        }
         let tail = match find_snapshot_index(raft) == self.first_snapshot {
             true => self.first_tail,
             false => raft.config().snapshot_tail,

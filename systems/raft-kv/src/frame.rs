@@ -7,6 +7,7 @@ use checker::sort;
 use raft_core::wire::{Compression, Decoder, Encoder, Limits};
 use raft_core::{Body, Content, Message};
 use simulator::Stream;
+use squall::system::hooks::ReplicationSizes;
 use std::cell::Cell;
 
 /// The approximate size of a frame's header and fixed fields.
@@ -58,6 +59,19 @@ pub fn size(message: &Message) -> u64 {
             Body::InstallSnapshot { chunk, .. } => chunk.len() as u64,
             _ => 0,
         }
+}
+
+/// Estimates what replication from this node takes on the network, as [`size`] counts it.
+pub(super) fn estimate_replication(raft: &raft_core::Raft) -> ReplicationSizes {
+    let log = raft.log();
+    let entries = log.from(log.start().index + 1);
+    let largest = entries.map(|entry| entry.content.size() as u64).max().unwrap_or(0);
+    let snapshot = raft.snapshot().map_or(0, |snapshot| snapshot.data.len() as u64);
+    // Small chunks add much to a snapshot.
+    let chunks = snapshot.div_ceil(raft.config().snapshot_chunk_bytes as u64);
+    let entries_per_message = raft.config().max_entries_per_append as u64;
+    let entry = largest + ENTRY_BYTES + FIXED_BYTES / entries_per_message;
+    ReplicationSizes::new(FIXED_BYTES, entry, snapshot + chunks * FIXED_BYTES)
 }
 
 /// Encodes a message with `codec` and decodes it again. Also returns the size of its frame.

@@ -107,8 +107,17 @@ pub(super) const DRIVER: Setting = Setting::word(
 pub(super) const CORE_OPTIONS: Setting = Setting::flag(
     "core_options",
     false,
-    "raft-core's recommended options are on: commits are announced at once, chunks are sent again sparingly, a \
+    "four of raft-core's options are on: commits are announced at once, chunks are sent again sparingly, a \
      snapshot that matches the log is skipped, and a leader that removes itself hands over",
+)
+.added_later();
+
+/// Whether the core has its options for narrow links. They are apart from `CORE_OPTIONS`, whose seeds they would change.
+pub(super) const FLOW_CONTROL: Setting = Setting::flag(
+    "flow_control",
+    false,
+    "raft-core's options for narrow links are on: a leader paces what it sends, sends again only what was lost, and \
+     keeps the entries that a lagging follower needs",
 )
 .added_later();
 
@@ -153,7 +162,7 @@ pub(super) fn replace_early_votes(scenario: &mut Scenario) -> Option<String> {
     ))
 }
 
-const LIMITS: [Setting; 11] = [
+const LIMITS: [Setting; 12] = [
     MAX_INFLIGHT_BYTES,
     MAX_UNCOMMITTED_BYTES,
     MAX_UNAPPLIED,
@@ -165,6 +174,7 @@ const LIMITS: [Setting; 11] = [
     LEASE_VOTES,
     CORE_OPTIONS,
     LIBERTIES,
+    FLOW_CONTROL,
 ];
 
 /// The settings common to all replicated logs, followed by these limits.

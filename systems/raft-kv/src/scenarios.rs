@@ -62,6 +62,7 @@ pub(super) const FILES: &[(&str, &str)] = files![
     "snapshot-catch-up",
     "snapshot-under-fire",
     "snapshot-over-tail",
+    "catch-up-under-load",
     "membership-churn",
     "single-server-change",
     "disjoint-swap",

@@ -12,7 +12,7 @@ use simulator::{Duration, LocalTime, NodeId};
 use squall::operation::Operation;
 use squall::scenario::{Model, Scenario, Setting, log};
 use squall::situations::{Situation, Sometimes};
-use squall::system::hooks::{HostHooks, Origin};
+use squall::system::hooks::{HostHooks, Origin, ReplicationSizes};
 use squall::system::{
     Answer, Assumptions, Attempt, Cluster, Footprint, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug,
     Reporter, Steadiness, Survivors, System,
@@ -137,6 +137,13 @@ impl System for RaftKv {
         raft.max_unapplied = number(&limits::MAX_UNAPPLIED);
         raft.max_promotion_lag = number(&limits::MAX_PROMOTION_LAG);
         raft.max_snapshot_chunks_inflight = size(number(&limits::SNAPSHOT_CHUNKS_INFLIGHT));
+        let mut options = if flag(&limits::CORE_OPTIONS) {
+            Options::recommended()
+        } else {
+            Options::default()
+        };
+        options.pace_replication = flag(&limits::FLOW_CONTROL);
+        options.keep_entries_for_followers = flag(&limits::FLOW_CONTROL);
         NodeConfig {
             raft,
             codec: Codec::named(cluster.word(log::CODEC.name)),
@@ -150,11 +157,7 @@ impl System for RaftKv {
             session_lifetime: Some(number(&limits::SESSION_LIFETIME)).filter(|lifetime| *lifetime > 0),
             observe: true,
             contract: properties::needs_contract(cluster),
-            options: if flag(&limits::CORE_OPTIONS) {
-                Options::recommended()
-            } else {
-                Options::default()
-            },
+            options,
             liberties: flag(&limits::LIBERTIES),
             bug: cluster.bug.map(bugs::mutation),
         }
@@ -333,6 +336,10 @@ impl System for RaftKv {
 impl HostHooks<KvNode> for RaftKv {
     fn bind(&self, scenario: &mut Scenario, _: Origin) -> Result<Option<String>, String> {
         Ok(limits::replace_early_votes(scenario))
+    }
+
+    fn replication_sizes(&self, leader: &KvNode) -> Option<ReplicationSizes> {
+        Some(super::frame::estimate_replication(leader.raft()))
     }
 
     /// The service claims progress beside a faulty minority only with pre-vote and check-quorum. An override may have

@@ -1,9 +1,14 @@
 //! Committed entries reach the state machine at once, within `max_unapplied`. A snapshot is taken at
-//! `snapshot_threshold`, and once it is durable the log shrinks to `snapshot_tail` (thesis, section 5.1).
+//! `snapshot_threshold`, and once it is durable the log shrinks to `snapshot_tail` (thesis, section 5.1). A leader
+//! may keep more for its followers, within the bound of [`raft_core::Options::keep_entries_for_followers`].
 
 use super::super::benefits;
+use super::refusals::size;
 use super::{Turn, Verdict};
 use raft_core::{Index, Input, Output, Status, WriteId};
+
+/// What a leader may keep for its followers beyond the size of its snapshot, in bytes.
+const SPARE_BYTES: usize = 64 * 1024;
 
 #[derive(Clone, Debug)]
 pub struct Applying {
@@ -95,6 +100,9 @@ impl Applying {
             && self.snapshot_write.take_if(|write| *write <= id).is_some()
         {
             due = due.max(after.snapshot_index.saturating_sub(turn.config.snapshot_tail) + 1);
+            if (before.first_index..due).contains(&first) && may_keep_up_to(turn, due) {
+                due = first;
+            }
         }
         require!(
             first == due || turn.has_restored(),
@@ -120,4 +128,13 @@ impl Applying {
         );
         Ok(())
     }
+}
+
+/// Returns whether a node may keep the entries that its log has before the entry `due`.
+#[cold]
+fn may_keep_up_to(turn: &Turn<'_>, due: Index) -> bool {
+    let kept = turn.raft.log().from(turn.after.first_index);
+    let bytes: usize = kept.take_while(|entry| entry.index < due).map(size).sum();
+    let snapshot_bytes = turn.raft.snapshot().map_or(0, |snapshot| snapshot.data.len());
+    turn.led() && turn.raft.options().keep_entries_for_followers && bytes <= snapshot_bytes + SPARE_BYTES
 }

@@ -1,8 +1,9 @@
 //! Flow control towards one follower (thesis, section 10.2.2; [`raft_core::ProgressState`]). Batches, windows and
 //! chunks stay within their limits and are filled up to them. Nothing is sent twice without a rejection or a timeout,
-//! and a snapshot only when the log no longer serves.
+//! and a snapshot only when the log no longer serves. If replication is paced, `paced` checks the messages instead.
 
 use super::super::benefits;
+use super::paced::PacedFlow;
 use super::refusals::size;
 use super::words::Words;
 use super::{Turn, Verdict};
@@ -25,6 +26,7 @@ pub struct Flow {
     is_silent: bool,
     /// After a rejection in this turn: the last entry at which the logs may agree.
     hint: Option<EntryId>,
+    paced: PacedFlow,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -50,6 +52,7 @@ impl Flow {
     /// Records a reply, and returns whether it acknowledges new entries.
     pub fn replied(&mut self, turn: &Turn<'_>, reply: &Body) -> bool {
         self.has_replied = true;
+        self.paced.may_go_back = true;
         self.is_silent = false;
         match (reply, &mut self.mode) {
             (&Body::AppendAccepted { match_index, .. }, _) => return self.accepted(match_index),
@@ -102,6 +105,9 @@ impl Flow {
     /// Works out how the leader must serve the follower in this turn.
     #[inline]
     pub fn begin_turn(&mut self, turn: &Turn<'_>, peer: &Progress, has_ticked: bool) -> Verdict {
+        if turn.raft.options().pace_replication {
+            return Ok(());
+        }
         if turn.wakes() {
             self.is_silent = false;
         }
@@ -179,6 +185,9 @@ impl Flow {
     /// Checks a message with entries or with a chunk.
     #[inline(never)]
     pub fn sent(&mut self, turn: &Turn<'_>, to: NodeId, body: &Body) -> Verdict {
+        if turn.raft.options().pace_replication {
+            return self.paced.sent(turn, to, body);
+        }
         require!(
             self.is_open(turn),
             "window-exceeded",
@@ -282,13 +291,17 @@ impl Flow {
     pub fn end_turn(&mut self, turn: &Turn<'_>, peer: &Progress) -> Verdict {
         self.has_replied = false;
         let id = peer.id.0;
-        require!(
-            !self.is_open(turn),
-            "window-unused",
-            "sends n{id} nothing more although it should {}, and has {} in flight",
-            self.describe_duty(),
-            self.describe_window()
-        );
+        if turn.raft.options().pace_replication {
+            PacedFlow::end_turn(turn, peer)?;
+        } else {
+            require!(
+                !self.is_open(turn),
+                "window-unused",
+                "sends n{id} nothing more although it should {}, and has {} in flight",
+                self.describe_duty(),
+                self.describe_window()
+            );
+        }
         require!(
             peer.match_index() == self.acknowledged,
             "match-index",

@@ -28,6 +28,7 @@ mod file;
 mod flow;
 mod leadership;
 mod metadata;
+mod paced;
 mod proposals;
 mod quiescence;
 mod reads;

@@ -3,7 +3,7 @@
 use super::super::store::Applied;
 use super::sessions::Sessions;
 use super::{Contract, Driver, FileUse, Metadata};
-use raft_core::{Body, Config, DurableState, Input, Members, NodeId, Outcome, Output, Raft, RequestId, Time};
+use raft_core::{Body, Config, DurableState, Input, Members, NodeId, Options, Outcome, Output, Raft, RequestId, Time};
 use simulator::{LocalTime, SyncToken};
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -72,7 +72,18 @@ impl<F: Fn(&mut Vec<Output>)> Cluster<F> {
 }
 
 fn story(claim: fn(&mut Config), falsify: impl Fn(&mut Vec<Output>)) -> Result<(), &'static str> {
-    let nodes = (0..3).map(|id| node(id, &DurableState::default(), claim)).collect();
+    story_with(Options::default(), claim, falsify)
+}
+
+fn story_with(
+    options: Options,
+    claim: fn(&mut Config),
+    falsify: impl Fn(&mut Vec<Output>),
+) -> Result<(), &'static str> {
+    let nodes = (0..3).map(|id| node(id, &DurableState::default(), claim));
+    let nodes = nodes
+        .map(|(raft, contract)| (raft.with_options(options), contract))
+        .collect();
     let mut cluster = Cluster { nodes, now: 0, falsify };
     let id = RequestId(0);
     cluster.give(0, [Input::Campaign])?;
@@ -133,6 +144,26 @@ fn limits_are_neither_exceeded_nor_narrowed() {
     claiming("not-refused", |config| config.max_entry_bytes = 7);
     claiming("not-refused", |config| config.max_uncommitted_bytes = 47);
     claiming("too-many-unapplied", |config| config.max_unapplied = 1);
+}
+
+#[test]
+fn a_paced_leader_keeps_the_limits_and_sends_no_copies() {
+    let mut paced = Options::default();
+    paced.pace_replication = true;
+    assert_eq!(story_with(paced, |_| {}, |_| {}), Ok(()));
+    let claiming = |claim| story_with(paced, claim, |_| {});
+    assert_eq!(claiming(|config| config.max_inflight = 1), Err("window-exceeded"));
+    assert_eq!(
+        claiming(|config| config.max_bytes_per_append = 31),
+        Err("batch-too-large")
+    );
+    let repeat_entries = |outputs: &mut Vec<Output>| {
+        let has_entries =
+            |output: &&Output| matches!(output, Output::Send(sent) if sent.body.name() == "append-entries");
+        let copy = outputs.iter().find(has_entries).cloned();
+        outputs.extend(copy);
+    };
+    assert_eq!(story_with(paced, |_| {}, repeat_entries), Err("resent-unasked"));
 }
 
 #[test]

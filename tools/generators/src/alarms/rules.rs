@@ -69,6 +69,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("system.driver", 30, OfSchema),
     ("system.lease_votes", 50, OfSchema),
     ("system.core_options", 30, OfSchema),
+    ("system.flow_control", 30, OfSchema),
     ("system.liberties", 20, OfSchema),
     ("system.fast_reads", 50, OfSchema),
 
@@ -202,6 +203,8 @@ const RULES: &[(&str, u64, Value)] = &[
     ("expect.steady", 60, OfSchema),
     // Most generated clusters do not claim progress, so a failure would be no false alarm.
     ("expect.progress", 5, Word(&["off"])),
+    // Nor are their windows wide enough for every load.
+    ("expect.catch_up", 5, Word(&["off"])),
 
     ("fault.*.kind", 100, Value::Kind),
     ("fault.*.at", 0, Value::Moment),
