@@ -1,5 +1,5 @@
-//! With `system.flow_control`, a follower of `raft-kv` catches up behind a narrow link. `expect.catch_up` fails one that
-//! does not, unless its link is to blame.
+//! With `system.flow_control`, a follower of `raft-kv` catches up behind a narrow link. `expect.catch_up` fails one
+//! that does not, unless its link is to blame.
 
 use squall::capsule::Capsule;
 use squall::run::activity::Counter;

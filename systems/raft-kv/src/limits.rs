@@ -112,7 +112,7 @@ pub(super) const CORE_OPTIONS: Setting = Setting::flag(
 )
 .added_later();
 
-/// Whether the core has its options for narrow links. They are apart from `CORE_OPTIONS`, whose seeds they would change.
+/// Whether the core has its options for narrow links. In `CORE_OPTIONS` they would change that setting's seeds.
 pub(super) const FLOW_CONTROL: Setting = Setting::flag(
     "flow_control",
     false,

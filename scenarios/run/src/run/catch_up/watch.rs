@@ -59,6 +59,10 @@ struct Lag {
     backlog: u64,
     /// Since when that one has kept up, if it does.
     avoidable_since: Option<Time>,
+    /// The follower's snapshot transfer at the last look.
+    receiving: (u64, u64),
+    /// Since when it has seemed up to date, if it does.
+    level_since: Option<Time>,
 }
 
 /// What is known of a run in which followers must catch up.
@@ -138,6 +142,7 @@ impl CatchUpWatch {
             let lag = self.follow(follower, lags[follower.id.index()], &before.unwrap_or(now), &now);
             self.lags[follower.id.index()] = lag;
             if let Some(lag) = lag
+                && lag.level_since.is_none()
                 && let Some(avoidable) = lag.avoidable_since
                 && avoidable + self.bound <= now.time
             {
@@ -158,21 +163,29 @@ impl CatchUpWatch {
         let delay = self.allow_delay(follower.links, sizes, rate);
         // Without a look that old, as under a new leader, nothing is due yet.
         let due = self.looks.iter().rfind(|look| look.time + delay <= now.time)?.decided;
-        if follower.progress.decided >= due {
-            self.was_tested |= lag.is_some_and(|lag| lag.decided < now.decided);
-            return None;
-        }
+        let is_recent = follower.progress.decided >= due;
         let Some(mut lag) = lag else {
             // A transfer that was interrupted may be of a snapshot that is too old by now.
             let snapshots = if follower.progress.receiving.1 > 0 { 2 } else { 1 };
             let entries = now.decided.saturating_sub(follower.progress.decided);
-            return Some(Lag {
+            return (!is_recent).then_some(Lag {
                 since: now.time,
                 decided: now.decided,
                 backlog: snapshots * sizes.snapshot + entries * sizes.entry,
                 avoidable_since: None,
+                receiving: follower.progress.receiving,
+                level_since: None,
             });
         };
+        // Each of a series of snapshots brings a follower close for a moment, so it has to stay there without one.
+        let is_level = is_recent && lag.receiving == follower.progress.receiving;
+        lag.receiving = follower.progress.receiving;
+        lag.level_since = is_level.then(|| lag.level_since.unwrap_or(now.time));
+        let election = Duration(self.election.max_ns);
+        if lag.level_since.is_some_and(|since| since + election <= now.time) {
+            self.was_tested |= lag.decided < now.decided;
+            return None;
+        }
         let carried = count_bytes(rate, now.time.since(before.time));
         lag.backlog = (lag.backlog + self.count_load(before, now)).saturating_sub(carried);
         let keeps_up = lag.backlog <= count_bytes(rate, delay) / 2;
