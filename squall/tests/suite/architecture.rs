@@ -82,7 +82,7 @@ const LAYERS: [(&str, &[&str]); 28] = [
     ),
     ("squall-files", &["simulator"]),
     ("squall-libc", &[]),
-    ("squall-tokio-core", &["squall-files", "squall-libc", "simulator"]),
+    ("squall-tokio-core", &["squall-files", "simulator"]),
     (
         "squall-tokio",
         &[

@@ -15,6 +15,9 @@
 mod device;
 mod names;
 pub mod paths;
+// Only a macro for `squall-tokio-core`. The file's header says why it comes through this crate.
+#[path = "../../tokio/libc/src/raw.rs"]
+mod raw;
 
 pub use device::{Controller, Device};
 pub use names::Names;

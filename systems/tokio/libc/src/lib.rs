@@ -11,7 +11,6 @@
 
 mod clock_page;
 mod futex;
-mod raw;
 mod thread;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 pub mod tracer;
