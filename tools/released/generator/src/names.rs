@@ -120,6 +120,7 @@ fn guess_public_path(definition: &[String]) -> String {
         ["serde_core", .., name] => format!("serde::{name}"),
         ["clap_builder", .., name] => format!("clap::{name}"),
         ["sqlx_core", .., name] => format!("sqlx::{name}"),
+        ["proptest", module, .., name] => format!("proptest::{module}::{name}"),
         ["tokio", "runtime", "task", .., name] => format!("tokio::task::{name}"),
         ["tokio", module, inner @ ("error" | "unix"), name] => format!("tokio::{module}::{inner}::{name}"),
         ["tokio", module, .., name] => format!("tokio::{module}::{name}"),

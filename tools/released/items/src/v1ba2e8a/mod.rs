@@ -1,11 +1,13 @@
 //! The lists of release 1ba2e8a. They share one set of short names, so each sees the types of the others.
 
 use crate::demands::*;
-// Unless a library is asked for by name, its list is checked against what `squall` re-exports of it.
+// Unless a library is asked for by name, its list is checked against what `squall` re-exports of it, or the engine.
 #[cfg(all(feature = "squall", not(feature = "checker")))]
 use squall::checker;
 #[cfg(all(feature = "squall", not(feature = "simulator")))]
 use squall::simulator;
+#[cfg(all(feature = "squall-engine", not(any(feature = "squall", feature = "simulator"))))]
+use squall_engine::simulator;
 
 macro_rules! lists {
     ($($module:ident $file:literal if $($feature:literal)|+;)*) => {$(
@@ -25,7 +27,7 @@ lists! {
     primary_backup_items "primary_backup.rs" if "systems";
     raft_core_items "raft_core.rs" if "raft-core";
     raft_kv_items "raft_kv.rs" if "raft-kv";
-    simulator_items "simulator.rs" if "simulator" | "squall";
+    simulator_items "simulator.rs" if "simulator" | "squall-engine";
     squall_items "squall.rs" if "squall";
     squall_queue_items "squall_queue.rs" if "squall-queue";
 }

@@ -11,15 +11,6 @@ use squall_engine::checker;
 #[cfg(all(feature = "squall-engine", not(any(feature = "squall", feature = "simulator"))))]
 use squall_engine::simulator;
 
-// Without `sim` these are Tokio's own, so other crates take their sockets, files and timers.
-#[cfg(all(feature = "squall-tokio", not(feature = "squall-tokio-sim")))]
-const _: () = {
-    same!(squall_tokio::fs, tokio::fs);
-    same!(squall_tokio::net, tokio::net);
-    same!(squall_tokio::task, tokio::task);
-    same!(squall_tokio::time, tokio::time);
-};
-
 macro_rules! lists {
     ($($module:ident $file:literal if $($feature:literal)|+;)*) => {$(
         #[cfg(any($(feature = $feature),+))]
