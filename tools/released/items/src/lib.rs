@@ -12,5 +12,7 @@ mod demands;
 mod v1ba2e8a;
 #[cfg(feature = "v1f7a410")]
 mod v1f7a410;
+#[cfg(feature = "v99978be")]
+mod v99978be;
 #[cfg(feature = "vea309e0")]
 mod vea309e0;

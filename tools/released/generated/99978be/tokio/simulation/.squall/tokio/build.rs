@@ -1,0 +1,3 @@
+fn main() {
+    println!("cargo::rustc-env=SQUALL_DATE_OF_PATCH=2027-01-03T00:00:00Z");
+}

@@ -1,0 +1,1 @@
+//! A crate on Tokio, for `squall new tokio` to write a simulation of.
