@@ -13,7 +13,7 @@ use squall_tokio::sim::Sim;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-fn frozen(name: &str) -> PathBuf {
+pub(crate) fn frozen(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../../squall/tests/released")
         .join(name)

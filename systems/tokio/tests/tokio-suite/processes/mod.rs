@@ -8,6 +8,7 @@ mod endings;
 mod guards;
 mod linux;
 mod machine;
+mod released;
 mod threads;
 mod waits;
 
