@@ -1,8 +1,10 @@
-//! The log file that the server of each release wrote opens in this one.
+//! The files that the server of each release wrote open in this one. `clusters` has those of 99978be.
 //!
-//! The file is node 2's. It joined node 1, and then became the only voter. Its first record has a snapshot, and the
-//! later ones have a command of each kind. The server of ea309e0 began with the file of 1f7a410, and added a value.
-//! The files never change: a test that fails here needs a migration.
+//! The log file of 1f7a410 is node 2's. It joined node 1, and then became the only voter. Its first record has a
+//! snapshot, and the later ones have a command of each kind. The server of ea309e0 began with that file, and added a
+//! value. The files never change: a test that fails here needs a migration.
+
+mod clusters;
 
 use super::Cluster;
 use std::fs;
