@@ -19,7 +19,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const RELEASES: [&str; 3] = ["1ba2e8a", "1f7a410", "ea309e0"];
+const RELEASES: [&str; 4] = ["1ba2e8a", "1f7a410", "ea309e0", "99978be"];
 
 /// What is true of each subject, such as `-j` of `sweep --jobs`.
 /// A list has lines `SUBJECT & SUBJECT… | FACT FACT…`.

@@ -7,7 +7,7 @@ use super::{calls, help, require_of};
 use std::path::Path;
 
 /// The releases that could run programs.
-const RELEASES: [&str; 2] = ["1f7a410", "ea309e0"];
+const RELEASES: [&str; 3] = ["1f7a410", "ea309e0", "99978be"];
 
 #[test]
 #[ignore = "needs python3, and SQUALL_BINARY to name a binary with the feature `programs`"]

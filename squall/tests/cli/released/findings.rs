@@ -1,6 +1,6 @@
 //! Stored results of `squall-findings/1`, with the histories of sets, counters and logs that they judge.
 
-use super::{FOURTH, Stored, THIRD};
+use super::{FIFTH, FOURTH, Stored, THIRD};
 use serde_json::Value;
 
 /// Returns the name, the count and the weight of each finding, without its wording.
@@ -13,7 +13,7 @@ fn list_findings(result: &Value) -> Vec<[&Value; 3]> {
 
 #[test]
 fn a_stored_history_has_the_stored_findings() {
-    for stored in [THIRD, FOURTH].map(Stored::copy) {
+    for stored in [THIRD, FOURTH, FIFTH].map(Stored::copy) {
         assert_same_findings(&stored);
     }
 }

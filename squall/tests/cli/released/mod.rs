@@ -18,7 +18,8 @@ const FIRST: &str = "5bdf62f";
 const SECOND: &str = "1ba2e8a";
 const THIRD: &str = "1f7a410";
 const FOURTH: &str = "ea309e0";
-const RELEASES: [&str; 4] = [FIRST, SECOND, THIRD, FOURTH];
+const FIFTH: &str = "99978be";
+const RELEASES: [&str; 5] = [FIRST, SECOND, THIRD, FOURTH, FIFTH];
 
 /// How the planted bug `E1` fails, in every file that holds a failure.
 const SIGNATURE: &str = "one-durable-vote/vote-not-durable";
@@ -150,6 +151,11 @@ fn aimed_clients_and_faults_that_take_turns_are_in_the_scenario_the_capsule_and_
 }
 
 #[test]
+fn a_healed_majority_and_a_fault_of_several_nodes_are_in_the_scenario_the_capsule_and_the_trace() {
+    assert_same_run(FIFTH, "healed");
+}
+
+#[test]
 fn the_corpus_is_found_where_the_first_release_kept_it() {
     let stored = Stored::copy(FIRST);
     copy_folder(&stored.0.join("capsules"), &stored.0.join("scenarios/corpus"));
@@ -173,7 +179,7 @@ fn the_corpus_is_found_where_the_first_release_kept_it() {
 
 #[test]
 fn a_history_of_the_example_server_is_read_whole() {
-    for stored in [THIRD, FOURTH].map(Stored::copy) {
+    for stored in [THIRD, FOURTH, FIFTH].map(Stored::copy) {
         let checked = stored.ask("check server/history.jsonl --model kv", 0);
         assert_eq!(checked["verdict"], "linearizable");
         assert_eq!(

@@ -1,11 +1,11 @@
 //! Stored sweeps, shards, campaigns, trials and queues. They are of another build, so they are read and never added to.
 
-use super::{FOURTH, RELEASES, SECOND, SIGNATURE, Stored, THIRD, frozen};
+use super::{FIFTH, FOURTH, RELEASES, SECOND, SIGNATURE, Stored, THIRD, frozen};
 use serde_json::{Value, json};
 use std::fs;
 
 /// The first release had no journal, and none of the other formats but `results.json`.
-const WITH_JOURNALS: [&str; 3] = [SECOND, THIRD, FOURTH];
+const WITH_JOURNALS: [&str; 4] = [SECOND, THIRD, FOURTH, FIFTH];
 
 /// Checks that today's `total` of stored runs is the one that was stored. A situation that the release did not know may
 /// be added, with a count of zero.
@@ -31,6 +31,19 @@ fn the_failures_of_stored_results_run_again() {
             (&json!(SIGNATURE), &then["replay"])
         );
         assert_eq!(now["run"]["set"], json!([["workload.keys", "[1, 2]"]]));
+    }
+}
+
+#[test]
+fn a_stored_finding_is_retried_from_its_own_record() {
+    for folder in ["sweep", "explored"] {
+        let stored = Stored::copy(FIFTH);
+        // Only the record is left to say what has failed, and in which scenario.
+        fs::remove_dir_all(stored.0.join("scenarios")).unwrap();
+        fs::create_dir(stored.0.join("bare")).unwrap();
+        fs::rename(stored.0.join(folder).join("findings"), stored.0.join("bare/findings")).unwrap();
+        let retried = stored.ask("sweep --failed --out bare", 100);
+        assert_eq!(retried["failures"][0]["signature"], SIGNATURE, "{folder}");
     }
 }
 
