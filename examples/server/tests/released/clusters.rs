@@ -70,6 +70,9 @@ async fn a_released_cluster_gives_back_its_values_and_sessions() {
             cluster.start(id, "");
         }
         assert_eq!(cluster.ask("get early"), "in the snapshot");
+        assert_eq!(cluster.ask("get count"), "x".repeat(77));
+        // This comes before the repeated command, which would make up for a lost last entry.
+        assert_eq!(cluster.ask("get late"), "expected, appended");
         // The first and the last session repeat their last commands.
         let refused =
             r#"{"propose":{"put":{"session":2,"sequence":2,"key":"early","value":"x","mode":{"expect":"y"}}}}"#;
@@ -77,7 +80,6 @@ async fn a_released_cluster_gives_back_its_values_and_sessions() {
         let appended =
             r#"{"propose":{"put":{"session":84,"sequence":3,"key":"late","value":", appended","mode":"append"}}}"#;
         assert_eq!(send_to_leader(&cluster, appended).await, r#""done""#);
-        assert_eq!(cluster.ask("get count"), "x".repeat(77));
         assert_eq!(cluster.ask("get late"), "expected, appended");
         for id in nodes {
             cluster.kill(id);
@@ -121,6 +123,8 @@ fn a_released_machine_gives_back_its_state_and_its_replies() {
     let connect = || MachineClient::<Shop>::new(list_addresses(&cluster), NodeId(1));
     for nodes in [[1, 2], [2, 3], [3, 1]] {
         serve_shop(&cluster, nodes, async {
+            // This comes before the repeated commands, which would make up for a lost last entry.
+            assert_eq!(connect().query(&Query::Stock).await.unwrap(), Reply::Stock(87));
             // `Order(3)` was answered with `Ordered(1)`, and `Order(7)` with `Ordered(3)`.
             let first = r#"{"propose":{"command":{"session":2,"sequence":2,"body":"oWVPcmRlcgM="}}}"#;
             assert_eq!(send_to_leader(&cluster, first).await, r#"{"reply":"oWdPcmRlcmVkAQ=="}"#);
