@@ -43,7 +43,7 @@ pub(crate) async fn recover<M: Machine>(folder: &Folder, id: NodeId, address: So
         report += &format!("{}, and is kept with the ending `.damaged`. ", damage.why);
     }
     if let Some(lost) = lost {
-        report += &format!("The entries {} to {lost} are lost. ", kept + 1);
+        report += &format!("The entries {} to {lost} are lost, if there were so many. ", kept + 1);
     }
     // The identity changes first, so the old cluster never takes the changed log for one of its own.
     let roster = Roster::found_anew(id, address);

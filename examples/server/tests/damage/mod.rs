@@ -1,6 +1,7 @@
 //! Files that have lost what their node had acknowledged, and writes that it never did.
 
 use super::{Cluster, list_followers, start_one, start_three};
+use serde_json::{Value, json};
 use std::fs;
 
 impl Cluster {
@@ -28,8 +29,8 @@ fn a_follower_says_what_is_damaged_and_gets_it_again() {
         cluster.ask("load --seconds 1 --writes --clients 1 --think 5");
     }
     let damages: [fn(&Cluster, usize); 4] = [
-        |cluster, id| cluster.edit_log(id, |bytes| bytes.truncate(bytes.len() / 3)),
-        |cluster, id| cluster.edit_log(id, |bytes| *bytes.last_mut().unwrap() ^= 1),
+        |cluster, id| cluster.edit_log(id, |bytes| bytes.truncate(8_200)),
+        |cluster, id| cluster.edit_log(id, |bytes| bytes[..8_192].fill(0)),
         |cluster, id| cluster.edit_log(id, |bytes| bytes.fill(0)),
         |cluster, id| cluster.flip_middle(&format!("{id}/snapshot")),
     ];
@@ -56,8 +57,9 @@ fn a_damaged_node_elects_nobody_who_lacks_what_it_has_lost() {
     cluster.kill(leader);
     cluster.kill(victim);
     cluster.edit_log(victim, |bytes| {
-        let value = bytes.windows(12).position(|it| it == b"acknowledged").unwrap();
-        bytes[value..].fill(0);
+        let value = bytes.windows(12).rposition(|it| it == b"acknowledged").unwrap();
+        // The last two records have second copies, so this goes back further.
+        bytes[value - 1_024..].fill(0);
     });
     // The first start replaces the log by one that is whole.
     for warning in ["log is damaged at byte", "was damaged"] {
@@ -92,9 +94,31 @@ fn a_torn_write_on_every_node_needs_no_operator() {
 }
 
 #[test]
+fn a_small_last_record_has_a_second_copy_and_a_large_one_is_missed() {
+    for bytes in [10, 10_000] {
+        let mut cluster = start_one();
+        let opened: Value = serde_json::from_str(&cluster.send(b"{\"propose\":{\"open\":{}}}\n")).unwrap();
+        let value = "x".repeat(bytes);
+        let put = json!({ "session": opened["opened"], "sequence": 1, "key": "b", "value": value });
+        let line = format!("{}\n", json!({ "propose": { "put": put } }));
+        assert_eq!(cluster.send(line.as_bytes()), "\"done\"\n");
+        cluster.kill(1);
+        cluster.edit_log(1, |bytes| *bytes.last_mut().unwrap() ^= 1);
+        if bytes > 10 {
+            cluster.assert_refuses("serve --id 1 --data 1", "log is damaged at byte");
+        } else {
+            cluster.start(1, "");
+            cluster.assert_logged("taken from its second copy");
+            assert_eq!(cluster.ask("get b"), value);
+        }
+    }
+}
+
+#[test]
 fn a_lone_node_refuses_damage_and_can_be_recovered() {
     let mut cluster = start_one();
     cluster.ask("put b lost");
+    cluster.ask("put c later");
     cluster.kill(1);
     cluster.edit_log(1, |bytes| {
         let value = bytes.windows(4).rposition(|it| it == b"lost").unwrap();

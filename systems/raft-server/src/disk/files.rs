@@ -155,23 +155,24 @@ impl InPlace {
     }
 }
 
-/// Writes bytes at an offset of each file, and syncs it before the next is written.
-pub(super) async fn write_in_order(
-    writes: [(&mut InPlace, usize, Vec<u8>); 2],
-    mistake: Option<Mistake>,
-) -> io::Result<()> {
+/// Bytes for an offset of a file.
+pub(super) type Part = (usize, Vec<u8>);
+
+/// Writes the parts of each file, and syncs it before the next is written.
+pub(super) async fn write_in_order(files: Vec<(&mut InPlace, Vec<Part>)>, mistake: Option<Mistake>) -> io::Result<()> {
     let check = move |synced: io::Result<()>| match synced {
         Err(_) if mistake == Some(Mistake::DroppedError) => Ok(()),
         synced => synced,
     };
     let mut real = Vec::new();
-    for (file, offset, bytes) in writes {
-        let offset = SeekFrom::Start(offset as u64);
+    for (file, parts) in files {
         match file {
-            InPlace::Real(file) => real.push((file.clone(), offset, bytes)),
+            InPlace::Real(file) => real.push((file.clone(), parts)),
             InPlace::Simulated(file) => {
-                file.seek(offset).await?;
-                write(file, &bytes).await?;
+                for (offset, bytes) in parts {
+                    file.seek(SeekFrom::Start(offset as u64)).await?;
+                    write(file, &bytes).await?;
+                }
                 check(file.sync_data().await)?;
             }
         }
@@ -180,9 +181,11 @@ pub(super) async fn write_in_order(
         return Ok(());
     }
     let write_all = move || {
-        for (mut file, offset, bytes) in real {
-            file.seek(offset)?;
-            file.write_all(&bytes)?;
+        for (mut file, parts) in real {
+            for (offset, bytes) in parts {
+                file.seek(SeekFrom::Start(offset as u64))?;
+                file.write_all(&bytes)?;
+            }
             check(file.sync_data())?;
         }
         Ok(())

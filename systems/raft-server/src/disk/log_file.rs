@@ -1,4 +1,4 @@
-//! The layout of the file `log`: `kv-log 2`, the node's id, records, and then any number of zeros.
+//! The layout of the file `log`: `kv-log 2`, the node's id, the slots of `witness`, records, and then any number of zeros.
 //!
 //! A record is a number and a list of [`Change`]s. The numbers count the syncs of the node's whole life, for `mark`. A
 //! new file begins with what the old one held, in records of the number 0, and then an empty one with the last number.
@@ -7,6 +7,7 @@
 
 use super::files::{Draft, Folder};
 use super::records::{self, Records};
+use super::witness;
 use raft_core::{DurableState, Entry, EntryId, HardState, Index, NodeId, Persist, Snapshot, WriteId};
 use serde::{Deserialize, Serialize};
 use std::io::{self, Error};
@@ -87,7 +88,7 @@ pub(super) fn encode_record(number: u64, changes: &[Change], offset: usize) -> i
 /// Begins a new file with `whole`. It is of no use until [`end_draft`] has given it its number.
 pub(super) async fn begin_draft(folder: Folder, id: NodeId, whole: Change) -> io::Result<Draft> {
     let mut draft = Draft::create(&folder, FILE).await?;
-    draft.append(&Format::Second.preamble(id)).await?;
+    draft.append(&witness::make_head(Format::Second.preamble(id))?).await?;
     append(&mut draft, vec![whole]).await?;
     Ok(draft)
 }
@@ -133,7 +134,10 @@ pub(super) struct Contents {
 /// `bytes` must begin with the preamble.
 pub(super) fn decode(bytes: &[u8], format: Format, id: NodeId) -> io::Result<Contents> {
     let mut contents = Contents::default();
-    let offset = format.preamble(id).len();
+    let offset = match format {
+        Format::First => format.preamble(id).len(),
+        Format::Second => witness::END,
+    };
     let mut records = Records { bytes, offset };
     for body in records.by_ref() {
         let record: postcard::Result<(u64, Vec<Change>)> = match format {

@@ -2,7 +2,7 @@
 //!
 //! | file | holds | module |
 //! |---|---|---|
-//! | `log` | term, vote and entries | `log_file` |
+//! | `log` | term, vote and entries | `log_file`, `witness` |
 //! | `mark` | how far the log was acknowledged | `mark` |
 //! | `snapshot` | the machine and its sessions | `snapshot_file` |
 //!
@@ -15,6 +15,7 @@ mod mark;
 mod reading;
 mod records;
 mod snapshot_file;
+mod witness;
 mod writer;
 
 pub(crate) use files::Folder;

@@ -3,9 +3,10 @@
 use super::files::Folder;
 use super::log_file::{self, Contents, Format};
 use super::mark::{self, Mark};
+use super::witness::Witness;
 use super::{records, snapshot_file};
 use crate::options::Mistake;
-use raft_core::{DurableState, NodeId};
+use raft_core::{DurableState, Index, NodeId};
 use std::io::{self, Error, ErrorKind};
 
 /// What the files hold.
@@ -53,13 +54,15 @@ pub(crate) async fn read(folder: &Folder, id: NodeId) -> io::Result<Found> {
     if has_preamble {
         contents = decode(folder, bytes, Format::Second, id)?;
     }
-    let mut found = compare_with_marks(folder, bytes, contents, &marks);
+    let witnesses = Witness::find_all(if has_preamble { bytes } else { &[] });
+    let lost_up_to = marks.last().map(|mark| find_last_acknowledged(mark, &witnesses));
+    let mut found = compare(folder, bytes, contents, &marks, witnesses);
     found.lacks_log = log.is_none();
     add_snapshot(folder, &mut found).await?;
     if let Some(mark) = marks.last() {
         found.state.fence = mark.fence;
         if found.damage.is_some() {
-            found.state.fence = mark.fence.max(Some(mark.last_index));
+            found.state.fence = mark.fence.max(lost_up_to);
         }
     }
     Ok(found)
@@ -73,7 +76,16 @@ fn name(folder: &Folder, file: &str) -> String {
     folder.path.join(file).display().to_string()
 }
 
-fn compare_with_marks(folder: &Folder, bytes: &[u8], contents: Contents, marks: &[Mark]) -> Found {
+/// Returns an entry after which the node has acknowledged none.
+fn find_last_acknowledged(mark: &Mark, witnesses: &[Witness]) -> Index {
+    match witnesses {
+        // The newest record may have cut the log without having been acknowledged, so the one before it counts too.
+        [older, newer] => mark.last_index.max(older.last_index).max(newer.last_index),
+        _ => mark.reach(),
+    }
+}
+
+fn compare(folder: &Folder, bytes: &[u8], contents: Contents, marks: &[Mark], witnesses: Vec<Witness>) -> Found {
     let Contents { state, number, end } = contents;
     let mut found = Found {
         state,
@@ -89,16 +101,31 @@ fn compare_with_marks(folder: &Folder, bytes: &[u8], contents: Contents, marks: 
         return found;
     };
     let log = name(folder, log_file::FILE);
-    if number >= mark.number || folder.mistake == Some(Mistake::DamageAsTorn) {
-        if bytes[end..].iter().any(|byte| *byte != 0) {
+    let has_head = !witnesses.is_empty();
+    let synced = mark.number.max(witnesses.last().map_or(0, |witness| witness.number));
+    for witness in witnesses {
+        // A damaged beginning has the number 0, but no witness has the number 1.
+        if witness.number == found.number + 1 {
+            log::warn!("{log} has a torn or damaged record at byte {end}, which is taken from its second copy");
+            found.number = witness.number;
+            for change in witness.changes {
+                change.apply(&mut found.state);
+            }
+        }
+    }
+    if (has_head && found.number >= synced) || folder.mistake == Some(Mistake::DamageAsTorn) {
+        if found.number == number && bytes.iter().skip(end).any(|byte| *byte != 0) {
             log::warn!("{log} ends in a torn write at byte {end}, which was never acknowledged and is dropped");
         }
         return found;
     }
-    found.number = mark.number;
-    found.state.hard_state = mark.hard_state;
+    // What the log has beyond the mark has the same term, unless it was never acknowledged.
+    if found.number < mark.number {
+        found.state.hard_state = mark.hard_state;
+    }
+    found.number = found.number.max(synced);
     found.damage = Some(Damage {
-        why: format!("{log} is damaged at byte {end}"),
+        why: format!("{log} is damaged at byte {}", if has_head { end } else { 0 }),
         // A slot that is damaged too may have been the newer.
         is_measured: marks.len() > 1,
     });

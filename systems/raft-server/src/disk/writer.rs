@@ -6,9 +6,10 @@
 
 use super::files::{Draft, Folder, InPlace, write_in_order};
 use super::log_file::{self, Change};
-use super::mark::Mark;
+use super::mark::{Mark, MarkFile};
 use super::reading::Found;
 use super::snapshot_file::{self, SnapshotFile};
+use super::witness::{self, Witness};
 use crate::event::Event;
 use crate::options::Mistake;
 use crate::roster::Handle;
@@ -19,8 +20,8 @@ use tokio::task::JoinSet;
 
 /// The most writes of the core that share a record and its syncs.
 const BATCH_MAX: usize = 256;
-/// The log grows by this many zeros at a time. A sync within them need not store a new length, which saves about what
-/// the sync of the mark costs.
+/// The log grows by this many zeros at a time. A sync within them need not store a new length, and so has one block
+/// fewer to write.
 const GROWTH_BYTES: usize = 64 << 10;
 
 pub(crate) enum Job {
@@ -33,7 +34,7 @@ pub(crate) struct Writer {
     folder: Folder,
     id: NodeId,
     log: OpenLog,
-    mark: InPlace,
+    mark: MarkFile,
     snapshots: SnapshotFile,
     /// What the log holds, and the number of its last record.
     state: DurableState,
@@ -74,7 +75,7 @@ impl Writer {
         }
         // A new log looks whole, so a fence must be durable before it. And a log without a mark looks damaged.
         if found.damage.is_some() || !found.is_current {
-            Mark::new(id, found.number, &state).begin_file(folder).await?;
+            MarkFile::begin(folder, Mark::new(id, found.number, &state)).await?;
         }
         let stored = snapshot.as_ref().filter(|_| found.is_current);
         let snapshots = SnapshotFile::new(folder.clone(), stored.map_or(0, |it| it.last.index));
@@ -89,7 +90,7 @@ impl Writer {
         };
         Ok(Self {
             log: rewrite.await.map_err(|error| folder.explain(log_file::FILE, &error))?,
-            mark: Mark::new(id, number, &state).begin_file(folder).await?,
+            mark: MarkFile::begin(folder, Mark::new(id, number, &state)).await?,
             folder: folder.clone(),
             id,
             snapshots,
@@ -191,16 +192,31 @@ impl Writer {
         if !self.drafting.is_empty() {
             self.undrafted.extend_from_slice(&changes);
         }
+        let copy = (self.log.end - offset <= witness::RECORD_BYTES_MAX).then(|| changes.clone());
         for change in changes {
             self.has_compacted_entries |= change.start.is_some();
             change.apply(&mut self.state);
         }
-        let (slot, mark) = Mark::new(self.id, self.number, &self.state).encode()?;
-        let writes = [(&mut self.log.file, offset, record), (&mut self.mark, slot, mark)];
-        write_in_order(writes, self.folder.mistake).await
+        let mark = Mark::new(self.id, self.number, &self.state);
+        let mut files = vec![(&mut self.log.file, vec![(offset, record)])];
+        if let Some(changes) = copy.filter(|_| self.mark.latest.covers(&mark)) {
+            let witness = Witness {
+                number: mark.number,
+                last_index: mark.last_index,
+                changes,
+            };
+            files[0].1.push(witness.encode()?);
+        } else {
+            let part = self.mark.advance(mark)?;
+            files.push((&mut self.mark.file, vec![part]));
+        }
+        write_in_order(files, self.folder.mistake).await
     }
 
     async fn replace_log(&mut self, draft: io::Result<Draft>) -> io::Result<()> {
+        // The witnesses go with the old log.
+        let part = self.mark.advance(Mark::new(self.id, self.number, &self.state))?;
+        write_in_order(vec![(&mut self.mark.file, vec![part])], self.folder.mistake).await?;
         let new = OpenLog::finish(draft?, std::mem::take(&mut self.undrafted), self.number).await?;
         std::mem::replace(&mut self.log, new).file.close_in_background();
         Ok(())
