@@ -72,6 +72,9 @@ lint-programs: ## lint the Go and Python of the examples (needs Go, ruff and myp
 	ruff check --config examples/programs/python/ruff.toml squall/tests/interface/inputs squall/tests/released
 	mypy --strict --cache-dir target/programs/mypy examples/programs/python tools/retries
 	mypy --strict --cache-dir target/programs/mypy tools/bench/shrinking
+	ruff check --config examples/programs/python/ruff.toml examples/server/bench-snapshot
+	ruff format --check --config examples/programs/python/ruff.toml examples/server/bench-snapshot
+	mypy --strict --cache-dir target/programs/mypy examples/server/bench-snapshot
 
 WRAPPERS = systems/program/wrappers
 ORDER = systems/program/tests/program-suite/order

@@ -122,7 +122,7 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
             for heartbeat in self.heartbeats.take_due(self.now()) {
                 self.links.peers.send(heartbeat);
             }
-            self.begin_snapshot_if_due();
+            self.begin_snapshot_if_due()?;
         }
     }
 

@@ -1,6 +1,7 @@
 //! Decides when a snapshot is due, and has it made and stored on other threads. One is made at a time.
 
 use super::Driver;
+use super::clients::contain_panic;
 use crate::dialect::Dialect;
 use crate::disk::SnapshotFile;
 use crate::event::Event;
@@ -8,7 +9,13 @@ use crate::options::Options;
 use raft_core::replica::SnapshotJob;
 use raft_core::{Entry, Machine, Snapshot};
 use std::io;
+use std::sync::mpsc;
+use tokio::sync::oneshot;
 use tokio::task::{JoinSet, spawn_blocking};
+
+/// A snapshot, or why the machine makes none.
+type Made = Result<Snapshot, String>;
+type Work = Box<dyn FnOnce() + Send>;
 
 pub(super) struct Snapshots {
     entries_max: u64,
@@ -19,6 +26,8 @@ pub(super) struct Snapshots {
     is_under_way: bool,
     /// Dropping this ends the task.
     tasks: JoinSet<()>,
+    /// Leads to the thread that makes them, once there is one. Dropping this ends it.
+    worker: Option<mpsc::Sender<Work>>,
     /// Why the last one has failed.
     pub(super) problem: Option<String>,
 }
@@ -32,6 +41,7 @@ impl Snapshots {
             bytes: 0,
             is_under_way: false,
             tasks: JoinSet::new(),
+            worker: None,
             problem: None,
         }
     }
@@ -46,30 +56,50 @@ impl Snapshots {
         self.bytes = 0;
     }
 
+    /// All snapshots are made on one thread. An allocator keeps freed memory for each thread, so with Tokio's pool a
+    /// node would come to hold that of several machines.
+    fn run_elsewhere(&mut self, work: Work) -> io::Result<()> {
+        if tokio::is_simulated() {
+            spawn_blocking(work);
+            return Ok(());
+        }
+        if self.worker.is_none() {
+            let (worker, queue) = mpsc::channel::<Work>();
+            let thread = std::thread::Builder::new().name("snapshots".to_owned());
+            thread.spawn(|| queue.into_iter().for_each(|work| work()))?;
+            self.worker = Some(worker);
+        }
+        let sent = self.worker.as_ref().and_then(|worker| worker.send(work).ok());
+        sent.ok_or_else(|| io::Error::other("the thread for snapshots has ended"))
+    }
+
     fn is_due(&self) -> bool {
         !self.is_under_way && (self.entries >= self.entries_max || self.bytes >= self.bytes_max)
     }
 }
 
 impl<M: Machine, L: Dialect<M>> Driver<M, L> {
-    pub(super) fn begin_snapshot_if_due(&mut self) {
+    pub(super) fn begin_snapshot_if_due(&mut self) -> io::Result<()> {
         if !self.snapshots.is_due() {
-            return;
+            return Ok(());
         }
         self.snapshots.reset();
         let Some(job) = self.replica.prepare_snapshot() else {
-            return;
+            return Ok(());
         };
+        let (done, made) = oneshot::channel();
+        self.snapshots.run_elsewhere(Box::new(|| _ = done.send(make(job))))?;
         self.snapshots.is_under_way = true;
         let file = self.links.snapshots.clone();
         let events = self.links.events.clone();
         while self.snapshots.tasks.try_join_next().is_some() {}
         self.snapshots.tasks.spawn(async move {
-            _ = Event::Snapshot(make(job, file).await).send(&events).await;
+            _ = Event::Snapshot(store(made, file).await).send(&events).await;
         });
+        Ok(())
     }
 
-    pub(super) fn end_snapshot(&mut self, made: Result<Snapshot, String>) {
+    pub(super) fn end_snapshot(&mut self, made: Made) {
         self.snapshots.is_under_way = false;
         match made {
             Ok(snapshot) => {
@@ -85,13 +115,14 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
     }
 }
 
-async fn make(job: SnapshotJob, file: SnapshotFile) -> io::Result<Result<Snapshot, String>> {
-    Ok(match spawn_blocking(move || job.run()).await {
-        Ok(Ok(snapshot)) => {
-            file.keep(&snapshot).await?;
-            Ok(snapshot)
-        }
-        Ok(Err(error)) => Err(error.to_string()),
-        Err(panic) => Err(format!("the snapshot's {panic}")),
-    })
+fn make(job: SnapshotJob) -> Made {
+    contain_panic("snapshot", || job.run())?.map_err(|error| error.to_string())
+}
+
+async fn store(made: oneshot::Receiver<Made>, file: SnapshotFile) -> io::Result<Made> {
+    let made = made.await.map_err(io::Error::other)?;
+    if let Ok(snapshot) = &made {
+        file.keep(snapshot).await?;
+    }
+    Ok(made)
 }
