@@ -1,4 +1,4 @@
-//! The layout of the file `log`: `kv-log 2`, the node's id, the slots of `witness`, records, and then any number of zeros.
+//! The layout of the file `log`: `kv-log 2`, the node's id, the slots of `witness`, records, and then zeros.
 //!
 //! A record is a number and a list of [`Change`]s. The numbers count the syncs of the node's whole life, for `mark`. A
 //! new file begins with what the old one held, in records of the number 0, and then an empty one with the last number.

@@ -117,7 +117,10 @@ impl<M: Machine, L: Dialect<M>> Driver<M, L> {
         let (voters, learners) = configuration.members().partition(|id| configuration.is_voter(*id));
         let damage = self.fence.map(|fence| match status.leader {
             Some(_) => format!("it was damaged, and does not vote until it has entry {fence}"),
-            None => format!("it was damaged, and does not vote until it has entry {fence}; if no leader can be elected, use `recover`"),
+            None => format!(
+                "it was damaged, and does not vote until it has entry {fence}; if no leader can be elected, use \
+                 `recover`"
+            ),
         });
         let unreadable = self.unreadable.clone().filter(|(index, _)| status.applied < *index);
         let roster = self.links.roster.current();

@@ -2,7 +2,7 @@
 //!
 //! A cluster is its founders and their disks. A node that has stored anything has met a majority of the founders, or
 //! has heard of them from one that has. So two nodes of one cluster agree on some disk. Two clusters either have other
-//! founders, or the same ones on other disks. This needs no agreement through the log, and so holds before any election.
+//! founders, or the same ones on other disks. This needs no entry in the log, and so holds before any election.
 //!
 //! This does not detect a lost disk of which no running node has heard, or a copy of a whole cluster's directories.
 
@@ -19,7 +19,7 @@ pub(super) enum Verdict {
     Joins,
     /// It is of another cluster.
     Foreign,
-    /// This node counts the other among its founders, but that had a cluster already, which this one should have joined.
+    /// This node counts the other among its founders, but that had a cluster already.
     SecondCluster,
     /// It comes with another disk than it had.
     LostItsData,

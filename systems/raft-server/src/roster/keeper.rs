@@ -128,7 +128,8 @@ impl Keeper {
         if !self.roster.founders().is_empty() && !other.founders().is_empty() {
             let (ours, theirs) = (list(self.roster.founders()), list(other.founders()));
             log::warn!(
-                "{} was told to found a cluster of {ours}, but {} has one that began with {theirs}. It joins that one",
+                "{} was told to found a cluster of {ours}, but {} has one that began with {theirs}. It joins that \
+                 one",
                 self.roster.id,
                 other.id
             );

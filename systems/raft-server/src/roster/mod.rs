@@ -1,4 +1,4 @@
-//! What a node knows of its cluster: who founded it, and each node's address, disk and version. Kept in the file `peers`.
+//! What a node knows of its cluster: who founded it, and each node's address, disk and version, in the file `peers`.
 //!
 //! A node draws a number for its disk when it first starts. Nodes exchange their rosters before any message of Raft
 //! (see `greeting`), and each keeps the first number that it hears for a node. `identity` judges another node by its
