@@ -60,7 +60,7 @@ async fn run_in<M: Machine, L: Dialect<M>>(
         // The earliest servers kept no roster, but a converted log without one looks as if that had been lost.
         roster.store(&folder).await?;
     }
-    let writer = Writer::begin(&folder, id, found).await?;
+    let writer = Writer::begin(&folder, found).await?;
     let (keeper, roster) = Keeper::start(folder, roster, options.addresses.clone()).await?;
 
     let (events, inbox) = mpsc::channel(1_024);

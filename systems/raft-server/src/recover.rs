@@ -40,7 +40,7 @@ pub(crate) async fn recover<M: Machine>(folder: &Folder, id: NodeId, address: So
 
     let mut report = String::new();
     if let Some(damage) = &found.damage {
-        report += &format!("{}, and is kept with the ending `.damaged`. ", damage.why);
+        report += &format!("{}. What was left of the log is kept as `log.damaged`. ", damage.why);
     }
     if let Some(lost) = lost {
         report += &format!("The entries {} to {lost} are lost, if there were so many. ", kept + 1);
@@ -48,7 +48,7 @@ pub(crate) async fn recover<M: Machine>(folder: &Folder, id: NodeId, address: So
     // The identity changes first, so the old cluster never takes the changed log for one of its own.
     let roster = Roster::found_anew(id, address);
     roster.store(folder).await?;
-    Writer::begin(folder, id, found).await?;
+    Writer::begin(folder, found).await?;
     Ok(format!(
         "{report}{id} is now the only member of the new cluster {}, with the entries up to {kept}. Start it, start the \
          others with `--join` and empty directories, and add them with `members`.",

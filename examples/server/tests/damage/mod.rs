@@ -135,6 +135,41 @@ fn a_lone_node_refuses_damage_and_can_be_recovered() {
 }
 
 #[test]
+fn a_file_from_another_directory_or_a_changed_roster_is_refused() {
+    let mut clusters = [Cluster::new(1), Cluster::new(1)];
+    for cluster in &mut clusters {
+        cluster.start(1, "--snapshot-every 2");
+        while !cluster.path("1/snapshot").exists() {
+            cluster.ask("put a 1");
+        }
+        cluster.kill(1);
+    }
+    let [cluster, other] = &clusters;
+    for name in ["1/log", "1/snapshot", "1/peers"] {
+        let own = fs::read(cluster.path(name)).unwrap();
+        fs::copy(other.path(name), cluster.path(name)).unwrap();
+        cluster.assert_refuses(
+            "serve --id 1 --data 1",
+            &format!("{name}: it is from another directory"),
+        );
+        fs::write(cluster.path(name), own).unwrap();
+    }
+    let roster = fs::read_to_string(cluster.path("1/peers")).unwrap();
+    fs::write(cluster.path("1/peers"), roster.replace("127.0.0.1", "127.0.0.3")).unwrap();
+    cluster.assert_refuses("serve --id 1 --data 1", "peers: it is damaged");
+}
+
+#[test]
+fn the_records_outlast_the_head_of_their_log() {
+    let mut cluster = start_one();
+    cluster.kill(1);
+    cluster.edit_log(1, |bytes| bytes[..8_192].fill(0));
+    cluster.ask("recover --id 1 --data 1");
+    cluster.start(1, "");
+    assert_eq!(cluster.ask("get a"), "1");
+}
+
+#[test]
 fn a_node_without_its_mark_does_not_guess() {
     let mut cluster = start_three("");
     cluster.kill(1);

@@ -10,9 +10,10 @@ use raft_core::{Machine, Members, NodeId};
 use std::io::{self, Error, Write};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::process::ExitCode;
-use tokio::time::{Duration, timeout};
+use tokio::time::{Duration, sleep, timeout};
 
 const PATIENCE: Duration = Duration::from_secs(10);
+const PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(clap::Args)]
 pub(super) struct Nodes {
@@ -89,7 +90,17 @@ async fn set_voters(addresses: Addresses, voters: Vec<u64>) -> io::Result<()> {
     let why = "no answer in 10 s: does a majority of `--nodes` run? A new voter may also still be catching up. See \
                `status`, and repeat the command";
     let mut client = Client::new(addresses, NodeId(1));
-    let changed = timeout(PATIENCE, client.set_members(members)).await;
+    let change = async {
+        // A node that was started a moment ago has not yet told the others its address.
+        for _ in 0..20 {
+            match client.set_members(members.clone()).await {
+                Err(error) if error.to_string().contains("has no address of") => sleep(PAUSE).await,
+                ended => return ended,
+            }
+        }
+        client.set_members(members).await
+    };
+    let changed = timeout(PATIENCE, change).await;
     changed.map_err(|_| Error::other(why))?
 }
 

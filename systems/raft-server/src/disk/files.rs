@@ -62,9 +62,15 @@ impl Folder {
         }
     }
 
-    /// Keeps a damaged file's bytes as `NAME.damaged`, for whoever wants to salvage them.
+    /// Keeps a damaged file's bytes as `NAME.damaged`, for whoever wants to salvage them. Later copies get a number.
     pub(crate) async fn keep_copy(&self, name: &str) -> io::Result<()> {
-        let copy = format!("{name}.damaged");
+        let mut copy = format!("{name}.damaged");
+        // A disk that keeps failing must not be filled, so the last number is used again.
+        for number in 2..=9 {
+            if fs::try_exists(self.path.join(&copy)).await? {
+                copy = format!("{name}.damaged.{number}");
+            }
+        }
         match fs::copy(self.path.join(name), self.path.join(&copy)).await {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(self.explain(&copy, &error)),
             _ => Ok(()),

@@ -1,10 +1,11 @@
-//! The layout of the file `log`: `kv-log 2`, the node's id, the slots of `witness`, records, and then zeros.
+//! The layout of the file `log`: `kv-log 2`, the node's id, its owner, the slots of `witness`, records, and then zeros.
 //!
 //! A record is a number and a list of [`Change`]s. The numbers count the syncs of the node's whole life, for `mark`. A
 //! new file begins with what the old one held, in records of the number 0, and then an empty one with the last number.
 //!
 //! In `kv-log 1` a record had no number, and the snapshot was in the log. That is read, and rewritten at the start.
 
+use super::Owner;
 use super::files::{Draft, Folder};
 use super::records::{self, Records};
 use super::witness;
@@ -86,9 +87,11 @@ pub(super) fn encode_record(number: u64, changes: &[Change], offset: usize) -> i
 }
 
 /// Begins a new file with `whole`. It is of no use until [`end_draft`] has given it its number.
-pub(super) async fn begin_draft(folder: Folder, id: NodeId, whole: Change) -> io::Result<Draft> {
+pub(super) async fn begin_draft(folder: Folder, owner: Owner, whole: Change) -> io::Result<Draft> {
+    let mut head = Format::Second.preamble(owner.id);
+    head.extend(records::encode(&owner, head.len())?);
     let mut draft = Draft::create(&folder, FILE).await?;
-    draft.append(&witness::make_head(Format::Second.preamble(id))?).await?;
+    draft.append(&witness::make_head(head)?).await?;
     append(&mut draft, vec![whole]).await?;
     Ok(draft)
 }
@@ -131,7 +134,11 @@ pub(super) struct Contents {
     pub(super) end: usize,
 }
 
-/// `bytes` must begin with the preamble.
+pub(super) fn find_owner(bytes: &[u8]) -> Option<Owner> {
+    let offset = Format::Second.preamble(NodeId(0)).len();
+    postcard::from_bytes(records::find(bytes, offset)?).ok()
+}
+
 pub(super) fn decode(bytes: &[u8], format: Format, id: NodeId) -> io::Result<Contents> {
     let mut contents = Contents::default();
     let offset = match format {

@@ -9,9 +9,10 @@
 //!
 //! The file has two slots, on pages of their own, which are written in turns. A power cut can spoil only the newer.
 
+use super::Owner;
 use super::files::{Folder, InPlace};
 use super::records;
-use raft_core::{DurableState, HardState, Index, NodeId};
+use raft_core::{DurableState, HardState, Index};
 use serde::{Deserialize, Serialize};
 use std::io;
 
@@ -23,7 +24,7 @@ const UNMARKED_MAX: Index = 256;
 /// What the log held at a record. With it, a damaged node still knows its vote, and how much it has lost.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Mark {
-    pub(super) id: NodeId,
+    pub(super) owner: Owner,
     pub(super) number: u64,
     pub(super) hard_state: HardState,
     pub(super) last_index: Index,
@@ -32,9 +33,9 @@ pub(super) struct Mark {
 }
 
 impl Mark {
-    pub(super) fn new(id: NodeId, number: u64, state: &DurableState) -> Self {
+    pub(super) fn new(owner: Owner, number: u64, state: &DurableState) -> Self {
         Self {
-            id,
+            owner,
             number,
             hard_state: state.hard_state,
             last_index: state.entries.last().map_or(state.start.index, |entry| entry.index),

@@ -19,6 +19,14 @@ mod witness;
 mod writer;
 
 pub(crate) use files::Folder;
-pub(crate) use reading::{Damage, Found, read};
+pub(crate) use reading::{Damage, Found, explain_stranger, read};
 pub(crate) use snapshot_file::SnapshotFile;
 pub(crate) use writer::{Job, Writer};
+
+/// Every file names its owner, so that one from another directory is noticed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Owner {
+    id: raft_core::NodeId,
+    /// Drawn with the first file.
+    directory: u64,
+}

@@ -4,14 +4,14 @@ use super::files::Folder;
 use super::log_file::{self, Contents, Format};
 use super::mark::{self, Mark};
 use super::witness::Witness;
-use super::{records, snapshot_file};
+use super::{Owner, records, snapshot_file};
 use crate::options::Mistake;
 use raft_core::{DurableState, Index, NodeId};
 use std::io::{self, Error, ErrorKind};
 
 /// What the files hold.
-#[derive(Default)]
 pub(crate) struct Found {
+    pub(crate) owner: Owner,
     /// After damage, what is left, with a fence.
     pub(crate) state: DurableState,
     pub(crate) damage: Option<Damage>,
@@ -21,6 +21,20 @@ pub(crate) struct Found {
     pub(super) number: u64,
     /// Whether the log is `kv-log 2`, and so the other two files belong to it.
     pub(crate) is_current: bool,
+}
+
+impl Found {
+    fn nothing(id: NodeId) -> Self {
+        let directory = tokio::random();
+        Self {
+            owner: Owner { id, directory },
+            state: DurableState::default(),
+            damage: None,
+            lacks_log: false,
+            number: 0,
+            is_current: false,
+        }
+    }
 }
 
 pub(crate) struct Damage {
@@ -38,7 +52,9 @@ pub(crate) async fn read(folder: &Folder, id: NodeId) -> io::Result<Found> {
     }
     let marks = Mark::read(folder).await?;
     let has_preamble = bytes.starts_with(&Format::Second.preamble(id));
-    let is_own = marks.last().map_or(has_preamble || log.is_none(), |mark| mark.id == id);
+    let is_own = marks
+        .last()
+        .map_or(has_preamble || log.is_none(), |mark| mark.owner.id == id);
     if !is_own {
         let why = "it is no log of this node, or its start is damaged; check `--id` and `--data`";
         return Err(folder.explain(log_file::FILE, &Error::new(ErrorKind::InvalidData, why)));
@@ -47,18 +63,27 @@ pub(crate) async fn read(folder: &Folder, id: NodeId) -> io::Result<Found> {
     if log.is_none() && marks.iter().all(|mark| mark.number == 0) {
         return Ok(Found {
             lacks_log: true,
-            ..Found::default()
+            ..Found::nothing(id)
         });
     }
-    let mut contents = Contents::default();
-    if has_preamble {
-        contents = decode(folder, bytes, Format::Second, id)?;
+    let owners = [marks.last().map(|mark| mark.owner), log_file::find_owner(bytes)];
+    let mut found = Found::nothing(id);
+    found.is_current = true;
+    found.owner = owners.into_iter().flatten().next().unwrap_or(found.owner);
+    if owners[1].is_some_and(|owner| owner != found.owner) {
+        return Err(explain_stranger(folder, log_file::FILE));
     }
-    let witnesses = Witness::find_all(if has_preamble { bytes } else { &[] });
+    // The records have checksums of their own, so they count even if the head is damaged.
+    let contents = decode(folder, bytes, Format::Second, id)?;
+    let witnesses = Witness::find_all(bytes);
+    if marks.len() == 1 || witnesses.len() == 1 {
+        let file = name(folder, if marks.len() == 1 { mark::FILE } else { log_file::FILE });
+        log::warn!("{file} has a torn or damaged slot, so damage to the log's last record would go unnoticed");
+    }
     let lost_up_to = marks.last().map(|mark| find_last_acknowledged(mark, &witnesses));
-    let mut found = compare(folder, bytes, contents, &marks, witnesses);
+    let mut found = compare(found, folder, bytes, contents, &marks, witnesses);
     found.lacks_log = log.is_none();
-    add_snapshot(folder, &mut found).await?;
+    add_snapshot(folder, &mut found, owners != [None; 2]).await?;
     if let Some(mark) = marks.last() {
         found.state.fence = mark.fence;
         if found.damage.is_some() {
@@ -85,14 +110,22 @@ fn find_last_acknowledged(mark: &Mark, witnesses: &[Witness]) -> Index {
     }
 }
 
-fn compare(folder: &Folder, bytes: &[u8], contents: Contents, marks: &[Mark], witnesses: Vec<Witness>) -> Found {
+pub(crate) fn explain_stranger(folder: &Folder, file: &str) -> Error {
+    let why = "it is from another directory than the files beside it; put back the right one, or replace this node";
+    folder.explain(file, &Error::new(ErrorKind::InvalidData, why))
+}
+
+fn compare(
+    mut found: Found,
+    folder: &Folder,
+    bytes: &[u8],
+    contents: Contents,
+    marks: &[Mark],
+    witnesses: Vec<Witness>,
+) -> Found {
     let Contents { state, number, end } = contents;
-    let mut found = Found {
-        state,
-        number,
-        is_current: true,
-        ..Found::default()
-    };
+    found.state = state;
+    found.number = number;
     let Some(mark) = marks.last() else {
         found.damage = Some(Damage {
             why: format!("{} is damaged or gone", name(folder, mark::FILE)),
@@ -132,10 +165,16 @@ fn compare(folder: &Folder, bytes: &[u8], contents: Contents, marks: &[Mark], wi
     found
 }
 
-async fn add_snapshot(folder: &Folder, found: &mut Found) -> io::Result<()> {
+async fn add_snapshot(folder: &Folder, found: &mut Found, is_owner_known: bool) -> io::Result<()> {
     let bytes = folder.read(snapshot_file::FILE).await?;
     let state = &mut found.state;
-    state.snapshot = bytes.as_deref().and_then(snapshot_file::decode);
+    if let Some((owner, snapshot)) = bytes.as_deref().and_then(snapshot_file::decode) {
+        if is_owner_known && owner != found.owner {
+            return Err(explain_stranger(folder, snapshot_file::FILE));
+        }
+        found.owner = owner;
+        state.snapshot = Some(snapshot);
+    }
     let covered = state.snapshot.as_ref().map_or(0, |snapshot| snapshot.last.index);
     let file = name(folder, snapshot_file::FILE);
     if covered < state.start.index {
@@ -157,7 +196,7 @@ fn read_first_format(folder: &Folder, bytes: &[u8], id: NodeId) -> io::Result<Fo
     let Contents { state, end, .. } = decode(folder, bytes, Format::First, id)?;
     let mut found = Found {
         state,
-        ..Found::default()
+        ..Found::nothing(id)
     };
     let log = name(folder, log_file::FILE);
     // The first record was synced before the file got its name, so it cannot be torn.

@@ -1,8 +1,9 @@
-//! The file `snapshot`: `kv-snapshot 1`, a record with its last entry, members and length, and its bytes in records.
+//! The file `snapshot`: `kv-snapshot 1`, a record with its owner, last entry, members and length, and then its bytes.
 //!
 //! A snapshot holds only what is committed, so the file may be replaced by a later one at any time, whatever the log
 //! has. That is why a node's own snapshot can be written beside the log, before the core hears of it.
 
+use super::Owner;
 use super::files::{Draft, Folder};
 use super::records::{self, Records};
 use raft_core::{Configuration, EntryId, Index, Snapshot};
@@ -17,14 +18,15 @@ const CHUNK_BYTES: usize = 1 << 20;
 #[derive(Clone)]
 pub(crate) struct SnapshotFile {
     folder: Folder,
+    owner: Owner,
     /// The last entry of the durable snapshot. It is locked while the file is written.
     stored: Arc<Mutex<Index>>,
 }
 
 impl SnapshotFile {
-    pub(super) fn new(folder: Folder, stored: Index) -> Self {
+    pub(super) fn new(folder: Folder, owner: Owner, stored: Index) -> Self {
         let stored = Arc::new(Mutex::new(stored));
-        Self { folder, stored }
+        Self { folder, owner, stored }
     }
 
     /// Makes `snapshot` durable, unless it or a later one is.
@@ -40,7 +42,7 @@ impl SnapshotFile {
 
     async fn write(&self, snapshot: &Snapshot) -> io::Result<()> {
         let mut draft = Draft::create(&self.folder, FILE).await?;
-        let head = (snapshot.last, &snapshot.configuration, snapshot.data.len());
+        let head = (self.owner, snapshot.last, &snapshot.configuration, snapshot.data.len());
         let head = records::encode(&head, MAGIC.len())?;
         draft.append(&[MAGIC, &head].concat()).await?;
         for chunk in snapshot.data.chunks(CHUNK_BYTES) {
@@ -51,14 +53,16 @@ impl SnapshotFile {
 }
 
 /// Returns nothing if the file is damaged.
-pub(super) fn decode(bytes: &[u8]) -> Option<Snapshot> {
+pub(super) fn decode(bytes: &[u8]) -> Option<(Owner, Snapshot)> {
     let offset = bytes.starts_with(MAGIC).then_some(MAGIC.len())?;
     let mut records = Records { bytes, offset };
-    let (last, configuration, len): (EntryId, Configuration, usize) = postcard::from_bytes(records.next()?).ok()?;
+    let (owner, last, configuration, len): (Owner, EntryId, Configuration, usize) =
+        postcard::from_bytes(records.next()?).ok()?;
     let data = records.collect::<Vec<&[u8]>>().concat();
-    (data.len() == len).then(|| Snapshot {
+    let snapshot = Snapshot {
         last,
         configuration,
         data: data.into(),
-    })
+    };
+    (snapshot.data.len() == len).then_some((owner, snapshot))
 }

@@ -4,6 +4,7 @@
 //! of a process that was killed or whose sync failed. After a snapshot it is replaced too, but then the new file is
 //! written beside the old one, which meanwhile takes the writes.
 
+use super::Owner;
 use super::files::{Draft, Folder, InPlace, write_in_order};
 use super::log_file::{self, Change};
 use super::mark::{Mark, MarkFile};
@@ -13,7 +14,7 @@ use super::witness::{self, Witness};
 use crate::event::Event;
 use crate::options::Mistake;
 use crate::roster::Handle;
-use raft_core::{DurableState, NodeId, Persist};
+use raft_core::{DurableState, Persist};
 use std::io;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -32,7 +33,7 @@ pub(crate) enum Job {
 
 pub(crate) struct Writer {
     folder: Folder,
-    id: NodeId,
+    owner: Owner,
     log: OpenLog,
     mark: MarkFile,
     snapshots: SnapshotFile,
@@ -64,7 +65,8 @@ impl OpenLog {
 
 impl Writer {
     /// Stores what was found, in today's format and without its damage.
-    pub(crate) async fn begin(folder: &Folder, id: NodeId, found: Found) -> io::Result<Self> {
+    pub(crate) async fn begin(folder: &Folder, found: Found) -> io::Result<Self> {
+        let owner = found.owner;
         let mut state = found.state;
         let snapshot = state.snapshot.take();
         if found.damage.is_some() {
@@ -75,24 +77,24 @@ impl Writer {
         }
         // A new log looks whole, so a fence must be durable before it. And a log without a mark looks damaged.
         if found.damage.is_some() || !found.is_current {
-            MarkFile::begin(folder, Mark::new(id, found.number, &state)).await?;
+            MarkFile::begin(folder, Mark::new(owner, found.number, &state)).await?;
         }
         let stored = snapshot.as_ref().filter(|_| found.is_current);
-        let snapshots = SnapshotFile::new(folder.clone(), stored.map_or(0, |it| it.last.index));
+        let snapshots = SnapshotFile::new(folder.clone(), owner, stored.map_or(0, |it| it.last.index));
         match &snapshot {
             Some(snapshot) => snapshots.keep(snapshot).await?,
             None => folder.remove(snapshot_file::FILE).await?,
         }
         let number = found.number + 1;
         let rewrite = async {
-            let draft = log_file::begin_draft(folder.clone(), id, Change::whole(&state)).await?;
+            let draft = log_file::begin_draft(folder.clone(), owner, Change::whole(&state)).await?;
             OpenLog::finish(draft, Vec::new(), number).await
         };
         Ok(Self {
             log: rewrite.await.map_err(|error| folder.explain(log_file::FILE, &error))?,
-            mark: MarkFile::begin(folder, Mark::new(id, number, &state)).await?,
+            mark: MarkFile::begin(folder, Mark::new(owner, number, &state)).await?,
             folder: folder.clone(),
-            id,
+            owner,
             snapshots,
             state,
             number,
@@ -133,7 +135,7 @@ impl Writer {
                 self.has_compacted_entries = false;
                 let whole = Change::whole(&self.state);
                 self.drafting
-                    .spawn(log_file::begin_draft(self.folder.clone(), self.id, whole));
+                    .spawn(log_file::begin_draft(self.folder.clone(), self.owner, whole));
             }
         }
     }
@@ -197,7 +199,7 @@ impl Writer {
             self.has_compacted_entries |= change.start.is_some();
             change.apply(&mut self.state);
         }
-        let mark = Mark::new(self.id, self.number, &self.state);
+        let mark = Mark::new(self.owner, self.number, &self.state);
         let mut files = vec![(&mut self.log.file, vec![(offset, record)])];
         if let Some(changes) = copy.filter(|_| self.mark.latest.covers(&mark)) {
             let witness = Witness {
@@ -215,7 +217,7 @@ impl Writer {
 
     async fn replace_log(&mut self, draft: io::Result<Draft>) -> io::Result<()> {
         // The witnesses go with the old log.
-        let part = self.mark.advance(Mark::new(self.id, self.number, &self.state))?;
+        let part = self.mark.advance(Mark::new(self.owner, self.number, &self.state))?;
         write_in_order(vec![(&mut self.mark.file, vec![part])], self.folder.mistake).await?;
         let new = OpenLog::finish(draft?, std::mem::take(&mut self.undrafted), self.number).await?;
         std::mem::replace(&mut self.log, new).file.close_in_background();

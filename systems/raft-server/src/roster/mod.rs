@@ -9,7 +9,7 @@ mod keeper;
 
 pub(crate) use keeper::{Handle, Keeper};
 
-use crate::disk::{Folder, Found};
+use crate::disk::{Folder, Found, Owner, explain_stranger};
 use crate::options::Options;
 use raft_core::{Content, DurableState, NodeId};
 use serde::{Deserialize, Serialize};
@@ -19,6 +19,8 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 const FILE: &str = "peers";
+/// The file's last field, which covers all before it. One changed digit of a disk would stop a healthy node.
+const CHECKSUM: &str = r#","checksum":"#;
 /// Bounds the file, a greeting, and the tasks that send.
 const NODES_MAX: usize = 1_024;
 /// The remedy for a node that may have forgotten a vote.
@@ -33,6 +35,8 @@ pub(crate) struct Roster {
     pub(crate) nodes: BTreeMap<NodeId, Node>,
     /// Servers of release 99978be have none.
     pub(crate) cluster: Option<Cluster>,
+    /// That of the other files, once there are any.
+    owner: Option<Owner>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,6 +107,13 @@ impl Roster {
         }
         let address = options.addresses[&id];
         let mut roster = stored.unwrap_or_else(|| Self::new(id, address));
+        if roster
+            .owner
+            .replace(found.owner)
+            .is_some_and(|owner| found.is_current && owner != found.owner)
+        {
+            return Err(explain_stranger(folder, FILE));
+        }
         let own = roster.nodes.get_mut(&id).expect("a roster has its own node");
         own.address = address;
         own.version.clone_from(&options.version);
@@ -128,6 +139,7 @@ impl Roster {
             id,
             nodes: [(id, own)].into(),
             cluster: None,
+            owner: None,
         }
     }
 
@@ -147,8 +159,13 @@ impl Roster {
         let Some(bytes) = folder.read(FILE).await? else {
             return Ok(None);
         };
-        match serde_json::from_slice::<Self>(&bytes) {
-            Ok(roster) if roster.id == id && roster.nodes.contains_key(&id) => Ok(Some(roster)),
+        let text = String::from_utf8_lossy(&bytes);
+        let is_intact = |roster: &Self| match text.rsplit_once(CHECKSUM) {
+            Some((fields, _)) => seal(fields) == text.trim_end(),
+            None => roster.cluster.is_none() && roster.owner.is_none(),
+        };
+        match serde_json::from_str::<Self>(&text) {
+            Ok(roster) if is_intact(&roster) && roster.id == id && roster.nodes.contains_key(&id) => Ok(Some(roster)),
             _ => {
                 let why = format!("it is damaged, or another node's; {REPLACE}. Without a majority, use `recover`");
                 Err(folder.explain(FILE, &Error::new(ErrorKind::InvalidData, why)))
@@ -157,7 +174,9 @@ impl Roster {
     }
 
     pub(crate) async fn store(&self, folder: &Folder) -> io::Result<()> {
-        folder.replace(FILE, &serde_json::to_vec(self)?).await.map(drop)
+        let mut fields = serde_json::to_string(self)?;
+        fields.pop();
+        folder.replace(FILE, seal(&fields).as_bytes()).await.map(drop)
     }
 
     pub(crate) fn founders(&self) -> &[NodeId] {
@@ -191,6 +210,11 @@ impl Roster {
             ours.is_inherited |= other.cluster.as_ref().is_none_or(|theirs| theirs.is_inherited);
         }
     }
+}
+
+/// Ends an object of JSON that lacks its closing brace with a checksum.
+fn seal(fields: &str) -> String {
+    format!("{fields}{CHECKSUM}{}}}", crc32c::crc32c(fields.as_bytes()))
 }
 
 pub(crate) fn explain_loss(id: NodeId, directory: &Path, evidence: &str) -> Error {

@@ -1,6 +1,6 @@
 //! Turns rustdoc's JSON of a release into Rust source that compiles only while every public item is usable as it was.
 //!
-//! `released-generator EXCEPTIONS OUT_FOLDER EARLIER_FOLDER… -- BUILD_FOLDER…` writes one `LIBRARY.rs` for each library.
+//! `released-generator EXCEPTIONS OUT_FOLDER EARLIER_FOLDER… -- BUILD_FOLDER…` writes a `LIBRARY.rs` for each library.
 //! The builds of a library stand together, after those of the libraries that it depends on. It then takes out of the
 //! lists in OUT_FOLDER what those of the earlier releases have.
 //!
