@@ -46,7 +46,7 @@ pub(crate) fn describe(bytes: &[u8]) -> Option<Description> {
             decoder.push(section);
         } else if section.len() + 5 == bytes.len() {
             let names = ["can-read", "read-answer", "fenced", "acknowledged"];
-            return Some(Description::new(*names.get(usize::from(*section.first()?))?, ()));
+            return Some(Description::new(names.get(usize::from(*section.first()?))?, ()));
         }
     }
     let messages: Vec<Message> = decoder.collect::<Result<_, _>>().ok()?;
