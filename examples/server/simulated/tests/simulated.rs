@@ -54,7 +54,7 @@ fn each_mistake_is_found_where_the_server_passes() {
         ("cancelled-call", "pauses --set workload.timeout=100ms", "linearizable/"),
         ("dropped-error", "unsynced-names --set disk.error=5%", "recovers/"),
         ("damage-as-torn", "damaged-log", "has lost its data"),
-        ("no-identity", "omitted-founders", "one-leader/two"),
+        ("no-identity", "omitted-founders", "panic/raft-core"),
         ("skipped-field", "two-versions", "linearizable/kv"),
     ] {
         let folder = tempfile::tempdir().unwrap();
@@ -62,7 +62,11 @@ fn each_mistake_is_found_where_the_server_passes() {
         let text = run(
             folder.path(),
             &format!("sweep {scenario} {options} --bug {bug}"),
-            if signature == "recovers/" { 102 } else { 100 },
+            match signature {
+                "panic/raft-core" => 101,
+                "recovers/" => 102,
+                _ => 100,
+            },
         );
         let seed = text.split(' ').find(|word| word.starts_with("0x")).unwrap();
         assert!(text.contains(signature), "{bug}: {text}");
