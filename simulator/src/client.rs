@@ -9,6 +9,7 @@ use crate::kernel::Kernel;
 use crate::process::{Never, Payload, Polled, Process};
 use crate::random::{Ratio, Stream};
 use crate::time::{Duration, Time};
+use crate::trace::LogLevel;
 use crate::trace::events::TypedEvent;
 use serde_json::Value;
 use simulator_trace::internal::choose_kind;
@@ -55,6 +56,7 @@ pub(crate) trait ClientHost<Request> {
     fn set_timer(&mut self, client: ClientId, at: Option<Time>);
     fn stream(&mut self, client: ClientId) -> &mut Stream;
     fn tracing(&self) -> bool;
+    fn log(&mut self, level: LogLevel, target: &str, text: &str);
     fn note(&mut self, client: ClientId, kind: &'static str, fields: &mut dyn FnMut() -> Value) -> u64;
 }
 
@@ -81,6 +83,10 @@ impl<M: Payload, Q: Payload, R: Payload> ClientHost<Q> for Kernel<M, Q, R> {
 
     fn tracing(&self) -> bool {
         self.trace.on
+    }
+
+    fn log(&mut self, level: LogLevel, target: &str, text: &str) {
+        self.trace.log(level, target, text);
     }
 
     fn note(&mut self, client: ClientId, kind: &'static str, fields: &mut dyn FnMut() -> Value) -> u64 {
@@ -182,6 +188,12 @@ impl<'a, C: Client> ClientContext<'a, C> {
     /// Returns whether a trace is being recorded. The client's behaviour must not depend on this.
     pub fn tracing(&self) -> bool {
         self.host.tracing()
+    }
+
+    /// Attaches a line of a log to the current event, as [`Context::log`](crate::Context::log) does.
+    #[doc(hidden)]
+    pub fn log(&mut self, level: LogLevel, target: &str, text: &str) {
+        self.host.log(level, target, text);
     }
 
     /// Adds your own event to the trace, as [`Context::trace`](crate::Context::trace) does, and returns its number.

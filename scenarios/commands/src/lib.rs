@@ -68,7 +68,7 @@ use crate::worker::WorkerArgs;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 #[cfg(feature = "bugs")]
 use squall_base::atomic_file::fault;
-use squall_base::{atomic_file, exit, program};
+use squall_base::{atomic_file, program};
 use squall_engine::system::{self, Info};
 #[cfg(feature = "bugs")]
 use std::io::Write as _;
@@ -210,9 +210,9 @@ pub fn main() -> ExitCode {
 
 /// Runs a command with the global options and returns the exit code. With `is_bare`, installs no signal handlers.
 fn run_command(global: &Global, is_bare: bool, carry_out: impl FnOnce() -> Done) -> ExitCode {
-    if let Some(Err(error)) = global.system.as_deref().map(system::find) {
-        output::print_error(&CliError::UnknownSystem(error));
-        return ExitCode::from(exit::USAGE);
+    if let Some(Err(error)) = global.system.as_deref().map(system_options::choose_system) {
+        output::print_error(&error);
+        return ExitCode::from(error.exit_code());
     }
     let choice = match global.color {
         Color::Auto => anstream::ColorChoice::Auto,

@@ -2,7 +2,7 @@
 
 use crate::error::{CliError, Done};
 use crate::shared::args::{self, Changes};
-use crate::shared::breakpoint::Breakpoint;
+use crate::shared::breakpoint::{self, Breakpoint};
 use crate::shared::memory_cap;
 use crate::shared::one_run::{self, Outputs};
 use crate::shared::publish::publish;
@@ -31,7 +31,7 @@ use squall_search::subject::{self, Subject};
 use squall_search::sweep::isolate::GivenLimits;
 use std::fmt::Write as _;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
 A capsule is rerun and compared with its recorded outcome: `reproduced` if it fails as before, `gone` if it passes now, and `stale`
@@ -62,6 +62,10 @@ pub(crate) struct ReplayArgs {
     /// Stop in gdb or lldb just before a node handles this event; without a debugger, say how to start one
     #[arg(long, value_name = "EVENT", conflicts_with = "trace", value_parser = clap::value_parser!(u64).range(1..))]
     break_at: Option<u64>,
+    /// With --break-at and a system file: do not stop, but write each node's files and log, and a core file of each
+    /// process, to this new directory
+    #[arg(long, value_name = "DIR", requires = "break_at")]
+    dump: Option<PathBuf>,
     /// With a seed: a built-in scenario or a .toml file (default: that of the seed's open failure, or else storm)
     scenario: Option<String>,
     #[command(flatten)]
@@ -73,7 +77,7 @@ pub(crate) struct ReplayArgs {
 impl ReplayArgs {
     fn prepare_outputs(&self) -> Outputs {
         Outputs {
-            breakpoint: self.break_at.map(Breakpoint::new),
+            breakpoint: self.break_at.map(|event| Breakpoint::new(event, self.dump.clone())),
             ..self.outputs.clone()
         }
     }
@@ -81,6 +85,9 @@ impl ReplayArgs {
 
 /// Runs `squall replay`.
 pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
+    if let Some(folder) = &args.dump {
+        breakpoint::check_dump(folder)?;
+    }
     let path = Path::new(&args.what);
     // A file whose name is a seed is reached as `./NAME`.
     let is_file = parse_seed(&args.what).is_err() && path.exists();

@@ -1,12 +1,16 @@
 //! The options that a system brings to the command line: those of its settings, such as `--program`, and its shorthands
-//! for `--set`. Giving one selects the system.
+//! for `--set`. Giving one selects the system, as `--system` does.
 
+use crate::error::CliError;
 use crate::terminal::output;
 use clap::builder::{ArgPredicate, NonEmptyStringValueParser};
 use clap::{Arg, ArgMatches, Command};
 use squall_engine::scenario::Setting;
 use squall_engine::system::shorthands::{self, Shorthands};
 use squall_engine::system::{self, binding};
+use squall_search::error::LoadError;
+use squall_search::subject::read_system_file;
+use std::path::Path;
 
 /// The heading in the help under which the options stand that say what to test.
 pub(crate) const HEADING: &str = "System under test";
@@ -43,11 +47,12 @@ fn add_to_leaves(command: Command) -> Command {
         };
         let arg = Arg::new(name_id(setting))
             .long(long)
-            .value_name(setting.option())
-            .value_parser(NonEmptyStringValueParser::new())
             .help(capitalize(setting.about))
             .help_heading(HEADING);
-        command.arg(arg)
+        command.arg(match setting.option() {
+            Some("") => make_switch(arg),
+            name => arg.value_name(name).value_parser(NonEmptyStringValueParser::new()),
+        })
     });
     let Some(declared) = shorthands::find_declared() else {
         return command;
@@ -83,6 +88,12 @@ fn add_aliases(mut command: Command, declared: &Shorthands) -> Command {
     command
 }
 
+/// Makes an option that takes no value, and is read like one that does.
+fn make_switch(arg: Arg) -> Arg {
+    let arg = arg.action(clap::ArgAction::Set).num_args(0);
+    arg.default_missing_value(binding::SWITCHED_ON)
+}
+
 fn has_option(command: &Command, long: &str) -> bool {
     command.get_arguments().any(|arg| arg.get_long() == Some(long))
 }
@@ -106,10 +117,7 @@ fn add_shorthands(mut command: Command, declared: &Shorthands) -> Command {
             .help_heading(declared.heading);
         command = command.arg(match option.value_name {
             Some(name) => arg.value_name(name).allow_negative_numbers(true),
-            None => arg
-                .action(clap::ArgAction::Set)
-                .num_args(0)
-                .default_missing_value("true"),
+            None => make_switch(arg),
         });
         if option.selects_scenario {
             selectors.push(shorthand_id(option.name));
@@ -138,6 +146,22 @@ fn capitalize(text: &str) -> String {
         .flat_map(char::to_uppercase)
         .chain(chars)
         .collect()
+}
+
+/// Checks `--system`, and registers the system if it names a file.
+pub(crate) fn choose_system(given: &str) -> Result<(), CliError> {
+    let path = Path::new(given);
+    let Err(unknown) = system::find(given) else {
+        return Ok(());
+    };
+    if !given.contains('/') && path.extension().is_none_or(|it| !it.eq_ignore_ascii_case("toml")) && !path.is_file() {
+        return Err(unknown.into());
+    }
+    let read = binding::SYSTEM_FILE_READER.get().ok_or_else(|| {
+        let needs = "a system file needs the program `squall` itself, on Linux with glibc on x86-64";
+        CliError::Usage(format!("{needs}. Elsewhere, run that in a virtual machine or in CI"))
+    })?;
+    read(given, &read_system_file(path)?).map_err(|error| LoadError::Unbound(error).into())
 }
 
 /// Passes what the user gave on to the systems.

@@ -12,7 +12,7 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::{counted, grouped, indented, span, wrapped};
 use squall_base::{TOOL, plain};
-use squall_engine::account::ProgressCount;
+use squall_engine::account::{AssertionCount, ProgressCount, count_assertions};
 use squall_engine::judge::Judgement;
 use squall_engine::run::activity::Counter;
 use squall_engine::run::outage::Outage;
@@ -88,6 +88,9 @@ pub struct RunResult {
     /// What the system's own workload measures, such as messages and latencies.
     #[serde(skip_serializing_if = "Option::is_none")]
     figures: Option<Figures>,
+    /// The assertions in the code under test that are meant to be reached, and whether each was.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    assertions: Vec<AssertionCount>,
     #[serde(skip)]
     has_own_workload: bool,
     /// Whether the clients send the user's own commands, for which `workload.keys` means nothing.
@@ -185,6 +188,7 @@ impl RunResult {
             operations: report.operations,
             unknown_outcomes: report.unknown_outcomes,
             committed: report.committed,
+            assertions: count_assertions(&report.exposure),
             has_own_workload: own.is_some(),
             has_own_commands: own.as_ref().is_some_and(|own| own.carries_commands()),
             check_options: own.as_ref().and_then(|own| own.check_options()),
@@ -349,6 +353,9 @@ impl RunResult {
         if let Some(figures) = &self.figures {
             text += &layout.label("figures", &figures.phrases);
         }
+        for (label, items) in describe_assertions(&self.assertions) {
+            text += &layout.label(label, &items);
+        }
         // The line of a pass has said it already.
         if let Some(clause) = self
             .unchecked
@@ -490,4 +497,19 @@ fn drawn(draw: &Parameters, has_own_workload: bool, has_own_commands: bool) -> V
         phrases.push(format!("{} B values", draw.value_bytes));
     }
     phrases
+}
+
+/// Returns the labelled lines that count the assertions in the code under test, and name those that were not reached.
+pub(crate) fn describe_assertions(all: &[AssertionCount]) -> Vec<(&'static str, Vec<String>)> {
+    let unreached = all.iter().filter(|count| count.runs == 0);
+    let unreached: Vec<String> = unreached.map(|it| format!("\"{}\"", plain::line(&it.id))).collect();
+    let mut lines = Vec::new();
+    if !all.is_empty() {
+        let reached = format!("{} of {} reached", all.len() - unreached.len(), all.len());
+        lines.push(("assertions", vec![reached]));
+    }
+    if !unreached.is_empty() {
+        lines.push(("unreached", unreached));
+    }
+    lines
 }

@@ -4,13 +4,16 @@
 //! here what the user gave for it, and whoever loads a scenario or a stored run calls [`bind`]. The system then writes
 //! its findings into the scenario, from where they reach journals, traces and capsules. This is no stable interface.
 
-pub use crate::system::hooks::Origin;
+pub use crate::system::hooks::{Origin, SystemFile};
 
 use crate::run::registry::{self, Info};
 use squall_scenario::scenario::{Scenario, SettingValue};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::sync::{Mutex, OnceLock, PoisonError};
+
+/// What an option without a value counts as.
+pub const SWITCHED_ON: &str = "true";
 
 /// What the command line says.
 #[derive(Debug)]
@@ -19,7 +22,24 @@ struct Given {
     warn: fn(&str),
 }
 
+/// Registers the system that a file describes, given its path and its text. The error has its place and a remedy.
+pub type ReadSystemFile = fn(&str, &str) -> Result<(), String>;
+
 static GIVEN: OnceLock<Given> = OnceLock::new();
+
+/// Only a program that can run the servers of a system file has one.
+pub static SYSTEM_FILE_READER: OnceLock<ReadSystemFile> = OnceLock::new();
+
+/// Returns the system of `--system FILE`, once that has been read.
+pub fn find_system_file() -> Option<(&'static Info, &'static SystemFile)> {
+    registry::find_system_file()
+}
+
+/// Returns the file that describes the system of this name, if one does.
+pub fn find_file_of(system: &str) -> Option<&'static SystemFile> {
+    let (info, file) = find_system_file()?;
+    (info.name == system).then_some(file)
+}
 
 /// Records the systems' own options that the user gave, and where warnings go. The first call wins.
 pub fn give(options: Vec<(&'static str, String)>, warn: fn(&str)) {
@@ -32,10 +52,24 @@ pub fn find_given(name: &str) -> Option<&'static str> {
     Some(value)
 }
 
+/// Returns whether the option of the setting `name` takes no value.
+pub fn is_switch(name: &str) -> bool {
+    let mut settings = registry::all().into_iter().flat_map(|system| system.known.settings);
+    settings.any(|setting| setting.name == name && setting.option() == Some(""))
+}
+
 /// Returns the arguments that give a child process the same options.
 pub fn pass_on() -> impl Iterator<Item = OsString> {
     let options = GIVEN.get().into_iter().flat_map(|given| &given.options);
-    options.map(|(name, value)| format!("--{name}={value}").into())
+    let file = find_system_file().map(|(_, file)| format!("--system={}", file.path));
+    let options = options.map(|(name, value)| {
+        if is_switch(name) {
+            format!("--{name}")
+        } else {
+            format!("--{name}={value}")
+        }
+    });
+    options.chain(file).map(OsString::from)
 }
 
 /// Returns the system of which the user gave an option.
@@ -51,6 +85,7 @@ pub fn list_options(scenario: &Scenario) -> impl Iterator<Item = (&'static str, 
     let settings = scenario.known.settings.iter();
     settings.filter_map(|setting| match scenario.setting(setting) {
         SettingValue::Word(value) if setting.option().is_some() && !value.is_empty() => Some((setting.name, value)),
+        SettingValue::Flag(true) if setting.option().is_some() => Some((setting.name, SWITCHED_ON)),
         _ => None,
     })
 }

@@ -59,7 +59,7 @@ pub use crate::spec::settings::{NodeOverrides, Settings};
 pub use crate::spec::source::{RealFile, ScenarioSource};
 pub use crate::spec::target::{Side, Target};
 pub use crate::syntax::choices::NamedChoices;
-pub use crate::syntax::document::line_of;
+pub use crate::syntax::document::{has_key, line_of};
 pub use crate::syntax::error::SKIP_ALSO;
 pub use crate::syntax::error::{Place, Problem, ScenarioError};
 pub use crate::syntax::nearest::nearest;

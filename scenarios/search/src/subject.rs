@@ -40,6 +40,13 @@ pub fn read_scenario(path: &Path) -> Result<String, FileError> {
     input.read_without_marks("a scenario", scenario::MAX_TEXT)
 }
 
+/// Reads the text of a system file.
+#[doc(hidden)]
+pub fn read_system_file(path: &Path) -> Result<String, FileError> {
+    // Each scenario of the system holds this text, with escapes, and must stay within its own limit.
+    Input::open(path)?.read_without_marks("a system file", scenario::MAX_TEXT / 4)
+}
+
 /// Returns a warning if the overrides in `set` have left the scenario without any faults or states that must occur.
 /// Its `[swarm]` section says which faults each seed draws, so overriding that drops the expectations that assume it.
 fn warn_of_lost_expectations(scenario: &Scenario, set: &[(String, String)]) -> Option<String> {
@@ -157,6 +164,14 @@ impl Loader<'_> {
         Ok(self.system.scenario(name)?.text.to_owned())
     }
 
+    /// Returns the values of a system file for the keys that neither the scenario `name` nor an override has.
+    fn list_defaults(self, name: &str, text: &str) -> Vec<(String, String)> {
+        let file = binding::find_file_of(self.system.name).filter(|_| self.system.scenario(name).is_err());
+        let mut defaults = file.map(|file| file.defaults.clone()).unwrap_or_default();
+        defaults.retain(|(path, _)| !scenario::has_key(text, path) && self.set.iter().all(|(set, _)| set != path));
+        defaults
+    }
+
     /// Parses a scenario with its overrides, and collects its warnings.
     fn load_one(self, name: &str, selection: Selection) -> Result<Subject, LoadError> {
         let text = self.read_text(name)?;
@@ -165,6 +180,7 @@ impl Loader<'_> {
         let mut set = self.set.to_vec();
         set.retain(|(path, _)| path != GENERIC_ONLY);
         let is_generic_only = set.len() < self.set.len();
+        set.splice(..0, self.list_defaults(name, &text));
         let mut scenario = scenario::parse(name, &text, &set, &self.system.known)?;
         if is_generic_only {
             let specific = system::of(&scenario).specific_properties();
@@ -436,12 +452,21 @@ pub fn format_override(key: &str, value: &str) -> String {
 /// Formats the options that select a scenario's system, each with a leading space: the system's own, or `--system`, or
 /// none for the default system.
 pub fn system_option(scenario: &Scenario) -> String {
-    let own = binding::list_options(scenario).map(|(name, value)| format!(" --{name} {}", quote(value)));
-    let own: String = own.collect();
+    if let Some(file) = binding::find_file_of(scenario.known.system) {
+        return format_option(("system", &file.path));
+    }
+    let own: String = binding::list_options(scenario).map(format_option).collect();
     if !own.is_empty() {
         return own;
     }
     system_named(scenario).map_or_else(String::new, |name| format!(" --system {}", quote(&name)))
+}
+
+fn format_option((name, value): (&str, &str)) -> String {
+    if binding::is_switch(name) {
+        return format!(" --{name}");
+    }
+    format!(" --{name} {}", quote(value))
 }
 
 /// Formats the command that does `verb` with a stored run. It repeats the system's own options that the user has
@@ -449,9 +474,8 @@ pub fn system_option(scenario: &Scenario) -> String {
 pub fn format_command(verb: &str, file: &str) -> String {
     let settings = system::all().into_iter().flat_map(|system| system.known.settings);
     let given = settings.filter_map(|setting| Some((setting.name, binding::find_given(setting.name)?)));
-    let options: String = given
-        .map(|(name, value)| format!(" --{name} {}", quote(value)))
-        .collect();
+    let described = binding::find_system_file().map(|(_, file)| ("system", file.path.as_str()));
+    let options: String = given.chain(described).map(format_option).collect();
     format!("{} {verb} {}{options}", program::name(), quote(file))
 }
 

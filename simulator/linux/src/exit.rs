@@ -36,14 +36,22 @@ impl Kernel {
         Ok(())
     }
 
-    /// Ends a process with all its threads. If it is the first, the node ends, and this returns why.
+    /// Ends a process with all its threads. If it is the first, the node ends, and this returns why. If it leads a job,
+    /// that job ends.
     pub(crate) fn exit_process(&mut self, pid: Pid, exit: Exit, world: &mut dyn World) -> Result<(), End> {
-        if pid == self.processes.first {
-            return Err(match exit {
-                Exit::Code(code) => End::Exited(code & 0xff),
-                Exit::Signal(signal) => End::Killed(signal),
-            });
+        let end = match exit {
+            Exit::Code(code) => End::Exited(code & 0xff),
+            Exit::Signal(signal) => End::Killed(signal),
+        };
+        match self.processes[pid].job {
+            None if pid == self.processes.first => return Err(end),
+            Some(job) if self.jobs[&job].leader == pid => self.end_job(job, end, world),
+            _ => self.remove_process(pid, exit, world),
         }
+        Ok(())
+    }
+
+    pub(crate) fn remove_process(&mut self, pid: Pid, exit: Exit, world: &mut dyn World) {
         let threads: Vec<ThreadId> = self.threads.list_of(pid).map(|(id, _)| id).collect();
         for id in threads {
             self.release_futexes(id);
@@ -78,7 +86,6 @@ impl Kernel {
         drop(process);
         self.release_files();
         self.hand_to_parent(zombie);
-        Ok(())
     }
 
     /// Lets the thread go on that has started this process by `vfork`, if one waits.

@@ -6,6 +6,7 @@ use crate::fd::table::Descriptors;
 use crate::fd::{ClosedFile, File, OpenFiles};
 use crate::fs::FileSystem;
 use crate::gaps::Gaps;
+use crate::job::{Job, JobId};
 use crate::launcher::Launcher;
 use crate::output::Output;
 use crate::process::{Pid, Process, Processes};
@@ -17,8 +18,10 @@ use simulator::delays::{Delays, Drawn, draw_is_for_thread};
 use simulator::{Endpoint, LocalTime, Stream, SyncToken};
 use squall_base::text::span;
 use squall_files::{FileError, Volume};
+use squall_net::chance::Cuts;
 use squall_net::packet::Packet;
 use squall_net::sockets::{Sockets, Wiring};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,7 +66,7 @@ pub struct Boot {
     pub volume: Volume,
     /// The real files and folders that it may read, beside the system's.
     pub declared: Vec<String>,
-    /// Without a program the machine is up, and only refuses connections.
+    /// Whether it has a first process. Otherwise it only refuses connections, until the host starts a job.
     pub has_program: bool,
 }
 
@@ -88,6 +91,11 @@ pub struct Kernel {
     /// No thread runs before this.
     busy_until: Option<u64>,
     has_started: bool,
+    pub(crate) jobs: BTreeMap<JobId, Job>,
+    /// Whether the host wants no more code to run in this event.
+    pub(crate) is_event_over: bool,
+    /// The real CPU time for which a thread may compute without a call.
+    pub(crate) computing_max: Option<Duration>,
 }
 
 impl Kernel {
@@ -116,21 +124,25 @@ impl Kernel {
             traces_calls: launcher.traces_calls,
             busy_until: None,
             has_started: false,
+            jobs: BTreeMap::new(),
+            is_event_over: false,
+            computing_max: None,
         };
         for path in &boot.declared {
             kernel.files.real.declare(path);
         }
         if boot.has_program {
-            kernel.start_first_process(launcher)?;
+            kernel.copy_template(launcher)?;
         }
         Ok(kernel)
     }
 
-    fn start_first_process(&mut self, launcher: &Launcher) -> io::Result<()> {
+    /// Starts a child of init that runs the launcher's `main`.
+    pub(crate) fn copy_template(&mut self, launcher: &Launcher) -> io::Result<Pid> {
         let mut template = launcher.template();
         let copy = template.spawn()?;
-        let pid = self.processes.first;
         let leader = self.threads.add(copy.tracee, None, "main".to_owned());
+        let pid = self.threads[leader].pid;
         let descriptors = Descriptors::of_first_process(&mut self.open_files, template.inherited_descriptors());
         let actions = Actions::of_first_process(|signal| template.inherited_action(signal));
         let space = self.processes.make_address_space(None);
@@ -140,7 +152,20 @@ impl Kernel {
         // The C library has stored the real ID there, and would put it into each mutex.
         let thread = self.threads.get(leader);
         thread.exit_word = copy.thread_id_at;
-        thread.tracee.memory().write(copy.thread_id_at, &pid.0.to_ne_bytes())
+        thread.tracee.memory().write(copy.thread_id_at, &pid.0.to_ne_bytes())?;
+        Ok(pid)
+    }
+
+    /// Ends the node as [stuck](End::Stuck) if a thread uses this much real CPU time without a call.
+    pub fn limit_computing(&mut self, most: Duration) {
+        self.computing_max = Some(most);
+    }
+
+    /// Changes how often the sockets and the threads of a running node are disturbed.
+    pub fn rewire(&mut self, wiring: Wiring, delays: Delays) {
+        self.network.cuts = Cuts::new(wiring.partial);
+        self.network.sockets.wiring = wiring;
+        self.delays = delays;
     }
 
     /// Returns the node's sockets.
@@ -231,7 +256,9 @@ impl Kernel {
             }
             // Only the host's own code in a process can hold up a single task, and a new program has replaced that.
             Some(Drawn::LateTask(delay))
-                if first.is_some_and(|first| first.has_executed) || draw_is_for_thread(world.stream()) =>
+                if !self.jobs.is_empty()
+                    || first.is_some_and(|first| first.has_executed)
+                    || draw_is_for_thread(world.stream()) =>
             {
                 self.threads.next_delay = Some(delay);
             }
@@ -249,10 +276,16 @@ impl Kernel {
         let mut has_run = false;
         self.threads.calls = 0;
         self.threads.private_calls = 0;
+        self.is_event_over = false;
         loop {
             self.finish_disk_work(world);
             // A disk operation may have cut the power. No code may run after that: it could see its writes vanish.
             if world.has_lost_power() {
+                return Ok(());
+            }
+            if self.is_event_over {
+                // The threads that are ready go on in another event of this instant.
+                self.flush_sockets(world);
                 return Ok(());
             }
             self.expire_timers();

@@ -10,6 +10,7 @@
 //! | module | what it owns |
 //! |---|---|
 //! | `kernel` | one boot of a node, and its events. `launcher` starts its first process |
+//! | `job` | the programs that a host starts side by side, in place of one first process |
 //! | `process`, `exit` | a process, its family, and its end |
 //! | `thread`, `scheduler`, `turn` | what a thread waits for, who runs next, and running one until it waits |
 //! | `signal`, `timer`, `clock`, `futex` | those things |
@@ -17,6 +18,7 @@
 //! | `fs` | paths, and what they lead to: the simulated disk, real files, `/proc`, mappings and locks |
 //! | `syscall`, `abi` | the table of calls and their handlers, and the structures that they exchange |
 //! | `output`, `gaps`, `report` | what a node has printed, what it has found missing, and what it waits for |
+//! | `core_file` | a process as a file for a debugger |
 //!
 //! On other targets than Linux with glibc on x86-64, the crate is empty.
 
@@ -25,11 +27,13 @@
 
 mod abi;
 mod clock;
+mod core_file;
 mod exit;
 mod fd;
 mod fs;
 mod futex;
 mod gaps;
+mod job;
 mod kernel;
 mod launcher;
 mod outcome;
@@ -47,6 +51,7 @@ mod world;
 pub use clock::Reading;
 pub use fs::real::is_in_system_folder;
 pub use gaps::Gap;
+pub use job::{Channel, Command, JobEnd, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES};
 pub use launcher::Launcher;
 pub use output::Panic;

@@ -5,6 +5,7 @@ use crate::fd::table::Descriptors;
 use crate::fs::Folder;
 use crate::fs::address_space::AddressSpace;
 use crate::fs::regular::Content;
+use crate::job::JobId;
 use crate::signal::{Actions, Pending};
 use crate::thread::ThreadId;
 use std::collections::BTreeMap;
@@ -40,6 +41,8 @@ pub(crate) struct Process {
     /// Its first thread.
     pub leader: ThreadId,
     pub family: Family,
+    /// The job that it or one of its ancestors was started for.
+    pub job: Option<JobId>,
     /// Whether a signal has stopped it.
     pub is_stopped: bool,
     /// The status of a stop or of a continuation for which its parent has not waited yet.
@@ -116,6 +119,7 @@ impl Process {
                 session: Pid::INIT,
                 exit_signal: libc::SIGCHLD,
             },
+            job: None,
             is_stopped: false,
             unreported: None,
             vfork_parent: None,
@@ -157,6 +161,7 @@ impl Process {
                 exit_signal,
                 ..self.family
             },
+            job: self.job,
             is_stopped: false,
             unreported: None,
             vfork_parent: None,
@@ -192,7 +197,7 @@ impl Process {
 
 /// The table of a node's processes.
 pub(crate) struct Processes {
-    /// When this one ends, the node does.
+    /// When this one ends, the node does, unless it is of a job.
     pub first: Pid,
     running: BTreeMap<Pid, Process>,
     /// In the order in which they have ended.

@@ -10,8 +10,10 @@ use crate::syscall::{self, Effect};
 use crate::thread::{Progress, Resumption, State, ThreadId, Wait};
 use crate::world::{End, World};
 use simulator::delays::Moment;
+use squall_base::clock::cpu_time_of;
 use squall_tracer::{Call, Stop};
 use std::os::unix::process::ExitStatusExt;
+use std::time::Duration;
 
 /// After this many calls in one event, a node is taken to be busy for a while. Otherwise threads that keep each other
 /// busy would stop the time.
@@ -66,6 +68,10 @@ impl Kernel {
         }
         while next == Next::GoesOn && !world.has_lost_power() {
             self.release_files();
+            if self.is_event_over {
+                self.threads.make_ready(id, Resumption::Plain);
+                break;
+            }
             if self.take_signals(id, Signals::All, Resumption::Plain, world)? == Next::GivesWay {
                 break;
             }
@@ -104,12 +110,27 @@ impl Kernel {
         if self.threads.stops.is_multiple_of(STOPS_PER_MEASUREMENT) {
             self.check_memory()?;
         }
+        let mut cpu_at_start = None;
         loop {
             match self.threads.get(id).tracee.resume().map_err(lose_control)? {
-                Stop::Computing => self.check_memory()?,
+                Stop::Computing => {
+                    self.check_memory()?;
+                    self.check_computing(id, &mut cpu_at_start)?;
+                }
                 stop => return Ok(stop),
             }
         }
+    }
+
+    fn check_computing(&self, id: ThreadId, cpu_at_start: &mut Option<Duration>) -> Result<(), End> {
+        let process = &self.processes[self.threads[id].pid];
+        if let Some(most) = self.computing_max
+            && let Some(cpu) = cpu_time_of(self.threads[process.leader].tracee.id())
+            && cpu.saturating_sub(*cpu_at_start.get_or_insert(cpu)) > most
+        {
+            return Err(End::Stuck(process.name()));
+        }
+        Ok(())
     }
 
     fn answer_counter(&mut self, id: ThreadId) -> Next {

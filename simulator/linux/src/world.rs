@@ -1,5 +1,6 @@
 //! What a kernel needs of its host, and how it tells the host that its first process has ended.
 
+use crate::job::{Channel, JobEnd, JobId};
 use serde_json::{Value, json};
 use simulator::delays::Delay;
 use simulator::{Endpoint, Stream};
@@ -26,8 +27,19 @@ pub trait World {
     /// Returns whether nothing has an effect any more.
     fn has_lost_power(&self) -> bool;
 
-    /// Takes what a process has written to its standard output or error.
-    fn print(&mut self, bytes: &[u8]);
+    /// Takes what the first process or one of its descendants has written to its standard output or error.
+    fn print(&mut self, _bytes: &[u8]) {}
+
+    /// Takes what a job has written. Returns whether the event is to end here, so that a fault can strike at this line.
+    fn take_output(&mut self, _job: JobId, _channel: Channel, _bytes: &[u8]) -> bool {
+        false
+    }
+
+    /// Learns that a process of a job has begun to listen on a TCP port.
+    fn note_listening(&mut self, _job: JobId) {}
+
+    /// Learns that a job has ended by itself.
+    fn end_job(&mut self, _job: JobId, _end: JobEnd) {}
 
     /// Learns of a real file that this boot reads for the first time.
     fn note_real_file(&mut self, _path: &str, _is_declared: bool) {}
@@ -68,6 +80,8 @@ pub enum End {
     Returned(Result<(), String>),
     /// A process has made this call, which cannot be simulated for this reason.
     Refused(&'static str, String),
+    /// The process of this name has computed for longer than [allowed](crate::Kernel::limit_computing), without a call.
+    Stuck(String),
 }
 
 impl Port for &mut dyn World {

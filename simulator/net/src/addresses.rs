@@ -52,6 +52,13 @@ impl Directory {
         )
     }
 
+    /// Like [`look_up`](Self::look_up), with all addresses of a name that several machines have.
+    pub fn look_up_all(&self, name: &str) -> Vec<IpAddr> {
+        let owners = self.names.iter().filter(|(known, _)| known.eq_ignore_ascii_case(name));
+        let others = owners.skip(1).map(|(_, owner)| to_ip(*owner));
+        self.look_up(name).into_iter().chain(others).collect()
+    }
+
     /// Resolves `localhost`, then a test's names, then the program's own, and last the names `n0`, `n1` and so on.
     pub fn look_up(&self, name: &str) -> Option<IpAddr> {
         if name == "localhost" {

@@ -86,7 +86,20 @@ impl Controller {
             return false;
         };
         let now = ctx.now();
-        let drive = &mut ctx.mount(|| volume.0.clone());
+        self.carry_out(&volume, work, now, &mut ctx.mount(|| volume.0.clone()));
+        true
+    }
+
+    /// The same on a drive of the host's own, which must also end its syncs.
+    pub fn serve_on(&mut self, device: &Device, drive: &mut dyn Drive) -> bool {
+        let Some((volume, work)) = lock(&device.0).operation.take() else {
+            return false;
+        };
+        self.carry_out(&volume, work, LocalTime::ZERO, drive);
+        true
+    }
+
+    fn carry_out(&mut self, volume: &Volume, work: Work, now: LocalTime, drive: &mut dyn Drive) {
         let files = &mut *lock(&volume.0);
         let changes = files.count_changes();
         if let Err(FileError::Io | FileError::NoSpace) = work(files, drive) {
@@ -94,6 +107,5 @@ impl Controller {
         }
         self.has_written |= files.count_changes() > changes;
         files.tidy(drive);
-        true
     }
 }

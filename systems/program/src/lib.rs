@@ -4,14 +4,17 @@
 //! | module | owns |
 //! |---|---|
 //! | `settings`, `source` | what the user asks for, and the module or command that it names |
-//! | `guest` | one running copy of the program: a WASI module in a sandbox, or a child process in lock-step |
+//! | `guest` | one running copy of the program: on the simulated Linux, as a WASI module, or as a child process |
 //! | `node` | the simulator's process around a guest: its messages, services, files and reports |
 //! | `workload` | what clients ask, and how their history is judged and measured |
 //! | `maelstrom` | that tool's options, levels and schemas, and the exercises of Gossip Glomers |
+//! | `driven` | the workloads, as the clients of a system file get them |
 //! | `text` | the phrases that error messages share |
 
 #![warn(unreachable_pub)]
 
+#[doc(hidden)]
+pub mod driven;
 mod guest;
 mod maelstrom;
 mod node;
@@ -38,6 +41,7 @@ the usual causes:
   in Python, an address: `id()`, a default `repr`, or the order of a set of objects
   a native library with a clock or randomness of its own
   a real file that changes
+  with --native, `rdrand` in a program that does not ask `cpuid` first
   in lock-step, the real clock, real randomness, or state that outlives `boot`";
 
 macro_rules! scenarios {
@@ -72,7 +76,7 @@ impl System for Program {
     }
 
     fn about(&self) -> &'static str {
-        "your program, as a WASI module or in Python or JavaScript, under a workload of Maelstrom (--program)"
+        "your program, in any language, under a workload of Maelstrom (--program)"
     }
 
     fn models(&self) -> &'static [Model] {

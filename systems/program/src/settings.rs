@@ -22,12 +22,20 @@ const PROGRAM: Setting = Setting::text(
     "the node to test: a WASI module, 'python3 node.py', 'node node.js' or a command in lock-step, with any arguments",
 )
 .with_option("PROGRAM");
-const WORKLOAD: Setting = Setting::text(
+const NATIVE: Setting = Setting::flag(
+    "native",
+    false,
+    "run the program, which may be any executable, on the simulated Linux",
+)
+.fixed()
+.added_later()
+.with_option("");
+const WORKLOAD: Setting = WORKLOAD_OF_CLIENTS.with_option("NAME");
+const WORKLOAD_OF_CLIENTS: Setting = Setting::text(
     "workload",
     "what clients ask of it: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, txn-rw-register, \
      txn-list-append or kafka",
-)
-.with_option("NAME");
+);
 const SHA256: Setting = Setting::text("sha256", "the hash of the program's files, which Squall fills in");
 const ISOLATION: Setting = Setting::text(
     "isolation",
@@ -133,8 +141,9 @@ const fn threshold(name: &'static str, about: &'static str) -> Setting {
     Setting::duration_or_off(name, (1, HOUR), about).fixed().added_later()
 }
 
-pub(crate) const ALL: [Setting; 24] = [
+pub(crate) const ALL: [Setting; 25] = [
     PROGRAM,
+    NATIVE,
     WORKLOAD,
     SHA256,
     ISOLATION,
@@ -160,6 +169,9 @@ pub(crate) const ALL: [Setting; 24] = [
     Setting::CHOICES,
 ];
 
+/// Those that the clients of a system file have. For them, all others are at their defaults.
+pub const FOR_CLIENTS: [Setting; 6] = [WORKLOAD_OF_CLIENTS, ISOLATION, CONVERGE, DURABLE, CAS, COMMITS];
+
 /// What the figures of a run must stay below. Times are in nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Thresholds {
@@ -173,7 +185,9 @@ pub(crate) struct Thresholds {
 /// The settings of one scenario.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Settings {
+    /// It is empty for the clients of a system file.
     pub program: &'static str,
+    pub is_native: bool,
     pub service: Service,
     /// Valid names of levels, separated by commas.
     pub isolation: &'static str,
@@ -222,11 +236,15 @@ fn read_optional(scenario: &Scenario, setting: &Setting) -> Option<u64> {
 impl Settings {
     /// Reads and checks the settings. The error says what is missing or wrong, with a remedy.
     pub(crate) fn read(scenario: &Scenario) -> Result<Self, String> {
-        let program = read_word(scenario, &PROGRAM);
-        let workload = read_word(scenario, &WORKLOAD);
-        if program.is_empty() {
+        if read_word(scenario, &PROGRAM).is_empty() {
             return Err("no program is named: add --program node.wasm".to_owned());
         }
+        Self::read_for_clients(scenario)
+    }
+
+    /// The same, where there need be no program.
+    pub(crate) fn read_for_clients(scenario: &Scenario) -> Result<Self, String> {
+        let workload = read_word(scenario, &WORKLOAD);
         let workloads = Service::ALL.map(Service::name);
         let service = Service::ALL.into_iter().find(|service| service.name() == workload);
         let service = service.ok_or_else(|| match workload {
@@ -256,7 +274,8 @@ impl Settings {
             ));
         }
         Ok(Self {
-            program,
+            program: read_word(scenario, &PROGRAM),
+            is_native: scenario.setting(&NATIVE) == SettingValue::Flag(true),
             service,
             isolation,
             topology: read_word(scenario, &TOPOLOGY),
@@ -353,7 +372,10 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
     if origin == Origin::Scenario && read_number(scenario, &MACHINE_EDITION) == 0 {
         scenario.set(&MACHINE_EDITION, machine::EDITION.default());
     }
-    let program = Settings::read(scenario)?.program;
+    if binding::find_given(NATIVE.name).is_some() {
+        scenario.set(&NATIVE, SettingValue::Flag(true));
+    }
+    let Settings { program, is_native, .. } = Settings::read(scenario)?;
     let recorded = read_word(scenario, &SHA256);
     let draw = Parameters::new(scenario, 0);
     let first_node = Identity::new(&Cluster::new(scenario, &draw), Endpoint::Node(NodeId(0)), 0, None);
@@ -367,7 +389,7 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
              --{name}={{{name}}}"
         ));
     }
-    let found = Source::load(program, &choices, &first_node)?;
+    let found = Source::load(program, is_native, &choices, &first_node)?;
     set_word(scenario, &SHA256, &found.sha256);
     if recorded.is_empty() || recorded == found.sha256 {
         return Ok(arguments_warning);

@@ -4,7 +4,7 @@
 //! the user has named it on the command line.
 
 use crate::guest::wrapped::{self, Finding, Invocation};
-use crate::guest::{BUILD, Boot, Guest, lockstep, wasm};
+use crate::guest::{BUILD, Boot, Guest, NATIVE, lockstep, native, wasm};
 use sha2::{Digest as _, Sha256};
 use squall_base::shell::quote;
 use squall_base::{originals, plain};
@@ -20,6 +20,8 @@ const MODULE_BYTES_MAX: u64 = 256 << 20;
 
 /// The most further variants of a program that stay ready. Each of a command has idle processes of its own.
 const VARIANTS_MAX: usize = 8;
+
+type Loaded = Result<Arc<Source>, String>;
 
 /// A program that has been compiled or tried out.
 pub(crate) struct Source {
@@ -42,34 +44,46 @@ enum Form {
     Module(wasm::Module),
     Command(Arc<lockstep::Pool>),
     Wrapped(Arc<wrapped::Program>),
+    Native(native::Program),
 }
 
 impl Source {
     /// Loads a program, once for the whole process. If it must be tried out, that is done with `choices` on `machine`.
-    pub(crate) fn load(text: &str, choices: &NamedChoices, machine: &Identity) -> Result<Arc<Self>, String> {
-        static LOADED: Mutex<BTreeMap<String, Result<Arc<Source>, String>>> = Mutex::new(BTreeMap::new());
+    pub(crate) fn load(
+        text: &str,
+        is_native: bool,
+        choices: &NamedChoices,
+        machine: &Identity,
+    ) -> Result<Arc<Self>, String> {
+        static LOADED: Mutex<BTreeMap<(String, bool), Loaded>> = Mutex::new(BTreeMap::new());
+        let key = (text.to_owned(), is_native);
         let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = loaded.get(text) {
+        if let Some(known) = loaded.get(&key) {
             return known.clone();
         }
-        let source = Self::read(text, choices, machine).map(Arc::new).map_err(|what| {
-            // The error names a command in full, but a module without its arguments, which cannot be at fault.
-            let first = split(text).and_then(|words| words.into_iter().next());
-            let module = first.filter(|first| is_module(Path::new(first)));
-            format!("{}: {what}", plain::line(module.as_deref().unwrap_or(text)))
-        });
-        loaded.insert(text.to_owned(), source.clone());
+        let source = Self::read(text, is_native, choices, machine)
+            .map(Arc::new)
+            .map_err(|what| {
+                // The error names a command in full, but a module without its arguments, which cannot be at fault.
+                let first = split(text).and_then(|words| words.into_iter().next());
+                let module = first.filter(|first| is_module(Path::new(first)));
+                format!("{}: {what}", plain::line(module.as_deref().unwrap_or(text)))
+            });
+        loaded.insert(key, source.clone());
         source
     }
 
     /// Compiles the module that `text` names, or tries out its command, and hashes its files.
-    fn read(text: &str, choices: &NamedChoices, machine: &Identity) -> Result<Self, String> {
+    fn read(text: &str, is_native: bool, choices: &NamedChoices, machine: &Identity) -> Result<Self, String> {
         let words = split(text).ok_or("a quotation mark is not closed")?;
         let first = words.first().ok_or("no program is named")?;
         let filled = fill_arguments(&words, choices);
         note_files(&filled);
         let path = Path::new(first);
         if is_module(path) {
+            if is_native {
+                return Err("this is a WASI module, which Linux does not run: omit --native".to_owned());
+            }
             let bytes = read_module(path)?;
             let form = Form::Module(wasm::Module::compile(&bytes, &filled[1..])?);
             let sha256 = format_hash(Sha256::new_with_prefix(&bytes));
@@ -77,15 +91,23 @@ impl Source {
         }
         // A command that comes from a scenario or a stored run, and not from the command line, is not trusted.
         if binding::find_given("program") != Some(text) {
+            let risk = if is_native {
+                "could read your files"
+            } else {
+                "would run outside any sandbox"
+            };
             return Err(format!(
-                "this is a command and no WASI module, so it would run outside any sandbox; to allow that, add \
-                 --program {}",
+                "this is a command and no WASI module, so it {risk}; to allow that, add --program {}",
                 plain::line(&quote(text))
             ));
         }
         // The hash must be the same for every draw, so it leaves out a file whose name has a placeholder.
         let sha256 = hash_files(&words);
-        let form = open_command(to_command(&filled), machine)?;
+        let form = if is_native {
+            Form::Native(native::Program::open(&to_command(&filled))?)
+        } else {
+            open_command(to_command(&filled), machine)?
+        };
         Ok(Self::new(sha256, words, Variant { words: filled, form }))
     }
 
@@ -115,6 +137,7 @@ impl Source {
             Form::Module(module) => Form::Module(module.with_arguments(&words[1..])),
             Form::Command(_) => Form::Command(lockstep::Pool::untried(to_command(&words))),
             Form::Wrapped(_) => Form::Wrapped(wrapped::open_untried(&to_command(&words))?),
+            Form::Native(_) => Form::Native(native::Program::open(&to_command(&words))?),
         };
         let variant = Arc::new(Variant { words, form });
         let mut variants = self.variants.lock().unwrap_or_else(PoisonError::into_inner);
@@ -134,9 +157,10 @@ impl Variant {
     /// Starts a copy of the program.
     pub(crate) fn start(&self, boot: Boot) -> Box<dyn Guest> {
         match &self.form {
-            Form::Module(module) => Box::new(module.start(boot)),
+            Form::Module(module) => module.start(boot),
             Form::Command(pool) => Box::new(pool.start(&boot)),
             Form::Wrapped(program) => Box::new(program.start(&boot)),
+            Form::Native(program) => program.start(boot),
         }
     }
 }
@@ -224,7 +248,9 @@ fn read_module(path: &Path) -> Result<Vec<u8>, String> {
         [0, b'a', b's', b'm', _, _, 1, 0, ..] => "a component, not a module for WASI preview 1",
         // Linux, macOS and Windows.
         [0x7f, b'E', b'L', b'F', ..] | [0xcf, 0xfa, 0xed, 0xfe, ..] | [b'M', b'Z', ..] => {
-            "a native executable, not a WebAssembly module"
+            return Err(format!(
+                "this is a native executable, not a WebAssembly module; build one: {BUILD}. {NATIVE}"
+            ));
         }
         [b'!', b'<', b'a', b'r', b'c', b'h', b'>', ..] => "an archive, which Go makes of a package other than `main`",
         _ => "not a WebAssembly module",

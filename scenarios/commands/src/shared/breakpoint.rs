@@ -2,44 +2,71 @@
 //!
 //! The world gives an event to the trace's sink before it calls the handler, so a sink raises `SIGTRAP` there. A
 //! debugger keeps that signal from the process. If it arrives, there is none.
+//!
+//! No debugger can attach to the processes of a system file, which Squall traces. With `--dump`, the sink has their
+//! state written to a folder instead.
 
 use crate::error::CliError;
 use crate::terminal::output::{self, print_error};
 use crate::terminal::shutdown::exit_now;
 use simulator::{EventLine, NodeId, TraceSink};
+use squall_base::file_error::FileError;
 use squall_base::plain;
 use squall_base::shell::quote_argument;
+use squall_engine::run::sandbox::Sandbox;
 use squall_engine::run::{Handler, find_sandbox, list_handlers};
 use squall_engine::scenario::Scenario;
+use squall_engine::system::binding;
 use squall_engine::watchdog;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
+
+const NEEDS_DUMP: &str = "no debugger can attach to a simulated process: add --dump DIR to get its core file";
+const NEEDS_SYSTEM_FILE: &str = "--dump is for the runs of a system file: omit it to stop in a debugger";
+
+/// Makes sure that a dump has a folder in which it replaces nothing.
+pub(crate) fn check_dump(folder: &Path) -> Result<(), CliError> {
+    if binding::find_system_file().is_none() {
+        return Err(CliError::Usage(NEEDS_SYSTEM_FILE.to_owned()));
+    }
+    let listed = std::fs::create_dir_all(folder).and_then(|()| std::fs::read_dir(folder));
+    match listed.map(|mut entries| entries.next()) {
+        Ok(None) => Ok(()),
+        Ok(Some(_)) => Err(FileError::bad(folder, "it is not empty: name a new directory".to_owned()).into()),
+        Err(error) => Err(FileError::bad(folder, format!("it cannot be made a directory: {error}")).into()),
+    }
+}
 
 /// An event to stop at.
 #[derive(Clone, Debug)]
 pub(crate) struct Breakpoint {
     event: u64,
+    dump: Option<PathBuf>,
     /// The number of the run's last event so far.
     last: Arc<AtomicU64>,
 }
 
 impl Breakpoint {
     /// Also lifts the limit after which a run is stuck, since an event now lasts as long as a person looks at it.
-    pub(crate) fn new(event: u64) -> Self {
+    pub(crate) fn new(event: u64, dump: Option<PathBuf>) -> Self {
         watchdog::set_limit(Duration::from_secs(u32::MAX.into()));
         Self {
             event,
+            dump,
             last: Arc::default(),
         }
     }
 
     pub(crate) fn sink(&self, scenario: &Scenario) -> Box<dyn TraceSink> {
-        if let Some(sandbox) = find_sandbox(scenario) {
+        let sandbox = find_sandbox(scenario);
+        if let Some(sandbox) = sandbox {
             sandbox.stay_in_process();
         }
         Box::new(Sink {
             breakpoint: self.clone(),
+            dumper: sandbox.and_then(Sandbox::find_dumper),
             handlers: list_handlers(scenario),
             last_handled: None,
         })
@@ -60,6 +87,7 @@ impl Breakpoint {
 
 struct Sink {
     breakpoint: Breakpoint,
+    dumper: Option<fn(&Path)>,
     handlers: Vec<Handler>,
     /// The last event of a kind that has a handler.
     last_handled: Option<u64>,
@@ -69,7 +97,12 @@ impl TraceSink for Sink {
     fn record(&mut self, line: EventLine<'_>) {
         self.breakpoint.last.store(line.seq, SeqCst);
         if line.seq == self.breakpoint.event {
-            self.stop(line);
+            match (self.dumper, &self.breakpoint.dump) {
+                (None, None) => self.stop(line),
+                (Some(dump), Some(folder)) => dump(folder),
+                (Some(_), None) => exit_now(refuse(NEEDS_DUMP.to_owned())),
+                (None, Some(_)) => exit_now(refuse(NEEDS_SYSTEM_FILE.to_owned())),
+            }
         }
         if self.find_handler(line.kind).is_some() {
             self.last_handled = Some(line.seq);

@@ -17,6 +17,7 @@ use squall_base::text::{counted, grouped};
 use squall_engine::judge::{Evidence, Judgement, Policy, judge, list_omissions};
 use squall_engine::run::find_own_workload;
 use squall_engine::scenario::Scenario;
+use squall_engine::system::binding;
 use squall_report::sweep::circumstances::Circumstances;
 use squall_search::findings::{Findings, OUT_DEFAULT};
 use squall_search::shard::Shard;
@@ -60,7 +61,7 @@ pub(crate) struct SweepArgs {
     #[arg(long, value_name = "TAG", conflicts_with_all = ["resume", "failed"])]
     tag: Vec<String>,
     /// Seeds to run for each scenario: A..B (excluding B), A+N (N seeds from A) or S,S,… (default without --time:
-    /// 0..1000, or 2 to 20 seeds if a scenario is a Maelstrom test with a rate)
+    /// 0..1000; 100 runs in all for a system file; 2 to 20 seeds if a scenario is a Maelstrom test with a rate)
     #[arg(long, value_parser = parse::parse_set, allow_negative_numbers = true, env = "SQUALL_SEEDS")]
     seeds: Option<Seeds>,
     /// Run only the K-th of N parts of the seeds (2/8), or use `auto` to ask the scheduler (Slurm, Kubernetes, GitLab
@@ -241,6 +242,9 @@ struct PreparedSweep {
 /// Prepares a new sweep.
 fn prepare_sweep(args: &SweepArgs, global: &Global) -> Result<PreparedSweep, CliError> {
     let (subjects, header) = header_from_args(args, global, None)?;
+    if args.scenarios.is_empty() && args.tag.is_empty() {
+        notice_fit(&subjects, &header, global);
+    }
     let journal = args
         .out
         .as_deref()
@@ -252,6 +256,25 @@ fn prepare_sweep(args: &SweepArgs, global: &Global) -> Result<PreparedSweep, Cli
         begun,
         journal,
     })
+}
+
+/// Says what the default sweep of a system file consists of, and which built-in scenarios it leaves out.
+fn notice_fit(subjects: &[Subject], header: &Header, global: &Global) {
+    let Some((system, file)) = binding::find_system_file() else {
+        return;
+    };
+    if let Some(runs) = header.runs() {
+        let scenarios = counted(subjects.len() as u64, "scenario");
+        output::notice(global, &format_args!("{} of {scenarios}", counted(runs, "run")));
+    }
+    let mut unswept: Vec<&str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
+    unswept.retain(|name| subjects.iter().all(|subject| subject.name != *name));
+    let unclaimed = ("they restart nodes, and `system.durable` is off", unswept);
+    for (why, names) in file.left_out.iter().chain([&unclaimed]) {
+        if !names.is_empty() {
+            output::notice(global, &format_args!("left out, since {why}: {}", names.join(", ")));
+        }
+    }
 }
 
 /// Prepares a sweep that continues from the end of its journal.
@@ -287,6 +310,9 @@ fn resume_sweep(args: &SweepArgs, folder: &Path, global: &Global) -> Result<Prep
 
 /// Returns the number of seeds if neither `--seeds` nor `--time` is given: the fewest that any scenario asks for.
 fn count_default_seeds(subjects: &[Subject]) -> u64 {
+    if let Some((_, file)) = binding::find_system_file() {
+        return file.runs.div_ceil(subjects.len().max(1) as u64);
+    }
     let workloads = subjects
         .iter()
         .filter_map(|subject| find_own_workload(&subject.scenario));

@@ -49,8 +49,8 @@ pub(crate) struct Global {
         value_name = "HOW"
     )]
     pub(crate) progress: ProgressMode,
-    /// The system under test, unless a file names it (default: the first in `squall list systems`)
-    #[arg(long, global = true, value_name = "NAME")]
+    /// The system under test: a system file, or a name (default: the first in `squall list systems`)
+    #[arg(long, global = true, value_name = "NAME|FILE")]
     pub(crate) system: Option<String>,
     /// Fail a run if one event takes this much CPU time, or blocks for ten times as long
     #[arg(
@@ -108,8 +108,9 @@ impl Global {
     /// program's first.
     pub(crate) fn system(&self) -> &'static Info {
         let find = |name| system::find(name).expect("--system is checked before a command starts");
-        let named = self.system.as_deref().map(find);
-        named
+        let described = binding::find_system_file().map(|(system, _)| system);
+        described
+            .or_else(|| self.system.as_deref().map(find))
             .or_else(binding::find_chosen_system)
             .or_else(|| {
                 shorthands::find_any_given()

@@ -16,6 +16,7 @@ pub use sizes::describe_size;
 
 use crate::tally::Tally;
 use serde::Serialize;
+use simulator::Exposure;
 use squall_base::counts::{counted, grouped};
 use squall_run::run::activity::Counter;
 use squall_run::verdict::{Failure, FailureKind};
@@ -59,6 +60,28 @@ pub fn count_operations(tally: &Tally) -> Vec<OperationCount> {
             kind: kind.to_owned(),
             tried,
             succeeded: Counter::Succeeded.get(&tally.exposure, kind),
+        })
+        .collect()
+}
+
+/// How an assertion in the code under test has fared that is meant to be reached.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct AssertionCount {
+    /// Its ID, which is usually its message.
+    pub id: String,
+    /// The runs that have reached it. One that should hold sometimes counts only where it did.
+    pub runs: u64,
+}
+
+/// Returns the counts of each such assertion in the activity of some runs, in alphabetical order.
+pub fn count_assertions(activity: &Exposure) -> Vec<AssertionCount> {
+    let declared = Counter::Declared.list(activity);
+    declared
+        .map(|(id, _)| AssertionCount {
+            id: id.to_owned(),
+            runs: Counter::Reached.get(activity, id),
         })
         .collect()
 }

@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::seed::format_seed;
 use squall_base::{TOOL, plain};
-use squall_engine::account::{self, Omission, OperationCount, ProgressCount};
+use squall_engine::account::{self, AssertionCount, Omission, OperationCount, ProgressCount};
 use squall_engine::expectation::{self, Goal};
 use squall_engine::judge::{Judgement, judge, list_omissions};
 use squall_engine::pairs::Pairs;
@@ -83,6 +83,9 @@ pub struct SweepResult {
     /// How often each kind of operation was tried, and how often it succeeded.
     #[serde(default)]
     pub(super) operation_kinds: Vec<OperationCount>,
+    /// The assertions in the code under test that are meant to be reached, and in how many runs each was.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) assertions: Vec<AssertionCount>,
     /// The kinds of fault that had no effect in any run.
     #[serde(default)]
     pub(super) not_applied: Vec<&'static str>,
@@ -306,6 +309,7 @@ impl SweepResult {
             is_merged: circumstances.is_merged,
             scenario_times: report.scenario_times.clone(),
             operation_kinds: account::count_operations(&total),
+            assertions: account::count_assertions(&total.exposure),
             not_applied: account::list_unapplied_faults(&total),
             pairs: total.pairs.clone(),
             beyond: report.beyond.iter().map(|group| Beyond::new(group, subjects)).collect(),

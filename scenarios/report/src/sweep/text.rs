@@ -3,7 +3,7 @@
 use crate::counts::Counts;
 use crate::cut::UnfinishedRow;
 use crate::headline::{headline, headline_of};
-use crate::run::render_failure;
+use crate::run::{describe_assertions, render_failure};
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
 use crate::sweep::thin;
 use squall_base::plain;
@@ -223,6 +223,7 @@ impl SweepResult {
             ),
             ("succeeded", operations.collect()),
         ];
+        lines.extend(describe_assertions(&self.assertions));
         if let Some(outage) = &self.total.outage {
             lines.push(("outage", outage.words()));
         }

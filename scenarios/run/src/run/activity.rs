@@ -8,7 +8,7 @@ use crate::operation::{Operation, Reply};
 use crate::system::System;
 use crate::system::hooks::HostHooks;
 use crate::workloads::client::Client;
-use simulator::{Duration, Exposure};
+use simulator::{Duration, Exposure, NodeId};
 use squall_base::names::{CATCH_UP, PROGRESS};
 use squall_scenario::scenario::Scenario;
 use std::borrow::Cow;
@@ -37,6 +37,10 @@ pub enum Counter {
     Tested,
     /// The runs in which `time.heal_majority` has healed a node.
     Healed,
+    /// The runs in which the code under test has declared an assertion that is meant to be reached.
+    Declared,
+    /// Those of them that have reached it.
+    Reached,
 }
 
 impl Counter {
@@ -52,6 +56,8 @@ impl Counter {
             Self::Demanded => "demanded/",
             Self::Tested => "tested/",
             Self::Healed => "healed/",
+            Self::Declared => "declared/",
+            Self::Reached => "reached/",
         }
     }
 
@@ -111,6 +117,8 @@ impl<S: System> Run<'_, S> {
                 Counter::MidScript.add(&mut counts, &node.to_string(), 1);
             }
         }
+        let config = self.world.node_config(NodeId(0));
+        self.system.host_hooks().count_activity(config, &mut counts);
         counts
     }
 }

@@ -7,6 +7,7 @@ use crate::watchdog::WatchedRun;
 use simulator::ConfigError;
 use squall_scenario::parameters::Parameters;
 use std::cell::Cell;
+use std::path::Path;
 use std::sync::Arc;
 
 /// Makes each run of a system in a place where no earlier run has left anything.
@@ -19,6 +20,12 @@ pub trait Sandbox: Sync {
 
     /// Makes the runs from now on in this process, to which a debugger is attached.
     fn stay_in_process(&self);
+
+    /// Returns the function that writes the state of all nodes to a folder, if there is one. Call that on the thread
+    /// of a run, while the run lasts.
+    fn find_dumper(&self) -> Option<fn(&Path)> {
+        None
+    }
 
     /// Calls `test`, which is all that a `#[test]` does, where the other tests have left nothing either.
     fn run_test(&self, test: &dyn Fn() -> Result<(), String>) -> Result<(), String>;

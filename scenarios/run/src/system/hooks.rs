@@ -1,18 +1,24 @@
 //! What a *host* needs of the engine beyond [`System`](super::System). This is no stable interface.
 //!
-//! A host is a system that runs other people's programs as its nodes: `squall-program` and `squall-tokio`.
+//! A host is a system that runs other people's programs as its nodes: `squall-binary`, `squall-program` and
+//! `squall-tokio`.
 
 use super::Cluster;
 use super::own_client::OwnClient;
 use super::own_workload::{FinishedRun, OwnWorkload};
-use super::shorthands::Shorthands;
+use super::shorthands::{Overrides, Shorthands};
 use crate::verdict::Failure;
-use simulator::{ClientId, ClientOf, FaultAction, NodeId, Process, Time};
+use simulator::{ClientId, ClientOf, Exposure, FaultAction, NodeId, Process, Time};
 use squall_scenario::scenario::Scenario;
 use std::sync::Arc;
 
 /// The hooks of a system whose nodes are `P`, in the order in which the engine calls them. No default has an effect.
 pub trait HostHooks<P: Process> {
+    /// Returns the file that describes the system, if one does.
+    fn system_file(&self) -> Option<&'static SystemFile> {
+        None
+    }
+
     /// Returns the options of another tool that the command line should accept for this system.
     fn shorthands(&self) -> Option<&'static Shorthands> {
         None
@@ -72,6 +78,9 @@ pub trait HostHooks<P: Process> {
         false
     }
 
+    /// Adds what only the host has counted to a run's [activity](crate::run::activity), given a node's configuration.
+    fn count_activity(&self, _config: &P::Config, _counts: &mut Exposure) {}
+
     /// Returns whether a node, at the end of a run, is still in the middle of a script that holds the only checks.
     fn is_mid_script(&self, _node: &P) -> bool {
         false
@@ -81,6 +90,19 @@ pub trait HostHooks<P: Process> {
     fn nondeterminism_causes(&self) -> Option<&'static str> {
         None
     }
+}
+
+/// What the command line needs to know of a system that `--system FILE` has described.
+#[derive(Debug)]
+pub struct SystemFile {
+    /// The path as the user gave it.
+    pub path: String,
+    /// Its values for the keys that a scenario file leaves out. The built-in scenarios have them already.
+    pub defaults: Overrides,
+    /// About how many runs a sweep makes by default.
+    pub runs: u64,
+    /// The built-in scenarios that it lacks, in groups with a reason each.
+    pub left_out: Vec<(&'static str, Vec<&'static str>)>,
 }
 
 /// Upper bounds on what a leader sends a follower, in the bytes that the network counts.

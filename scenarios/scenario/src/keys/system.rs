@@ -26,7 +26,8 @@ pub(crate) fn declare_system_name(keys: &mut Keys<'_>, known: &mut KnownNames) -
     {
         *known = (known.systems)(name).ok_or_else(|| {
             let what = format!("this program has no system \"{}\"", shown(name));
-            let remedy = "see `squall list systems`, or run it with the program that was built for that system";
+            let remedy = "see `squall list systems`. Name its system file with --system FILE.toml, or run it with the \
+                          program that was built for that system";
             ReadError::unfit(mark, what, program::named(remedy))
         })?;
     }

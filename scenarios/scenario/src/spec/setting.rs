@@ -273,7 +273,8 @@ impl Setting {
         self.is_fixed
     }
 
-    /// Gives a text setting the option `--NAME VALUE_NAME` on the command line, which also selects its system.
+    /// Gives a text setting the option `--NAME VALUE_NAME` on the command line, which also selects its system. That of
+    /// a flag is `--NAME`.
     #[doc(hidden)]
     #[must_use]
     pub const fn with_option(self, value_name: &'static str) -> Self {

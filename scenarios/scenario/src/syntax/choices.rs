@@ -71,16 +71,27 @@ impl NamedChoices {
     /// Returns a name whose placeholder is in none of `texts`.
     pub fn find_unused(&self, texts: &[&str]) -> Option<&'static str> {
         self.names()
-            .find(|name| texts.iter().all(|text| replace(text, name, "") == *text))
+            .find(|name| texts.iter().all(|text| Self::replace(text, name, "") == *text))
     }
 
     /// Replaces each `{name}` by its value, or before a draw by the first of its list. Other braces stay.
     pub fn fill(&self, text: &str) -> String {
         let mut filled = text.to_owned();
         for (name, values) in &self.lists {
-            filled = replace(&filled, name, values[0]);
+            filled = Self::replace(&filled, name, values[0]);
         }
         filled
+    }
+
+    /// Replaces `{name}`, but not a shell's `${name}`.
+    pub fn replace(text: &str, name: &str, value: &str) -> String {
+        let placeholder = format!("{{{name}}}");
+        let variable = format!("${placeholder}");
+        let parts: Vec<String> = text
+            .split(&variable)
+            .map(|part| part.replace(&placeholder, value))
+            .collect();
+        parts.join(&variable)
     }
 
     /// Returns the sentence by which a failure names the values that [`fill`](Self::fill) uses, if there are any.
@@ -96,15 +107,4 @@ impl NamedChoices {
 
 fn is_word(text: &str, signs: &str) -> bool {
     !text.is_empty() && text.chars().all(|it| it.is_ascii_alphanumeric() || signs.contains(it))
-}
-
-/// Replaces `{name}`, but not a shell's `${name}`.
-fn replace(text: &str, name: &str, value: &str) -> String {
-    let placeholder = format!("{{{name}}}");
-    let variable = format!("${placeholder}");
-    let parts: Vec<String> = text
-        .split(&variable)
-        .map(|part| part.replace(&placeholder, value))
-        .collect();
-    parts.join(&variable)
 }

@@ -3,7 +3,7 @@
 //! This module parses the text and the override paths. It knows nothing about the scenario format: the reader modules
 //! interpret the keys.
 
-use crate::syntax::error::{Problem, ReadError, Result, SKIP_ALSO, SourceMark, shown};
+use crate::syntax::error::{Place, Problem, ReadError, Result, SKIP_ALSO, ScenarioError, SourceMark, shown};
 use std::cell::RefCell;
 use std::rc::Rc;
 use toml::Spanned;
@@ -295,6 +295,37 @@ pub fn line_of(text: &str, path: &str) -> Option<usize> {
     match mark_of(text, &[], path) {
         SourceMark::Text { start, .. } => Some(text.get(..start)?.matches('\n').count() + 1),
         SourceMark::Override(_) | SourceMark::Whole => None,
+    }
+}
+
+/// Returns whether a text has a value at a dotted path.
+#[doc(hidden)]
+pub fn has_key(text: &str, path: &str) -> bool {
+    read(text).is_ok_and(|mut document| find(&mut document, path).is_some())
+}
+
+/// Errors in a system file, which is TOML too and has some sections of a scenario.
+#[doc(hidden)]
+impl ScenarioError {
+    /// Returns the error of a text that is not TOML.
+    pub fn of_syntax(source_name: &str, text: &str) -> Option<Self> {
+        Some(Self::new(source_name, text, &[], read(text).err()?))
+    }
+
+    /// Returns an error at the value with a dotted path.
+    pub fn at(source_name: &str, text: &str, path: &str, what: String, remedy: &str) -> Self {
+        let error = ReadError::unfit(mark_of(text, &[], path), what, remedy);
+        Self::new(source_name, text, &[], error)
+    }
+
+    /// Moves the error of an override to the line of `text` from which that was made.
+    #[must_use]
+    pub fn move_to(&self, source_name: &str, text: &str) -> Self {
+        let mark = match self.place() {
+            Place::Override(given) => mark_of(text, &[], given.split('=').next().unwrap_or_default()),
+            Place::Text { .. } | Place::Whole => SourceMark::Whole,
+        };
+        Self::new(source_name, text, &[], ReadError::new(mark, self.problem().clone()))
     }
 }
 

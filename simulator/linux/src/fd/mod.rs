@@ -186,7 +186,7 @@ impl<'a> Poller<'a> {
     /// Returns those of the `wanted` events that a file has now. It also asks the sockets to announce the next change.
     pub(crate) fn find_events(&mut self, open: &OpenFile, wanted: u32) -> u32 {
         let events = match &*open.file.borrow() {
-            File::Device(Device::Output) => OUT,
+            File::Device(device) if device.seems_pipe() => OUT,
             File::Regular(_) | File::Directory(_) | File::Device(_) => IN | OUT,
             File::Socket(socket) => socket.find_events(self.sockets, &open.waker),
             File::Pipe(end) => end.find_events(),

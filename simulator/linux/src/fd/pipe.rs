@@ -64,6 +64,11 @@ impl Pipe {
         Ok(())
     }
 
+    /// Lets the host write whatever it has, since it cannot wait for room.
+    pub(crate) fn lift_capacity(&mut self) {
+        self.pages_max = u32::MAX as usize;
+    }
+
     fn is_full(&self) -> bool {
         self.pages.len() >= self.pages_max
     }

@@ -16,7 +16,7 @@ use std::os::unix::fs::MetadataExt;
 pub(crate) struct Mapping {
     pub addresses: Range<u64>,
     /// Such as `rw-s`.
-    access: String,
+    pub access: String,
     /// Where it begins in its file.
     pub offset: u64,
     inode: u64,

@@ -1,5 +1,6 @@
 //! The devices in `/dev`, and a node's own output.
 
+use crate::job::{Channel, JobId};
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, require};
 use crate::world::World;
@@ -8,6 +9,8 @@ use crate::world::World;
 pub(crate) enum Device {
     /// The standard output and error that a node starts with. It seems to be a pipe that is never full.
     Output,
+    /// The same for a job, or the file of its assertions.
+    OfJob(JobId, Channel),
     Null,
     Zero,
     Full,
@@ -25,7 +28,8 @@ impl Device {
 
     pub(super) fn path(self) -> &'static str {
         match self {
-            Self::Output => "pipe:[1]",
+            Self::OfJob(_, Channel::Assertions) => "/dev/antithesis/sdk.jsonl",
+            Self::Output | Self::OfJob(..) => "pipe:[1]",
             Self::Null => "/dev/null",
             Self::Zero => "/dev/zero",
             Self::Full => "/dev/full",
@@ -36,31 +40,53 @@ impl Device {
     /// Returns its minor number. The major one is 1.
     pub(super) fn minor(self) -> Option<u32> {
         match self {
-            Self::Output => None,
+            Self::OfJob(_, Channel::Assertions) => Some(11),
+            Self::Output | Self::OfJob(..) => None,
             Self::Null => Some(3),
             Self::Zero => Some(5),
             Self::Full => Some(7),
             Self::Random => Some(9),
         }
     }
+
+    pub(crate) fn seems_pipe(self) -> bool {
+        self.minor().is_none()
+    }
+
+    pub(super) fn inode(self) -> u64 {
+        let number = match self {
+            Self::Output | Self::OfJob(_, Channel::Output) => 0,
+            Self::Null => 1,
+            Self::Zero => 2,
+            Self::Full => 3,
+            Self::Random => 4,
+            Self::OfJob(_, Channel::Errors) => 5,
+            Self::OfJob(_, Channel::Assertions) => 6,
+        };
+        u64::MAX - number
+    }
 }
 
 impl Kernel {
     pub(crate) fn read_device(&mut self, device: Device, len: usize) -> Vec<u8> {
         match device {
-            Device::Null | Device::Output => Vec::new(),
+            Device::Null | Device::Output | Device::OfJob(..) => Vec::new(),
             Device::Zero | Device::Full => vec![0; len],
             Device::Random => self.draw_bytes(len),
         }
     }
 
     pub(crate) fn write_device(&mut self, device: Device, bytes: &[u8], world: &mut dyn World) -> Outcome<()> {
-        if device == Device::Output {
-            world.print(bytes);
-            self.output.add(bytes);
-            // A program says why it ends, and that may take many calls.
-            self.gaps.calls = self.gaps.calls.saturating_sub(1);
+        match device {
+            Device::Output => {
+                world.print(bytes);
+                self.output.add(bytes);
+            }
+            Device::OfJob(job, channel) => self.write_for_job(job, channel, bytes, world),
+            _ => return require(device != Device::Full, libc::ENOSPC),
         }
-        require(device != Device::Full, libc::ENOSPC)
+        // A program says why it ends, and that may take many calls.
+        self.gaps.calls = self.gaps.calls.saturating_sub(1);
+        Ok(())
     }
 }

@@ -9,6 +9,7 @@ use super::{Folder, Found, Node, address_space, memory};
 use crate::clock::Timeline;
 use crate::fd::socket::dns;
 use crate::fd::table::Fd;
+use crate::job::Channel;
 use crate::kernel::{Kernel, USER};
 use crate::outcome::{Outcome, fail, lack};
 use crate::process::{Pid, Process};
@@ -53,6 +54,10 @@ pub(super) fn find(kernel: &mut Kernel, thread: ThreadId, path: &str, follows: b
     let node = match normalize(path)[..] {
         ["dev" | "proc"] | ["dev", "shm"] => make_folder(path),
         ["dev", "shm", name] => Node::File(Content::Memory(kernel.files.memory.find(name)?)),
+        ["dev", "antithesis"] if kernel.processes[own].job.is_some() => make_folder(path),
+        ["dev", "antithesis", "sdk.jsonl"] if let Some(job) = kernel.processes[own].job => {
+            Node::Device(Device::OfJob(job, Channel::Assertions))
+        }
         ["dev", "fd", ref rest @ ..] => {
             return find_of_process(kernel, thread, own, &[&["fd"], rest].concat(), follows);
         }

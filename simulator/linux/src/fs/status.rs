@@ -84,7 +84,7 @@ impl Kernel {
             (Node::File(Content::Memory(file)), _) => (MEMORY, file.inode),
             (Node::Pipe(pipe), _) => (KERNEL, pipe.borrow().inode),
             (Node::Anonymous { inode, .. }, _) => (KERNEL, *inode),
-            (Node::Device(device), _) => (KERNEL, u64::MAX - *device as u64),
+            (Node::Device(device), _) => (KERNEL, device.inode()),
             _ => (KERNEL, 1),
         };
         FileKey { device, inode }

@@ -5,8 +5,10 @@ use super::caller::Caller;
 use super::io::check_size_limit;
 use super::open::READ_ONLY;
 use crate::fd::table::Fd;
+use crate::fs::device::Device;
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
+use crate::job::Channel;
 use crate::outcome::{Outcome, fail, lack, require};
 use squall_files::Extent;
 
@@ -16,7 +18,11 @@ const WAIT_AFTER: i32 = libc::SYNC_FILE_RANGE_WAIT_AFTER as i32;
 
 pub(super) fn fsync(caller: &mut Caller<'_>, fd: Fd) -> Outcome {
     let node = Found::of(&*caller.file(fd)?).node;
-    require(matches!(node, Node::File(_) | Node::Directory(_)), libc::EINVAL)?;
+    let is_of_sdk = matches!(node, Node::Device(Device::OfJob(_, Channel::Assertions)));
+    require(
+        is_of_sdk || matches!(node, Node::File(_) | Node::Directory(_)),
+        libc::EINVAL,
+    )?;
     let Some(entry) = node.entry() else { return Ok(0) };
     caller.kernel.begin_changing(caller.world);
     caller.kernel.sync(caller.id, Extent::Whole(entry), 0, caller.world)
@@ -79,6 +85,8 @@ pub(super) fn ftruncate(caller: &mut Caller<'_>, fd: Fd, len: i64) -> Outcome {
     let Found { node, path } = Found::of(&open);
     match node {
         Node::File(content) if open.is_writable() => resize(caller, &content, &path, len),
+        // The SDKs take it for a regular file, and report nothing if they cannot empty it.
+        Node::Device(Device::OfJob(_, Channel::Assertions)) => Ok(0),
         _ => fail(libc::EINVAL),
     }
 }

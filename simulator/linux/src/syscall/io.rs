@@ -296,7 +296,8 @@ pub(super) fn lseek(caller: &mut Caller<'_>, fd: Fd, offset: i64, whence: i32) -
     let (position, len) = match &mut *file {
         File::Regular(it) => (&mut it.position, caller.kernel.measure(&it.content)),
         File::Directory(it) => (&mut it.position, 0),
-        File::Socket(_) | File::Pipe(_) | File::Device(crate::fs::device::Device::Output) => return fail(libc::ESPIPE),
+        File::Socket(_) | File::Pipe(_) => return fail(libc::ESPIPE),
+        File::Device(device) if device.seems_pipe() => return fail(libc::ESPIPE),
         _ => return Ok(0),
     };
     let new = match whence {

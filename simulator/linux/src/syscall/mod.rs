@@ -92,7 +92,9 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, world:
             note_gap(caller, why, true);
             Detour::Error(errno)
         }
-        Detour::Refused(why) if caller.pid == caller.kernel.processes.first => End::Refused(name, why).into(),
+        Detour::Refused(why) if caller.pid == caller.kernel.processes.first && caller.kernel.jobs.is_empty() => {
+            End::Refused(name, why).into()
+        }
         Detour::Refused(why) => {
             let program = caller.process().name();
             End::Refused(name, format!("{why}. The caller was its process \"{program}\"")).into()
@@ -129,7 +131,11 @@ fn note_gap(caller: &mut Caller<'_>, why: &'static str, has_failed: bool) {
 /// The call by which the host's own code in a process talks to the host.
 fn hear(caller: &mut Caller<'_>, message: Ptr<u8>, len: usize, reply: Ptr<u8>, room: usize) -> Outcome {
     let message = caller.load_bytes(message, len)?;
-    match caller.world.hear(&message) {
+    let heard = match caller.process().job {
+        Some(job) => caller.kernel.hear_job(job, &message),
+        None => caller.world.hear(&message),
+    };
+    match heard {
         Heard::Reply(bytes) => caller.store_bytes(reply, &bytes[..bytes.len().min(room)]),
         Heard::Declares(path) => {
             caller.kernel.files.real.declare(&path);

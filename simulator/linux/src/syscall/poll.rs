@@ -7,6 +7,7 @@ use crate::fd::epoll::Epoll;
 use crate::fd::table::Fd;
 use crate::fd::{ERROR, File, HUNG_UP, IN, OUT, OpenFile, Poller};
 use crate::fs::device::Device;
+use crate::job::Channel;
 use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome, Restart, fail, require};
 use crate::signal::SignalSet;
@@ -68,7 +69,9 @@ pub(super) fn epoll_ctl(caller: &mut Caller<'_>, epoll: Fd, operation: i32, fd: 
     match &*target.file.borrow() {
         // Tokio keeps one socket for signals in a static, which may be from before the run. Nothing arrives there.
         File::Blank => return Ok(0),
-        File::Regular(_) | File::Directory(_) | File::Device(Device::Null | Device::Zero | Device::Full) => {
+        File::Regular(_)
+        | File::Directory(_)
+        | File::Device(Device::Null | Device::Zero | Device::Full | Device::OfJob(_, Channel::Assertions)) => {
             return fail(libc::EPERM);
         }
         _ if target.id == open.id => return fail(libc::EINVAL),

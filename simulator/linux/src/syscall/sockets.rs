@@ -197,7 +197,12 @@ pub(super) fn listen(caller: &mut Caller<'_>, fd: Fd, backlog: u32) -> Outcome {
     // Linux lets one more wait than it was asked to, and takes a negative number for its limit.
     let room = backlog.min(libc::SOMAXCONN as u32) as usize + 1;
     match &mut socket.protocol {
-        Protocol::Tcp(tcp) => tcp.listen(socket.family, room, &socket.options, &mut caller.kernel.network)?,
+        Protocol::Tcp(tcp) => {
+            tcp.listen(socket.family, room, &socket.options, &mut caller.kernel.network)?;
+            if let Some(job) = caller.process().job {
+                caller.world.note_listening(job);
+            }
+        }
         Protocol::Unix(unix) => unix.listen(room, caller.pid)?,
         Protocol::Udp(_) | Protocol::Netlink(_) => return fail(libc::EOPNOTSUPP),
     }

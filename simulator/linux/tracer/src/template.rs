@@ -27,6 +27,8 @@ pub struct Template {
     tracee: Tracee,
     shared_file: File,
     inherited: Vec<c_int>,
+    /// The processors on which the calling thread was allowed to run before.
+    processors: libc::cpu_set_t,
 }
 
 /// A copy of the template, which has not called `main` yet.
@@ -52,7 +54,7 @@ impl Template {
     /// They stop at all calls but those that are `unseen`.
     ///
     /// `main` is `'static` because the copies reuse the stacks of this process's other threads. The calling thread is
-    /// bound to its processor from now on: it takes turns with the copies, and waking another processor is slow.
+    /// bound to its processor meanwhile: it takes turns with the copies, and waking another processor is slow.
     ///
     /// # Errors
     /// Fails with [`ErrorKind::Deadlock`] if another thread held a lock of `std` at the instant of the fork, so that
@@ -65,7 +67,7 @@ impl Template {
             File::from_raw_fd(descriptor)
         };
         shared_file.set_len(vdso::MAPPED_BYTES)?;
-        stay_on_this_processor();
+        let processors = stay_on_this_processor();
         let task = Task {
             // SAFETY: It takes nothing. The function of the C library may be one that a simulation has replaced.
             parent: unsafe { libc::syscall(libc::SYS_getpid) } as pid_t,
@@ -85,6 +87,7 @@ impl Template {
             tracee: Tracee::new(id),
             shared_file,
             inherited: Vec::new(),
+            processors,
         };
         template.take_control()?;
         Ok(template)
@@ -193,6 +196,9 @@ impl Template {
 impl Drop for Template {
     fn drop(&mut self) {
         self.end();
+        // Otherwise two threads of a sweep that have once met on a processor would share it for good.
+        // SAFETY: It reads one set.
+        unsafe { libc::sched_setaffinity(0, size_of_val(&self.processors), &raw const self.processors) };
     }
 }
 
@@ -203,16 +209,20 @@ fn is_wait(operation: c_int) -> bool {
     )
 }
 
-fn stay_on_this_processor() {
+/// Returns the processors that the calling thread had.
+fn stay_on_this_processor() -> libc::cpu_set_t {
     // SAFETY: All zeros are an empty set, and the index is within it. A failure only makes the run slower.
     unsafe {
         let mut set: libc::cpu_set_t = std::mem::zeroed();
+        let mut before = set;
+        libc::sched_getaffinity(0, size_of_val(&before), &raw mut before);
         if let Ok(processor) = usize::try_from(libc::sched_getcpu())
             && processor < libc::CPU_SETSIZE as usize
         {
             libc::CPU_SET(processor, &mut set);
             libc::sched_setaffinity(0, size_of_val(&set), &raw const set);
         }
+        before
     }
 }
 

@@ -100,6 +100,12 @@ impl Tracee {
         Memory(self)
     }
 
+    /// Returns its general registers, in the order that a core file has.
+    pub fn list_registers(&self) -> [u64; 27] {
+        // SAFETY: The structure consists of this many such numbers.
+        unsafe { std::mem::transmute::<user_regs_struct, [u64; 27]>(self.registers) }
+    }
+
     /// Returns the address of the top of its stack.
     pub fn stack_pointer(&self) -> u64 {
         self.registers.rsp

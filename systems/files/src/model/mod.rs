@@ -77,6 +77,11 @@ impl Volume {
     pub fn knows(&self, path: &str) -> bool {
         lock(&self.0).knows(path)
     }
+
+    /// Returns it in the form in which the world holds it.
+    pub fn share(&self) -> simulator::volume::SharedVolume {
+        self.0.clone()
+    }
 }
 
 pub(crate) struct FileSystem {

@@ -6,7 +6,7 @@
 use super::child::{Child, count_step};
 use super::step_meter::StepMeter;
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
-use crate::guest::BUILD;
+use crate::guest::{BUILD, Host, NATIVE};
 use serde::Deserialize;
 use serde_json::Value;
 use squall_base::plain;
@@ -32,10 +32,10 @@ impl Pool {
     /// Starts the first child, and checks that it knows the protocol.
     pub(crate) fn open(command: Vec<String>) -> Result<Arc<Self>, String> {
         let remedy = format!(
-            "Squall controls the clocks and threads of Python and JavaScript, named as in 'python3 node.py' or 'node \
-             node.js', and of WASI modules. A JVM, a native binary, a shell script or another interpreter must run in \
-             lock-step, as the guide's chapter on programs describes. An ordinary Go node needs no change, but must \
-             be built as a module: {BUILD}"
+            "{NATIVE}. Without that, Squall controls the clocks and threads of Python and JavaScript, named as in \
+             'python3 node.py' or 'node node.js', and of WASI modules. A JVM, a native binary, a shell script or \
+             another interpreter must run in lock-step, as the guide's chapter on programs describes. An ordinary Go \
+             node needs no change, but must be built as a module: {BUILD}"
         );
         let mut child = spawn(&command).map_err(|error| format!("cannot be started ({error}). {remedy}"))?;
         binding::warn_once(&format!(
@@ -74,8 +74,8 @@ impl Pool {
         Lockstep {
             child: self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop(),
             pool: Arc::clone(self),
-            input: VecDeque::from([write_boot(&boot.name, seed)]),
-            name: boot.name.clone(),
+            input: VecDeque::from([write_boot(&boot.node.to_string(), seed)]),
+            name: boot.node.to_string().clone(),
             clocks: Clocks::default(),
             wake_at: None,
             is_due: false,
@@ -123,7 +123,7 @@ impl Guest for Lockstep {
         self.is_due = self.wake_at.is_some_and(|at| at <= clocks.monotonic);
     }
 
-    fn run(&mut self, output: &mut Output) -> Stop {
+    fn run(&mut self, output: &mut Output, _: &mut dyn Host) -> Stop {
         if std::mem::take(&mut self.is_due) {
             let wake = format!(r#"{{"src":"squall","dest":"{}","body":{{"type":"wake"}}}}"#, self.name);
             self.input.push_front(wake);

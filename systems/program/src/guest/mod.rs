@@ -1,20 +1,33 @@
 //! One running copy of a program, as a state machine: lines and the time go in, and it runs until it waits.
 
+#![cfg_attr(not(feature = "wasm"), expect(dead_code, reason = "only a module has some of these"))]
+
 mod child;
 pub(crate) mod lockstep;
+#[cfg_attr(
+    not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")),
+    path = "native/elsewhere.rs"
+)]
+pub(crate) mod native;
 mod step_meter;
+#[cfg_attr(not(feature = "wasm"), path = "wasm/absent.rs")]
 pub(crate) mod wasm;
 pub(crate) mod wrapped;
 
-use simulator::Stream;
+use serde_json::Value;
+use simulator::delays::Delays;
+use simulator::{LocalTime, NodeId, Stream, SyncToken};
 use squall_engine::machine::Identity;
-use squall_files::Files;
+use squall_files::{Device, FileError, Files, Volume};
 
 /// The most bytes that a guest may write in one event.
 pub(crate) const OUTPUT_MAX: usize = 8 << 20;
 
 /// The command that makes a module of a Go program.
 pub(crate) const BUILD: &str = "GOOS=wasip1 GOARCH=wasm go build -o node.wasm .";
+
+/// What a user is told whose executable is refused.
+pub(crate) const NATIVE: &str = "On Linux, --native runs any executable unchanged";
 
 /// What a module may use.
 #[derive(Clone, Copy, Debug)]
@@ -27,11 +40,15 @@ pub(crate) struct Limits {
 
 /// What a guest starts with.
 pub(crate) struct Boot {
-    pub name: String,
+    pub node: NodeId,
     pub identity: Identity,
     pub random: Stream,
     pub files: Files,
     pub limits: Limits,
+    /// The rest is for a simulated Linux, which has many threads and a view of the files for each.
+    pub volume: Volume,
+    pub delays: Delays,
+    pub starter: native::Starter,
 }
 
 /// A node's clocks, in nanoseconds.
@@ -102,6 +119,20 @@ pub(crate) trait Guest {
     /// Begins an event, with a fresh allowance of work and output.
     fn begin_event(&mut self, clocks: Clocks);
 
+    /// Takes the result of a sync that it has begun through its [`Host`].
+    fn end_sync(&mut self, _token: SyncToken, _result: Result<(), FileError>, _now: LocalTime) {}
+
     /// Runs the guest until it stops. After an ending, this is not called again.
-    fn run(&mut self, output: &mut Output) -> Stop;
+    fn run(&mut self, output: &mut Output, host: &mut dyn Host) -> Stop;
+}
+
+/// The node of a guest, for one that needs the simulator while it runs.
+pub(crate) trait Host {
+    /// Returns the node's clock, and the nanoseconds by which steps have moved it.
+    fn read_clock(&mut self) -> (LocalTime, i64);
+    fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value);
+    fn stream(&mut self) -> &mut Stream;
+    /// Carries out the operation that waits in `device`, and returns whether there was one.
+    fn serve_disk(&mut self, device: &Device) -> bool;
+    fn has_lost_power(&self) -> bool;
 }

@@ -7,12 +7,14 @@
 //! | `clients` | replies to clients, and what became of each request |
 //! | `services`, `disk_service`, `reports` | the addresses other than nodes and clients |
 //! | `calls` | the way to a service and back |
+//! | `host` | the simulator, as a guest on the simulated Linux needs it |
 //! | `failure` | what a run says when a guest ends or breaks the protocol |
 
 mod calls;
 mod clients;
 mod disk_service;
 mod failure;
+mod host;
 mod line;
 mod numbers;
 mod reports;
@@ -22,7 +24,7 @@ mod setup;
 pub(crate) use failure::{PROGRAM, Unbroken};
 pub(crate) use line::Line;
 
-use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop};
+use crate::guest::{Boot, Clocks, Ending, Guest, OUTPUT_MAX, Output, Stop, native};
 use crate::settings::Settings;
 use crate::source::{Source, Variant};
 use crate::text::quote;
@@ -32,16 +34,20 @@ use crate::workload::paced::START_SPREAD;
 use calls::Calls;
 use disk_service::DiskService;
 use failure::{Fault, LastWords};
+use host::NodeHost;
 use line::{Envelope, Words, parse_name};
 use reports::{Reports, Slot};
 use serde_json::{Value, json};
 use services::Services;
 use simulator::Endpoint;
+use simulator::delays::Delays;
 use simulator::trace::LogLevel;
 use squall_engine::machine::{self, Identity};
 use squall_engine::prelude::*;
 use squall_engine::system::binding;
 use squall_files::{Controller, Device, FileError, Files, Volume};
+use squall_hosting::settings::make_delays;
+use squall_hosting::to_file_error;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -53,6 +59,9 @@ const BYTES_A_SECOND_MAX: usize = 64 << 20;
 const LINES_A_SECOND_MAX: usize = 200_000;
 /// The length beyond which a line of standard error is logged without waiting for its end.
 const LOG_LINE_BYTES_MAX: usize = 1 << 16;
+
+/// The share of events after which a thread of a native program is late.
+const DELAYS_PPM: u64 = 50_000;
 
 const UNTESTED_FILES: &str = "a node writes files, but the default scenarios never restart it. If it recovers from \
                               them, add --set system.durable=true";
@@ -71,6 +80,9 @@ pub(crate) struct NodeConfig {
     /// The least and greatest latency between a node and a service, such as Maelstrom's key-value stores.
     latency: (Duration, Duration),
     shared: Arc<Mutex<Shared>>,
+    /// How the threads of a native program are held up, and what starts its processes.
+    delays: Delays,
+    starter: native::Starter,
 }
 
 /// What outlives a node's crash.
@@ -110,9 +122,12 @@ impl NodeConfig {
         let warns_of_files = settings
             .as_ref()
             .is_ok_and(|settings| !settings.is_durable && settings.must_survive(&cluster.scenario.name));
+        // A test with a rate is graded by its latencies, to which Maelstrom adds no such delays.
+        let is_graded = settings.as_ref().is_ok_and(|settings| settings.rate.is_some());
+        let delays = make_delays(if is_graded { 0 } else { DELAYS_PPM }, cluster.scenario);
         let choices = cluster.scenario.named_choices();
         let program = settings.and_then(|settings| {
-            let source = Source::load(settings.program, &choices, &machines[0])?;
+            let source = Source::load(settings.program, settings.is_native, &choices, &machines[0])?;
             Ok((settings, source.choose(&choices)?))
         });
         Self {
@@ -123,6 +138,8 @@ impl NodeConfig {
             clients: cluster.clients(),
             latency: (Duration(latency.min_ns), Duration(latency.max_ns)),
             shared: Arc::new(Mutex::new(shared)),
+            delays,
+            starter: native::Starter::default(),
         }
     }
 
@@ -233,11 +250,14 @@ impl Process for Node {
         match &config.program {
             Ok((settings, variant)) => {
                 node.guest = Some(variant.start(Boot {
-                    name: id.to_string(),
+                    node: id,
                     identity,
                     random: Stream::new(seed, "program-guest", stream_index),
                     files,
                     limits: settings.limits,
+                    volume: node.volume.clone(),
+                    delays: config.delays,
+                    starter: config.starter.clone(),
                 }));
                 node.setup = setup::list_requests(settings, id, ctx.nodes().len() as u16);
                 node.go_on_with_setup(id);
@@ -287,12 +307,7 @@ impl Process for Node {
 
     fn on_sync_failed(&mut self, token: SyncToken, error: DiskError, ctx: &mut Ctx<'_>) {
         self.disk.failed_at = Some(ctx.now());
-        let is_full = error == DiskError::NoSpace;
-        self.end_sync(
-            token,
-            Err(if is_full { FileError::NoSpace } else { FileError::Io }),
-            ctx,
-        );
+        self.end_sync(token, Err(to_file_error(error)), ctx);
     }
 
     fn is_primary(&self) -> bool {
@@ -323,6 +338,9 @@ impl Node {
     }
 
     fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>, ctx: &mut Ctx<'_>) {
+        if let Some(guest) = &mut self.guest {
+            guest.end_sync(token, result, ctx.now());
+        }
         self.device.complete(token, result);
         self.disk_service.complete(token, result);
         self.advance(ctx);
@@ -359,7 +377,13 @@ impl Node {
             self.has_new_input = false;
             let old_stdout = self.output.stdout.len();
             let old_stderr = self.output.stderr.len();
-            let stop = guest.run(&mut self.output);
+            let stop = guest.run(
+                &mut self.output,
+                &mut NodeHost {
+                    ctx,
+                    disk: &mut self.disk,
+                },
+            );
             self.count_traffic(self.output.stderr.len() - old_stderr, 0)?;
             self.take_stderr(matches!(stop, Stop::Ended(_)), ctx);
             self.take_stdout(old_stdout, ctx)?;

@@ -130,6 +130,10 @@ impl OwnWorkload for Workload {
     }
 
     fn measure(&self, run: &MeasuredRun<'_>) -> Option<Figures> {
+        // They count the messages of a program, and a real server's are no lines.
+        if self.settings.program.is_empty() {
+            return None;
+        }
         figures::describe(&self.settings, run)
     }
 }
@@ -140,7 +144,7 @@ fn to_operation(body: &Value) -> Operation {
 }
 
 /// Returns the body of the request for an operation, or `None` for an operator's command.
-pub(crate) fn to_body(operation: &Operation) -> Option<Value> {
+pub fn to_body(operation: &Operation) -> Option<Value> {
     let parse = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| Value::from(text));
     Some(match operation {
         Operation::Read { key } => json!({ "type": "read", "key": key }),
@@ -153,7 +157,7 @@ pub(crate) fn to_body(operation: &Operation) -> Option<Value> {
 }
 
 /// Wraps the body of a response. One that answers nothing gets the number 0, which no request has.
-pub(crate) fn to_answer(body: Value) -> Answer {
+pub fn to_answer(body: Value) -> Answer {
     let sequence = body["in_reply_to"].as_u64().unwrap_or(0);
     Answer::new(sequence, to_reply(body))
 }

@@ -12,7 +12,7 @@
 //   the workload of a service without a model.
 // - `sandbox` gives each run a process or a thread of its own.
 // - `client` and `node` each own a `runtime`, whose tasks reach an `os` and a machine of `squall-tokio-core`. `node`
-//   also has the user's trait `Service`. `stalls` makes a client's requests late.
+//   also has the user's trait `Service`.
 // - A node may have processes of its own in place of a runtime, which may run a `binary`. `message` is how Squall's
 //   code in there reports back.
 // - `script` is the builder `Sim`, and what a test's code can do to its world.
@@ -27,7 +27,6 @@ mod runtime;
 mod sandbox;
 mod script;
 mod settings;
-mod stalls;
 mod system;
 mod test_runner;
 

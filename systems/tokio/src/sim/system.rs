@@ -5,7 +5,7 @@ use super::client::Client;
 use super::node::host::State;
 use super::node::run::Run;
 use super::node::service::AnyService;
-use super::node::{KeepsRunning, Node, NodeConfig, RESTART_AFTER, hides_processor, network};
+use super::node::{KeepsRunning, Node, NodeConfig, hides_processor};
 use super::sandbox::TokioSandbox;
 use super::script::Plan;
 use super::settings;
@@ -20,18 +20,10 @@ use squall_engine::system::hooks::{HostHooks, TestScript};
 use squall_engine::system::own_client::OwnClient;
 use squall_engine::system::own_workload::OwnWorkload;
 use squall_engine::verdict::{Failure, FailureKind};
+use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
+use squall_hosting::{RESTART_AFTER, network};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
-
-macro_rules! scenarios {
-    ($folder:literal: $($name:literal),+) => {
-        &[$(($name, include_str!(concat!("../../scenarios/", $folder, $name, ".toml")))),+]
-    };
-}
-
-/// What a cluster gets beside the generic scenarios.
-const OF_CLUSTER: &[(&str, &str)] = scenarios!("": "broken-connections", "unsynced-names");
-const OF_SINGLE: &[(&str, &str)] = scenarios!("single/": "calm", "broken-connections", "pauses", "crashes", "failing-disks", "disk-errors", "unsynced-names", "swarm");
 
 /// What makes two runs differ although the C library is interposed.
 const CAUSES: &str = "\
@@ -243,7 +235,8 @@ impl System for Simulated {
 
     /// When the faults end, a node may be about to restart.
     fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
-        Duration(RESTART_AFTER.0 + network::catch_up(cluster).0 + self.service.catch_up(cluster).0)
+        let of_network = network::catch_up(cluster.scenario, settings::is_first_edition(cluster));
+        Duration(RESTART_AFTER.0 + of_network.0 + self.service.catch_up(cluster).0)
     }
 
     fn host_hooks(&self) -> &impl HostHooks<Node> {

@@ -10,6 +10,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 pub(crate) const SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 53)), 53);
 
 const HEADER_BYTES: usize = 12;
+/// So many fit into the 512 bytes of a datagram, beside the longest name.
+const ANSWERS_MAX: usize = 14;
 /// The type of the question for an IPv4 address, and its class.
 const ADDRESS: [u8; 4] = [0, 1, 0, 1];
 
@@ -29,14 +31,15 @@ pub(super) fn answer(query: &[u8], directory: &Directory) -> Option<Answer> {
     }
     let is_for_address = query.get(end + 1..end + 5)? == ADDRESS;
     let name = labels.join(".");
-    let found = directory.look_up(&name);
+    let found = directory.look_up_all(&name);
     let mut bytes = query[..end + 5].to_vec();
     // An answer with recursion, and the code for an unknown name or for success. Then one question, and nothing else.
-    let code = if found.is_some() { 0 } else { 3 };
+    let code = if found.is_empty() { 3 } else { 0 };
     bytes[2..HEADER_BYTES].copy_from_slice(&[0x81, 0x80 | code, 0, 1, 0, 0, 0, 0, 0, 0]);
-    if is_for_address && let Some(IpAddr::V4(ip)) = found {
-        // One answer: a pointer to the question's name, its type, a minute to live, and four bytes.
-        bytes[7] = 1;
+    for ip in found.iter().filter(|_| is_for_address).take(ANSWERS_MAX) {
+        let IpAddr::V4(ip) = ip else { continue };
+        // An answer: a pointer to the question's name, its type, a minute to live, and four bytes.
+        bytes[7] += 1;
         bytes.extend(
             [
                 &[0xc0, HEADER_BYTES as u8][..],
@@ -49,6 +52,6 @@ pub(super) fn answer(query: &[u8], directory: &Directory) -> Option<Answer> {
     }
     Some(Answer {
         bytes,
-        unknown: (is_for_address && found.is_none()).then_some(name),
+        unknown: (is_for_address && found.is_empty()).then_some(name),
     })
 }

@@ -17,6 +17,7 @@ mod stack;
 
 use super::{Boot, Clocks, Ending, Guest, Output, Stop};
 use crate::guest::BUILD;
+use crate::guest::Host;
 use host::{Port, State};
 use squall_base::plain;
 use stack::Stack;
@@ -132,11 +133,11 @@ impl Module {
         }
     }
 
-    pub(crate) fn start(&self, boot: Boot) -> Instance {
+    pub(crate) fn start(&self, boot: Boot) -> Box<dyn Guest> {
         let port = Arc::new(Mutex::new(Port::default()));
         let state = State::new(boot, self.arguments.clone(), self.is_go, Arc::clone(&port));
         let main = Box::pin(execute(self.linked.clone(), state));
-        Instance { port, main }
+        Box::new(Instance { port, main })
     }
 }
 
@@ -216,7 +217,7 @@ impl Guest for Instance {
         port.written = 0;
     }
 
-    fn run(&mut self, output: &mut Output) -> Stop {
+    fn run(&mut self, output: &mut Output, _: &mut dyn Host) -> Stop {
         let polled = self.main.as_mut().poll(&mut Context::from_waker(Waker::noop()));
         let mut port = self.port();
         output.stdout.append(&mut port.output.stdout);

@@ -20,7 +20,7 @@ pub(crate) use invocation::Invocation;
 pub(crate) use trial::{Finding, examine, open_untried};
 
 use super::child::{Child, count_step};
-use super::{Boot, Clocks, Ending, Guest, Output, Stop};
+use super::{Boot, Clocks, Ending, Guest, Host, Output, Stop};
 use invocation::Language;
 use squall_engine::machine::Identity;
 use std::collections::VecDeque;
@@ -62,7 +62,12 @@ impl Program {
         // The first edition drew the process ID. Later ones still draw, so that the seed which follows stays the same.
         let drawn = 1 + random.below(4_000) as u32;
         if identity.is_first_edition {
-            let node: u32 = boot.name.trim_start_matches('n').parse().unwrap_or_default();
+            let node: u32 = boot
+                .node
+                .to_string()
+                .trim_start_matches('n')
+                .parse()
+                .unwrap_or_default();
             identity.process_id = drawn * 1_024 + node;
             identity.uptime = Duration::ZERO;
         }
@@ -163,7 +168,14 @@ impl Guest for Wrapped {
         self.steps = 0;
     }
 
-    fn run(&mut self, output: &mut Output) -> Stop {
+    fn run(&mut self, output: &mut Output, _: &mut dyn Host) -> Stop {
+        self.resume(output)
+    }
+}
+
+impl Wrapped {
+    /// Runs it until it stops. A trial does that without a node.
+    fn resume(&mut self, output: &mut Output) -> Stop {
         // Every step fires the timers that are due, so they need one of their own only if there is no input.
         if self.input.is_empty() && self.wake_at.is_some_and(|at| at <= self.clocks.monotonic) {
             self.input.push_back(String::new());

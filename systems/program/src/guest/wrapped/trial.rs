@@ -6,6 +6,7 @@
 
 use super::rehearsal::{Rehearsal, rehearse};
 use super::{Invocation, Program};
+use crate::guest::NATIVE;
 use crate::guest::{Clocks, Ending, Guest as _, Output, Stop, lockstep};
 use squall_base::plain;
 use squall_engine::machine::Identity;
@@ -47,7 +48,7 @@ pub(crate) fn examine(invocation: &Invocation, machine: &Identity) -> Result<Fin
     };
     let mut node = program.start_with(SEED, machine);
     node.begin_event(read_clocks(machine));
-    if let Stop::Ended(ending) = node.run(&mut output) {
+    if let Stop::Ended(ending) = node.resume(&mut output) {
         return settle(invocation, Err(explain(ending, &output)));
     }
     drop(node);
@@ -83,7 +84,8 @@ fn settle(invocation: &Invocation, as_ordinary: Result<Arc<Program>, String>) ->
     match (rehearse(invocation)?, as_ordinary) {
         (Rehearsal::Answered, _) => Ok(Finding::Lockstep),
         (Rehearsal::Hindered, Err(why)) => Err(format!(
-            "{why}\nIf it speaks lock-step, start it from a shell script. Squall then cannot guard your files."
+            "{why}\nIf it speaks lock-step, start it from a shell script. Squall then cannot guard your files. \
+             {NATIVE}."
         )),
         (_, as_ordinary) => as_ordinary.map(Finding::Ordinary),
     }
@@ -104,7 +106,7 @@ fn try_line(program: &Arc<Program>, machine: &Identity, line: &str, output: &mut
     let mut clocks = read_clocks(machine);
     for _ in 0..EVENTS {
         node.begin_event(clocks);
-        let deadline = match node.run(output) {
+        let deadline = match node.resume(output) {
             Stop::Ended(ending) => return Some(ending),
             Stop::Waits(Some(deadline)) => deadline,
             // It has no timer, so nothing more will happen.

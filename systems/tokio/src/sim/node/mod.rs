@@ -4,10 +4,9 @@
 //! its `own` process. Either calls `serve`, the function of the user's `Service` that runs a node as `main` would.
 //!
 //! The other modules below this one name `Node` in their interfaces. `service` is the user's trait, and `host` is what
-//! its tasks report to. `run` is what all nodes and clients share, and `network` is the part of that for their sockets.
+//! its tasks report to. `run` is what all nodes and clients share.
 
 pub(super) mod host;
-pub(super) mod network;
 #[cfg_attr(
     not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")),
     path = "own/elsewhere.rs"
@@ -35,14 +34,10 @@ use squall_engine::logbook::Logbook;
 use squall_engine::prelude::*;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_files::FileError;
+use squall_hosting::{RESTART_AFTER, add_lines, to_file_error};
 use std::any::Any;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-
-/// How long a supervisor waits before it restarts a process that has stopped.
-pub(crate) const RESTART_AFTER: Duration = Duration::from_millis(200);
-/// A process may stop for this long after an error of its disk.
-const GRACE: Duration = Duration::from_millis(1_000);
 
 /// What a node boots with.
 #[derive(Clone)]
@@ -113,11 +108,6 @@ impl Stop {
             ..Self::default()
         }
     }
-}
-
-/// Stopping is the right answer to an error of the disk, by a panic too.
-fn is_recent(failed_at: Option<LocalTime>, now: LocalTime) -> bool {
-    failed_at.is_some_and(|at| now.0.abs_diff(at.0) <= GRACE.0)
 }
 
 /// What the tasks have reported.
@@ -215,12 +205,7 @@ impl Process for Node {
     }
 
     fn on_sync_failed(&mut self, token: SyncToken, error: DiskError, ctx: &mut Ctx<'_>) {
-        let is_full = error == DiskError::NoSpace;
-        self.end_sync(
-            token,
-            Err(if is_full { FileError::NoSpace } else { FileError::Io }),
-            ctx,
-        );
+        self.end_sync(token, Err(to_file_error(error)), ctx);
     }
 
     fn is_primary(&self) -> bool {
@@ -310,13 +295,6 @@ impl Node {
             // `KeepsRunning` fails the run with this.
             self.fault = Some(stop);
         }
-    }
-}
-
-fn add_lines(details: &mut String, heading: &str, lines: &[String]) {
-    if !lines.is_empty() {
-        let gap = if details.is_empty() { "" } else { "\n" };
-        *details += &format!("{gap}{heading}:\n  {}", lines.join("\n  "));
     }
 }
 

@@ -1,15 +1,17 @@
 //! What the nodes and clients of one run share, and how each starts its runtime from that.
 
 use super::host::OwnedCluster;
-use super::network::Network;
 use super::service::AnyService;
+use crate::machine::addresses::Directory;
 use crate::machine::packet::Packet;
 use crate::sim::runtime::{Owner, Runtime, Start, read_delays};
 use crate::sim::script::{Plan, Script};
+use crate::sim::settings::is_first_edition;
 use simulator::{Endpoint, Stream};
 use squall_engine::machine::Identity;
 use squall_engine::system::Cluster;
 use squall_files::Volume;
+use squall_hosting::network::Network;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -34,11 +36,16 @@ impl Run {
     /// Begins a run of `service`. If that stands for a `Sim` test, `plan` is the test.
     pub(crate) fn new(service: &'static dyn AnyService, plan: Option<&'static Plan>, cluster: &Cluster<'_>) -> Self {
         let names = plan.map_or(&[][..], |plan| &plan.names);
+        let directory = Directory {
+            nodes: cluster.nodes(),
+            resolve: service.resolver(),
+            names,
+        };
         Self {
             service,
             cluster: Arc::new(OwnedCluster::new(cluster)),
             script: plan.map(|plan| Script::begin(plan, cluster.scenario)),
-            network: Network::new(cluster.nodes(), names),
+            network: Network::new(directory, service.describer(), is_first_edition(cluster)),
             names,
             volumes: (0..cluster.nodes()).map(|_| Volume::default()).collect(),
             has_hidden_timers: Default::default(),
@@ -68,7 +75,7 @@ impl Run {
         let whole = self.cluster.as_cluster();
         // A node may have settings of its own.
         let cluster = me.node().map_or(whole, |node| whole.at(node));
-        let wiring = self.network.wire(me, &cluster, self.service);
+        let wiring = self.network.wire(me, &cluster);
         Runtime::new(Start {
             wiring,
             identity: self.identify(me, boots),

@@ -2,7 +2,7 @@
 
 use super::host::{Host, Listener, Report};
 use super::run::Run;
-use super::{Ctx, Reported, Stop, is_recent, network};
+use super::{Ctx, Reported, Stop};
 use crate::machine::disk::Disk;
 use crate::machine::packet::Packet;
 use crate::machine::{Machine, Port};
@@ -12,6 +12,7 @@ use serde_json::Value;
 use simulator::process::Polled;
 use simulator::{Endpoint, LocalTime, NodeId, Stream, SyncToken};
 use squall_files::FileError;
+use squall_hosting::{is_recent, network};
 use std::cell::Cell;
 use std::pin::Pin;
 use std::rc::Rc;

@@ -2,26 +2,17 @@
 
 use super::Owner;
 use crate::machine::late_tasks::Note;
-use crate::sim::settings::{EDITION, TASK_DELAYS};
+use crate::sim::settings::EDITION;
 use simulator::delays::{Delay, Delays, Moment};
 use squall_base::text::span;
 use squall_engine::system::Cluster;
-
-/// The longest delay, in nanoseconds.
-const LONGEST: u64 = 16_000_000;
+use squall_hosting::settings::{TASK_DELAYS, make_delays};
 
 pub(crate) fn read_delays(cluster: &Cluster<'_>) -> Delays {
     // Runs that were saved under the first edition of the simulation had no delays.
     let is_on = cluster.number(EDITION.name) > 1;
-    Delays {
-        ppm: if is_on {
-            cluster.number(TASK_DELAYS.name) as u32
-        } else {
-            0
-        },
-        // Delays do not end with the faults, so they must stay well below the program's timeouts.
-        longest: LONGEST.min(cluster.scenario.cluster.election.min_ns / 8),
-    }
+    let ppm = if is_on { cluster.number(TASK_DELAYS.name) } else { 0 };
+    make_delays(ppm, cluster.scenario)
 }
 
 /// Draws how much later than it could a thread runs.

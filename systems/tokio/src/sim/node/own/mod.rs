@@ -12,7 +12,7 @@ pub(in crate::sim) use squall_linux::hides_processor;
 pub(in crate::sim) use world::find_running_process;
 
 use super::run::Run;
-use super::{Ctx, Reported, Stop, is_recent, network};
+use super::{Ctx, Reported, Stop};
 use crate::machine::packet::Packet;
 use crate::sim::binary::{check_declared, locate};
 use crate::sim::message::Order;
@@ -22,18 +22,22 @@ use crate::sim::script::STAYS_DOWN;
 use serde_json::json;
 use simulator::{Endpoint, LocalTime, NodeId, Stream, SyncToken};
 use squall_base::names::DISTURBANCE;
-use squall_engine::panics::{self, PANIC};
-use squall_engine::plain;
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::panics;
+use squall_engine::verdict::Failure;
 use squall_files::FileError;
-use squall_linux::{Boot, End, Identity, Kernel, Launcher, Panic, Reading, World};
+use squall_hosting::linux::{
+    self, convert_identity, describe_exit, describe_panic, describe_refusal, describe_unstarted, read_clock,
+    traces_calls,
+};
+use squall_hosting::{is_recent, network};
+use squall_linux::{Boot, End, Kernel, Launcher, World};
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
 use world::NodeWorld;
 
-/// If this variable is `all`, a trace has each system call.
-const CALLS: &str = "SQUALL_CALLS";
+const SHARE: &str =
+    ", or let the nodes share a process with `Sim::own_processes(false)` or `Service::has_own_processes`";
 
 /// Which nodes of a run have processes of their own, and what starts those.
 #[derive(Clone)]
@@ -54,7 +58,6 @@ impl Processes {
             .map(|node| run.service.has_own_processes() || has_binary(node))
             .collect();
         let run = Arc::clone(run);
-        let traces_calls = || std::env::var_os(CALLS).is_some_and(|value| value == "all");
         // If this is a forked run, the owner of a held lock does not exist here, and the run must start again.
         let launch = || Launcher::new(move || guest::live(&run), traces_calls(), os::report_endless_wait);
         Self {
@@ -83,15 +86,8 @@ impl Processes {
         }
         let boot = Boot {
             node: node.0,
-            identity: Identity {
-                epoch: identity.epoch,
-                uptime: identity.uptime,
-                process_id: identity.process_id,
-                host_name: identity.host_name,
-                cores: identity.cores,
-                memory_bytes: squall_linux::MEMORY_BYTES,
-            },
-            wiring: run.network.wire(node.into(), &cluster, run.service),
+            identity: convert_identity(identity),
+            wiring: run.network.wire(node.into(), &cluster),
             reading: read_clock(ctx),
             random,
             delays: read_delays(&cluster),
@@ -100,8 +96,8 @@ impl Processes {
             has_program,
         };
         let booted = match self.launcher.as_deref().expect("this node needs one") {
-            Ok(launcher) => Kernel::boot(boot, launcher).map_err(|error| describe_unstarted(&error)),
-            Err(error) => Err(describe_unstarted(error)),
+            Ok(launcher) => Kernel::boot(boot, launcher).map_err(|error| describe_unstarted(&error, SHARE)),
+            Err(error) => Err(describe_unstarted(error, SHARE)),
         };
         OwnLife {
             state: match (booted, find_missing(run)) {
@@ -111,13 +107,6 @@ impl Processes {
             order,
             is_traced: false,
         }
-    }
-}
-
-fn read_clock(ctx: &mut Ctx<'_>) -> Reading {
-    Reading {
-        local: ctx.now(),
-        stepped: ctx.watch_clock_steps(),
     }
 }
 
@@ -233,7 +222,9 @@ impl OwnLife {
         let printed = kernel.take_panic();
         if let Some(panic) = world.panic.take().or(printed).filter(|_| !follows_disk_error) {
             let how = format!("panicked at {}", panic.place);
-            panics::raise(blame_gap(kernel, &name(), &how).unwrap_or_else(|| describe_panic(kernel, &panic)));
+            panics::raise(
+                blame_gap(kernel, &name(), &how).unwrap_or_else(|| describe_panic(&panic, &kernel.describe_gaps())),
+            );
         }
         if world.has_failed
             && let Some(failure) = blame_gap(kernel, &name(), "returned an error")
@@ -250,7 +241,8 @@ impl OwnLife {
         let mut stop = describe_end(end, follows_disk_error);
         stop.last_words = kernel.output_tail();
         stop.left_running = kernel.list_other_processes();
-        stop.instead = blame_gap(kernel, &name(), "stopped").or(go_panic.map(|panic| describe_panic(kernel, &panic)));
+        stop.instead = blame_gap(kernel, &name(), "stopped")
+            .or(go_panic.map(|panic| describe_panic(&panic, &kernel.describe_gaps())));
         ctx.trace("stop", || &stop.fields);
         network::exit(kernel.sockets(), ctx);
         let mut gaps = kernel.describe_gaps();
@@ -268,66 +260,22 @@ fn describe_memory_cap() -> Option<String> {
     ))
 }
 
-fn describe_unstarted(error: &io::Error) -> Failure {
-    let message = format!(
-        "no process could be started for a node: {error}. That needs `ptrace` and seccomp, which some containers \
-         forbid, and which do not work under a debugger that follows forks. Allow them, or let the nodes share a \
-         process with `Sim::own_processes(false)` or `Service::has_own_processes`"
-    );
-    unsupported("ptrace", message)
-}
-
-fn describe_refusal(name: &str, call: &str, advice: &str) -> Failure {
-    let advice = plain::line(advice);
-    match call {
-        // These are no system calls.
-        "memory" | "reading" => unsupported(call, format!("{name} was stopped: {advice}")),
-        _ => unsupported(call, format!("{name}'s call of `{call}` was refused: {advice}")),
-    }
-}
-
-fn describe_panic(kernel: &Kernel, Panic { message, place }: &Panic) -> Failure {
-    let message = format!("the code under test panicked at {place}: {message}");
-    Failure {
-        details: kernel.describe_gaps().join("\n"),
-        ..Failure::new(FailureKind::Panic, PANIC, place, message)
-    }
-}
-
-/// If a call has just failed for lack of support, returns what that makes of the node's end: no verdict.
+/// If a call has just failed for lack of support, returns what that makes of the node's end.
 fn blame_gap(kernel: &Kernel, name: &str, how: &str) -> Option<Failure> {
     let gap = kernel.find_recent_gap()?;
-    let tail = kernel.output_tail();
-    Some(Failure {
-        details: if tail.is_empty() {
-            tail
-        } else {
-            format!("it last printed:\n{tail}")
-        },
-        ..unsupported(gap.call, format!("{name} has {how} right after {gap}"))
-    })
+    Some(linux::blame_gap(gap, name, how, &kernel.output_tail()))
 }
 
 fn describe_end(end: End, follows_disk_error: bool) -> Stop {
-    let (how, fields, is_fatal) = match end {
+    let (fields, is_fatal) = match end {
         End::Returned(result) => return Stop::of_serve(Some(result), follows_disk_error),
-        End::Exited(code) => (
-            format!("its process exited with code {code}"),
-            json!({ "code": code }),
-            false,
-        ),
-        End::Killed(signal) => {
-            let how = match signal {
-                libc::SIGABRT => "its process aborted".to_owned(),
-                libc::SIGSEGV | libc::SIGBUS => "its process used an invalid address".to_owned(),
-                _ => format!("its process was ended by signal {signal}"),
-            };
-            (how, json!({ "signal": signal }), true)
-        }
+        End::Exited(code) => (json!({ "code": code }), false),
+        End::Killed(signal) => (json!({ "signal": signal }), true),
         End::Refused(..) => unreachable!("that ends the run"),
+        End::Stuck(_) => unreachable!("the watchdog limits how long a node computes"),
     };
     Stop {
-        how,
+        how: format!("its process {}", describe_exit(&end)),
         fields,
         is_fatal,
         follows_disk_error,

@@ -3,12 +3,12 @@
 //! To delay one packet would not do, because TCP would send it again. A client that gives up opens another connection,
 //! whose requests then overtake the stalled one.
 
-use crate::machine::packet::{Body, Packet, Signal};
 use simulator::{Duration, Time};
+use squall_net::packet::{Body, Packet, Signal};
 
 /// The stalled connections of one client.
 #[derive(Default)]
-pub(super) struct Stalls {
+pub struct Stalls {
     /// When the request of the current call is to arrive, if it stalls and has not been sent yet.
     next: Option<Time>,
     /// The ID of each stalled connection, and the end of its stall.
@@ -17,14 +17,14 @@ pub(super) struct Stalls {
 
 impl Stalls {
     /// Notes that a call begins, whose request is to be `stall` late.
-    pub(super) fn begin_call(&mut self, now: Time, stall: Duration) {
+    pub fn begin_call(&mut self, now: Time, stall: Duration) {
         self.next = (stall != Duration::ZERO).then_some(now + stall);
         self.connections.retain(|(_, until)| *until > now);
     }
 
     /// Returns the extra delay of a packet that is sent `now`. The first new data of a call counts as its request, and
     /// begins the stall. Later packets of that connection wait for its end too.
-    pub(super) fn find_delay(&mut self, packet: &Packet, now: Time) -> Duration {
+    pub fn find_delay(&mut self, packet: &Packet, now: Time) -> Duration {
         let until = match &packet.body {
             Body::Udp { .. } => self.next.take(),
             Body::Unreachable { .. } => None,

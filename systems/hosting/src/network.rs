@@ -1,14 +1,12 @@
 //! What the sockets of one run have in common, and what becomes of a process's connections when it ends.
 
-use super::Node;
-use super::service::AnyService;
-use crate::machine::addresses::{Directory, name_of};
-use crate::machine::packet::Packet;
-use crate::machine::sockets::{Farewell, Sockets, Wiring};
-use crate::sim::settings::{ACCEPT_ERRORS, EDITION, PARTIAL_IO, RESETS};
+use crate::settings::{ACCEPT_ERRORS, PARTIAL_IO, RESETS};
 use simulator::{Endpoint, Ratio, Topic};
 use squall_engine::prelude::*;
 use squall_engine::scenario::Scenario;
+use squall_net::addresses::{Directory, name_of};
+use squall_net::packet::{Describe, Packet};
+use squall_net::sockets::{Farewell, Sockets, Wiring};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -20,10 +18,17 @@ const RETRY_MAX: u64 = 120_000_000_000;
 /// the simulation under which old saved runs replay.
 const RETRY_SHORT: u64 = 400_000_000;
 
-type Ctx<'a> = Context<'a, Node>;
+/// A node whose programs use sockets.
+pub trait Wired: Process<Message = Packet, Response = Packet> {}
 
-pub(crate) struct Network {
-    names: &'static [(String, Endpoint)],
+impl<P: Process<Message = Packet, Response = Packet>> Wired for P {}
+
+/// The network of one run.
+pub struct Network {
+    directory: Directory,
+    describe: Describe,
+    /// Whether TCP is simulated as release 1f7a410 did.
+    is_first_edition: bool,
     clients: Arc<AtomicU64>,
     connections: Arc<AtomicU64>,
     /// For each node, the connections of its last process.
@@ -31,43 +36,43 @@ pub(crate) struct Network {
 }
 
 impl Network {
-    pub(crate) fn new(nodes: u16, names: &'static [(String, Endpoint)]) -> Self {
+    /// Connects the machines of a directory. `describe` shows their packets in a trace.
+    pub fn new(directory: Directory, describe: Describe, is_first_edition: bool) -> Self {
         Self {
-            names,
+            directory,
+            describe,
+            is_first_edition,
             clients: Arc::default(),
             connections: Arc::default(),
-            farewells: (0..nodes).map(|_| Mutex::default()).collect(),
+            farewells: (0..directory.nodes).map(|_| Mutex::default()).collect(),
         }
     }
 
     /// Returns the name that a test has given a node, or else one such as `n0`.
-    pub(crate) fn name_of(&self, node: NodeId) -> String {
-        name_of(node.into(), self.names)
+    pub fn name_of(&self, node: NodeId) -> String {
+        name_of(node.into(), self.directory.names)
     }
 
-    pub(crate) fn add_client(&self) {
+    /// Lets the nodes reach one more client.
+    pub fn add_client(&self) {
         self.clients.fetch_add(1, Relaxed);
     }
 
     /// Returns how the machine `me` is connected.
-    pub(crate) fn wire(&self, me: Endpoint, cluster: &Cluster<'_>, service: &'static dyn AnyService) -> Wiring {
+    pub fn wire(&self, me: Endpoint, cluster: &Cluster<'_>) -> Wiring {
         let read_ratio = |setting: Setting| Ratio::from_ppm(cluster.number(setting.name) as u32);
         Wiring {
             me,
-            directory: Directory {
-                nodes: cluster.nodes(),
-                resolve: service.resolver(),
-                names: self.names,
-            },
+            directory: self.directory,
             clients: Arc::clone(&self.clients),
             connections: Arc::clone(&self.connections),
-            describe: service.describer(),
+            describe: self.describe,
             retry: choose_retry(cluster.scenario),
-            retry_max: choose_retry_max(cluster),
+            retry_max: choose_retry_max(cluster.scenario, self.is_first_edition),
             partial: read_ratio(PARTIAL_IO),
             resets: read_ratio(RESETS),
             accept_errors: read_ratio(ACCEPT_ERRORS),
-            is_first_edition: cluster.number(EDITION.name) == 1,
+            is_first_edition: self.is_first_edition,
         }
     }
 
@@ -78,14 +83,14 @@ impl Network {
     }
 
     /// Notes the connections of a process that has crashed. It cannot send anything now.
-    pub(crate) fn crash(&self, node: NodeId, sockets: &Sockets) {
+    pub fn crash(&self, node: NodeId, sockets: &Sockets) {
         *self.farewells(node) = sockets.list_farewells();
     }
 
     /// Deals with the connections that a booting node had before its crash. If only the process was killed, the peers
     /// are told that they are gone. After a cut of the power they stay half open. A coin decides which it was, unless
     /// a test has killed the process (`is_killed`).
-    pub(crate) fn boot(&self, is_killed: bool, ctx: &mut Ctx<'_>) {
+    pub fn boot(&self, is_killed: bool, ctx: &mut Context<'_, impl Wired>) {
         let farewells = std::mem::take(&mut *self.farewells(ctx.id()));
         let half = Ratio::from_ppm(500_000);
         if !farewells.is_empty() && (is_killed || !ctx.stream().on(Topic::Link, |stream| stream.chance(half))) {
@@ -97,7 +102,7 @@ impl Network {
 }
 
 /// Ends the connections of a process that exits by itself.
-pub(crate) fn exit(sockets: &Sockets, ctx: &mut Ctx<'_>) {
+pub fn exit(sockets: &Sockets, ctx: &mut Context<'_, impl Wired>) {
     for farewell in sockets.list_farewells() {
         for packet in farewell.after_exit() {
             send(farewell.peer, packet, ctx);
@@ -105,7 +110,8 @@ pub(crate) fn exit(sockets: &Sockets, ctx: &mut Ctx<'_>) {
     }
 }
 
-pub(crate) fn send(to: Endpoint, packet: Packet, ctx: &mut Ctx<'_>) {
+/// Sends a packet from a node.
+pub fn send(to: Endpoint, packet: Packet, ctx: &mut Context<'_, impl Wired>) {
     match to {
         Endpoint::Node(node) => ctx.send(node, packet),
         Endpoint::Client(client) => ctx.respond(client, packet),
@@ -120,17 +126,17 @@ fn choose_retry(scenario: &Scenario) -> u64 {
 
 /// Returns the longest pause before TCP sends again, which is capped at the length of the faults to keep [`catch_up`]
 /// short. The cap matters only if a clock leaps: a pause that doubles is about as long as the outage so far.
-fn choose_retry_max(cluster: &Cluster<'_>) -> u64 {
-    let longest = if cluster.number(EDITION.name) == 1 {
+fn choose_retry_max(scenario: &Scenario, is_first_edition: bool) -> u64 {
+    let longest = if is_first_edition {
         RETRY_SHORT
     } else {
-        cluster.scenario.time.chaos_ns.clamp(RETRY_SHORT, RETRY_MAX)
+        scenario.time.chaos_ns.clamp(RETRY_SHORT, RETRY_MAX)
     };
-    longest.max(choose_retry(cluster.scenario))
+    longest.max(choose_retry(scenario))
 }
 
 /// Returns the time that TCP may need once the faults have ended. It may have just begun its longest pause. What it
 /// then sends may find the connection gone, and the first try at a new one may have been lost as well.
-pub(crate) fn catch_up(cluster: &Cluster<'_>) -> Duration {
-    Duration(choose_retry_max(cluster) + RETRY_SHORT.max(choose_retry(cluster.scenario)))
+pub fn catch_up(scenario: &Scenario, is_first_edition: bool) -> Duration {
+    Duration(choose_retry_max(scenario, is_first_edition) + RETRY_SHORT.max(choose_retry(scenario)))
 }

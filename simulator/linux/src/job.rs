@@ -1,0 +1,204 @@
+//! Programs that a host starts side by side on one node, as a supervisor would.
+//!
+//! A job is a command with all processes that descend from it. They share its output, so the host knows whose each line
+//! is. When its first process ends, the others are killed, and the node goes on.
+
+use crate::exit::Exit;
+use crate::fd::File;
+use crate::fd::pipe::{Pipe, PipeEnd};
+use crate::fd::table::Fd;
+use crate::fs::device::Device;
+use crate::gaps::Gap;
+use crate::kernel::Kernel;
+use crate::launcher::Launcher;
+use crate::output::{Output, Panic};
+use crate::process::Pid;
+use crate::world::{End, Heard, World};
+use squall_tracer::exchange;
+use std::io;
+use std::os::unix::process::CommandExt;
+
+/// The folder in which a job finds `sdk.jsonl`, the file for the assertions of Antithesis's SDKs.
+pub const SDK_FOLDER: &str = "/dev/antithesis";
+
+/// Linux allows a command 2 MiB, and JSON may take more.
+const COMMAND_BYTES_MAX: usize = 4 << 20;
+
+/// The host's number for a job. It may use one again once that job has ended.
+pub type JobId = u16;
+
+/// Where a job writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Channel {
+    /// Its standard output.
+    Output,
+    /// Its standard error.
+    Errors,
+    /// The file in [`SDK_FOLDER`].
+    Assertions,
+}
+
+/// What a job runs. It starts at the root of the node's disk.
+#[derive(Clone, Debug, Default)]
+pub struct Command {
+    /// The path of the program, and its arguments.
+    pub words: Vec<String>,
+    /// Its whole environment.
+    pub variables: Vec<(String, String)>,
+    /// Whether the host [feeds](Kernel::feed_job) it. Its standard output is then no part of its last words.
+    pub has_input: bool,
+}
+
+/// How a job has ended.
+#[derive(Debug)]
+pub struct JobEnd {
+    /// The exit or the signal of its first process.
+    pub end: End,
+    /// The last lines that it has printed.
+    pub last_words: String,
+    /// The panic of Rust or Go among those.
+    pub panic: Option<Panic>,
+    /// The call that has just failed for lack of support, if one has.
+    pub gap: Option<Gap>,
+    /// The names of its other processes, which have ended with it.
+    pub left_running: Vec<String>,
+}
+
+pub(crate) struct Job {
+    pub leader: Pid,
+    /// Until the first process has asked for it.
+    command: Option<Command>,
+    input: Option<PipeEnd>,
+    output: Output,
+}
+
+impl Launcher {
+    /// Prepares the processes of jobs: see [`new`](Self::new).
+    ///
+    /// # Errors
+    /// Fails if the system does not allow tracing.
+    pub fn for_jobs(traces_calls: bool) -> io::Result<Self> {
+        Self::new(become_program, traces_calls, || {})
+    }
+}
+
+/// The `main` of a job's first process: it asks for its command, and says why if it cannot become that.
+fn become_program() {
+    let mut reply = vec![0; COMMAND_BYTES_MAX];
+    let len = exchange(&[], &mut reply);
+    let (words, variables): (Vec<String>, Vec<(String, String)>) =
+        serde_json::from_slice(&reply[..len]).expect("the kernel answers with a command");
+    let mut command = std::process::Command::new(&words[0]);
+    let error = command.args(&words[1..]).env_clear().envs(variables).exec();
+    exchange(format!("cannot start {}: {error}", words[0]).as_bytes(), &mut []);
+}
+
+impl Kernel {
+    /// Starts a job, whose code runs in the next event. The launcher must be one [for jobs](Launcher::for_jobs).
+    ///
+    /// # Errors
+    /// Fails if the system refuses another process.
+    pub fn start_job(&mut self, id: JobId, command: Command, launcher: &Launcher) -> io::Result<()> {
+        assert!(!self.jobs.contains_key(&id), "the job {id} runs already");
+        let leader = self.copy_template(launcher)?;
+        let mut files = vec![
+            (Fd(1), File::Device(Device::OfJob(id, Channel::Output)), libc::O_WRONLY),
+            (Fd(2), File::Device(Device::OfJob(id, Channel::Errors)), libc::O_WRONLY),
+        ];
+        let mut input = None;
+        if command.has_input {
+            let pipe = Pipe::new(self.open_files.make_id());
+            pipe.borrow_mut().lift_capacity();
+            files.push((Fd(0), File::Pipe(PipeEnd::new(&pipe, libc::O_RDONLY)), libc::O_RDONLY));
+            input = Some(PipeEnd::new(&pipe, libc::O_WRONLY));
+        }
+        let process = self.processes.get(leader);
+        process.job = Some(id);
+        for (fd, file, flags) in files {
+            process
+                .descriptors
+                .replace(fd, self.open_files.open(file, flags), false);
+        }
+        let job = Job {
+            leader,
+            command: Some(command),
+            input,
+            output: Output::default(),
+        };
+        self.jobs.insert(id, job);
+        Ok(())
+    }
+
+    /// Writes to the standard input of a job. Returns how many bytes now wait there.
+    pub fn feed_job(&mut self, id: JobId, bytes: &[u8]) -> usize {
+        let Some(input) = self.jobs.get(&id).and_then(|job| job.input.as_ref()) else {
+            return 0;
+        };
+        let mut pipe = input.pipe.borrow_mut();
+        // A program that has closed its input simply gets nothing.
+        _ = pipe.write(bytes);
+        pipe.measure_input()
+    }
+
+    /// Kills all processes of a job, if it runs. The host is not told of that end.
+    pub fn kill_job(&mut self, id: JobId, world: &mut dyn World) {
+        for pid in self.list_processes_of(id) {
+            self.remove_process(pid, Exit::Signal(libc::SIGKILL), world);
+        }
+        self.jobs.remove(&id);
+    }
+
+    /// Returns the last lines that a running job has printed.
+    pub fn job_tail(&self, id: JobId) -> String {
+        self.jobs.get(&id).map(|job| job.output.tail()).unwrap_or_default()
+    }
+
+    /// Returns the first panic that a running job in Rust has printed since the last call.
+    pub fn take_job_panic(&mut self, id: JobId) -> Option<Panic> {
+        self.jobs.get_mut(&id)?.output.take_panic()
+    }
+
+    fn list_processes_of(&self, id: JobId) -> Vec<Pid> {
+        let of_job = self.processes.list().filter(|process| process.job == Some(id));
+        of_job.map(|process| process.pid).collect()
+    }
+
+    pub(crate) fn hear_job(&mut self, id: JobId, message: &[u8]) -> Heard {
+        let job = self.jobs.get_mut(&id).expect("a job outlives its processes");
+        let has_executed = self.processes[job.leader].has_executed;
+        match job.command.take() {
+            Some(command) => {
+                Heard::Reply(serde_json::to_vec(&(command.words, command.variables)).expect("it has only texts"))
+            }
+            // A program has made this call by chance.
+            None if has_executed => Heard::Reply(Vec::new()),
+            None => Heard::Ends(End::Refused("exec", String::from_utf8_lossy(message).into_owned())),
+        }
+    }
+
+    pub(crate) fn write_for_job(&mut self, id: JobId, channel: Channel, bytes: &[u8], world: &mut dyn World) {
+        // Another job may have been sent the descriptor, and outlive this one.
+        let Some(job) = self.jobs.get_mut(&id) else { return };
+        if channel == Channel::Errors || channel == Channel::Output && job.input.is_none() {
+            job.output.add(bytes);
+        }
+        self.is_event_over |= world.take_output(id, channel, bytes);
+    }
+
+    pub(crate) fn end_job(&mut self, id: JobId, end: End, world: &mut dyn World) {
+        let mut pids = self.list_processes_of(id);
+        let job = self.jobs.get_mut(&id).expect("a job ends once");
+        pids.retain(|pid| *pid != job.leader);
+        // That is the code with which Go's runtime exits.
+        let go_panic = job.output.find_go_panic().filter(|_| end == End::Exited(2));
+        let ended = JobEnd {
+            end,
+            last_words: job.output.tail(),
+            panic: job.output.take_panic().or(go_panic),
+            gap: self.gaps.find_recent().cloned(),
+            left_running: pids.iter().map(|pid| self.processes[*pid].name()).collect(),
+        };
+        self.kill_job(id, world);
+        world.end_job(id, ended);
+    }
+}

@@ -1,0 +1,114 @@
+//! Checks a scenario against a system file before its first run, and records the file in it.
+
+use crate::file::File;
+use crate::run::Run;
+use crate::settings::FILE;
+use crate::warm_up::WarmUp;
+use simulator::{Endpoint, LocalTime};
+use squall_base::names::intern;
+use squall_base::plain;
+use squall_engine::prelude::{Cluster, SettingValue};
+use squall_engine::scenario::Scenario;
+use squall_engine::setup::Parameters;
+use squall_engine::system::binding::Origin;
+use squall_engine::verdict::Failure;
+use squall_program::driven;
+use std::sync::OnceLock;
+
+/// A run's kernels share one file in memory, which has room for this many.
+const MACHINES_MAX: u32 = 126;
+
+/// Returns a warning if the scenario was recorded with another text of the file.
+pub(crate) fn bind(
+    file: &'static File,
+    names: &'static [(String, Endpoint)],
+    scenario: &mut Scenario,
+    origin: Origin,
+) -> Result<Option<String>, String> {
+    check_fit(file, scenario)?;
+    let own = SettingValue::Word(intern(&file.text));
+    let recorded = scenario.setting(&FILE);
+    scenario.set(&FILE, own);
+    let path = plain::line(&file.path);
+    let has_changed = recorded != own && recorded != FILE.default();
+    match origin {
+        // Replaying with a changed file is how a fix is tested, but the runs of one sweep must be of one system.
+        Origin::Sweep if has_changed => Err(format!(
+            "{path} has changed since this sweep began: restore it, or begin a new sweep"
+        )),
+        Origin::Scenario => {
+            check_choices(file, scenario)?;
+            static TRIED: OnceLock<Result<(), String>> = OnceLock::new();
+            TRIED.get_or_init(|| try_boot(file, names, scenario)).clone()?;
+            Ok(None)
+        }
+        _ => Ok(has_changed.then(|| format!("{path} has changed since this was recorded, so the run may differ"))),
+    }
+}
+
+fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
+    let cluster = &scenario.cluster;
+    let name = &scenario.name;
+    if cluster.nodes.options() != [u32::from(file.nodes)] || cluster.spares.largest() > 0 {
+        let what = format!("this system has {} nodes and no spares, but `{name}` asks for others", file.nodes);
+        let remedy = "leave `cluster.nodes` and `cluster.spares` to the system file";
+        return Err(file.locate("cluster.nodes", what, remedy));
+    }
+    if scenario.operator.is_some() || !scenario.orders.is_empty() {
+        return Err(format!("`{name}` has an operator, whose commands no real server takes: remove it"));
+    }
+    if u32::from(file.nodes) + scenario.workload.clients.largest() > MACHINES_MAX {
+        return Err(format!("a run has at most {MACHINES_MAX} nodes and clients: lower `workload.clients`"));
+    }
+    if file.client.is_some()
+        && let Err(why) = driven::find_workload(scenario)
+    {
+        let key = if why.contains("system.isolation") { "system.isolation" } else { "system.workload" };
+        return Err(file.locate(key, why, "`squall list settings --system FILE` describes it"));
+    }
+    Ok(())
+}
+
+fn check_choices(file: &File, scenario: &Scenario) -> Result<(), String> {
+    let texts: Vec<&str> = file.list_commands().flat_map(|command| command.list_texts()).collect();
+    match scenario.named_choices().find_unused(&texts) {
+        None => Ok(()),
+        Some(name) => {
+            let what = format!("`system.choices` lists `{name}`, but nothing has {{{name}}}");
+            Err(file.locate("system.choices", what, "put it into a `command`, `env` or `files`"))
+        }
+    }
+}
+
+/// Boots the cluster once. If it does not get ready, no run would say anything about the servers.
+fn try_boot(file: &'static File, names: &'static [(String, Endpoint)], scenario: &Scenario) -> Result<(), String> {
+    let draw = Parameters::new(scenario, 0);
+    let run = Run::new(file, names, &Cluster::new(scenario, &draw));
+    let offsets = vec![LocalTime::ZERO; file.nodes.into()];
+    let mut warm_up = WarmUp::begin(&run.setup, &run.volumes, &offsets, 0).map_err(|failure| failure.message)?;
+    let Err((place, unready)) = warm_up.get_ready() else {
+        return Ok(());
+    };
+    let mut record = run.setup.record();
+    // A false assertion is a finding, which a run reports with its seed.
+    if record.broken.contains_key(crate::record::ASSERTION) {
+        return Ok(());
+    }
+    let Failure { mut message, mut details, .. } = *unready;
+    if let Some(halt) = record.halt.take() {
+        message = halt.message;
+    }
+    let mut key = "command";
+    let mut remedy = "it must stay in the foreground. It starts in an empty folder, and sees only `files`, {here} and \
+                      the system's folders";
+    if message.ends_with(|it: char| it.is_ascii_alphabetic()) && message.contains(" within ") {
+        key = "ready";
+        remedy = "set `ready` to a pattern of a line that it prints, or to \"\" if it needs no wait. If it is only \
+                  slow, raise `time.settle`";
+    }
+    if details.is_empty() {
+        details = "it printed nothing".to_owned();
+    }
+    let located = file.locate(&format!("process.{place}.{key}"), message, remedy);
+    Err(format!("{located}\n{details}\nSQUALL_PRINT=all shows all lines of all processes"))
+}

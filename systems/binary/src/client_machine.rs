@@ -1,0 +1,80 @@
+//! The machine of a client, with its driven process. That of the first client also runs the tests.
+
+use crate::driven::{self, Driven};
+use crate::file::Command;
+use crate::machine::{Machine, Notice, Port, Start};
+use crate::setup::Setup;
+use crate::test_programs::{Stage, Tests};
+use simulator::{ClientId, Endpoint, LocalTime, Time};
+use squall_engine::verdict::Failure;
+use squall_files::Volume;
+use squall_linux::Reading;
+use squall_net::packet::Packet;
+use std::rc::Rc;
+
+pub(crate) struct ClientMachine {
+    pub machine: Machine,
+    pub driven: Option<Driven>,
+    pub tests: Tests,
+}
+
+/// A client's clock shows the true time.
+pub(crate) fn read_clock(now: Time) -> Reading {
+    Reading {
+        local: LocalTime(now.0),
+        stepped: 0,
+    }
+}
+
+impl ClientMachine {
+    pub(crate) fn boot(setup: &Rc<Setup>, id: ClientId, seed: u64, now: Time) -> Result<Self, Box<Failure>> {
+        let file = setup.file;
+        let start = Start {
+            me: id.into(),
+            boots: 1,
+            reading: read_clock(now),
+            seed,
+            volume: Volume::default(),
+            is_new: true,
+        };
+        let commands: Vec<&Command> = file.list_commands_of_clients().collect();
+        Ok(Self {
+            machine: Machine::boot(setup, start, &commands)?,
+            driven: file.client.as_ref().map(Driven::new),
+            tests: Tests::new(if id.0 == 0 { &file.tests } else { &[] }, driven::JOB + 1),
+        })
+    }
+
+    pub(crate) fn find_deadline(&self) -> Option<Time> {
+        let of_machine = self.machine.find_deadline(None).map(|local| Time(local.0));
+        let of_driven = self.driven.as_ref().and_then(|it| it.find_deadline(&self.machine));
+        [of_machine, of_driven, self.tests.find_deadline()].into_iter().flatten().min()
+    }
+
+    /// Runs its jobs for one event, with those that become due in it.
+    pub(crate) fn advance(&mut self, mut packet: Option<(Endpoint, Packet)>, stage: Stage, port: &mut dyn Port) {
+        self.start_due(stage, port);
+        loop {
+            for notice in self.machine.advance(packet.take(), port) {
+                match (notice, &mut self.driven) {
+                    (Notice::Reply(line), Some(driven)) => driven.take_reply(&self.machine, &line, port),
+                    (Notice::Ended(driven::JOB, ended), Some(driven)) => driven.take_end(&self.machine, &ended, port),
+                    (Notice::Ended(job, ended), _) => self.tests.take_end(&self.machine, job, &ended, stage, port),
+                    (Notice::Reply(_), None) => unreachable!("only a driven client replies"),
+                }
+            }
+            if self.machine.setup.record().halt.is_some() || !self.start_due(stage, port) {
+                return;
+            }
+        }
+    }
+
+    /// Returns whether any job has got something to do.
+    fn start_due(&mut self, stage: Stage, port: &mut dyn Port) -> bool {
+        let has_request = match (&mut self.driven, stage) {
+            (Some(driven), Stage::Run { now, .. }) => driven.hand_over(&mut self.machine, now, port),
+            _ => false,
+        };
+        self.tests.start_due(&mut self.machine, stage, port) || has_request
+    }
+}

@@ -1,0 +1,140 @@
+//! A disk that no fault reaches, and whose syncs take no time. Clients have one, and so do nodes until a run begins.
+
+use simulator::volume::{Drive, SyncEnding};
+use simulator::{DiskConfig, DiskEffect, DiskModel, FaultClass, Ratio, Stream, SyncToken, Time, Topic};
+use squall_files::{Controller, Directory, Entry, Extent, FileError, Files, Opening, REGULAR, Volume};
+use std::pin::pin;
+use std::sync::PoisonError;
+use std::task::{Context, Poll, Waker};
+
+/// Only a machine's own user gets access, which satisfies programs that guard their keys.
+const PLAIN_MODE: u32 = 0o600;
+const PROGRAM_MODE: u32 = 0o700;
+
+pub(crate) struct IdealDisk {
+    volume: Volume,
+    /// A file system asks for the order of its listings only once, so that rule must be the run's from the start.
+    model: DiskModel,
+    stream: Stream,
+    syncs: Vec<SyncToken>,
+    misdirects: bool,
+    /// The memory that its files take.
+    pub held_bytes: u64,
+}
+
+impl IdealDisk {
+    pub(crate) fn new(volume: &Volume, model: DiskModel, stream: Stream) -> Self {
+        Self {
+            volume: volume.clone(),
+            model,
+            stream,
+            syncs: Vec::new(),
+            misdirects: false,
+            held_bytes: 0,
+        }
+    }
+
+    pub(crate) fn has_syncs(&self) -> bool {
+        !self.syncs.is_empty()
+    }
+
+    /// Ends the syncs that are under way, and returns them.
+    pub(crate) fn end_syncs(&mut self) -> Vec<SyncToken> {
+        let tokens = std::mem::take(&mut self.syncs);
+        let volume = self.volume.share();
+        for token in &tokens {
+            let mut volume = volume.lock().unwrap_or_else(PoisonError::into_inner);
+            volume.end_sync(*token, SyncEnding::Durable, self);
+        }
+        tokens
+    }
+
+    /// Makes all files durable. No other sync may be under way.
+    pub(crate) fn sync_all(&mut self) {
+        self.carry_out(async |files| files.sync(Extent::All).await)
+            .expect("this disk has no errors");
+    }
+
+    /// Writes a file with all folders above it.
+    pub(crate) fn put_file(&mut self, path: &str, text: &str) -> Result<(), FileError> {
+        let (folder, _) = path.rsplit_once('/').expect("it begins at the root");
+        let how = Opening {
+            creates: true,
+            truncates: true,
+            mode: Some(REGULAR | if text.starts_with("#!") { PROGRAM_MODE } else { PLAIN_MODE }),
+            ..Opening::default()
+        };
+        self.carry_out(async |files| {
+            files.adopt_directories(&format!("{folder}/")).await?;
+            let Entry::File(file) = files.open(Directory::ROOT, path, how).await? else {
+                return Err(FileError::IsDirectory);
+            };
+            files.write_all(&file, Some(0), text.into()).await.map(drop)
+        })
+    }
+
+    fn carry_out<T>(&mut self, work: impl AsyncFnOnce(&Files) -> T) -> T {
+        let files = Files::new(&self.volume);
+        let mut future = pin!(work(&files));
+        loop {
+            if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+                return result;
+            }
+            if !Controller::default().serve_on(&files.device, self) {
+                for token in self.end_syncs() {
+                    files.device.complete(token, Ok(()));
+                }
+            }
+        }
+    }
+}
+
+impl Drive for IdealDisk {
+    fn now(&self) -> Time {
+        Time::ZERO
+    }
+
+    fn config(&self) -> DiskConfig {
+        DiskConfig::default()
+    }
+
+    fn model(&self) -> DiskModel {
+        self.model
+    }
+
+    fn full_until(&self) -> Option<Time> {
+        None
+    }
+
+    fn misdirects(&mut self) -> &mut bool {
+        &mut self.misdirects
+    }
+
+    fn admit(&mut self) -> Ratio {
+        Ratio::ONE
+    }
+
+    fn start_sync(&mut self, _: u32, token: SyncToken, _: u64) {
+        self.syncs.push(token);
+    }
+
+    fn begin(&mut self, _: Topic) {}
+
+    fn decide(&mut self, draw: &mut dyn FnMut(&mut Stream) -> u64) -> u64 {
+        draw(&mut self.stream)
+    }
+
+    fn digest(&mut self, _: &[u64], _: &[u8]) {}
+
+    fn note(&mut self, _: &'static str, _: Option<u64>, _: &dyn Fn() -> serde_json::Value) -> u64 {
+        0
+    }
+
+    fn count(&mut self, _: FaultClass) {}
+
+    fn count_effect(&mut self, _: DiskEffect) {}
+
+    fn hold(&mut self, bytes: u64) {
+        self.held_bytes = bytes;
+    }
+}

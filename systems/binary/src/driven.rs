@@ -1,0 +1,178 @@
+//! The process of `[client]`, which gets one request at a time as a line, and answers with one.
+//!
+//! No mistake of this program is a finding about the servers. If it exits or hangs, the outcome of its request is
+//! unknown, and it is started again.
+
+use crate::file::Command;
+use crate::machine::{Machine, Port};
+use serde_json::{Value, json};
+use simulator::{Duration, NodeId, Time};
+use squall_base::plain;
+use squall_engine::account::NOT_EXERCISED;
+use squall_engine::system::own_client::Outcome;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_hosting::linux::describe_exit;
+use squall_linux::{JobEnd, JobId};
+use squall_program::driven::{is_result, to_answer};
+
+pub(crate) const JOB: JobId = 0;
+const NAME: &str = "client";
+/// The least time that a call takes, so that one which fails at once is not repeated for ever at one instant.
+const CALL_MIN: Duration = Duration::from_millis(1);
+/// A program that exits this often before it has sent a single packet will never work.
+const FALSE_STARTS_MAX: u32 = 3;
+const ERROR_CHARS_MAX: usize = 300;
+
+pub(crate) struct Driven {
+    command: &'static Command,
+    /// The engine's latest call.
+    call: Option<Call>,
+    /// The number of the request that the process has not answered yet, and when it got that.
+    busy: Option<(u64, Time)>,
+    /// How many calls in a row have had no result, and why the latest had none.
+    errors: u32,
+    last_error: String,
+    exits: u32,
+}
+
+struct Call {
+    node: NodeId,
+    sequence: u64,
+    began: Time,
+    /// Until the process gets it.
+    line: Option<String>,
+    outcome: Option<Outcome>,
+}
+
+impl Driven {
+    pub(crate) fn new(command: &'static Command) -> Self {
+        Self {
+            command,
+            call: None,
+            busy: None,
+            errors: 0,
+            last_error: String::new(),
+            exits: 0,
+        }
+    }
+
+    /// Begins a call in place of the last. If that was never handed over, it never is.
+    pub(crate) fn call(&mut self, machine: &Machine, node: NodeId, mut body: Value, sequence: u64, now: Time) {
+        body["msg_id"] = sequence.into();
+        let message = json!({ "src": machine.me.to_string(), "dest": node.to_string(), "body": body });
+        self.call = Some(Call {
+            node,
+            sequence,
+            began: now,
+            line: Some(format!("{message}\n")),
+            outcome: None,
+        });
+    }
+
+    /// Returns when a process that is silent gives way to the request that waits for it.
+    fn find_restart(&self, machine: &Machine) -> Option<Time> {
+        self.call.as_ref()?.line.as_ref()?;
+        let (_, since) = self.busy?;
+        Some(since + Duration(2 * machine.setup.scenario.workload.timeout_ns))
+    }
+
+    pub(crate) fn find_deadline(&self, machine: &Machine) -> Option<Time> {
+        let finished = self.call.as_ref().filter(|call| call.outcome.is_some());
+        finished.map(|call| call.began + CALL_MIN).or(self.find_restart(machine))
+    }
+
+    /// Gives the process the request that waits, if it is free for one. Returns whether it has.
+    pub(crate) fn hand_over(&mut self, machine: &mut Machine, now: Time, port: &mut dyn Port) -> bool {
+        if self.find_restart(machine).is_some_and(|at| at <= now) {
+            let last_words = machine.kernel.job_tail(JOB);
+            self.note_error(machine, "it was silent for twice `workload.timeout`. Does it flush its replies?", &last_words);
+            port.tell("client-restarts", "is silent, so its process is restarted");
+            machine.kill(JOB, port);
+            self.busy = None;
+        }
+        let Some(call) = self.call.as_mut().filter(|_| self.busy.is_none()) else {
+            return false;
+        };
+        let Some(line) = call.line.take() else { return false };
+        if !machine.is_running(JOB) {
+            let has_input = true;
+            let command = self.command.fill(&machine.setup.names_on(machine.me), has_input);
+            machine.start(JOB, NAME, command, None);
+        }
+        machine.kernel.feed_job(JOB, line.as_bytes());
+        self.busy = Some((call.sequence, now));
+        true
+    }
+
+    pub(crate) fn take_reply(&mut self, machine: &Machine, line: &str, port: &mut dyn Port) {
+        let mut message: Value = serde_json::from_str(line).unwrap_or_default();
+        let body = message.get_mut("body").map(Value::take).unwrap_or_default();
+        let sequence = body["in_reply_to"].as_u64();
+        if self.busy.take_if(|(awaited, _)| Some(*awaited) == sequence).is_none() {
+            // A library may log JSON to standard output.
+            port.log(NAME, line);
+            let what = format!("it wrote a line without the request's `msg_id` as `body.in_reply_to`: {line}");
+            return self.note_error(machine, &what, "");
+        }
+        if is_result(&body) {
+            self.errors = 0;
+            machine.setup.record().has_served = true;
+        } else {
+            let what = format!("error {}: {}", body["code"], body["text"].as_str().unwrap_or("no `text`"));
+            self.note_error(machine, &what, "");
+            port.log(NAME, &self.last_error);
+        }
+        if let Some(call) = self.call.as_mut().filter(|call| Some(call.sequence) == sequence) {
+            call.outcome = Some(Outcome::Answered(call.node, to_answer(body)));
+        }
+    }
+
+    pub(crate) fn take_end(&mut self, machine: &Machine, ended: &JobEnd, port: &mut dyn Port) {
+        let mut how = format!("its process has {}", describe_exit(&ended.end));
+        if let Some(gap) = &ended.gap {
+            how += &format!(" right after {gap}");
+        }
+        port.tell("process-ends", &how);
+        self.note_error(machine, &how, &ended.last_words);
+        let lost = self.busy.take().map(|(sequence, _)| sequence);
+        if let Some(call) = self.call.as_mut().filter(|call| Some(call.sequence) == lost) {
+            call.outcome = Some(Outcome::Lost);
+        }
+        self.exits += 1;
+        let mut record = machine.setup.record();
+        if self.exits >= FALSE_STARTS_MAX && !machine.has_sent && !record.has_served {
+            let failure = describe_unserved(&record.client_error);
+            record.halt(failure);
+        }
+    }
+
+    fn note_error(&mut self, machine: &Machine, what: &str, last_words: &str) {
+        self.errors += 1;
+        self.last_error = plain::line(what).chars().take(ERROR_CHARS_MAX).collect();
+        let mut record = machine.setup.record();
+        // A reply that was not understood is the cause of the silence that follows it.
+        if !what.starts_with("it was silent") || !record.client_error.starts_with("it wrote") {
+            record.client_error = [&*self.last_error, &*plain::block(last_words)].join("\n");
+        }
+    }
+
+    pub(crate) fn take_outcome(&mut self, now: Time) -> Option<Outcome> {
+        let is_over = |call: &mut Call| call.outcome.is_some() && now > call.began;
+        self.call.take_if(is_over)?.outcome
+    }
+
+    pub(crate) fn find_lasting_error(&self) -> Option<String> {
+        (self.errors > 1).then(|| self.last_error.clone())
+    }
+}
+
+/// Returns the end of a run in which no request has had a result. Then the client is as likely at fault as the servers.
+pub(crate) fn describe_unserved(error: &str) -> Failure {
+    let message = "no request of a client had a result, so nothing was checked. Look at the [client], and at the \
+                   address and the port on which the servers listen";
+    let error = Some(error.trim_end()).filter(|error| !error.is_empty());
+    Failure {
+        details: error.map(|error| format!("The last trouble of a client: {error}")).unwrap_or_default(),
+        ..Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "client", message.to_owned())
+    }
+}

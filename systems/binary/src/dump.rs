@@ -1,0 +1,130 @@
+//! `replay --dump`: writes each machine's files and log, and a core file of each of its processes, to a real folder.
+
+use crate::run::Run;
+use simulator::{Endpoint, NodeId};
+use squall_base::{plain, shell};
+use squall_engine::system::binding;
+use squall_files::{Directory, Entry, Files, REGULAR, Volume};
+use std::cell::RefCell;
+use std::fmt::Write as _;
+use std::fs;
+use std::io::{self, Write as _};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::rc::{Rc, Weak};
+
+/// The part of a mode that says what kind of file it is.
+const KIND: u32 = 0o170_000;
+/// How many names are read from a directory at once.
+const LISTED_MAX: usize = 1_024;
+
+thread_local! {
+    /// The latest run of this thread.
+    static RUN: RefCell<Weak<Run>> = const { RefCell::new(Weak::new()) };
+    /// The folder of a dump that was asked for in the middle of a machine's event.
+    static DUE: RefCell<Option<PathBuf>> = const { RefCell::new(None) };
+}
+
+pub(crate) fn follow(run: &Rc<Run>) {
+    RUN.set(Rc::downgrade(run));
+}
+
+/// Writes this thread's run to `folder`, now or once no machine is running.
+pub(crate) fn request(folder: &Path) {
+    DUE.set(Some(folder.to_owned()));
+    if let Some(run) = RUN.with_borrow(Weak::upgrade) {
+        write_if_due(&run);
+    }
+}
+
+pub(crate) fn write_if_due(run: &Run) {
+    // The first events are the boots, which come before the warm-up.
+    let is_up = run.setup.head_start.get() > 0;
+    let Some(folder) = DUE.with_borrow_mut(|due| due.take_if(|_| is_up && !run.is_busy())) else {
+        return;
+    };
+    let shown = plain::line(&folder.to_string_lossy()).into_owned();
+    match write(run, &folder) {
+        Ok(commands) => _ = write!(io::stderr(), "wrote the files, logs and cores to {shown}\n{commands}"),
+        Err(error) => binding::warn_once(&format!("the dump in {shown} is incomplete: {error}")),
+    }
+}
+
+/// Returns the commands that open the core files.
+fn write(run: &Run, folder: &Path) -> io::Result<String> {
+    let folder_of = |machine: Endpoint| folder.join(machine.to_string());
+    // A node that is down still has its disk.
+    for (node, volume) in (0..).map(NodeId).zip(&run.volumes) {
+        write_volume(volume, &folder_of(node.into()))?;
+    }
+    let mut written = Ok(String::new());
+    run.visit_machines(|machine| {
+        let own = folder_of(machine.me);
+        let write_machine = |commands: &mut String| {
+            if machine.me.node().is_none() {
+                write_volume(&machine.volume, &own)?;
+            }
+            for (name, program) in machine.kernel.write_cores(&own)? {
+                let words = [program, own.join(name).to_string_lossy().into_owned()];
+                _ = writeln!(commands, "  gdb {}", plain::line(&words.map(|word| shell::quote(&word)).join(" ")));
+            }
+            io::Result::Ok(())
+        };
+        if let Ok(commands) = &mut written
+            && let Err(error) = write_machine(commands)
+        {
+            written = Err(error);
+        }
+    });
+    for (machine, log) in &run.setup.record().logs {
+        let lines: String = log.lines.iter().flat_map(|line| [line, "\n"]).collect();
+        fs::write(folder_of(*machine).join("log"), lines)?;
+    }
+    written
+}
+
+fn write_volume(volume: &Volume, folder: &Path) -> io::Result<()> {
+    let files = Files::new(volume);
+    let target = folder.join("files");
+    fs::create_dir_all(&target)?;
+    write_directory(&files, Directory::ROOT, &target)?;
+    // The root does not list this, unless a program has made its own.
+    if let Ok(Entry::Directory(tmp)) = files.find(Directory::ROOT, "tmp", false)
+        && !files.list(tmp, 0, 1).is_empty()
+        && fs::create_dir(target.join("tmp")).is_ok()
+    {
+        write_directory(&files, tmp, &target.join("tmp"))?;
+    }
+    Ok(())
+}
+
+/// Each name is created anew, so nothing is written through a link that a node has made.
+fn write_directory(files: &Files, directory: Directory, target: &Path) -> io::Result<()> {
+    let mut after = 0;
+    while let listed @ [.., last] = &files.list(directory, after, LISTED_MAX)[..] {
+        after = last.position;
+        for it in listed.iter().filter(|it| it.name != "." && it.name != "..") {
+            let path = target.join(&it.name);
+            match files.find(directory, &it.name, false) {
+                Ok(Entry::Directory(inner)) => {
+                    fs::create_dir(&path)?;
+                    write_directory(files, inner, &path)?;
+                }
+                Ok(entry) if let Ok(leads_to) = files.read_link(&entry) => std::os::unix::fs::symlink(leads_to, path)?,
+                Ok(Entry::File(handle)) if it.status.mode & KIND == REGULAR => {
+                    let file = fs::File::create_new(path)?;
+                    let mut result = Ok(());
+                    files.visit_pages(&handle, |offset, page| {
+                        if result.is_ok() {
+                            result = file.write_all_at(page, offset);
+                        }
+                    });
+                    result.and_then(|()| file.set_len(it.status.len))?;
+                }
+                // A socket or a FIFO has no content.
+                _ => {}
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,202 @@
+//! The keys `command`, `env` and `files`, which a process, the client and a test all have, and the names in them.
+
+use super::section::{Result, Section, shown};
+use squall_engine::scenario::{NamedChoices, nearest};
+use squall_hosting::programs::{self, SEARCH_PATHS};
+use squall_linux::SDK_FOLDER;
+use std::path::Path;
+use toml::Value;
+
+const NAMES: [&str; 4] = ["node", "number", "address", "here"];
+const SHELL_WORDS: [&str; 10] = ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"];
+
+pub(crate) struct Command {
+    /// The first is an absolute path, and has no names left in it.
+    words: Vec<String>,
+    variables: Vec<(String, String)>,
+    /// Each path begins at the root of the disk.
+    pub files: Vec<(String, String)>,
+    /// The real files and folders that hold its code.
+    pub readable: Vec<String>,
+}
+
+/// What stands for each `{name}` on one machine.
+pub(crate) struct Names<'a> {
+    pub node: String,
+    pub number: u16,
+    pub address: String,
+    pub here: &'a str,
+    pub choices: &'a NamedChoices,
+}
+
+impl Names<'_> {
+    pub(crate) fn fill(&self, text: &str) -> String {
+        let mut text = self.choices.fill(text);
+        let number = self.number.to_string();
+        // The folder comes last, since its path may have braces of its own.
+        for (name, value) in NAMES.into_iter().zip([&self.node, &number, &self.address, self.here]) {
+            text = NamedChoices::replace(&text, name, value);
+        }
+        text
+    }
+}
+
+impl Command {
+    pub(super) fn read(section: &Section<'_>, here: &str) -> Result<Self> {
+        let files = read_files(section)?;
+        let mut words = read_words(section)?;
+        let program = NamedChoices::replace(&words[0], "here", here);
+        let on_disk = from_root(&program);
+        let mut readable = Vec::new();
+        if program.contains('/') && files.iter().any(|(path, _)| *path == on_disk) {
+            words[0] = on_disk;
+        } else {
+            words[0] = find_program(section, &program, here)?;
+            readable = programs::list_readable(Path::new(&words[0]));
+        }
+
+        let mut variables = programs::list_usual_variables(Path::new(&words[0]));
+        variables.push(("ANTITHESIS_OUTPUT_DIR".to_owned(), SDK_FOLDER.to_owned()));
+        variables.push(("ANTITHESIS_SDK_LOCAL_OUTPUT".to_owned(), format!("{SDK_FOLDER}/sdk.jsonl")));
+        for (name, value) in read_variables(section)? {
+            if SEARCH_PATHS.contains(&name.as_str()) {
+                readable.extend(programs::list_searched(&NamedChoices::replace(&value, "here", here)));
+            }
+            variables.retain(|(usual, _)| *usual != name);
+            variables.push((name, value));
+        }
+        Ok(Self {
+            words,
+            variables,
+            files,
+            readable,
+        })
+    }
+
+    pub(crate) fn fill(&self, names: &Names<'_>, has_input: bool) -> squall_linux::Command {
+        let arguments = self.words[1..].iter().map(|word| names.fill(word));
+        let variables = self.variables.iter();
+        squall_linux::Command {
+            words: [self.words[0].clone()].into_iter().chain(arguments).collect(),
+            variables: variables.map(|(name, value)| (name.clone(), names.fill(value))).collect(),
+            has_input,
+        }
+    }
+
+    /// Returns the texts in which names are replaced.
+    pub(crate) fn list_texts(&self) -> impl Iterator<Item = &str> {
+        let values = self.variables.iter().chain(&self.files).map(|(_, value)| value);
+        self.words[1..].iter().chain(values).map(String::as_str)
+    }
+}
+
+fn read_words(section: &Section<'_>) -> Result<Vec<String>> {
+    let text = section.text("command", "redis-server --port 6379")?;
+    let refuse = |what: String, remedy: &str| section.refuse("command", what, remedy);
+    let Some(words) = shlex::split(text) else {
+        return refuse("a quotation mark in `command` is not closed".to_owned(), "close it, or put \\ before it");
+    };
+    if words.is_empty() {
+        return refuse("`command` is empty".to_owned(), "name a program, with its arguments");
+    }
+    // A word in quotes is meant for the program.
+    let mut unquoted = text.split_whitespace().filter(|word| words.iter().any(|it| it == word));
+    if let Some(operator) = unquoted.find(|word| SHELL_WORDS.contains(word)) {
+        let what = format!("`command` has `{operator}`, but no shell reads it");
+        return refuse(what, "write sh -c '…', or put a script into `files`");
+    }
+    if words[0].contains('=') && !words[0].contains('/') {
+        let what = format!("`command` begins with \"{}\", but no shell reads it", shown(&words[0]));
+        return refuse(what, "set variables as in env = { NAME = \"value\" }");
+    }
+    Ok(words)
+}
+
+fn find_program(section: &Section<'_>, program: &str, here: &str) -> Result<String> {
+    let name = shown(program);
+    let refuse = |what: String, remedy: &str| section.refuse("command", what, remedy);
+    if !program.starts_with('/') && (program.contains('/') || programs::locate(program).is_none()) {
+        if Path::new(here).join(program).is_file() {
+            let remedy = format!("a node starts on its own disk: write {{here}}/{}", name.trim_start_matches("./"));
+            return refuse(format!("\"{name}\" lies beside this file, and not on the node"), &remedy);
+        }
+        let remedy = "install it, or write its whole path. {here} stands for the folder of this file";
+        return refuse(format!("there is no program \"{name}\" on the PATH"), remedy);
+    }
+    match programs::locate(program) {
+        Some(path) if programs::is_executable(&path) => Ok(path.to_string_lossy().into_owned()),
+        Some(_) => refuse(
+            format!("\"{name}\" is not executable"),
+            "use `chmod +x`, or name its interpreter before it",
+        ),
+        None => refuse(
+            format!("there is no program \"{}\"", squall_base::plain::line(program)),
+            "build or install it. Only {here} is replaced in the first word",
+        ),
+    }
+}
+
+fn read_variables(section: &Section<'_>) -> Result<Vec<(String, String)>> {
+    let Some(env) = section.find_section("env", "{ NAME = \"value\" }")? else {
+        return Ok(Vec::new());
+    };
+    let mut variables = Vec::new();
+    for (name, value) in env.table {
+        if name.is_empty() || name.contains(['=', '\0']) {
+            let what = format!("\"{}\" cannot be the name of a variable", shown(name));
+            return env.refuse(name, what, "write it as in env = { NAME = \"value\" }");
+        }
+        let value = match value {
+            Value::Integer(_) | Value::Boolean(_) => value.to_string(),
+            _ => env.text(name, "value")?.to_owned(),
+        };
+        variables.push((name.clone(), value));
+    }
+    Ok(variables)
+}
+
+fn read_files(section: &Section<'_>) -> Result<Vec<(String, String)>> {
+    let Some(files) = section.find_section("files", "{ \"app.conf\" = \"port 7000\" }")? else {
+        return Ok(Vec::new());
+    };
+    let mut read = Vec::new();
+    for (path, value) in files.table {
+        let name = shown(path);
+        if value.is_table() {
+            let what = format!("the file \"{name}\" has a table in place of a text");
+            return files.refuse(path, what, "put a path with a dot in quotes, as in files.\"app.conf\"");
+        }
+        let absolute = from_root(path);
+        let top = absolute.split('/').nth(1).unwrap_or_default();
+        let is_unfit = path.ends_with('/') || path.contains(['\0', '{']) || path.split('/').any(|it| it.len() > 255);
+        if is_unfit || ["", "dev", "proc", "sys"].contains(&top) || absolute == "/tmp" {
+            let remedy = "write a path such as \"data/myid\", without braces, and outside /dev, /proc and /sys";
+            return files.refuse(path, format!("\"{name}\" cannot be a file on a node's disk"), remedy);
+        }
+        read.push((absolute, files.text(path, "port 7000")?.to_owned()));
+    }
+    Ok(read)
+}
+
+fn from_root(path: &str) -> String {
+    format!("/{}", squall_files::normalize(path).join("/"))
+}
+
+/// Refuses a `{word}` in a command that is nearly one of the names. Any other may be meant for the program.
+pub(super) fn check_names(section: &Section<'_>, choices: &str) -> Result<()> {
+    let text = section.text("command", "")?;
+    for (start, _) in text.match_indices('{').filter(|(start, _)| !text[..*start].ends_with('$')) {
+        let Some((word, _)) = text[start + 1..].split_once('}') else {
+            break;
+        };
+        let is_choice = choices.split_whitespace().any(|list| list.split('=').next() == Some(word));
+        if !is_choice
+            && !NAMES.contains(&word)
+            && let Some(meant) = nearest(word, &NAMES)
+        {
+            let what = format!("nothing replaces {{{}}} in `command`", shown(word));
+            return section.refuse("command", what, &format!("did you mean {{{meant}}}?"));
+        }
+    }
+    Ok(())
+}

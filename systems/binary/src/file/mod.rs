@@ -1,0 +1,91 @@
+//! What a system file says. `read` makes this of a text, with the help of `section`.
+
+mod command;
+mod read;
+mod section;
+
+pub(crate) use command::{Command, Names};
+pub(crate) use read::read;
+
+use regex_lite::Regex;
+use simulator::NodeId;
+use squall_engine::scenario::ScenarioError;
+use squall_engine::situations::Sometimes;
+
+pub(crate) struct File {
+    /// As the user gave it.
+    pub path: String,
+    pub text: String,
+    pub name: String,
+    pub about: String,
+    /// The folder that holds it, as an absolute path.
+    pub here: String,
+    pub nodes: u16,
+    /// Its values for the keys of a scenario, by their dotted paths.
+    pub defaults: Vec<(String, toml::Value)>,
+    pub processes: Vec<Process>,
+    pub client: Option<Command>,
+    pub tests: Vec<Test>,
+}
+
+/// A `[[process]]`.
+pub(crate) struct Process {
+    pub name: String,
+    pub command: Command,
+    pub nodes: Vec<NodeId>,
+    pub ready: Readiness,
+    pub is_supervised: bool,
+    pub leader: Option<Regex>,
+    pub follower: Option<Regex>,
+    pub situations: Vec<(Sometimes, Regex)>,
+}
+
+pub(crate) enum Readiness {
+    AtOnce,
+    Listens,
+    Prints(Regex),
+}
+
+/// A `[[test]]`.
+pub(crate) struct Test {
+    pub name: String,
+    pub command: Command,
+    pub phase: Phase,
+    pub copies: u16,
+    pub repeats: bool,
+}
+
+/// In the order in which they come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Phase {
+    Setup,
+    Faults,
+    End,
+}
+
+impl File {
+    /// Returns the processes of a node, each with its place in the file.
+    pub(crate) fn list_processes(&self, node: NodeId) -> impl Iterator<Item = (usize, &Process)> {
+        let all = self.processes.iter().enumerate();
+        all.filter(move |(_, process)| process.nodes.contains(&node))
+    }
+
+    pub(crate) fn list_commands(&self) -> impl Iterator<Item = &Command> {
+        let of_processes = self.processes.iter().map(|process| &process.command);
+        of_processes.chain(self.list_commands_of_clients())
+    }
+
+    pub(crate) fn list_commands_of_clients(&self) -> impl Iterator<Item = &Command> {
+        self.client.iter().chain(self.tests.iter().map(|test| &test.command))
+    }
+
+    pub(crate) fn find_default(&self, path: &str) -> Option<&toml::Value> {
+        let (_, value) = self.defaults.iter().find(|(known, _)| known == path)?;
+        Some(value)
+    }
+
+    /// Returns a mistake with the line of the key at a dotted path.
+    pub(crate) fn locate(&self, key: &str, what: String, remedy: &str) -> String {
+        ScenarioError::at(&self.path, &self.text, key, what, remedy).to_string()
+    }
+}

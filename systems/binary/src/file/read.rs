@@ -1,0 +1,279 @@
+//! Reads a system file, and finds each mistake that shows without running anything.
+
+use super::command::{Command, check_names};
+use super::section::{Mistake, Result, Section, shown};
+use super::{File, Phase, Process, Readiness, Test};
+use simulator::NodeId;
+use squall_base::names::intern;
+use squall_engine::scenario::{MAX_NODES, SCHEMA as OF_SCENARIO, ScenarioError};
+use squall_engine::situations::{Situation, Sometimes};
+use std::collections::BTreeSet;
+use std::path::Path;
+use toml::{Table, Value};
+
+const SCHEMA: &str = "squall-system/1";
+const SECTIONS_MAX: usize = 64;
+const COPIES_MAX: u16 = 64;
+/// A program has room for 128, with the built-in ones.
+const SITUATIONS_MAX: usize = 24;
+
+const TOP_KEYS: &[&str] = &[
+    "schema", "name", "about", "process", "client", "test", "cluster", "system", "time", "network", "disk", "clock",
+    "workload", "recovery", "expect",
+];
+/// The sections that a scenario has too.
+const OF_SCENARIOS: &[&str] = TOP_KEYS.split_at(6).1;
+const PROCESS_KEYS: &[&str] = &[
+    "name",
+    "command",
+    "nodes",
+    "env",
+    "files",
+    "ready",
+    "supervised",
+    "leader",
+    "follower",
+    "situations",
+];
+
+/// Reads the text of the file at `path`. The error has its line and a remedy.
+pub(crate) fn read(path: &str, text: &str) -> std::result::Result<File, String> {
+    if let Some(error) = ScenarioError::of_syntax(path, text) {
+        return Err(error.to_string());
+    }
+    let locate = |Mistake { path: key, what, remedy }| ScenarioError::at(path, text, &key, what, &remedy).to_string();
+    let table: Table = text.parse().map_err(|error: toml::de::Error| {
+        let what = format!("this is not TOML: {}", shown(error.message()));
+        ScenarioError::at(path, text, "", what, "check its numbers and dates").to_string()
+    })?;
+    let top = Section {
+        table: &table,
+        path: String::new(),
+        title: "the top of the file".to_owned(),
+    };
+    read_top(&top, path, text).map_err(locate)
+}
+
+fn read_top(top: &Section<'_>, path: &str, text: &str) -> Result<File> {
+    check_kind(top)?;
+    top.allow_only(TOP_KEYS)?;
+    let nodes = match top.find_section("cluster", "{ nodes = 3 }")? {
+        Some(cluster) => cluster.count("nodes", MAX_NODES as u16)?,
+        None => 1,
+    };
+    let mut file = File {
+        path: path.to_owned(),
+        text: text.to_owned(),
+        name: top.name("etcd")?,
+        about: squall_base::plain::fold(top.find_text("about", "Three members of etcd.")?.unwrap_or_default()),
+        here: find_folder(path),
+        nodes,
+        defaults: read_defaults(top)?,
+        processes: Vec::new(),
+        client: None,
+        tests: Vec::new(),
+    };
+    for section in top.list_sections("process", SECTIONS_MAX)? {
+        let process = read_process(&section, &file)?;
+        file.processes.push(process);
+    }
+    if let Some(node) = (0..nodes).map(NodeId).find(|node| file.list_processes(*node).next().is_none()) {
+        let remedy = "add a [[process]] with a `name` and a `command`, or lower `cluster.nodes`";
+        return top.refuse("cluster.nodes", format!("no process runs on {node}"), remedy);
+    }
+    if let Some(section) = top.find_section("client", "{ command = \"python3 {here}/client.py\" }")? {
+        section.allow_only(&["command", "env", "files"])?;
+        file.client = Some(read_command(&section, &file, std::iter::empty())?);
+    }
+    for section in top.list_sections("test", SECTIONS_MAX)? {
+        let test = read_test(&section, &file)?;
+        file.tests.push(test);
+    }
+    check_workload(top, &file)?;
+    Ok(file)
+}
+
+fn check_kind(top: &Section<'_>) -> Result<()> {
+    match top.text("schema", SCHEMA)? {
+        SCHEMA => {}
+        OF_SCENARIO => {
+            let what = "this is a scenario, and no system file".to_owned();
+            return top.refuse("schema", what, "name it without --system, as in `squall run FILE`");
+        }
+        other => {
+            let what = format!("the schema \"{}\" is not supported", shown(other));
+            return top.refuse("schema", what, &format!("this version reads \"{SCHEMA}\""));
+        }
+    }
+    for key in ["fault", "swarm", "node", "operator"] {
+        if top.table.contains_key(key) {
+            let remedy = "put it into a scenario file, and name both: squall run SCENARIO.toml --system FILE";
+            return top.refuse(key, format!("`{key}` belongs to a scenario, and not to a system"), remedy);
+        }
+    }
+    Ok(())
+}
+
+/// Links are followed, so that all ways to name a file give the same runs.
+fn find_folder(path: &str) -> String {
+    let path = std::path::absolute(path).unwrap_or_default();
+    let folder = path.parent().unwrap_or(Path::new("/"));
+    let folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
+    folder.to_string_lossy().into_owned()
+}
+
+/// Only collects them. The reader of scenarios checks them, once the system is registered.
+fn read_defaults(top: &Section<'_>) -> Result<Vec<(String, Value)>> {
+    let mut defaults = Vec::new();
+    for name in OF_SCENARIOS {
+        let Some(section) = top.find_section(name, "{ key = \"value\" }")? else {
+            continue;
+        };
+        for (key, value) in section.table {
+            let path = format!("{name}.{key}");
+            if ["system.name", "system.file", "cluster.spares"].contains(&path.as_str()) || key.contains(['.', '=']) {
+                return section.refuse(key, format!("a system file cannot set `{}`", shown(&path)), "remove it");
+            }
+            defaults.push((path, value.clone()));
+        }
+    }
+    if defaults.iter().all(|(path, _)| path != "cluster.nodes") {
+        defaults.push(("cluster.nodes".to_owned(), 1.into()));
+    }
+    Ok(defaults)
+}
+
+/// Reads a command that shares a disk with its `neighbours`.
+fn read_command<'a>(section: &Section<'_>, file: &File, neighbours: impl Iterator<Item = &'a Command>) -> Result<Command> {
+    let command = Command::read(section, &file.here)?;
+    let choices = file.find_default("system.choices").and_then(Value::as_str);
+    check_names(section, choices.unwrap_or_default())?;
+    let others = neighbours.flat_map(|other| &other.files);
+    for (other, other_text) in others.chain(&command.files) {
+        for (path, text) in &command.files {
+            let is_nested = Path::new(path).starts_with(other) || Path::new(other).starts_with(path);
+            if is_nested && (path != other || text != other_text) {
+                let what = format!("the files \"{}\" and \"{}\" collide on one disk", shown(path), shown(other));
+                return section.refuse("files", what, "give each a path of its own");
+            }
+        }
+    }
+    Ok(command)
+}
+
+fn read_process(section: &Section<'_>, file: &File) -> Result<Process> {
+    section.allow_only(PROCESS_KEYS)?;
+    let name = section.name("etcd")?;
+    let is_numbered = name.len() > 1 && name[1..].bytes().all(|it| it.is_ascii_digit());
+    if name.eq_ignore_ascii_case("localhost") || is_numbered && name.starts_with(['n', 'N', 'c', 'C']) {
+        let what = format!("\"{name}\" is the name of a machine already");
+        return section.refuse("name", what, "name the process after its program");
+    }
+    let nodes = read_nodes(section, file.nodes)?;
+    let is_neighbour = |other: &&Process| other.nodes.iter().any(|node| nodes.contains(node));
+    let neighbours = file.processes.iter().filter(is_neighbour);
+    if neighbours.clone().any(|other| other.name == name) {
+        let what = format!("a node has two processes called \"{name}\"");
+        return section.refuse("name", what, "give them other names, or other `nodes`");
+    }
+    let ready = match section.find_pattern("ready")? {
+        None => Readiness::Listens,
+        Some(pattern) if pattern.as_str().is_empty() => Readiness::AtOnce,
+        Some(pattern) => Readiness::Prints(pattern),
+    };
+    Ok(Process {
+        command: read_command(section, file, neighbours.map(|other| &other.command))?,
+        name,
+        nodes,
+        ready,
+        is_supervised: section.flag("supervised")?,
+        leader: section.find_pattern("leader")?,
+        follower: section.find_pattern("follower")?,
+        situations: read_situations(section, file)?,
+    })
+}
+
+fn read_nodes(section: &Section<'_>, count: u16) -> Result<Vec<NodeId>> {
+    let all: Vec<NodeId> = (0..count).map(NodeId).collect();
+    let names = section.find("nodes", ("a list of nodes", "[\"n0\", \"n1\"]"), |value| {
+        let names: Option<Vec<&str>> = value.as_array()?.iter().map(Value::as_str).collect();
+        names.filter(|names| !names.is_empty())
+    })?;
+    let Some(names) = names else { return Ok(all) };
+    if let Some(unknown) = names.iter().find(|name| all.iter().all(|node| node.to_string() != **name)) {
+        let remedy = format!("name nodes from n0 to n{}, or raise `cluster.nodes`", count - 1);
+        return section.refuse("nodes", format!("there is no node \"{}\"", shown(unknown)), &remedy);
+    }
+    Ok(all.into_iter().filter(|node| names.contains(&&*node.to_string())).collect())
+}
+
+fn read_situations(section: &Section<'_>, file: &File) -> Result<Vec<(Sometimes, regex_lite::Regex)>> {
+    let Some(listed) = section.find_section("situations", "{ failover = \"switch-master\" }")? else {
+        return Ok(Vec::new());
+    };
+    let earlier = file.processes.iter().flat_map(|process| &process.situations);
+    let mut names: BTreeSet<&str> = earlier.map(|(situation, _)| situation.name).collect();
+    let mut situations = Vec::new();
+    for name in listed.table.keys() {
+        listed.check_name(name, name)?;
+        if Situation::from_name(name).is_some() {
+            return listed.refuse(name, format!("Squall has a situation `{name}` of its own"), "choose another name");
+        }
+        names.insert(name);
+        if names.len() > SITUATIONS_MAX {
+            let remedy = format!("keep at most {SITUATIONS_MAX}");
+            return listed.refuse(name, "there are too many situations".to_owned(), &remedy);
+        }
+        let pattern = listed.find_pattern(name)?.expect("it is a key of this table");
+        let situation = Sometimes {
+            name: intern(name),
+            about: intern(&format!("a process prints a line that matches {}", shown(pattern.as_str()))),
+        };
+        situations.push((situation, pattern));
+    }
+    Ok(situations)
+}
+
+fn read_test(section: &Section<'_>, file: &File) -> Result<Test> {
+    section.allow_only(&["name", "phase", "command", "env", "files", "copies", "repeat"])?;
+    let name = section.name("audit")?;
+    if file.tests.iter().any(|other| other.name == name) {
+        return section.refuse("name", format!("two tests are called \"{name}\""), "rename one");
+    }
+    let phase = match section.text("phase", "faults")? {
+        "setup" => Phase::Setup,
+        "faults" => Phase::Faults,
+        "end" => Phase::End,
+        other => {
+            let what = format!("there is no phase \"{}\"", shown(other));
+            return section.refuse("phase", what, "write \"setup\", \"faults\" or \"end\"");
+        }
+    };
+    for key in ["copies", "repeat"] {
+        if phase != Phase::Faults && section.table.contains_key(key) {
+            let what = format!("only a test of the phase \"faults\" has `{key}`");
+            return section.refuse(key, what, "remove it, or change `phase`");
+        }
+    }
+    Ok(Test {
+        name,
+        command: read_command(section, file, file.list_commands_of_clients())?,
+        phase,
+        copies: section.count("copies", COPIES_MAX)?,
+        repeats: section.flag("repeat")?,
+    })
+}
+
+fn check_workload(top: &Section<'_>, file: &File) -> Result<()> {
+    match (&file.client, file.find_default("system.workload")) {
+        (Some(_), None) => {
+            let remedy = "say what it is asked, as with workload = \"lin-kv\" under [system]";
+            top.refuse("client", "there is a [client], but no `system.workload`".to_owned(), remedy)
+        }
+        (None, Some(_)) => {
+            let remedy = "add a [client] with a `command`, or remove the workload";
+            top.refuse("system.workload", "no client carries this workload out".to_owned(), remedy)
+        }
+        _ => Ok(()),
+    }
+}

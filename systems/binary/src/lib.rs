@@ -1,0 +1,52 @@
+//! Runs the real servers that a system file describes, on the simulated Linux. `docs/reference/system-file.md` is its
+//! manual. It is no stable interface.
+//!
+//! Each module uses only those above it.
+//!
+//! | module | what it owns |
+//! |---|---|
+//! | `file` | what a system file says, and its mistakes |
+//! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
+//! | `assertions`, `record` | the lines of Antithesis's SDKs, and all else that a run notes beside its trace |
+//! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
+//! | `machine` | one kernel, with its jobs and the lines that they write |
+//! | `servers`, `driven`, `test_programs`, `client_machine` | what runs on the machine of a node, and on that of a client |
+//! | `warm_up`, `run`, `dump` | the boot before a run's first event, all machines of a run, and writing them out |
+//! | `binding` | the checks of a scenario before its first run |
+//! | `node`, `client`, `system` | all that, as the engine sees it |
+//!
+//! On other targets than Linux with glibc on x86-64, it accepts no file.
+
+#![warn(unreachable_pub)]
+
+cfg_select! {
+    all(target_os = "linux", target_env = "gnu", target_arch = "x86_64") => {
+        mod assertions;
+        mod binding;
+        mod client;
+        mod client_machine;
+        mod disk;
+        mod driven;
+        mod dump;
+        mod file;
+        mod machine;
+        mod node;
+        mod packets;
+        mod record;
+        mod run;
+        mod scenarios;
+        mod servers;
+        mod settings;
+        mod setup;
+        mod system;
+        mod test_programs;
+        mod warm_up;
+    }
+    _ => {}
+}
+
+/// Lets the command line take `--system FILE`.
+pub fn accept_system_files() {
+    #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+    squall_engine::system::binding::SYSTEM_FILE_READER.get_or_init(|| system::register);
+}

@@ -1,0 +1,282 @@
+//! One boot of a node or of a client: a kernel and its jobs. It does not know what a job is for. `output` has what
+//! becomes of the lines that they write.
+
+mod output;
+
+use crate::disk::IdealDisk;
+use crate::file::{Command, Names, Process, Readiness};
+use crate::setup::Setup;
+use output::{EventWorld, Job};
+use serde_json::{Value, json};
+use simulator::volume::VOLUME_BYTES_MAX;
+use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
+use squall_base::names::{DISTURBANCE, PROCESS};
+use squall_engine::machine::Identity;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::watchdog;
+use squall_files::{Controller, Device, FileError, Volume};
+use squall_hosting::linux;
+use squall_hosting::settings::{TASK_DELAYS, make_delays};
+use squall_linux::{Boot, End, JobEnd, JobId, Kernel, Reading};
+use squall_net::packet::Packet;
+use squall_net::sockets::Wiring;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+/// What a sync of an ideal disk takes, in nanoseconds. Without any time, a program that only syncs would stop the
+/// clock.
+const SYNC_NS: u64 = 100_000;
+
+pub(crate) const ALLOW_PTRACE: &str = ". With Docker, add --cap-add SYS_PTRACE --security-opt seccomp=unconfined";
+
+/// The world around a machine, during one event.
+pub(crate) trait Port {
+    fn read_clock(&mut self) -> Reading;
+    fn send(&mut self, to: Endpoint, packet: Packet);
+    fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value);
+    fn log(&mut self, job: &str, line: &str);
+    fn stream(&mut self) -> &mut Stream;
+
+    /// It is called only if the machine has no [`IdealDisk`].
+    fn serve_disk(&mut self, _controller: &mut Controller, _device: &Device) -> bool {
+        false
+    }
+
+    fn has_lost_power(&self) -> bool {
+        false
+    }
+
+    /// Adds a line to the story.
+    fn tell(&mut self, kind: &'static str, words: &str) {
+        self.trace(kind, &|| json!({ DISTURBANCE: words }));
+    }
+}
+
+/// What a job has done that its owner must deal with.
+pub(crate) enum Notice {
+    /// The client has written a line that may be a reply.
+    Reply(String),
+    Ended(JobId, JobEnd),
+}
+
+/// What the patterns of a machine's processes have found.
+#[derive(Default)]
+pub(crate) struct Seen {
+    pub is_leader: Option<bool>,
+    pub situations: Vec<&'static str>,
+}
+
+pub(crate) struct Machine {
+    pub me: Endpoint,
+    pub setup: Rc<Setup>,
+    pub kernel: Kernel,
+    pub volume: Volume,
+    pub seen: Seen,
+    /// Whether it has sent anything to another machine.
+    pub has_sent: bool,
+    jobs: BTreeMap<JobId, Job>,
+    ideal_disk: Option<IdealDisk>,
+    /// When the syncs of that disk end.
+    synced_at: Option<LocalTime>,
+}
+
+/// What a machine boots with.
+pub(crate) struct Start {
+    pub me: Endpoint,
+    pub boots: u32,
+    pub reading: Reading,
+    pub seed: u64,
+    pub volume: Volume,
+    /// Whether its disk is empty, and so needs the files of its commands.
+    pub is_new: bool,
+}
+
+impl Machine {
+    /// Boots a machine for these commands. It has an ideal disk and no faults until it is [exposed](Self::expose).
+    pub(crate) fn boot(setup: &Rc<Setup>, start: Start, commands: &[&Command]) -> Result<Self, Box<Failure>> {
+        let Start { me, boots, .. } = start;
+        let cluster = setup.cluster_at(me);
+        let number = match me {
+            Endpoint::Node(node) => node.0,
+            Endpoint::Client(client) => cluster.nodes() + client.0,
+        };
+        // Shrinking can make the seed the same for all machines, so the machine and its boot count too.
+        let index = u64::from(number) << 32 | u64::from(boots);
+        let mut disk = IdealDisk::new(
+            &start.volume,
+            setup.scenario.disk_model(),
+            Stream::new(start.seed, "server-disk", index),
+        );
+        if start.is_new {
+            put_files(&mut disk, commands, &setup.names_on(me));
+        }
+        let readable = commands.iter().flat_map(|command| command.readable.iter().cloned());
+        let boot = Boot {
+            node: number,
+            identity: linux::convert_identity(Identity::new(&cluster, me, boots, None)),
+            wiring: Wiring {
+                partial: Ratio::ZERO,
+                resets: Ratio::ZERO,
+                accept_errors: Ratio::ZERO,
+                ..setup.network.wire(me, &cluster)
+            },
+            reading: shift(start.reading, setup),
+            random: Stream::new(start.seed, "server-machine", index),
+            delays: make_delays(0, &setup.scenario),
+            volume: start.volume.clone(),
+            declared: readable.chain([setup.file.here.clone()]).collect(),
+            has_program: false,
+        };
+        let describe = |error: &std::io::Error| Box::new(linux::describe_unstarted(error, ALLOW_PTRACE));
+        let launcher = setup.launcher.as_ref().map_err(describe)?;
+        let mut kernel = Kernel::boot(boot, launcher).map_err(|error| describe(&error))?;
+        kernel.limit_computing(watchdog::limit());
+        Ok(Self {
+            me,
+            setup: Rc::clone(setup),
+            kernel,
+            volume: start.volume,
+            seen: Seen::default(),
+            has_sent: false,
+            jobs: BTreeMap::new(),
+            ideal_disk: Some(disk),
+            synced_at: None,
+        })
+    }
+
+    /// Makes all that a node has written durable, as it would be some time after a real start.
+    pub(crate) fn settle(&mut self, now: LocalTime) {
+        self.end_ideal_syncs(now);
+        if let Some(disk) = &mut self.ideal_disk {
+            disk.sync_all();
+        }
+    }
+
+    /// Gives a node the simulator's disk, and the scenario's faults of sockets and threads.
+    pub(crate) fn expose(&mut self) {
+        self.ideal_disk = None;
+        let cluster = self.setup.cluster_at(self.me);
+        let delays = make_delays(cluster.number(TASK_DELAYS.name), cluster.scenario);
+        self.kernel.rewire(self.setup.network.wire(self.me, &cluster), delays);
+    }
+
+    /// Starts a job. One for a `process` has patterns, and one that `has_input` writes replies.
+    pub(crate) fn start(&mut self, id: JobId, name: &'static str, command: squall_linux::Command, process: Option<&'static Process>) {
+        let is_ready = process.is_none_or(|process| matches!(process.ready, Readiness::AtOnce));
+        self.jobs.insert(id, Job::new(name, process, command.has_input, is_ready));
+        let launcher = self.setup.launcher.as_ref().expect("this machine has booted");
+        if let Err(error) = self.kernel.start_job(id, command, launcher) {
+            self.setup.record().halt(linux::describe_unstarted(&error, ALLOW_PTRACE));
+        }
+    }
+
+    pub(crate) fn is_running(&self, id: JobId) -> bool {
+        self.jobs.contains_key(&id)
+    }
+
+    pub(crate) fn is_ready(&self, id: JobId) -> bool {
+        self.jobs.get(&id).is_some_and(|job| job.is_ready)
+    }
+
+    pub(crate) fn kill(&mut self, id: JobId, port: &mut dyn Port) {
+        let (kernel, mut world) = self.split(port);
+        kernel.kill_job(id, &mut world);
+        self.jobs.remove(&id);
+    }
+
+    pub(crate) fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>, now: LocalTime) {
+        self.kernel.end_sync(token, result, now);
+    }
+
+    fn end_ideal_syncs(&mut self, now: LocalTime) {
+        self.synced_at = None;
+        for token in self.ideal_disk.iter_mut().flat_map(IdealDisk::end_syncs) {
+            self.kernel.end_sync(token, Ok(()), now);
+        }
+    }
+
+    /// Returns its own clock, which began before the run's.
+    pub(crate) fn now(&self, port: &mut dyn Port) -> LocalTime {
+        shift(port.read_clock(), &self.setup).local
+    }
+
+    /// Returns when it next has something to do, or when its owner has at `also`. Unlike `also`, the result is on the
+    /// clock of its port.
+    pub(crate) fn find_deadline(&self, also: Option<LocalTime>) -> Option<LocalTime> {
+        let next = [self.kernel.deadline(), self.synced_at, also].into_iter().flatten().min()?;
+        Some(self.to_port_time(next))
+    }
+
+    pub(crate) fn to_port_time(&self, own: LocalTime) -> LocalTime {
+        LocalTime(own.0.saturating_sub(self.setup.head_start.get()))
+    }
+
+    /// Runs its jobs for one event.
+    pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, port: &mut dyn Port) -> Vec<Notice> {
+        let reading = shift(port.read_clock(), &self.setup);
+        if self.synced_at.is_some_and(|at| at <= reading.local) {
+            self.end_ideal_syncs(reading.local);
+        }
+        let (kernel, mut world) = self.split(port);
+        let end = kernel.run(reading, packet, &mut world).err();
+        let notices = world.notices;
+        // After a cut of the power, a call fails only because the disk is gone.
+        if port.has_lost_power() {
+            return Vec::new();
+        }
+        if let Some(end) = end {
+            self.setup.record().halt(self.describe_end(end));
+        }
+        if let Some(disk) = &self.ideal_disk {
+            if disk.has_syncs() {
+                self.synced_at.get_or_insert(LocalTime(reading.local.0 + SYNC_NS));
+            }
+            if disk.held_bytes > VOLUME_BYTES_MAX {
+                let advice = "its files take more than 2 GiB. Have it write less";
+                let failure = linux::describe_refusal(&self.me.to_string(), "memory", advice);
+                self.setup.record().halt(failure);
+            }
+        }
+        notices
+    }
+
+    fn split<'a>(&'a mut self, port: &'a mut dyn Port) -> (&'a mut Kernel, EventWorld<'a>) {
+        let world = EventWorld {
+            port,
+            me: self.me,
+            setup: &self.setup,
+            jobs: &mut self.jobs,
+            seen: &mut self.seen,
+            has_sent: &mut self.has_sent,
+            ideal_disk: self.ideal_disk.as_mut(),
+            notices: Vec::new(),
+        };
+        (&mut self.kernel, world)
+    }
+
+    fn describe_end(&self, end: End) -> Failure {
+        match end {
+            End::Refused(call, advice) => linux::describe_refusal(&self.me.to_string(), call, &advice),
+            End::Stuck(name) => {
+                let message = format!("{name} on {} has {}", self.me, linux::describe_computing());
+                Failure::new(FailureKind::Liveness, PROCESS, watchdog::TIMEOUT, message)
+            }
+            _ => unreachable!("a kernel outlives its jobs"),
+        }
+    }
+}
+
+fn shift(reading: Reading, setup: &Setup) -> Reading {
+    Reading {
+        local: LocalTime(reading.local.0 + setup.head_start.get()),
+        ..reading
+    }
+}
+
+fn put_files(disk: &mut IdealDisk, commands: &[&Command], names: &Names<'_>) {
+    for (path, text) in commands.iter().flat_map(|command| &command.files) {
+        let put = disk.put_file(path, &names.fill(text));
+        put.expect("the paths were checked when the system file was read");
+    }
+    disk.sync_all();
+}

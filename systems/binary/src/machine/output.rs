@@ -1,0 +1,194 @@
+//! The world as a machine's kernel sees it. Most of that is what becomes of the lines that its jobs write.
+
+use super::{Notice, Port, Seen};
+use crate::assertions::{self, Line, Outcome};
+use crate::disk::IdealDisk;
+use crate::file::{Process, Readiness};
+use crate::setup::Setup;
+use regex_lite::Regex;
+use serde_json::{Value, json};
+use simulator::{Endpoint, Stream};
+use squall_base::plain;
+use squall_engine::real_files;
+use squall_engine::system::binding;
+use squall_files::{Controller, Device};
+use squall_linux::{Channel, JobEnd, JobId, World};
+use squall_net::packet::Packet;
+use std::collections::BTreeMap;
+use std::io::Write;
+
+/// Beyond this, a line is taken without waiting for its end. A reply may hold a whole set.
+const LINE_BYTES_MAX: usize = 8 << 20;
+/// How much of a line is logged, and searched for patterns.
+const LOGGED_BYTES_MAX: usize = 4 << 10;
+/// How much of one machine's log goes into a trace.
+const TRACED_BYTES_MAX: usize = 16 << 20;
+
+pub(super) struct Job {
+    name: &'static str,
+    process: Option<&'static Process>,
+    writes_replies: bool,
+    pub is_ready: bool,
+    /// For each channel, what it has written after its last line feed.
+    unfinished: [Vec<u8>; 3],
+}
+
+impl Job {
+    pub(super) fn new(name: &'static str, process: Option<&'static Process>, writes_replies: bool, is_ready: bool) -> Self {
+        Self {
+            name,
+            process,
+            writes_replies,
+            is_ready,
+            unfinished: Default::default(),
+        }
+    }
+}
+
+/// It lasts for one event.
+pub(super) struct EventWorld<'a> {
+    pub port: &'a mut dyn Port,
+    pub me: Endpoint,
+    pub setup: &'a Setup,
+    pub jobs: &'a mut BTreeMap<JobId, Job>,
+    pub seen: &'a mut Seen,
+    pub has_sent: &'a mut bool,
+    pub ideal_disk: Option<&'a mut IdealDisk>,
+    pub notices: Vec<Notice>,
+}
+
+impl EventWorld<'_> {
+    fn job(&mut self, id: JobId) -> &mut Job {
+        self.jobs.get_mut(&id).expect("only a running job does anything")
+    }
+
+    fn take_line(&mut self, id: JobId, channel: Channel, bytes: &[u8]) {
+        let line = String::from_utf8_lossy(bytes);
+        let line = line.trim_end();
+        if channel == Channel::Assertions {
+            self.take_sdk_line(id, line);
+        } else if channel == Channel::Output && self.job(id).writes_replies && line.trim_start().starts_with('{') {
+            self.notices.push(Notice::Reply(line.to_owned()));
+        } else if !line.is_empty() {
+            // Loggers colour their lines even if they go to a file.
+            let plain = anstream::adapter::strip_str(&line[..line.floor_char_boundary(LOGGED_BYTES_MAX)]);
+            self.take_log_line(id, &plain.to_string());
+        }
+    }
+
+    fn take_log_line(&mut self, id: JobId, line: &str) {
+        let Job { name, process, .. } = *self.job(id);
+        self.log(name, line);
+        let Some(process) = process else { return };
+        let matches = |pattern: &Regex| pattern.is_match(line);
+        let job = self.job(id);
+        job.is_ready = job.is_ready || matches!(&process.ready, Readiness::Prints(pattern) if matches(pattern));
+        if process.leader.as_ref().is_some_and(matches) {
+            self.seen.is_leader = Some(true);
+        } else if process.follower.as_ref().is_some_and(matches) {
+            self.seen.is_leader = Some(false);
+        }
+        let reached = process.situations.iter().filter(|(_, pattern)| matches(pattern));
+        self.seen.situations.extend(reached.map(|(situation, _)| situation.name));
+    }
+
+    fn log(&mut self, job: &str, line: &str) {
+        let time = simulator::Duration(self.port.read_clock().local.0);
+        // The warm-up has a time of its own, which also begins at 0.
+        let clock = if self.setup.head_start.get() == 0 { "boot+" } else { "t=" };
+        let kept = format!("{clock}{time} {job}: {line}");
+        if self.setup.prints {
+            // A closed standard error is no fault of the node.
+            _ = std::io::stderr().write_all(format!("{} {}\n", self.me, plain::line(&kept)).as_bytes());
+        }
+        let mut record = self.setup.record();
+        let log = record.logs.entry(self.me).or_default();
+        log.add(kept);
+        if log.all_bytes <= TRACED_BYTES_MAX {
+            self.port.log(job, line);
+        }
+    }
+
+    fn take_sdk_line(&mut self, id: JobId, line: &str) {
+        let name = self.job(id).name;
+        match assertions::read(line) {
+            Line::Assertion(assertion) => {
+                // As a line of the log, it can match the pattern of a situation, for which a fault can wait.
+                if assertion.outcome == Outcome::Reached {
+                    self.take_log_line(id, &format!("reached: {}", assertion.id));
+                }
+                self.setup.record().note_assertion(assertion, name, self.me);
+            }
+            Line::SetupComplete => self.job(id).is_ready = true,
+            Line::Event(event, details) => self.port.trace("event", &|| json!({ "name": event, "details": details })),
+            Line::Ignored => {}
+        }
+    }
+}
+
+impl World for EventWorld<'_> {
+    fn send(&mut self, to: Endpoint, packet: Packet) {
+        *self.has_sent = true;
+        self.port.send(to, packet);
+    }
+
+    fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value) {
+        self.port.trace(kind, fields);
+    }
+
+    fn stream(&mut self) -> &mut Stream {
+        self.port.stream()
+    }
+
+    fn serve_disk(&mut self, controller: &mut Controller, device: &Device) -> bool {
+        match &mut self.ideal_disk {
+            Some(disk) => controller.serve_on(device, *disk),
+            None => self.port.serve_disk(controller, device),
+        }
+    }
+
+    fn has_lost_power(&self) -> bool {
+        self.port.has_lost_power()
+    }
+
+    fn note_real_file(&mut self, path: &str, is_declared: bool) {
+        real_files::note(path, is_declared);
+        if !is_declared {
+            binding::warn_once(&format!(
+                "a process has read the real file {}, so runs may differ on another machine. Put it beside the \
+                 system file, or into `files`",
+                plain::line(path)
+            ));
+        }
+    }
+
+    fn take_output(&mut self, id: JobId, channel: Channel, bytes: &[u8]) -> bool {
+        let situations_before = self.seen.situations.len();
+        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+            let unfinished = &mut self.job(id).unfinished[channel as usize];
+            unfinished.extend(part);
+            if part.ends_with(b"\n") || unfinished.len() > LINE_BYTES_MAX {
+                let line = std::mem::take(unfinished);
+                self.take_line(id, channel, &line);
+            }
+        }
+        self.seen.situations.len() > situations_before
+    }
+
+    fn note_listening(&mut self, id: JobId) {
+        let job = self.job(id);
+        job.is_ready |= job.process.is_some_and(|process| matches!(process.ready, Readiness::Listens));
+    }
+
+    fn end_job(&mut self, id: JobId, end: JobEnd) {
+        for channel in [Channel::Output, Channel::Errors, Channel::Assertions] {
+            let line = std::mem::take(&mut self.job(id).unfinished[channel as usize]);
+            self.take_line(id, channel, &line);
+        }
+        if self.job(id).process.is_some_and(|process| process.leader.is_some()) {
+            self.seen.is_leader = None;
+        }
+        self.jobs.remove(&id);
+        self.notices.push(Notice::Ended(id, end));
+    }
+}

@@ -1,0 +1,169 @@
+//! A node as the simulator's process. It passes each event on to the node's machine.
+
+use crate::dump;
+use crate::machine::{Port, Start};
+use crate::run::Run;
+use crate::servers::Servers;
+use send_wrapper::SendWrapper;
+use serde_json::Value;
+use simulator::Endpoint;
+use simulator::trace::LogLevel;
+use squall_engine::prelude::*;
+use squall_files::{Controller, Device, FileError};
+use squall_hosting::{linux, network, to_file_error};
+use squall_linux::Reading;
+use squall_net::packet::Packet;
+use std::cell::RefCell;
+use std::rc::Rc;
+
+/// A run stays on one thread, but the engine's types do not say so.
+pub(crate) type SharedRun = SendWrapper<Rc<Run>>;
+
+pub(crate) struct Node {
+    pub run: Rc<Run>,
+    id: NodeId,
+}
+
+type Ctx<'a> = Context<'a, Node>;
+
+impl Process for Node {
+    type Config = SharedRun;
+    type Message = Packet;
+    type Request = Packet;
+    type Response = Packet;
+
+    // The engine asks for this of a system with clients of its own.
+    const POLLS_TIMER: bool = true;
+
+    fn boot(run: &SharedRun, _: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
+        let node = Self {
+            run: Rc::clone(run),
+            id: ctx.id(),
+        };
+        let volume = &run.volumes[node.id.index()];
+        // The first power cut may come before the node's first use of the simulator's disk.
+        drop(ctx.mount(|| volume.share()));
+        if ctx.boots() > 1 {
+            node.restart(ctx);
+        } else if run.note_first_boot(ctx.now()) {
+            run.warm_up(ctx.random());
+        }
+        ctx.set_timer(Some(ctx.now()));
+        node
+    }
+
+    fn on_message(&mut self, from: NodeId, packet: Packet, ctx: &mut Ctx<'_>) {
+        self.advance(Some((from.into(), packet)), ctx);
+    }
+
+    fn on_request(&mut self, from: ClientId, packet: Packet, ctx: &mut Ctx<'_>) {
+        self.advance(Some((from.into(), packet)), ctx);
+    }
+
+    fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
+        self.advance(None, ctx);
+    }
+
+    fn on_sync(&mut self, token: SyncToken, ctx: &mut Ctx<'_>) {
+        self.end_sync(token, Ok(()), ctx);
+    }
+
+    fn on_sync_failed(&mut self, token: SyncToken, error: DiskError, ctx: &mut Ctx<'_>) {
+        self.end_sync(token, Err(to_file_error(error)), ctx);
+    }
+
+    fn is_primary(&self) -> bool {
+        self.find_is_leader() == Some(true)
+    }
+}
+
+impl Node {
+    /// Returns its processes. There are none if they could not be started.
+    pub(crate) fn servers(&self) -> &RefCell<Option<Servers>> {
+        &self.run.nodes[self.id.index()]
+    }
+
+    pub(crate) fn find_is_leader(&self) -> Option<bool> {
+        self.servers().borrow().as_ref()?.machine.seen.is_leader
+    }
+
+    fn restart(&self, ctx: &mut Ctx<'_>) {
+        let setup = &self.run.setup;
+        let start = Start {
+            me: self.id.into(),
+            boots: ctx.boots(),
+            reading: linux::read_clock(ctx),
+            seed: ctx.random(),
+            volume: self.run.volumes[self.id.index()].clone(),
+            is_new: ctx.wiped(),
+        };
+        match Servers::boot(setup, self.id, start) {
+            Ok(mut servers) => {
+                servers.machine.expose();
+                self.servers().replace(Some(servers));
+            }
+            Err(failure) => setup.record().halt(*failure),
+        }
+        let is_killed = false;
+        setup.network.boot(is_killed, ctx);
+    }
+
+    fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>, ctx: &mut Ctx<'_>) {
+        if let Some(servers) = &mut *self.servers().borrow_mut() {
+            servers.machine.end_sync(token, result, ctx.now());
+        }
+        self.advance(None, ctx);
+    }
+
+    fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
+        dump::write_if_due(&self.run);
+        self.run.stop_if_halted();
+        if let Some(servers) = &mut *self.servers().borrow_mut() {
+            servers.advance(packet, &mut NodePort(ctx));
+            ctx.set_timer(servers.find_deadline());
+        }
+        dump::write_if_due(&self.run);
+        self.run.stop_if_halted();
+    }
+}
+
+impl Drop for Node {
+    /// The simulator crashes a node by dropping it.
+    fn drop(&mut self) {
+        if let Some(servers) = self.servers().take() {
+            self.run.setup.network.crash(self.id, servers.machine.kernel.sockets());
+        }
+    }
+}
+
+struct NodePort<'a, 'c>(&'a mut Ctx<'c>);
+
+impl Port for NodePort<'_, '_> {
+    fn read_clock(&mut self) -> Reading {
+        linux::read_clock(self.0)
+    }
+
+    fn send(&mut self, to: Endpoint, packet: Packet) {
+        network::send(to, packet, self.0);
+    }
+
+    fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value) {
+        self.0.trace(kind, fields);
+    }
+
+    fn log(&mut self, job: &str, line: &str) {
+        self.0.log(LogLevel::Info, job, line);
+    }
+
+    fn stream(&mut self) -> &mut Stream {
+        self.0.stream()
+    }
+
+    fn serve_disk(&mut self, controller: &mut Controller, device: &Device) -> bool {
+        controller.serve(device, self.0)
+    }
+
+    fn has_lost_power(&self) -> bool {
+        self.0.has_lost_power()
+    }
+}

@@ -1,0 +1,341 @@
+//! Makes one of the engine's systems of a system file.
+
+use crate::client::Client;
+use crate::driven::describe_unserved;
+use crate::file::{self, File};
+use crate::node::{Node, SharedRun};
+use crate::record::{ASSERTION, KEEPS_RUNNING, TEST};
+use crate::run::Run;
+use crate::scenarios::{self, Catalogue};
+use crate::{binding, dump, settings};
+use send_wrapper::SendWrapper;
+use simulator::{ClientOf, Endpoint, Exposure};
+use squall_engine::account::NOT_EXERCISED;
+use squall_engine::prelude::*;
+use squall_engine::run::Steering;
+use squall_engine::run::sandbox::{Job, JobResult, Sandbox};
+use squall_engine::scenario::{self, Scenario};
+use squall_engine::system::hooks::{HostHooks, Origin, SystemFile};
+use squall_engine::system::own_client::OwnClient;
+use squall_engine::system::own_workload::OwnWorkload;
+use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL, RECOVERS};
+use squall_engine::{Registered, panics, system};
+use squall_hosting::{add_lines, network};
+use squall_net::packet::{Body, KINDS, Packet};
+use squall_program::driven;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+use std::rc::Rc;
+use std::sync::Arc;
+
+/// About how many runs a default sweep makes. For a small cluster that takes minutes.
+const RUNS: u64 = 100;
+/// Real servers wait long before they reconnect. A run ends as soon as they have, so a generous limit costs nothing.
+const CATCH_UP: Duration = Duration::from_millis(30_000);
+/// How many of each process's last lines the failure of a stalled cluster shows.
+const LAST_LINES: usize = 3;
+
+const CAUSES: &str = "\
+the usual causes:
+  a real file that has changed between the runs, or a folder that a process lists, such as {here}
+  `rdrand`, in a program that does not ask `cpuid` first or on a machine that lacks `cpuid_fault`
+  an order of addresses, if a container forbids the call `personality`";
+
+struct Described {
+    file: &'static File,
+    for_commands: &'static SystemFile,
+    catalogue: Catalogue,
+    /// The host names, each with a node that has it.
+    names: &'static [(String, Endpoint)],
+    settings: &'static [Setting],
+    situations: &'static [Sometimes],
+}
+
+/// Reads a system file and registers its system.
+pub(crate) fn register(path: &str, text: &str) -> Result<(), String> {
+    let file: &'static File = Box::leak(Box::new(file::read(path, text)?));
+    if system::find(&file.name).is_ok() {
+        let what = format!("Squall has a system \"{}\" of its own", file.name);
+        return Err(file.locate("name", what, "choose another name"));
+    }
+    let mut catalogue = scenarios::fit(file);
+    let defaults = scenarios::list_defaults(file).into_iter();
+    let for_commands = Box::leak(Box::new(SystemFile {
+        path: path.to_owned(),
+        defaults: defaults.map(|(path, value)| (path, value.to_string())).collect(),
+        runs: RUNS,
+        left_out: std::mem::take(&mut catalogue.left_out),
+    }));
+    let mut situations: Vec<Sometimes> = Vec::new();
+    for (situation, _) in file.processes.iter().flat_map(|process| &process.situations) {
+        if situations.iter().all(|known| known.name != situation.name) {
+            situations.push(*situation);
+        }
+    }
+    let described = Described {
+        file,
+        for_commands,
+        catalogue,
+        names: list_host_names(file).leak(),
+        settings: settings::list().leak(),
+        situations: situations.leak(),
+    };
+    let known = &Registered::in_sandbox(described, &OnThisThread).info().known;
+    let empty = format!("schema = \"{}\"\nname = \"defaults\"\n", scenario::SCHEMA);
+    let checked = scenario::parse(path, &empty, &for_commands.defaults, known);
+    checked.map(drop).map_err(|error| error.move_to(path, text).to_string())
+}
+
+fn list_host_names(file: &File) -> Vec<(String, Endpoint)> {
+    // The first name of a machine is the one that messages use.
+    let mut names: Vec<_> = (0..file.nodes).map(NodeId).map(|node| (node.to_string(), node.into())).collect();
+    for process in &file.processes {
+        names.extend(process.nodes.iter().map(|node| (process.name.clone(), Endpoint::from(*node))));
+    }
+    names
+}
+
+impl System for Described {
+    type Process = Node;
+
+    fn name(&self) -> &'static str {
+        &self.file.name
+    }
+
+    fn about(&self) -> &'static str {
+        &self.file.about
+    }
+
+    fn models(&self) -> &'static [Model] {
+        &[Model::Kv]
+    }
+
+    fn shape(&self) -> SystemShape {
+        let shape = SystemShape::default().nodes([self.file.nodes]);
+        if self.file.client.is_some() { shape } else { shape.without_clients() }
+    }
+
+    /// Makes the state that all nodes of a run share. `boot_all` calls this once, and gives each a clone.
+    fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> SharedRun {
+        let run = Rc::new(Run::new(self.file, self.names, cluster));
+        dump::follow(&run);
+        SendWrapper::new(run)
+    }
+
+    /// Only tells the engine whether a client takes an operation. The packet is never sent.
+    fn request(&self, operation: Operation, _: Attempt) -> Option<Packet> {
+        let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
+        driven::to_body(&operation).map(|_| Packet {
+            body: Body::Unreachable { from: nowhere, to: nowhere },
+            describe: |_| None,
+        })
+    }
+
+    /// Only a client's own process reads packets, so this answers no operation.
+    fn answer(&self, _: Packet) -> Answer {
+        Answer::new(0, Reply::Unknown)
+    }
+
+    fn is_idempotent(&self, _: &Operation) -> bool {
+        false
+    }
+
+    fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
+        self.catalogue.fitted.clone()
+    }
+
+    /// Those of the generic scenarios were measured on state machines.
+    fn shares(&self) -> &'static [(&'static str, u32)] {
+        &[]
+    }
+
+    fn message_kinds(&self) -> &'static [&'static str] {
+        &KINDS
+    }
+
+    fn settings(&self) -> &'static [Setting] {
+        self.settings
+    }
+
+    /// The nodes may run different programs, so none can be lost for good.
+    fn assumptions(&self, cluster: &Cluster<'_>) -> Assumptions {
+        Assumptions::usual(cluster.scenario)
+            .claim_recovery(settings::is_durable(cluster.scenario))
+            .survive_directory_sync()
+            .lose_at_most(0, (0..cluster.nodes()).map(NodeId))
+    }
+
+    fn status(&self, node: &Node) -> Option<NodeStatus> {
+        node.find_is_leader().map(|is_leader| NodeStatus {
+            word: if is_leader { "leader" } else { "follower" },
+            epoch: 0,
+            is_primary: Some(is_leader),
+        })
+    }
+
+    fn sometimes(&self) -> &'static [Sometimes] {
+        self.situations
+    }
+
+    fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
+        if let Some(servers) = &mut *node.servers().borrow_mut() {
+            for name in servers.machine.seen.situations.drain(..) {
+                tell.sometimes(name);
+            }
+        }
+        Ok(())
+    }
+
+    fn properties(&self) -> Vec<OwnProperty<Node>> {
+        let all = [
+            (KEEPS_RUNNING, "a process exits only after an error of its disk, or if it is supervised"),
+            (ASSERTION, "no assertion of an Antithesis SDK fails"),
+            (TEST, "each test program exits with 0, in time"),
+        ];
+        let all = all.map(|(name, about)| OwnProperty::with(name, about, move |_| Unbroken(name)));
+        all.into()
+    }
+
+    /// A pattern may miss a change of roles, so only the clients tell whether the cluster works.
+    fn is_led(&self, _: &Survivors<'_, Node>) -> bool {
+        true
+    }
+
+    fn obstacle(&self, survivors: &Survivors<'_, Node>) -> Option<Obstacle> {
+        let (_, node) = survivors.up().next()?;
+        let test = node.run.clients[0].borrow().as_ref()?.tests.find_unfinished()?;
+        Some(Obstacle {
+            place: "test",
+            sentence: format!("the test {} has not ended", test.name),
+            is_late: true,
+        })
+    }
+
+    fn waits_until(&self, node: &Node) -> Option<LocalTime> {
+        let servers = node.servers().borrow();
+        let machine = &servers.as_ref()?.machine;
+        Some(machine.to_port_time(machine.kernel.stalled_until()?))
+    }
+
+    fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
+        let scenario = cluster.scenario;
+        let is_first_edition = false;
+        let of_clients = CATCH_UP + network::catch_up(scenario, is_first_edition) + driven::find_wait(scenario);
+        // The tests have a deadline of their own.
+        let of_tests = if self.file.tests.is_empty() { 0 } else { scenario.time.settle_ns };
+        of_clients.max(Duration(of_tests))
+    }
+
+    fn host_hooks(&self) -> &impl HostHooks<Node> {
+        self
+    }
+}
+
+impl HostHooks<Node> for Described {
+    fn system_file(&self) -> Option<&'static SystemFile> {
+        Some(self.for_commands)
+    }
+
+    fn bind(&self, scenario: &mut Scenario, origin: Origin) -> Result<Option<String>, String> {
+        binding::bind(self.file, self.names, scenario, origin)
+    }
+
+    fn runs_by_default(&self, scenario: &Scenario) -> bool {
+        settings::is_durable(scenario) || !self.catalogue.restarting.contains(&scenario.name.as_str())
+    }
+
+    fn boot_all(&self, cluster: &Cluster<'_>) -> Option<Vec<SharedRun>> {
+        Some(vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()])
+    }
+
+    fn own_workload(&self, scenario: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
+        self.file.client.as_ref().and(driven::find_workload(scenario).ok())
+    }
+
+    fn own_client<C: ClientOf<Node>>(&self, nodes: &[SharedRun], id: ClientId) -> Option<Box<dyn OwnClient<C>>> {
+        Some(Box::new(Client::new(nodes.first()?.clone(), id)))
+    }
+
+    fn count_activity(&self, run: &SharedRun, counts: &mut Exposure) {
+        run.setup.record().count_assertions(counts);
+    }
+
+    fn explain_failure(&self, id: NodeId, node: &Node, failure: &mut Failure) -> bool {
+        if failure.property == LINE_PROTOCOL {
+            failure.kind = FailureKind::Inconclusive;
+            failure.details = "That is a mistake of the [client], and says nothing about the servers.".to_owned();
+            return true;
+        }
+        let record = node.run.setup.record();
+        if failure.property == RECOVERS && self.file.client.is_some() && !record.has_served {
+            *failure = describe_unserved(&record.client_error);
+        }
+        let is_stalled = failure.kind == FailureKind::Liveness || failure.signature == "not-exercised/client";
+        if let Some(servers) = &*node.servers().borrow()
+            && (is_stalled || failure.property == KEEPS_RUNNING && failure.node == Some(id.0.into()))
+        {
+            for (name, words) in servers.list_last_words().filter(|_| is_stalled) {
+                let lines: Vec<String> = words.lines().map(|line| squall_base::plain::line(line).into()).collect();
+                let last = &lines[lines.len().saturating_sub(LAST_LINES)..];
+                add_lines(&mut failure.details, &format!("{name} on {id} last printed"), last);
+            }
+            let gaps = servers.machine.kernel.describe_gaps();
+            add_lines(&mut failure.details, &format!("What may have troubled {id}"), &gaps);
+        }
+        false
+    }
+
+    fn nondeterminism_causes(&self) -> Option<&'static str> {
+        Some(CAUSES)
+    }
+}
+
+/// The property of this name, whose violations the machines put into the run's record.
+#[derive(Clone)]
+struct Unbroken(&'static str);
+
+impl Property<Node> for Unbroken {
+    fn judge(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
+        // While all nodes are down, a violation waits for the first that comes back.
+        let Some((_, node)) = moment.up().next() else { return Ok(()) };
+        node.run.setup.record().broken.remove(self.0).map_or(Ok(()), Err)
+    }
+
+    /// A pass must rest on something.
+    fn at_rest(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
+        self.judge(moment)?;
+        let Some((_, node)) = moment.up().next() else { return Ok(()) };
+        let has_checked = {
+            let record = node.run.setup.record();
+            record.has_served || record.has_checked || !record.broken.is_empty()
+        };
+        if !has_checked {
+            let message = "the servers got ready and kept running, but nothing was checked. Add a [client], or a \
+                           [[test]] of the phase \"faults\" or \"end\"";
+            panics::raise(Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "nothing", message.to_owned()));
+        }
+        Ok(())
+    }
+}
+
+/// The processes of a run are its own already, so it needs no other place. But its nodes cannot be copied or debugged
+/// like those of a state machine, which the engine knows by there being a sandbox.
+struct OnThisThread;
+
+impl Sandbox for OnThisThread {
+    fn execute(&self, job: &Job<'_>, steering: Steering<'_>) -> JobResult {
+        (job.run)(steering)
+    }
+
+    fn take_process(&self) {}
+
+    fn stay_in_process(&self) {}
+
+    fn find_dumper(&self) -> Option<fn(&Path)> {
+        Some(dump::request)
+    }
+
+    fn run_test(&self, test: &dyn Fn() -> Result<(), String>) -> Result<(), String> {
+        test()
+    }
+}

@@ -1,0 +1,53 @@
+//! What the systems that run other people's programs have in common. It is no stable interface.
+//!
+//! `squall-net` and `squall-linux` know nothing of scenarios and verdicts. This crate joins them to the engine, for
+//! `squall-binary`, `squall-program` and `squall-tokio`.
+//!
+//! | module | what it owns |
+//! |---|---|
+//! | [`settings`] | the keys of `[system]` for sockets and threads |
+//! | [`scenarios`] | the built-in scenarios that use them |
+//! | [`network`] | how a run's machines are connected, and what a crash does to their connections |
+//! | [`stalls`] | late requests of a client that uses sockets |
+//! | [`programs`] | finding a real program, and what it must be able to read |
+//! | `linux` | booting a kernel, and what its end means for a run. Only on Linux with glibc on x86-64 |
+
+#![warn(unreachable_pub)]
+
+#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+pub mod linux;
+pub mod network;
+pub mod programs;
+pub mod scenarios;
+pub mod settings;
+pub mod stalls;
+
+use simulator::{DiskError, Duration, LocalTime};
+use squall_files::FileError;
+
+/// How long a supervisor waits before it restarts a process that has stopped.
+pub const RESTART_AFTER: Duration = Duration::from_millis(200);
+/// A process may stop for this long after an error of its disk.
+const GRACE: Duration = Duration::from_millis(1_000);
+
+/// Returns whether a disk has just failed. Stopping is the right answer to that, by a panic too.
+pub fn is_recent(failed_at: Option<LocalTime>, now: LocalTime) -> bool {
+    failed_at.is_some_and(|at| now.0.abs_diff(at.0) <= GRACE.0)
+}
+
+/// Returns what a program is told of a sync that has failed.
+pub fn to_file_error(error: DiskError) -> FileError {
+    if error == DiskError::NoSpace {
+        FileError::NoSpace
+    } else {
+        FileError::Io
+    }
+}
+
+/// Adds a heading with indented lines to the details of a failure, unless there are none.
+pub fn add_lines(details: &mut String, heading: &str, lines: &[String]) {
+    if !lines.is_empty() {
+        let gap = if details.is_empty() { "" } else { "\n" };
+        *details += &format!("{gap}{heading}:\n  {}", lines.join("\n  "));
+    }
+}

@@ -1,0 +1,105 @@
+//! Between a kernel and a run: what the kernel boots with, and the failures that its ends stand for.
+
+use simulator::{Context, Process};
+use squall_base::names::UNSUPPORTED;
+use squall_base::plain;
+use squall_engine::machine;
+use squall_engine::panics::PANIC;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_linux::{End, Gap, Identity, MEMORY_BYTES, Panic, Reading};
+
+/// Returns whether the user wants each system call in the trace.
+pub fn traces_calls() -> bool {
+    std::env::var_os("SQUALL_CALLS").is_some_and(|value| value == "all")
+}
+
+/// Returns the kernel's form of an identity.
+pub fn convert_identity(identity: machine::Identity) -> Identity {
+    Identity {
+        epoch: identity.epoch,
+        uptime: identity.uptime,
+        process_id: identity.process_id,
+        host_name: identity.host_name,
+        cores: identity.cores,
+        memory_bytes: MEMORY_BYTES,
+    }
+}
+
+/// Reads a node's clock for its kernel.
+pub fn read_clock<P: Process>(ctx: &mut Context<'_, P>) -> Reading {
+    Reading {
+        local: ctx.now(),
+        stepped: ctx.watch_clock_steps(),
+    }
+}
+
+fn unsupported(what: &str, message: String) -> Failure {
+    Failure::new(FailureKind::Inconclusive, UNSUPPORTED, what, message)
+}
+
+/// Returns the end of a run for which no process could be started. `remedy` follows "Allow them".
+pub fn describe_unstarted(error: &std::io::Error, remedy: &str) -> Failure {
+    let message = format!(
+        "no process could be started for a node: {error}. That needs `ptrace` and seccomp, which some containers \
+         forbid, and which do not work under a debugger that follows forks. Allow them{remedy}"
+    );
+    unsupported("ptrace", message)
+}
+
+/// Returns the end of a run in which the machine `name` has made a call that cannot be simulated.
+pub fn describe_refusal(name: &str, call: &str, advice: &str) -> Failure {
+    let advice = plain::line(advice);
+    match call {
+        // These are no system calls.
+        "memory" | "reading" => unsupported(call, format!("{name} was stopped: {advice}")),
+        _ => unsupported(call, format!("{name}'s call of `{call}` was refused: {advice}")),
+    }
+}
+
+/// Returns the failure of a panic, with the lines that name the gaps which its node has met.
+pub fn describe_panic(Panic { message, place }: &Panic, gaps: &[String]) -> Failure {
+    let message = format!("the code under test panicked at {place}: {message}");
+    Failure {
+        details: gaps.join("\n"),
+        ..Failure::new(FailureKind::Panic, PANIC, place, message)
+    }
+}
+
+/// Returns what becomes of a program's end if a call has just failed for lack of support: no verdict.
+pub fn blame_gap(gap: &Gap, name: &str, how: &str, last_words: &str) -> Failure {
+    Failure {
+        details: quote_last_words(last_words),
+        ..unsupported(gap.call, format!("{name} has {how} right after {gap}"))
+    }
+}
+
+/// Returns a program's last lines under a heading, or nothing if there are none.
+pub fn quote_last_words(last_words: &str) -> String {
+    if last_words.is_empty() {
+        return String::new();
+    }
+    format!("it last printed:\n{}", plain::block(last_words))
+}
+
+/// Says how a process has ended, in words that follow its name.
+pub fn describe_exit(end: &End) -> String {
+    const SIGABRT: i32 = 6;
+    const SIGBUS: i32 = 7;
+    const SIGSEGV: i32 = 11;
+    match end {
+        End::Exited(code) => format!("exited with code {code}"),
+        End::Killed(SIGABRT) => "aborted".to_owned(),
+        End::Killed(SIGSEGV | SIGBUS) => "used an invalid address".to_owned(),
+        End::Killed(signal) => format!("was ended by signal {signal}"),
+        End::Returned(_) | End::Refused(..) | End::Stuck(_) => unreachable!("{end:?} is no exit"),
+    }
+}
+
+/// Says that a process is [stuck](End::Stuck), in words that follow its name.
+pub fn describe_computing() -> String {
+    format!(
+        "computed for {:?} of processor time without a system call, so it may loop for ever. If it is only slow, \
+         raise the limit (--stuck-after)",
+        squall_engine::watchdog::limit()
+    )
+}

@@ -1,0 +1,246 @@
+//! Any executable, on a simulated Linux of its own. Its messages are its standard input and output.
+
+use super::{Boot, Clocks, Ending, Guest, Host, OUTPUT_MAX, Output, Stop};
+use serde_json::Value;
+use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
+use squall_engine::{real_files, watchdog};
+use squall_files::{Controller, Device, FileError};
+use squall_hosting::linux::{self, describe_exit};
+use squall_hosting::programs::{self, SEARCH_PATHS};
+use squall_linux::{Channel, Command, End, JobEnd, JobId, Kernel, Launcher, Reading, World};
+use squall_net::addresses::Directory;
+use squall_net::packet::Packet;
+use squall_net::sockets::Wiring;
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+const JOB: JobId = 0;
+/// The most bytes that may wait for a program that does not read them.
+const INPUT_MAX: usize = 64 << 20;
+/// The options of Java that are followed by a list of folders and archives.
+const CLASS_PATHS: [&str; 3] = ["-cp", "-classpath", "--class-path"];
+
+/// What the nodes of one run start from. The first of them makes it.
+#[derive(Clone, Default)]
+pub(crate) struct Starter(Arc<OnceLock<io::Result<Launcher>>>);
+
+/// A command, and the real files and folders that it may read.
+pub(crate) struct Program {
+    command: Command,
+    declared: Vec<String>,
+}
+
+impl Program {
+    /// Finds the program. A node works on its own disk, so the real files among the arguments get absolute paths.
+    pub(crate) fn open(words: &[String]) -> Result<Self, String> {
+        let path = programs::locate(&words[0]).ok_or("there is no such program: build or install it")?;
+        if !programs::is_executable(&path) {
+            return Err("it is not executable: use `chmod +x`, or name its interpreter before it".to_owned());
+        }
+        let mut program = Self {
+            declared: programs::list_readable(&path),
+            command: Command {
+                words: Vec::new(),
+                variables: programs::list_usual_variables(&path),
+                has_input: true,
+            },
+        };
+        let first = program.declare(&path);
+        program.command.words.push(first);
+        for pair in words.windows(2) {
+            let word = if CLASS_PATHS.contains(&pair[0].as_str()) {
+                program.declare_all(&pair[1])
+            } else if Path::new(&pair[1]).is_file() {
+                program.declare(Path::new(&pair[1]))
+            } else {
+                pair[1].clone()
+            };
+            program.command.words.push(word);
+        }
+        for name in SEARCH_PATHS.into_iter().filter(|name| *name != "PATH") {
+            if let Ok(value) = std::env::var(name) {
+                let value = program.declare_all(&value);
+                program.command.variables.push((name.to_owned(), value));
+            }
+        }
+        Ok(program)
+    }
+
+    /// Makes a folder readable, or a file with all that lies beside it. Returns its absolute path.
+    fn declare(&mut self, path: &Path) -> String {
+        let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+        let folder = path
+            .parent()
+            .filter(|folder| !path.is_dir() && folder.parent().is_some());
+        self.declared
+            .push(folder.unwrap_or(&path).to_string_lossy().into_owned());
+        path.to_string_lossy().into_owned()
+    }
+
+    fn declare_all(&mut self, list: &str) -> String {
+        let paths = list.split(':').filter(|path| !path.is_empty());
+        let absolute: Vec<String> = paths.map(|path| self.declare(Path::new(path))).collect();
+        absolute.join(":")
+    }
+
+    pub(crate) fn start(&self, boot: Boot) -> Box<dyn Guest> {
+        Box::new(Native {
+            kernel: None,
+            unstarted: Some((boot, self.command.clone(), self.declared.clone())),
+            input: Vec::new(),
+            clocks: Clocks::default(),
+        })
+    }
+}
+
+struct Native {
+    /// It boots in the first event, which tells it the time.
+    kernel: Option<Kernel>,
+    unstarted: Option<(Boot, Command, Vec<String>)>,
+    input: Vec<u8>,
+    clocks: Clocks,
+}
+
+fn start_kernel(boot: Boot, command: Command, declared: Vec<String>, reading: Reading) -> io::Result<Kernel> {
+    let launcher = boot.starter.0.get_or_init(|| Launcher::for_jobs(linux::traces_calls()));
+    let launcher = launcher.as_ref().map_err(|error| io::Error::other(error.to_string()))?;
+    let wiring = Wiring {
+        me: boot.node.into(),
+        // It has sockets, which reach only itself.
+        directory: Directory {
+            nodes: 0,
+            resolve: |_| None,
+            names: &[],
+        },
+        clients: Arc::default(),
+        connections: Arc::default(),
+        describe: |_| None,
+        retry: 20_000_000,
+        retry_max: 1_000_000_000,
+        partial: Ratio::ZERO,
+        resets: Ratio::ZERO,
+        accept_errors: Ratio::ZERO,
+        is_first_edition: false,
+    };
+    let of_kernel = squall_linux::Boot {
+        node: boot.node.0,
+        identity: linux::convert_identity(boot.identity),
+        wiring,
+        reading,
+        random: boot.random,
+        delays: boot.delays,
+        volume: boot.volume,
+        declared,
+        has_program: false,
+    };
+    let mut kernel = Kernel::boot(of_kernel, launcher)?;
+    kernel.limit_computing(watchdog::limit());
+    kernel.start_job(JOB, command, launcher)?;
+    Ok(kernel)
+}
+
+impl Guest for Native {
+    fn push(&mut self, line: &str) {
+        self.input.extend(line.bytes().chain([b'\n']));
+    }
+
+    fn begin_event(&mut self, clocks: Clocks) {
+        self.clocks = clocks;
+    }
+
+    fn end_sync(&mut self, token: SyncToken, result: Result<(), FileError>, now: LocalTime) {
+        if let Some(kernel) = &mut self.kernel {
+            kernel.end_sync(token, result, now);
+        }
+    }
+
+    fn run(&mut self, output: &mut Output, host: &mut dyn Host) -> Stop {
+        let (local, stepped) = host.read_clock();
+        let reading = Reading { local, stepped };
+        if let Some((boot, command, declared)) = self.unstarted.take() {
+            match start_kernel(boot, command, declared, reading) {
+                Ok(kernel) => self.kernel = Some(kernel),
+                Err(error) => {
+                    let why = linux::describe_unstarted(&error, "").message;
+                    return Stop::Ended(Ending::Unavailable(format!("did not run: {why}")));
+                }
+            }
+        }
+        let kernel = self.kernel.as_mut().expect("an ended guest is not run");
+        if kernel.feed_job(JOB, &std::mem::take(&mut self.input)) > INPUT_MAX {
+            let what = format!("has left {} MiB of its input unread", INPUT_MAX >> 20);
+            return Stop::Ended(Ending::Flood(what));
+        }
+        let mut world = NodeWorld {
+            host,
+            output,
+            ending: None,
+        };
+        let ending = match kernel.run(reading, None, &mut world) {
+            Ok(()) => world.ending,
+            Err(End::Refused(call, why)) => Some(Ending::Unavailable(format!("was stopped at `{call}`: {why}"))),
+            Err(_) => Some(Ending::Endless(linux::describe_computing())),
+        };
+        if let Some(ending) = ending {
+            return Stop::Ended(ending);
+        }
+        let wait = kernel.deadline().map(|at| at.0.saturating_sub(local.0));
+        Stop::Waits(wait.map(|wait| self.clocks.monotonic.saturating_add(wait)))
+    }
+}
+
+/// It lasts for one event.
+struct NodeWorld<'a> {
+    host: &'a mut dyn Host,
+    output: &'a mut Output,
+    ending: Option<Ending>,
+}
+
+impl World for NodeWorld<'_> {
+    fn send(&mut self, to: Endpoint, _: Packet) {
+        unreachable!("its sockets have no link to {to}");
+    }
+
+    fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value) {
+        self.host.trace(kind, fields);
+    }
+
+    fn stream(&mut self) -> &mut Stream {
+        self.host.stream()
+    }
+
+    fn serve_disk(&mut self, _: &mut Controller, device: &Device) -> bool {
+        self.host.serve_disk(device)
+    }
+
+    fn has_lost_power(&self) -> bool {
+        self.host.has_lost_power()
+    }
+
+    fn note_real_file(&mut self, path: &str, is_declared: bool) {
+        real_files::note(path, is_declared);
+    }
+
+    fn take_output(&mut self, _: JobId, channel: Channel, bytes: &[u8]) -> bool {
+        match channel {
+            Channel::Output => self.output.stdout.extend(bytes),
+            Channel::Errors => self.output.stderr.extend(bytes),
+            Channel::Assertions => {}
+        }
+        let is_flood = self.output.stdout.len() + self.output.stderr.len() > OUTPUT_MAX;
+        if is_flood {
+            self.ending = Some(Ending::flood());
+        }
+        is_flood
+    }
+
+    fn end_job(&mut self, _: JobId, ended: JobEnd) {
+        let how = describe_exit(&ended.end);
+        self.ending = Some(match (ended.gap, ended.end) {
+            (Some(gap), _) => Ending::Unavailable(format!("{how} right after {gap}")),
+            (None, End::Exited(_)) => Ending::Exit(how),
+            (None, _) => Ending::Trap(how),
+        });
+    }
+}
