@@ -17,9 +17,14 @@ SERVERS = ["nats://n0", "nats://n1", "nats://n2"]
 
 
 async def create(stream: JetStreamContext) -> None:
-    # The first leader may not know all its peers yet.
-    await asyncio.sleep(2)
-    await stream.add_stream(name="set", subjects=["set.*"], num_replicas=3)
+    # That works only once the servers have found each other, and have a leader.
+    while True:
+        await asyncio.sleep(2)
+        try:
+            await stream.add_stream(name="set", subjects=["set.*"], num_replicas=3)
+            return
+        except Error as error:
+            print("not yet:", repr(error))
 
 
 async def answer(stream: JetStreamContext, request: Any) -> dict[str, Any]:

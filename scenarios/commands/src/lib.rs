@@ -148,7 +148,7 @@ enum CliCommand {
     Bugs(BugsArgs),
     /// List scenarios, models, properties, faults and more
     List(ListArgs),
-    /// Create a scenario, or a crate for your own system
+    /// Create a scenario, a system file, or a crate for your own system
     New(NewArgs),
     /// Print the JSON Schema of a file format
     Schema(SchemaArgs),

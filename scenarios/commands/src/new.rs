@@ -1,7 +1,8 @@
-//! `squall new`: creates a scenario or, in `system`, `machine` and `tokio`, a crate from a template.
+//! `squall new`: creates a scenario, a system file in `server`, or in `system`, `machine` and `tokio` a crate.
 
 mod machine;
 mod origin;
+mod server;
 mod system;
 mod tokio;
 mod workspace;
@@ -35,6 +36,9 @@ enum NewCommand {
         /// Lower-case letters, digits and single hyphens
         name: Option<String>,
     },
+    /// Write a commented system file, with a small server and its client in Python, to the folder NAME, which must not
+    /// exist
+    Server(server::ServerArgs),
     /// Write a crate with a small replicated store and its tests to the folder NAME, which must not exist
     System(system::SystemArgs),
     /// Write a crate with a state machine on Raft, its tests and its server to the folder NAME, which must not exist
@@ -58,6 +62,7 @@ fn template(global: &Global) -> String {
 pub(crate) fn new(args: &NewArgs, global: &Global) -> Done {
     match &args.what {
         NewCommand::Scenario { name } => write_scenario(name.as_deref(), global),
+        NewCommand::Server(args) => server::write_starter(args, global),
         NewCommand::System(args) => system::write_crate(args, global),
         NewCommand::Machine(args) => machine::write_crate(args, global),
         NewCommand::Tokio(args) => tokio::write_workspace(args, global),

@@ -148,7 +148,12 @@ impl Loader<'_> {
                 .is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
             || (self.system.scenario(name).is_err() && path.is_file());
         if is_path {
-            return Ok(read_scenario(path)?);
+            let text = read_scenario(path)?;
+            if scenario::has_key(&text, "process") {
+                let what = format!("this is a system file, and no scenario: write --system {}", quote(name));
+                return Err(FileError::bad(path, what).into());
+            }
+            return Ok(text);
         }
         // The name may be a built-in test of another system, which is selected by an option of its own. For example,
         // `glomers-3c` needs `--program`. Say so instead of calling the name unknown.

@@ -49,7 +49,8 @@ pub(crate) fn bind(
 fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
     let cluster = &scenario.cluster;
     let name = &scenario.name;
-    if cluster.nodes.options() != [u32::from(file.nodes)] || cluster.spares.largest() > 0 {
+    let has_own_size = cluster.nodes.options().iter().all(|nodes| *nodes == u32::from(file.nodes));
+    if !has_own_size || cluster.spares.largest() > 0 {
         let what = format!("this system has {} nodes and no spares, but `{name}` asks for others", file.nodes);
         let remedy = "leave `cluster.nodes` and `cluster.spares` to the system file";
         return Err(file.locate("cluster.nodes", what, remedy));

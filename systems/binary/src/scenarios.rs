@@ -42,8 +42,6 @@ pub(crate) struct Catalogue {
     pub fitted: Vec<(&'static str, &'static str)>,
     /// Those of them that have no fault but restarts.
     pub restarting: Vec<&'static str>,
-    /// The others, in groups with a reason each.
-    pub left_out: Vec<(&'static str, Vec<&'static str>)>,
 }
 
 /// Returns the file's values for the keys of a scenario, with those that any real server needs where it has none.
@@ -65,16 +63,12 @@ pub(crate) fn list_defaults(file: &File) -> Vec<(String, Value)> {
 
 pub(crate) fn fit(file: &File) -> Catalogue {
     let mut catalogue = Catalogue::default();
-    let mut given = [FOR_ANY_SYSTEM, OF_CLUSTER].concat();
-    if file.nodes == 1 {
-        let names = given.iter().map(|(name, _)| *name);
-        let lacking = names.filter(|name| OF_SINGLE.iter().all(|(kept, _)| kept != name));
-        catalogue.left_out.push(("they are for a cluster", lacking.collect()));
-        given = OF_SINGLE.to_vec();
+    let mut given = if file.nodes == 1 {
+        OF_SINGLE.to_vec()
     } else {
-        catalogue.left_out.push(("they need a system in Rust", UNFIT.to_vec()));
-        given.retain(|(name, _)| !UNFIT.contains(name));
-    }
+        [FOR_ANY_SYSTEM, OF_CLUSTER].concat()
+    };
+    given.retain(|(name, _)| !UNFIT.contains(name));
     let is_durable = file.find_default("system.durable") == Some(&Value::Boolean(true));
     for (name, text) in given {
         let mut scenario: Table = text.parse().expect("a built-in scenario is TOML");
@@ -83,6 +77,9 @@ pub(crate) fn fit(file: &File) -> Catalogue {
                 catalogue.restarting.push(name);
             } else if !is_durable {
                 faults.retain(|fault| !is_restart(fault));
+                if let Some(Value::Table(disk)) = scenario.get_mut("disk") {
+                    disk.retain(|key, _| !["lost", "torn", "reorder"].contains(&key));
+                }
             }
         }
         adapt(&mut scenario, file);
@@ -117,7 +114,10 @@ fn adapt(scenario: &mut Table, file: &File) {
     scenario.insert("expect".to_owned(), Table::from_iter([("generic".to_owned(), true.into())]).into());
     set(scenario, "time.chaos", write_duration(chaos).into());
     for (path, value) in list_defaults(file) {
-        set(scenario, &path, value);
+        // With the size that it was written for, the engine can tell which of its faults name too many nodes.
+        if path != "cluster.nodes" {
+            set(scenario, &path, value);
+        }
     }
     if file.find_default("workload.think").is_none() {
         set(scenario, "workload.think", write_think(chaos).into());

@@ -58,13 +58,11 @@ pub(crate) fn register(path: &str, text: &str) -> Result<(), String> {
         let what = format!("Squall has a system \"{}\" of its own", file.name);
         return Err(file.locate("name", what, "choose another name"));
     }
-    let mut catalogue = scenarios::fit(file);
     let defaults = scenarios::list_defaults(file).into_iter();
     let for_commands = Box::leak(Box::new(SystemFile {
         path: path.to_owned(),
         defaults: defaults.map(|(path, value)| (path, value.to_string())).collect(),
         runs: RUNS,
-        left_out: std::mem::take(&mut catalogue.left_out),
     }));
     let mut situations: Vec<Sometimes> = Vec::new();
     for (situation, _) in file.processes.iter().flat_map(|process| &process.situations) {
@@ -75,7 +73,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<(), String> {
     let described = Described {
         file,
         for_commands,
-        catalogue,
+        catalogue: scenarios::fit(file),
         names: list_host_names(file).leak(),
         settings: settings::list().leak(),
         situations: situations.leak(),

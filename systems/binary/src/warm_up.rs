@@ -25,6 +25,8 @@ use std::rc::Rc;
 
 /// The bounds of the time that each packet takes, in nanoseconds.
 const LATENCY: (u64, u64) = (200_000, 1_000_000);
+/// Real servers never start in the same instant, in which each would find all others in the same state.
+const START_SPREAD: Duration = Duration::from_millis(30);
 /// How long to wait for an instant at which no packet is on its way. After that TCP must send those again.
 const QUIET_WITHIN: Duration = Duration::from_millis(100);
 /// Servers that keep each other this busy would take hours of real time to reach the limit of simulated time.
@@ -37,6 +39,8 @@ pub(crate) struct WarmUp {
     pub client: Option<ClientMachine>,
     /// What each node's clock shows when the run begins.
     offsets: Vec<LocalTime>,
+    /// When each node's processes begin, unless a packet reaches it sooner.
+    starts: Vec<Time>,
     seed: u64,
     events: u64,
     world: World,
@@ -76,6 +80,7 @@ impl WarmUp {
             nodes,
             client: None,
             offsets: offsets.to_vec(),
+            starts: offsets.iter().map(|_| Time(stream.range(0, START_SPREAD.0))).collect(),
             seed,
             events: 0,
             world: World {
@@ -97,7 +102,7 @@ impl WarmUp {
     pub(crate) fn get_ready(&mut self) -> Result<(), (usize, Box<Failure>)> {
         let is_ready = |it: &Self| it.nodes.iter().all(|node| node.find_unready().is_none());
         // A process that is ready at once has not run yet.
-        self.run_until(Time::ZERO, |_| false);
+        self.run_until(Time::ZERO + START_SPREAD, |_| false);
         self.run_until(Time::ZERO + self.find_patience(), is_ready);
         // A process that has ended may be why the others are not ready.
         let unready = self.nodes.iter().filter_map(|node| Some((node, node.find_unready()?)));
@@ -176,7 +181,7 @@ impl WarmUp {
     fn find_next_timer(&self) -> Option<(Time, Endpoint)> {
         let of_nodes = self.nodes.iter().zip(&self.offsets).filter_map(|(node, offset)| {
             let at = node.find_deadline()?.0.saturating_sub(offset.0);
-            Some((Time(at), node.machine.me))
+            Some((Time(at).max(self.starts[node.machine.me.node()?.index()]), node.machine.me))
         });
         let of_client = self.client.as_ref().and_then(|client| {
             let at = client.machine.find_deadline(None)?;
@@ -189,6 +194,7 @@ impl WarmUp {
         match (machine, &mut self.client) {
             (Endpoint::Node(node), _) => {
                 self.world.current = (machine, self.offsets[node.index()]);
+                self.starts[node.index()] = Time::ZERO;
                 self.nodes[node.index()].advance(packet, &mut self.world);
             }
             (Endpoint::Client(ClientId(0)), Some(client)) => {

@@ -210,13 +210,13 @@ fn is_in_profile(name: &str) -> bool {
     keys.any(|(key, rest)| key.replace('_', "-") == name && rest.contains("opt-level"))
 }
 
-fn is_kebab_case(name: &str) -> bool {
+pub(super) fn is_kebab_case(name: &str) -> bool {
     let is_word = |word: &str| !word.is_empty() && word.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
     name.len() <= NAME_MAX && name.starts_with(|c: char| c.is_ascii_lowercase()) && name.split('-').all(is_word)
 }
 
 /// Fills `folder`, which must be new or empty, with all of `files`, or not at all.
-fn write_folder(folder: &Path, files: &[(&str, String)]) -> Result<(), FileError> {
+pub(super) fn write_folder(folder: &Path, files: &[(&str, String)]) -> Result<(), FileError> {
     let is_empty = fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_none());
     let created = if is_empty { Ok(()) } else { fs::create_dir(folder) };
     created.map_err(|error| match error.kind() {

@@ -16,7 +16,7 @@ use clap::Args;
 use squall_base::text::{counted, grouped};
 use squall_engine::judge::{Evidence, Judgement, Policy, judge, list_omissions};
 use squall_engine::run::find_own_workload;
-use squall_engine::scenario::Scenario;
+use squall_engine::scenario::{FOR_ANY_SYSTEM, Scenario};
 use squall_engine::system::binding;
 use squall_report::sweep::circumstances::Circumstances;
 use squall_search::findings::{Findings, OUT_DEFAULT};
@@ -260,17 +260,22 @@ fn prepare_sweep(args: &SweepArgs, global: &Global) -> Result<PreparedSweep, Cli
 
 /// Says what the default sweep of a system file consists of, and which built-in scenarios it leaves out.
 fn notice_fit(subjects: &[Subject], header: &Header, global: &Global) {
-    let Some((system, file)) = binding::find_system_file() else {
+    let Some((system, _)) = binding::find_system_file() else {
         return;
     };
     if let Some(runs) = header.runs() {
         let scenarios = counted(subjects.len() as u64, "scenario");
         output::notice(global, &format_args!("{} of {scenarios}", counted(runs, "run")));
     }
-    let mut unswept: Vec<&str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
-    unswept.retain(|name| subjects.iter().all(|subject| subject.name != *name));
-    let unclaimed = ("they restart nodes, and `system.durable` is off", unswept);
-    for (why, names) in file.left_out.iter().chain([&unclaimed]) {
+    let mut unfit: Vec<&str> = FOR_ANY_SYSTEM.iter().map(|(name, _)| *name).collect();
+    unfit.retain(|name| system.scenario(name).is_err());
+    let mut unclaimed: Vec<&str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
+    unclaimed.retain(|name| subjects.iter().all(|subject| subject.name != *name));
+    let groups = [
+        ("they need other nodes, a client or a system in Rust", unfit),
+        ("they restart nodes, and `system.durable` is off", unclaimed),
+    ];
+    for (why, names) in groups {
         if !names.is_empty() {
             output::notice(global, &format_args!("left out, since {why}: {}", names.join(", ")));
         }

@@ -12,6 +12,7 @@ use squall_base::text::style::{BAD, DIM};
 use squall_base::text::table::Table;
 use squall_base::text::{compact, counted, grouped, indented, span, wrapped};
 use squall_engine::judge::{Doubt, Judgement};
+use squall_engine::system::binding;
 use squall_search::store::failures;
 use squall_search::subject::format_command;
 use std::fmt::Write as _;
@@ -184,7 +185,8 @@ impl SweepResult {
         for (label, items) in self.describe_account() {
             text += &layout.label(label, &items);
         }
-        if !self.has_own_workload {
+        // Those that a system file names say much.
+        if !self.has_own_workload || binding::find_system_file().is_some() {
             text += &layout.label("situations", &coverage_summary(reached, &situations));
         }
         if let Some(sample) = self.describe_conformance() {

@@ -101,8 +101,6 @@ pub struct SystemFile {
     pub defaults: Overrides,
     /// About how many runs a sweep makes by default.
     pub runs: u64,
-    /// The built-in scenarios that it lacks, in groups with a reason each.
-    pub left_out: Vec<(&'static str, Vec<&'static str>)>,
 }
 
 /// Upper bounds on what a leader sends a follower, in the bytes that the network counts.

@@ -353,6 +353,10 @@ impl Setting {
     pub(crate) fn written(&self, value: SettingValue) -> String {
         match (self.form, value) {
             (_, SettingValue::Flag(flag)) => flag.to_string(),
+            // What compares two scenarios takes each line for a key. JSON's escapes are TOML's too.
+            (_, SettingValue::Word(word)) if word.contains('\n') && !word.contains('\x7f') => {
+                serde_json::Value::from(word).to_string()
+            }
             (_, SettingValue::Word(word)) => quoted(word),
             (_, SettingValue::Off) => format!("\"{OFF}\""),
             (SettingKind::Number(unit, ..) | SettingKind::NumberOrOff(unit, ..), SettingValue::Number(number)) => {
