@@ -79,8 +79,8 @@ impl Gaps {
         if !self.hidden.is_empty() {
             let folders = plain::line(&self.hidden.join(", ")).to_string();
             lines.push(format!(
-                "Squall hid real folders from it: {folders}. If it needs one, declare that as readable. What it \
-                 writes there goes to its simulated disk"
+                "Squall hid real folders from it: {folders}. If it needs one, declare that as readable, or link \
+                 to it beside the system file. What it writes there goes to its simulated disk"
             ));
         }
         if !self.missing.is_empty() {

@@ -29,6 +29,8 @@ pub(crate) struct Record {
     pub client_error: String,
     /// Whether a test has passed after the setup, or an assertion has held.
     pub has_checked: bool,
+    /// For each test, how often it was started and how often it passed.
+    pub tests: BTreeMap<&'static str, (u64, u64)>,
     /// The assertions that are meant to be reached, each with whether it was.
     assertions: BTreeMap<String, bool>,
     pub logs: BTreeMap<Endpoint, Log>,
@@ -87,7 +89,13 @@ impl Record {
         }
     }
 
-    pub(crate) fn count_assertions(&self, counts: &mut Exposure) {
+    /// Adds the tests, as kinds of operation, and the assertions to a run's activity.
+    pub(crate) fn count(&self, counts: &mut Exposure) {
+        for (name, (started, passed)) in &self.tests {
+            let kind = format!("test {name}");
+            Counter::Tried.add(counts, &kind, *started);
+            Counter::Succeeded.add(counts, &kind, *passed);
+        }
         for (id, is_reached) in &self.assertions {
             Counter::Declared.add(counts, id, 1);
             Counter::Reached.add(counts, id, (*is_reached).into());

@@ -255,7 +255,7 @@ impl HostHooks<Node> for Described {
     }
 
     fn count_activity(&self, run: &SharedRun, counts: &mut Exposure) {
-        run.setup.record().count_assertions(counts);
+        run.setup.record().count(counts);
     }
 
     fn explain_failure(&self, id: NodeId, node: &Node, failure: &mut Failure) -> bool {

@@ -135,6 +135,8 @@ impl Tests {
         let scenario = &machine.setup.scenario;
         let mut record = machine.setup.record();
         if ended.end == End::Exited(0) {
+            let (_, passed) = record.tests.entry(&copy.test.name).or_default();
+            *passed += 1;
             record.has_checked |= copy.test.phase != Phase::Setup;
         } else if let Some(gap) = &ended.gap {
             record.halt(blame_gap(gap, &copy.describe(), "failed", &ended.last_words));
@@ -171,6 +173,7 @@ impl Copy {
             return false;
         }
         port.tell("test-starts", &format!("starts {}", self.describe()));
+        machine.setup.record().tests.entry(&self.test.name).or_default().0 += 1;
         let names = Names {
             number: self.number,
             ..machine.setup.names_on(machine.me)

@@ -1,5 +1,7 @@
 //! Finds a program on the real machine, and the folders that it must be able to read on a simulated one.
 
+use squall_base::plain;
+use squall_engine::system::binding;
 use std::path::{Path, PathBuf};
 
 /// Where a simulated process looks for programs. Debian keeps servers in `sbin`, which a user's own `PATH` may lack.
@@ -23,9 +25,26 @@ pub fn locate(name: &str) -> Option<PathBuf> {
     } else {
         let own = std::env::var_os("PATH").unwrap_or_default();
         let folders = std::env::split_paths(&own).chain(std::env::split_paths(SYSTEM_PATH));
-        folders.map(|folder| folder.join(name)).find(|path| is_executable(path))
+        let mut found = folders.map(|folder| folder.join(name)).filter(|path| is_executable(path));
+        match found.next() {
+            Some(shim) if is_shim(&shim) => {
+                let other = found.find(|path| !is_shim(path))?;
+                binding::warn_once(&plain::line(&format!(
+                    "{} is a shim, which needs your own variables, so Squall runs {}. For another, write its whole path",
+                    shim.display(),
+                    other.display()
+                )));
+                Some(other)
+            }
+            first => first,
+        }
     };
     std::path::absolute(found?).ok()
+}
+
+/// Returns whether a program only chooses among versions, as those of pyenv, rbenv, asdf and mise do.
+fn is_shim(path: &Path) -> bool {
+    path.parent().is_some_and(|folder| folder.ends_with("shims"))
 }
 
 /// Returns whether a path leads to a file that somebody may execute.

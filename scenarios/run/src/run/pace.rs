@@ -1,7 +1,7 @@
 //! Makes the runs by which a swarm measures a system's pace: see [`probe`].
 
 use super::request::RunRequest;
-use super::{RunOptions, find_own_workload};
+use super::{RunOptions, find_own_workload, registry};
 use simulator::FaultAction;
 use squall_scenario::scenario::{Model, Scenario};
 use squall_scenario::swarm::probe::{self, Prober};
@@ -25,6 +25,10 @@ fn can_chain(scenario: &Scenario) -> bool {
 /// Runs seed 0 of the scenario `probe`, and returns the times at which it isolated a node, in nanoseconds. They are
 /// read from the run plan, which records each fault that fired.
 fn list_isolations(probe: &Scenario) -> Vec<u64> {
+    // A system file states its election timeout, and each probe of real servers would take many seconds.
+    if registry::find_system_file().is_some_and(|(system, _)| system.name == probe.known.system) {
+        return Vec::new();
+    }
     let options = RunOptions {
         run_plan: true,
         ..RunOptions::default()

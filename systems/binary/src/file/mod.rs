@@ -20,6 +20,8 @@ pub(crate) struct File {
     pub about: String,
     /// The folder that holds it, as an absolute path.
     pub here: String,
+    /// That folder, and what the links in it lead to.
+    pub readable: Vec<String>,
     pub nodes: u16,
     /// Its values for the keys of a scenario, by their dotted paths.
     pub defaults: Vec<(String, toml::Value)>,

@@ -61,12 +61,14 @@ fn read_top(top: &Section<'_>, path: &str, text: &str) -> Result<File> {
         Some(cluster) => cluster.count("nodes", MAX_NODES as u16)?,
         None => 1,
     };
+    let here = find_folder(path);
     let mut file = File {
         path: path.to_owned(),
         text: text.to_owned(),
         name: top.name("etcd")?,
         about: squall_base::plain::fold(top.find_text("about", "Three members of etcd.")?.unwrap_or_default()),
-        here: find_folder(path),
+        readable: list_readable(&here),
+        here,
         nodes,
         defaults: read_defaults(top)?,
         processes: Vec::new(),
@@ -120,6 +122,15 @@ fn find_folder(path: &str) -> String {
     let folder = path.parent().unwrap_or(Path::new("/"));
     let folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
     folder.to_string_lossy().into_owned()
+}
+
+/// Programs follow links themselves, and then look at where those lead.
+fn list_readable(here: &str) -> Vec<String> {
+    let entries = std::fs::read_dir(here).into_iter().flatten().flatten();
+    let links = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_symlink()));
+    let targets = links.filter_map(|link| link.path().canonicalize().ok());
+    let targets = targets.map(|target| target.to_string_lossy().into_owned());
+    targets.chain([here.to_owned()]).collect()
 }
 
 /// Only collects them. The reader of scenarios checks them, once the system is registered.

@@ -124,7 +124,7 @@ impl Machine {
             random: Stream::new(start.seed, "server-machine", index),
             delays: make_delays(0, &setup.scenario),
             volume: start.volume.clone(),
-            declared: readable.chain([setup.file.here.clone()]).collect(),
+            declared: readable.chain(setup.file.readable.iter().cloned()).collect(),
             has_program: false,
         };
         let describe = |error: &std::io::Error| Box::new(linux::describe_unstarted(error, ALLOW_PTRACE));
