@@ -1,0 +1,1 @@
+../../../examples/servers/etcd_client.py
