@@ -52,6 +52,8 @@ mod stated;
 #[cfg(target_os = "linux")]
 mod stop;
 mod sweep;
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+mod system_files;
 mod traces;
 #[cfg(target_os = "linux")]
 mod unused;

@@ -189,11 +189,11 @@ fn renewed(page: &str, text: &str) -> String {
     now
 }
 
-/// The scenarios that a page shows, whole or in part. A part of a Cargo manifest is none.
+/// The scenarios that a page shows, whole or in part. A part of a Cargo manifest or of a system file is none.
 fn scenarios(page: &str) -> impl Iterator<Item = &str> {
     let blocks = page.split("\n```toml\n").skip(1);
-    let blocks = blocks.filter(|block| !block.starts_with("[dependencies]"));
-    blocks.map(|block| block.split("```\n").next().unwrap_or_default())
+    let blocks = blocks.map(|block| block.split("```\n").next().unwrap_or_default());
+    blocks.filter(|block| !block.starts_with("[dependencies]") && !block.contains("\ncommand = "))
 }
 
 #[test]
@@ -268,6 +268,7 @@ pages! {
     first_scenario "docs/guide/first-scenario.md";
     #[ignore = "needs the program of another package, which `make test` builds"]
     your_own_system "docs/guide/your-own-system.md";
+    servers "docs/guide/servers.md";
     your_own_commands "docs/guide/your-own-commands.md";
     your_own_machine "docs/guide/your-own-machine.md";
     somebody_elses_crate "docs/guide/somebody-elses-crate.md";

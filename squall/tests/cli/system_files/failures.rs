@@ -1,0 +1,90 @@
+//! A driven client's history is checked, and a failure is shrunk, stored, replayed and dumped.
+
+use super::{CLIENT, Lab, SERVER, assert_ends};
+use crate::run_printed;
+use std::fs;
+
+const FAILURE: &str = "out/failures/g-set--lost";
+
+/// Returns a lab in which a sweep has found that the store loses what it has not synced.
+pub(super) fn lose_a_write(options: &str) -> Lab {
+    let lab = Lab::new(&format!("{CLIENT}{}", SERVER.replace("sync", "nosync")));
+    let found = lab.squall(&format!("sweep crashes -j1 --set workload.operations=10 {options}"));
+    assert_ends(&found, 100, &["g-set/lost"]);
+    lab
+}
+
+#[test]
+fn a_correct_server_passes_under_faults_and_repeats() {
+    let lab = Lab::new(&format!("{CLIENT}{SERVER}"));
+    let swept = lab.squall("sweep crashes broken-connections --seeds 0..1 --verify-determinism all");
+    assert_ends(&swept, 0, &["PASS 2 runs of 2 scenarios, 2 repeated", "succeeded add"]);
+}
+
+#[test]
+fn a_lost_write_is_shrunk_and_replayed_only_with_the_file() {
+    let lab = lose_a_write("--shrink on");
+    let story = lab.read(&format!("{FAILURE}/explained.txt"));
+    assert!(story.contains("log: INFO store: added") && story.contains("loses"), "{story}");
+
+    let replay = format!("replay {FAILURE}");
+    assert_ends(&lab.squall(&replay), 0, &["REPRODUCED", "every event is the same"]);
+    for command in ["replay", "explain", "shrink"] {
+        assert_ends(&lab.call(&format!("{command} {FAILURE}/capsule.json")), 3, &["--system FILE"]);
+    }
+
+    // The capsule still has the old command. The one that runs is that of the file.
+    lab.describe(&format!("{CLIENT}{SERVER}"));
+    assert_ends(&lab.squall(&replay), 97, &["system.toml has changed", "GONE"]);
+}
+
+#[test]
+fn a_dump_has_the_files_the_log_and_a_core_of_each_process() {
+    let lab = lose_a_write("--shrink off");
+    let dump = format!("replay {FAILURE} --break-at 200 --dump dump");
+    assert_ends(&lab.squall(&dump), 0, &["dump/n0/core.store."]);
+    let added = lab.read("dump/n0/log").matches("added").count();
+    assert!(added > 0);
+    assert_eq!(fs::read(lab.0.join("dump/n0/files/log")).unwrap().len(), 8 * added);
+    let entries = fs::read_dir(lab.0.join("dump/n0")).unwrap().map(|entry| entry.unwrap().path());
+    let cores: Vec<_> = entries.filter(|path| path.file_stem().unwrap() == "core.store").collect();
+    assert_eq!(cores.len(), 1);
+    assert!(fs::read(&cores[0]).unwrap().starts_with(b"\x7fELF"));
+    assert_ends(&lab.squall(&dump), 3, &["it is not empty"]);
+}
+
+#[test]
+fn a_printed_command_repeats_the_run() {
+    let lab = Lab::new(&format!("{CLIENT}{SERVER}[workload]\noperations = 3\n"));
+    let file = lab.0.join("system.toml");
+    let first = crate::squall(&["run", "calm", "--format", "json", "--system", file.to_str().unwrap()]).json();
+    let again = run_printed(&format!("{} --format json", first["replay"].as_str().unwrap())).json();
+    assert_eq!(again["verdict"], "pass");
+    assert_eq!(again["digest"], first["digest"]);
+}
+
+#[test]
+fn a_client_that_never_succeeds_earns_no_pass() {
+    let lab = Lab::new("");
+    for (command, said) in [
+        ("sh -c 'echo cannot import >&2; exit 1'", "cannot import"),
+        ("sleep 1000", "Does it flush its replies?"),
+    ] {
+        lab.describe(&format!("{}{SERVER}", CLIENT.replace("{here}/store client", command)));
+        assert_ends(&lab.run_calm(), 98, &["not-exercised/client", said]);
+    }
+}
+
+#[test]
+fn scenarios_are_fitted_to_the_nodes_and_the_claims() {
+    let list = |lab: &Lab| lab.squall("list scenarios").out;
+    let lab = Lab::new(&format!("{CLIENT}{SERVER}"));
+    assert!(!list(&lab).contains("\npartitions "));
+    lab.describe(&format!("{CLIENT}{SERVER}[cluster]\nnodes = 2\n"));
+    let short = "--seed 0 --set workload.operations=2 --format json";
+    assert_eq!(lab.squall(&format!("run partitions {short}")).json()["draw"]["nodes"], 2);
+
+    lab.describe(&format!("{}{SERVER}", CLIENT.replace("durable = true\n", "")));
+    let swept = lab.squall("sweep --seeds 0..1 --verify-determinism off --set workload.operations=2");
+    assert_ends(&swept, 0, &["left out, since they restart nodes, and `system.durable` is off: crashes"]);
+}

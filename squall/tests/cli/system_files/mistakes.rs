@@ -1,0 +1,49 @@
+//! A mistake in the file gets its line and a remedy, before any run.
+
+use super::{CLIENT, Lab, SERVER, assert_ends};
+
+#[test]
+fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
+    let lab = Lab::new("");
+    let with_command = |command: &str| SERVER.replace("{here}/store serve sync", command);
+    // The server has the lines 3 to 5.
+    let after_server = |rest: &str| format!("{SERVER}{rest}\n");
+    for (text, line, remedy) in [
+        (after_server("redy = 'x'"), 6, "ready"),
+        (after_server("ready = '('"), 6, "pattern"),
+        (after_server("ready = 7"), 6, "ready = \""),
+        (after_server("nodes = ['n1']"), 6, "raise `cluster.nodes`"),
+        (after_server("files.a.conf = 'x'"), 6, "in quotes"),
+        (after_server("files.'/proc/x' = 'x'"), 6, "outside /dev"),
+        (after_server("ready = 'x"), 6, ""),
+        (after_server(SERVER), 7, "other names"),
+        (after_server("[[fault]]\nkind = 'crash'"), 6, "scenario file"),
+        (after_server("[network]\nlos = '1%'"), 7, "loss"),
+        (after_server("[[test]]\nname = 'a'\ncommand = 'true'\nphase = 'later'"), 9, "\"end\""),
+        (with_command("no-such-program"), 5, "install"),
+        (with_command("true {nod}"), 5, "did you mean {node}?"),
+        (with_command("true 'open"), 5, "quot"),
+        (format!("{}{SERVER}", CLIENT.replace("g-set", "g-sets")), 4, "g-set"),
+    ] {
+        lab.describe(&text);
+        let refused = lab.run_calm();
+        assert_ends(&refused, 3, &[&format!("error: system.toml:{line}:"), remedy]);
+        assert_eq!(refused.out, "", "{text}");
+    }
+}
+
+#[test]
+fn a_server_that_never_gets_ready_is_a_mistake_with_its_last_lines() {
+    let lab = Lab::new(&format!("{SERVER}ready = 'never'\n"));
+    assert_ends(&lab.squall("sweep"), 3, &["system.toml:6:", "it last printed: serves"]);
+    lab.describe("[[process]]\nname = 'a'\ncommand = \"sh -c 'echo no port given; exit 2'\"\n");
+    assert_ends(&lab.run_calm(), 3, &["system.toml:5:", "code 2", "it last printed: no port given"]);
+}
+
+#[test]
+fn a_system_file_and_a_scenario_are_told_apart() {
+    let lab = Lab::new(SERVER);
+    assert_ends(&lab.call("run system.toml"), 3, &["--system"]);
+    lab.write("system.toml", "schema = \"squall-scenario/1\"\nname = \"x\"\n");
+    assert_ends(&lab.run_calm(), 3, &["this is a scenario"]);
+}

@@ -1,0 +1,83 @@
+//! Servers from a system file, and nodes with `--native`. Most tests run `store.c`, and so need only a C compiler.
+
+mod assertions;
+mod failures;
+mod mistakes;
+mod native;
+mod packages;
+mod processes;
+mod test_programs;
+
+use crate::{Called, command, folder};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+
+const HEAD: &str = "schema = \"squall-system/1\"\nname = \"store\"\n";
+const SERVER: &str = "[[process]]\nname = \"store\"\ncommand = \"{here}/store serve sync\"\n";
+/// The system's claims, and a client that tests them.
+const CLIENT: &str = "[system]\nworkload = \"g-set\"\ndurable = true\n[client]\ncommand = \"{here}/store client\"\n";
+
+static STORE: LazyLock<PathBuf> = LazyLock::new(|| {
+    let store = folder("system-files-store").join("store");
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/system_files/store.c");
+    let built = Command::new("cc").args(["-pthread", "-o"]).args([&store, &source]).status();
+    assert!(built.expect("Rust links with `cc`, so it is there").success());
+    store
+});
+
+/// A folder with `system.toml` and the program `store`.
+struct Lab(PathBuf);
+
+impl Lab {
+    /// `text` is the system file after its schema and its name.
+    fn new(text: &str) -> Self {
+        let test = std::thread::current().name().unwrap().replace("::", "-");
+        // Printed commands must quote such a path.
+        let lab = Self(folder(&test).join("it's a lab"));
+        fs::create_dir(&lab.0).unwrap();
+        fs::hard_link(&*STORE, lab.0.join("store")).unwrap();
+        lab.describe(text);
+        lab
+    }
+
+    fn describe(&self, text: &str) {
+        self.write("system.toml", &format!("{HEAD}{text}"));
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::write(self.0.join(name), text).unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.join(name)).unwrap()
+    }
+
+    /// Calls Squall in this folder with the words of `line`, and nothing else.
+    fn call(&self, line: &str) -> Called {
+        let mut squall = command();
+        squall.current_dir(&self.0).env("SQUALL_OUT", self.0.join("out"));
+        squall.args(line.split(' ')).output().unwrap().into()
+    }
+
+    /// Calls Squall with the words of `line` and the system file.
+    fn squall(&self, line: &str) -> Called {
+        self.call(&format!("{line} --system system.toml"))
+    }
+
+    fn run_calm(&self) -> Called {
+        self.squall("run calm --seed 0")
+    }
+}
+
+/// Asserts the exit code, and that all of `parts` were printed, however the lines were wrapped.
+#[track_caller]
+fn assert_ends(called: &Called, code: i32, parts: &[&str]) {
+    let printed = format!("{}\n{}", called.out, called.err);
+    assert_eq!(called.code, Some(code), "{printed}");
+    let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(words.contains(part), "no `{part}` in:\n{printed}");
+    }
+}

@@ -1,0 +1,71 @@
+//! What a process is given, and what is read from its lines and its end.
+
+use super::{Lab, SERVER, assert_ends};
+
+/// Without it, a run has checked nothing.
+const TEST: &str = "[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n";
+
+/// Returns a process that is ready at once, and runs `script`.
+pub(super) fn script(script: &str) -> String {
+    format!("[[process]]\nname = 'app'\nready = ''\ncommand = './app'\nfiles.app = '''#!/bin/sh\n{script}\n'''\n")
+}
+
+#[test]
+fn names_are_replaced_in_arguments_variables_and_files() {
+    let text = script("sleep 1; echo {node} $NUMBER ${number} {size} \"[$SQUALL_OUT]\" $(cat conf); sleep 999");
+    let rest = "env.NUMBER = '{number}'\nenv.number = 'kept'\nfiles.conf = '{address} {other}'\n";
+    let lab = Lab::new(&format!("cluster.nodes = 2\nsystem.choices = 'size=7'\n{text}{rest}{TEST}"));
+    assert_ends(&lab.squall("run calm --trace trace.jsonl"), 0, &[]);
+    let trace = lab.read("trace.jsonl");
+    assert!(trace.contains("n0 1 kept 7 [] 198.18.0.1 {other}"), "{trace}");
+    assert!(trace.contains("n1 2 kept 7 [] 198.18.0.2 {other}"), "{trace}");
+}
+
+#[test]
+fn an_exit_fails_unless_it_is_supervised_and_a_crash_always_does() {
+    let lab = Lab::new(&format!("{}{TEST}", script("sleep 3; echo gave up; exit 4")));
+    assert_ends(&lab.run_calm(), 100, &["keeps-running/stops", "code 4", "gave up"]);
+    lab.describe(&format!("{}supervised = true\n{TEST}", script("sleep 3; exit 4")));
+    assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    lab.describe(&format!("{}supervised = true\n{TEST}", script("sleep 3; kill -SEGV $$")));
+    assert_ends(&lab.run_calm(), 100, &["keeps-running/dies"]);
+}
+
+#[test]
+fn a_fault_waits_for_a_line_and_finds_the_leader() {
+    let text = script("sleep 1; [ {node} != n2 ] || { echo leads; sleep 1; echo compacts; }; sleep 999");
+    let patterns = "leader = '^leads$'\nsituations = { compaction = 'compacts' }\n";
+    let lab = Lab::new(&format!("cluster.nodes = 3\n{text}{patterns}{TEST}"));
+    let fault = "[[fault]]\nkind = 'crash'\ntarget = 'leader'\nwhen = 'compaction'\n";
+    lab.write("aimed.toml", &format!("schema = 'squall-scenario/1'\nname = 'aimed'\n{fault}"));
+    let run = lab.squall("run aimed.toml --seed 0 --trace trace.jsonl --format json").json();
+    assert!(run["situations"]["compaction"].as_u64().unwrap() > 0, "{run}");
+    let trace = lab.read("trace.jsonl");
+    let crash = trace.lines().find(|line| line.contains(r#""kind":"crash""#)).unwrap();
+    assert!(crash.contains(r#""node":2"#), "{crash}");
+}
+
+#[test]
+fn no_real_file_is_changed() {
+    let lab = Lab::new("");
+    lab.write("real", "as it was");
+    let attempts = r#"cd "{here}"; echo no >real; echo no >>real; echo no >new; rm store; mv real gone; exit 0"#;
+    let test = format!("[[test]]\nname = 'writes'\nphase = 'end'\ncommand = './t'\nfiles.t = '''#!/bin/sh\n{attempts}'''");
+    lab.describe(&format!("{SERVER}{test}\n"));
+    assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    assert_eq!(lab.read("real"), "as it was");
+    let exists = |name| lab.0.join(name).exists();
+    assert_eq!(["store", "new", "gone"].map(exists), [true, false, false]);
+}
+
+#[test]
+fn a_line_of_a_log_stays_text() {
+    let lab = Lab::new(&script(r"sleep 1; printf '</script><img src=x> \033[2J\n'; exit 1"));
+    let found = lab.squall("sweep calm");
+    assert_ends(&found, 100, &["<img src=x>"]);
+    assert!(!found.out.contains('\x1b') && !found.err.contains('\x1b'));
+    for page in ["out/report.html", "out/failures/keeps-running--stops/view.html"] {
+        let page = lab.read(page);
+        assert!(page.contains("img src=x") && !page.contains("<img src=x"));
+    }
+}

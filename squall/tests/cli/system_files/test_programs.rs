@@ -1,0 +1,40 @@
+//! The exit codes of test programs are the verdict.
+
+use super::{Lab, SERVER, assert_ends};
+
+fn test(name: &str, phase: &str, command: &str) -> String {
+    format!("[[test]]\nname = '{name}'\nphase = '{phase}'\ncommand = \"{command}\"\n")
+}
+
+#[test]
+fn an_audit_finds_what_a_test_under_faults_has_lost() {
+    let tests = test("audit", "end", "{here}/store has 77") + &test("fill", "faults", "{here}/store add 77");
+    let lab = Lab::new(&format!("{SERVER}{tests}"));
+    let sweep = "sweep crashes -j1 --seeds 0..5";
+    assert_ends(&lab.squall(sweep), 0, &["test audit 5 of 5", "test fill 5 of 5"]);
+    lab.describe(&format!("{}{tests}", SERVER.replace("sync", "nosync")));
+    assert_ends(&lab.squall(sweep), 100, &["test/audit", "n0 has []"]);
+}
+
+#[test]
+fn phases_follow_each_other_and_share_their_files() {
+    let lab = Lab::new(&format!(
+        "{SERVER}{}{}copies = 2\n{}",
+        test("last", "end", "sh -c 'echo saw $(cat /tmp/notes); exit 1'"),
+        test("both", "faults", "sh -c 'sleep {number}; echo copy{number} >>/tmp/notes'"),
+        test("first", "setup", "sh -c 'sleep 5; echo setup >>/tmp/notes'"),
+    ));
+    assert_ends(&lab.run_calm(), 100, &["test/last", "saw setup copy1 copy2"]);
+}
+
+#[test]
+fn a_test_that_never_ends_fails() {
+    let lab = Lab::new(&format!("{SERVER}{}", test("audit", "end", "sleep 1000")));
+    assert_ends(&lab.run_calm(), 102, &["the test audit has not ended"]);
+}
+
+#[test]
+fn a_setup_alone_earns_no_pass() {
+    let lab = Lab::new(&format!("{SERVER}{}", test("fill", "setup", "true")));
+    assert_ends(&lab.run_calm(), 98, &["nothing was checked"]);
+}
