@@ -1,7 +1,7 @@
 # `make` lists the targets of daily use, and `make help-more` the others.
 .DEFAULT_GOAL := help
 .PHONY: help help-more demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker alarms shapes shares bugs-table mutants mutants-slice ci
-.PHONY: lint-format lint-guests test-tokio test-servers test-patch test-durable cluster drill-server bench-tokio bench-programs bench-retries retries-binaries programs test-programs lint-programs lint-wrappers test-queue test-public test-guide released lint-more lint-tools lint-scripts package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
+.PHONY: lint-format lint-guests test-tokio test-servers test-system-files test-sdks test-patch test-durable cluster drill-server bench-tokio bench-programs bench-retries retries-binaries programs test-programs lint-programs lint-wrappers test-queue test-public test-guide released lint-more lint-tools lint-scripts package test-install pairs instructions build-cost pgo foreign-history foreign-campaign
 
 # With huge pages, the compiler takes up to a tenth less time. Many Linux systems give them only on request.
 ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
@@ -93,15 +93,18 @@ lint-wrappers: | $(JS_TOOLS) ## lint and type-check the wrappers of Python and J
 	NODE_PATH=$(JS_TOOLS) $(JS_TOOLS)/.bin/eslint --config $(WRAPPERS)/eslint.config.js $(WRAPPERS) $(ORDER) $(RELEASED_NODES)
 	$(TSC) $(WRAPPERS)/javascript/*.js $(ORDER)/*.js $(RELEASED_NODES)/*.js
 
-SERVERS = systems/tokio/servers/programs
+SERVERS = systems/binary/servers/programs
+PYTHON_GUESTS = systems/binary/servers systems/binary/sdks examples/servers scenarios/commands/template/server docs/guide/files/redis_client.py
+MYPY_GUESTS = mypy --strict --cache-dir target/programs/mypy --ignore-missing-imports
 
 lint-guests: | $(JS_TOOLS) ## lint the programs that run on the simulated Linux (needs cppcheck, and what the two above need)
-	cppcheck --quiet --error-exitcode=1 --enable=warning,portability --inline-suppr simulator/linux/tests/programs $(SERVERS)
+	cppcheck --quiet --error-exitcode=1 --enable=warning,portability --inline-suppr simulator/linux/tests/programs squall/tests/cli/system_files $(SERVERS)
 	test -z "$$(gofmt -l $(SERVERS))"
 	go vet -trimpath $(SERVERS)/server.go
-	ruff check --config examples/programs/python/ruff.toml $(SERVERS)
-	ruff format --check --config examples/programs/python/ruff.toml $(SERVERS)
-	mypy --strict --cache-dir target/programs/mypy $(SERVERS)
+	ruff check --config examples/programs/python/ruff.toml $(PYTHON_GUESTS)
+	ruff format --check --config examples/programs/python/ruff.toml $(PYTHON_GUESTS)
+	$(MYPY_GUESTS) $(SERVERS) systems/binary/servers/client.py systems/binary/sdks/*.py examples/servers/*.py docs/guide/files/redis_client.py
+	$(MYPY_GUESTS) scenarios/commands/template/server
 	NODE_PATH=$(JS_TOOLS) $(JS_TOOLS)/.bin/eslint --config $(WRAPPERS)/eslint.config.js $(SERVERS)
 	$(TSC) $(SERVERS)/*.js
 
@@ -111,8 +114,15 @@ test-tokio: ## the tests of Tokio nodes, of `squall new tokio` and of the server
 	$(CARGO_TEST) $(WITH_TOKIO) --test guide --test cli -- --ignored tokio
 
 test-servers: ## run etcd, Redis, PostgreSQL and other real servers on the simulated Linux (ROWS for some; it names the packages that it needs)
-	cargo build $(WITH_TOKIO) --example servers
-	systems/tokio/servers/test "$${CARGO_TARGET_DIR:-target}/debug/examples/servers" target/servers $(ROWS)
+	cargo build -p squall-cli
+	systems/binary/servers/test "$${CARGO_TARGET_DIR:-target}/debug/squall" target/servers $(ROWS)
+
+test-system-files: ## test the starter, the guide and the examples of system files (needs gdb, and the packages that they name)
+	$(TEST) --test cli -- --ignored system_files $(ARGS)
+
+test-sdks: ## run Antithesis's SDKs for Python and Rust from a system file (needs pip)
+	cargo build -p squall-cli
+	systems/binary/sdks/test "$${CARGO_TARGET_DIR:-target}/debug/squall" target/sdks
 
 test-patch: ## run axum, reqwest, tonic, tokio-util and rustls under the patch of `squall new tokio` (ten minutes of CPU)
 	cargo build -p squall-cli
@@ -207,7 +217,7 @@ lint-more: ## clippy without the default features, the documentation, and the fu
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps
 
 lint-tools: lint-scripts ## lint the scripts, and the tools outside the workspace
-	for tool in tools/mutants tools/released/generator tools/retries; do \
+	for tool in systems/binary/sdks tools/mutants tools/released/generator tools/retries; do \
 	    cargo fmt --manifest-path $$tool/Cargo.toml --check && \
 	    cargo clippy --manifest-path $$tool/Cargo.toml --target-dir target/apart --all-targets -- -D warnings || exit; \
 	done
@@ -217,7 +227,7 @@ lint-scripts: ## lint the shell scripts (needs shellcheck)
 	shellcheck -x .ci/run .ci/rustc tools/rustc-for-tests fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
 	shellcheck tools/demo tools/build-cost/check tools/build-cost/rustc
 	shellcheck examples/server/bench examples/server/cluster examples/server/drill tools/bench/tokio/run systems/tokio/stock/test systems/tokio/durable/test
-	shellcheck systems/tokio/servers/test $(SERVERS)/*.sh
+	shellcheck systems/binary/servers/test systems/binary/sdks/test $(SERVERS)/*.sh
 	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check tools/released/run-nodes
 
 no-std: ## proof that raft-core needs no standard library

@@ -189,7 +189,7 @@ impl RunResult {
             unknown_outcomes: report.unknown_outcomes,
             committed: report.committed,
             assertions: count_assertions(&report.exposure),
-            has_own_workload: own.is_some(),
+            has_own_workload: own.is_some() || system::binding::find_system_file().is_some(),
             has_own_commands: own.as_ref().is_some_and(|own| own.carries_commands()),
             check_options: own.as_ref().and_then(|own| own.check_options()),
             figures: own.and_then(|own| report.measure(&*own)),

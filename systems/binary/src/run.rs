@@ -23,7 +23,6 @@ pub(crate) struct Run {
     pub setup: Rc<Setup>,
     /// What the clock of each node showed at its first boot.
     offsets: RefCell<Vec<LocalTime>>,
-
 }
 
 impl Run {

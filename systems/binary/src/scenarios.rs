@@ -52,7 +52,8 @@ pub(crate) fn list_defaults(file: &File) -> Vec<(String, Value)> {
         ("cluster.election", Value::from(election)),
         ("time.settle", write_duration(settle).into()),
         ("time.max_events", EVENTS_MAX.into()),
-        ("workload.clients", CLIENTS.into()),
+        // All test programs share one machine.
+        ("workload.clients", if file.client.is_some() { CLIENTS } else { 1 }.into()),
         ("workload.think", write_think(find_chaos_max(file)).into()),
         ("workload.timeout", write_duration((find_election(file) / 2).max(Duration::from_secs(1))).into()),
     ];

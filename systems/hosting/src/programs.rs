@@ -25,7 +25,9 @@ pub fn locate(name: &str) -> Option<PathBuf> {
     } else {
         let own = std::env::var_os("PATH").unwrap_or_default();
         let folders = std::env::split_paths(&own).chain(std::env::split_paths(SYSTEM_PATH));
-        let mut found = folders.map(|folder| folder.join(name)).filter(|path| is_executable(path));
+        let mut found = folders
+            .map(|folder| folder.join(name))
+            .filter(|path| is_executable(path));
         match found.next() {
             Some(shim) if is_shim(&shim) => {
                 let other = found.find(|path| !is_shim(path))?;

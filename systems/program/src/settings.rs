@@ -237,7 +237,7 @@ impl Settings {
     /// Reads and checks the settings. The error says what is missing or wrong, with a remedy.
     pub(crate) fn read(scenario: &Scenario) -> Result<Self, String> {
         if read_word(scenario, &PROGRAM).is_empty() {
-            return Err("no program is named: add --program node.wasm".to_owned());
+            return Err("no program is named: add --program ./node --native, or --program node.wasm".to_owned());
         }
         Self::read_for_clients(scenario)
     }

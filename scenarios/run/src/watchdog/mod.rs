@@ -108,6 +108,8 @@ impl Position {
         match self.beat.stage {
             Stage::Preparing | Stage::Handling => format!("in {event}"),
             Stage::Checking => format!("in the checks after {event}"),
+            // No history is long before any time has passed. The servers of a system file boot in this stage too.
+            Stage::Concluding if self.beat.time.0 == 0 => "in the first boot of its nodes".to_owned(),
             Stage::Concluding => format!("in the check of its history after {event}"),
         }
     }

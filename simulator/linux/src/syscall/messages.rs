@@ -284,7 +284,10 @@ pub(super) fn receive(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], flags: 
     if flags & libc::MSG_OOB != 0 {
         return lack(libc::EINVAL, NO_URGENT_DATA);
     }
-    require(flags & libc::MSG_ERRQUEUE == 0, libc::EAGAIN)?;
+    if flags & libc::MSG_ERRQUEUE != 0 {
+        caller.note_ignored("a socket's queue of errors stays empty, whatever `IP_RECVERR` says");
+        return fail(libc::EAGAIN);
+    }
     let blocks = blocks(&open, flags);
     let flags = if blocks { flags } else { flags | libc::MSG_DONTWAIT };
     let is_stream = is_stream(&open);

@@ -20,7 +20,11 @@ fn open_lab(assertions: &[String]) -> Lab {
 #[test]
 fn a_false_always_fails_with_its_place_and_details() {
     let lab = open_lab(&[assertion("always", "stock is left", true, false)]);
-    assert_ends(&lab.run_calm(), 100, &["assertion/", "stock is left", "app.go:12", r#"{"stock":-1}"#]);
+    assert_ends(
+        &lab.run_calm(),
+        100,
+        &["assertion/", "stock is left", "app.go:12", r#"{"stock":-1}"#],
+    );
 }
 
 #[test]

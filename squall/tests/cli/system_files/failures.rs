@@ -25,12 +25,19 @@ fn a_correct_server_passes_under_faults_and_repeats() {
 fn a_lost_write_is_shrunk_and_replayed_only_with_the_file() {
     let lab = lose_a_write("--shrink on");
     let story = lab.read(&format!("{FAILURE}/explained.txt"));
-    assert!(story.contains("log: INFO store: added") && story.contains("loses"), "{story}");
+    assert!(
+        story.contains("log: INFO store: added") && story.contains("loses"),
+        "{story}"
+    );
 
     let replay = format!("replay {FAILURE}");
     assert_ends(&lab.squall(&replay), 0, &["REPRODUCED", "every event is the same"]);
     for command in ["replay", "explain", "shrink"] {
-        assert_ends(&lab.call(&format!("{command} {FAILURE}/capsule.json")), 3, &["--system FILE"]);
+        assert_ends(
+            &lab.call(&format!("{command} {FAILURE}/capsule.json")),
+            3,
+            &["--system FILE"],
+        );
     }
 
     // The capsule still has the old command. The one that runs is that of the file.
@@ -46,8 +53,12 @@ fn a_dump_has_the_files_the_log_and_a_core_of_each_process() {
     let added = lab.read("dump/n0/log").matches("added").count();
     assert!(added > 0);
     assert_eq!(fs::read(lab.0.join("dump/n0/files/log")).unwrap().len(), 8 * added);
-    let entries = fs::read_dir(lab.0.join("dump/n0")).unwrap().map(|entry| entry.unwrap().path());
-    let cores: Vec<_> = entries.filter(|path| path.file_stem().unwrap() == "core.store").collect();
+    let entries = fs::read_dir(lab.0.join("dump/n0"))
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let cores: Vec<_> = entries
+        .filter(|path| path.file_stem().unwrap() == "core.store")
+        .collect();
     assert_eq!(cores.len(), 1);
     assert!(fs::read(&cores[0]).unwrap().starts_with(b"\x7fELF"));
     assert_ends(&lab.squall(&dump), 3, &["it is not empty"]);
@@ -82,9 +93,16 @@ fn scenarios_are_fitted_to_the_nodes_and_the_claims() {
     assert!(!list(&lab).contains("\npartitions "));
     lab.describe(&format!("{CLIENT}{SERVER}[cluster]\nnodes = 2\n"));
     let short = "--seed 0 --set workload.operations=2 --format json";
-    assert_eq!(lab.squall(&format!("run partitions {short}")).json()["draw"]["nodes"], 2);
+    assert_eq!(
+        lab.squall(&format!("run partitions {short}")).json()["draw"]["nodes"],
+        2
+    );
 
     lab.describe(&format!("{}{SERVER}", CLIENT.replace("durable = true\n", "")));
     let swept = lab.squall("sweep --seeds 0..1 --verify-determinism off --set workload.operations=2");
-    assert_ends(&swept, 0, &["left out, since they restart nodes, and `system.durable` is off: crashes"]);
+    assert_ends(
+        &swept,
+        0,
+        &["left out, since they restart nodes, and `system.durable` is off: crashes"],
+    );
 }

@@ -19,7 +19,11 @@ fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
         (after_server(SERVER), 7, "other names"),
         (after_server("[[fault]]\nkind = 'crash'"), 6, "scenario file"),
         (after_server("[network]\nlos = '1%'"), 7, "loss"),
-        (after_server("[[test]]\nname = 'a'\ncommand = 'true'\nphase = 'later'"), 9, "\"end\""),
+        (
+            after_server("[[test]]\nname = 'a'\ncommand = 'true'\nphase = 'later'"),
+            9,
+            "\"end\"",
+        ),
         (with_command("no-such-program"), 5, "install"),
         (with_command("true {nod}"), 5, "did you mean {node}?"),
         (with_command("true 'open"), 5, "quot"),
@@ -37,7 +41,11 @@ fn a_server_that_never_gets_ready_is_a_mistake_with_its_last_lines() {
     let lab = Lab::new(&format!("{SERVER}ready = 'never'\n"));
     assert_ends(&lab.squall("sweep"), 3, &["system.toml:6:", "it last printed: serves"]);
     lab.describe("[[process]]\nname = 'a'\ncommand = \"sh -c 'echo no port given; exit 2'\"\n");
-    assert_ends(&lab.run_calm(), 3, &["system.toml:5:", "code 2", "it last printed: no port given"]);
+    assert_ends(
+        &lab.run_calm(),
+        3,
+        &["system.toml:5:", "code 2", "it last printed: no port given"],
+    );
 }
 
 #[test]

@@ -22,7 +22,10 @@ const CLIENT: &str = "[system]\nworkload = \"g-set\"\ndurable = true\n[client]\n
 static STORE: LazyLock<PathBuf> = LazyLock::new(|| {
     let store = folder("system-files-store").join("store");
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/system_files/store.c");
-    let built = Command::new("cc").args(["-pthread", "-o"]).args([&store, &source]).status();
+    let built = Command::new("cc")
+        .args(["-pthread", "-o"])
+        .args([&store, &source])
+        .status();
     assert!(built.expect("Rust links with `cc`, so it is there").success());
     store
 });

@@ -19,7 +19,11 @@ fn a_node_with_a_thread_passes_and_repeats() {
 #[test]
 fn a_wrong_answer_is_found_and_its_command_keeps_the_flag() {
     let lab = open_lab(r#"sed -u 's/"echo":"/&not /' | "${0%/*}/store" echo"#);
-    assert_ends(&lab.call("sweep calm --program ./node --native -w echo"), 100, &["echo/", "./node --native"]);
+    assert_ends(
+        &lab.call("sweep calm --program ./node --native -w echo"),
+        100,
+        &["echo/", "./node --native"],
+    );
 }
 
 #[test]

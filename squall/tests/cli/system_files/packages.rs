@@ -1,4 +1,4 @@
-//! The starter, the guide and the examples, which need packages of Debian. `make test-servers` runs these.
+//! The starter, the guide and the examples, which need packages of Debian. `make test-system-files` runs these.
 
 use super::failures::lose_a_write;
 use super::{Lab, assert_ends};
@@ -27,9 +27,16 @@ fn the_starter_passes_and_loses_a_write_as_its_comment_says() {
 fn gdb_opens_a_core() {
     let lab = lose_a_write("--shrink off");
     let dumped = lab.squall("replay out/failures/g-set--lost --break-at 200 --dump dump");
-    let gdb = dumped.out.lines().chain(dumped.err.lines()).find(|line| line.contains("dump/n0/core"));
+    let gdb = dumped
+        .out
+        .lines()
+        .chain(dumped.err.lines())
+        .find(|line| line.contains("dump/n0/core"));
     let folder = lab.0.display();
-    let opened = run_printed(&format!("cd \"{folder}\"; {} -batch -ex 'info threads' -ex bt", gdb.unwrap()));
+    let opened = run_printed(&format!(
+        "cd \"{folder}\"; {} -batch -ex 'info threads' -ex bt",
+        gdb.unwrap()
+    ));
     assert_ends(&opened, 0, &["LWP", "in serve ()", "in main ()"]);
 }
 
@@ -64,7 +71,11 @@ fn slowly_the_default_sweep_of_nats_finds_a_lost_write() {
 #[test]
 #[ignore = "needs what shop.toml names"]
 fn slowly_the_shop_loses_an_order_only_without_synchronous_commits() {
-    assert_ends(&sweep_example("shop", &["crashes", "--seeds", "0..1"]), 0, &["test audit 1 of 1"]);
+    assert_ends(
+        &sweep_example("shop", &["crashes", "--seeds", "0..1"]),
+        0,
+        &["test audit 1 of 1"],
+    );
     let unsynced = sweep_example("shop", &["--tag", "crash", "--set", "system.choices=commit=off"]);
     assert_ends(&unsynced, 100, &["test/audit", "were confirmed, and are gone"]);
 }

@@ -14,7 +14,9 @@ pub(super) fn script(script: &str) -> String {
 fn names_are_replaced_in_arguments_variables_and_files() {
     let text = script("sleep 1; echo {node} $NUMBER ${number} {size} \"[$SQUALL_OUT]\" $(cat conf); sleep 999");
     let rest = "env.NUMBER = '{number}'\nenv.number = 'kept'\nfiles.conf = '{address} {other}'\n";
-    let lab = Lab::new(&format!("cluster.nodes = 2\nsystem.choices = 'size=7'\n{text}{rest}{TEST}"));
+    let lab = Lab::new(&format!(
+        "cluster.nodes = 2\nsystem.choices = 'size=7'\n{text}{rest}{TEST}"
+    ));
     assert_ends(&lab.squall("run calm --trace trace.jsonl"), 0, &[]);
     let trace = lab.read("trace.jsonl");
     assert!(trace.contains("n0 1 kept 7 [] 198.18.0.1 {other}"), "{trace}");
@@ -27,7 +29,10 @@ fn an_exit_fails_unless_it_is_supervised_and_a_crash_always_does() {
     assert_ends(&lab.run_calm(), 100, &["keeps-running/stops", "code 4", "gave up"]);
     lab.describe(&format!("{}supervised = true\n{TEST}", script("sleep 3; exit 4")));
     assert_ends(&lab.run_calm(), 0, &["PASS"]);
-    lab.describe(&format!("{}supervised = true\n{TEST}", script("sleep 3; kill -SEGV $$")));
+    lab.describe(&format!(
+        "{}supervised = true\n{TEST}",
+        script("sleep 3; kill -SEGV $$")
+    ));
     assert_ends(&lab.run_calm(), 100, &["keeps-running/dies"]);
 }
 
@@ -37,8 +42,13 @@ fn a_fault_waits_for_a_line_and_finds_the_leader() {
     let patterns = "leader = '^leads$'\nsituations = { compaction = 'compacts' }\n";
     let lab = Lab::new(&format!("cluster.nodes = 3\n{text}{patterns}{TEST}"));
     let fault = "[[fault]]\nkind = 'crash'\ntarget = 'leader'\nwhen = 'compaction'\n";
-    lab.write("aimed.toml", &format!("schema = 'squall-scenario/1'\nname = 'aimed'\n{fault}"));
-    let run = lab.squall("run aimed.toml --seed 0 --trace trace.jsonl --format json").json();
+    lab.write(
+        "aimed.toml",
+        &format!("schema = 'squall-scenario/1'\nname = 'aimed'\n{fault}"),
+    );
+    let run = lab
+        .squall("run aimed.toml --seed 0 --trace trace.jsonl --format json")
+        .json();
     assert!(run["situations"]["compaction"].as_u64().unwrap() > 0, "{run}");
     let trace = lab.read("trace.jsonl");
     let crash = trace.lines().find(|line| line.contains(r#""kind":"crash""#)).unwrap();
@@ -50,7 +60,8 @@ fn no_real_file_is_changed() {
     let lab = Lab::new("");
     lab.write("real", "as it was");
     let attempts = r#"cd "{here}"; echo no >real; echo no >>real; echo no >new; rm store; mv real gone; exit 0"#;
-    let test = format!("[[test]]\nname = 'writes'\nphase = 'end'\ncommand = './t'\nfiles.t = '''#!/bin/sh\n{attempts}'''");
+    let test =
+        format!("[[test]]\nname = 'writes'\nphase = 'end'\ncommand = './t'\nfiles.t = '''#!/bin/sh\n{attempts}'''");
     lab.describe(&format!("{SERVER}{test}\n"));
     assert_ends(&lab.run_calm(), 0, &["PASS"]);
     assert_eq!(lab.read("real"), "as it was");

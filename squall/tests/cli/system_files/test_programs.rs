@@ -21,7 +21,11 @@ fn phases_follow_each_other_and_share_their_files() {
     let lab = Lab::new(&format!(
         "{SERVER}{}{}copies = 2\n{}",
         test("last", "end", "sh -c 'echo saw $(cat /tmp/notes); exit 1'"),
-        test("both", "faults", "sh -c 'sleep {number}; echo copy{number} >>/tmp/notes'"),
+        test(
+            "both",
+            "faults",
+            "sh -c 'sleep {number}; echo copy{number} >>/tmp/notes'"
+        ),
         test("first", "setup", "sh -c 'sleep 5; echo setup >>/tmp/notes'"),
     ));
     assert_ends(&lab.run_calm(), 100, &["test/last", "saw setup copy1 copy2"]);

@@ -32,10 +32,8 @@ impl Pool {
     /// Starts the first child, and checks that it knows the protocol.
     pub(crate) fn open(command: Vec<String>) -> Result<Arc<Self>, String> {
         let remedy = format!(
-            "{NATIVE}. Without that, Squall controls the clocks and threads of Python and JavaScript, named as in \
-             'python3 node.py' or 'node node.js', and of WASI modules. A JVM, a native binary, a shell script or \
-             another interpreter must run in lock-step, as the guide's chapter on programs describes. An ordinary Go \
-             node needs no change, but must be built as a module: {BUILD}"
+            "{NATIVE}.\nWithout that flag, a command must run in lock-step, as the guide's chapter on programs \
+             describes, or be 'python3 node.py', 'node node.js' or a WASI module, which Go builds with: {BUILD}"
         );
         let mut child = spawn(&command).map_err(|error| format!("cannot be started ({error}). {remedy}"))?;
         binding::warn_once(&format!(

@@ -75,16 +75,17 @@ pub(crate) fn check_known(name: Name, family: i32, kind: i32, is_for_setting: bo
 
 /// Says what is missing if an option that a program could notice has no effect.
 pub(crate) fn describe_ignored(name: Name) -> Option<&'static str> {
-    use libc::{IP_RECVERR, IP_RECVORIGDSTADDR, IP_RECVTOS, IP_RECVTTL};
-    use libc::{IPV6_RECVERR, IPV6_RECVHOPLIMIT, IPV6_RECVTCLASS};
+    use libc::{IP_RECVORIGDSTADDR, IP_RECVTOS, IP_RECVTTL, IPV6_RECVHOPLIMIT, IPV6_RECVTCLASS};
+    // `IP_RECVERR` is not among them, since glibc sets it for each name that it resolves, and never reads the queue of
+    // errors. A read of that queue is noted instead.
     Some(match name {
         (SOL_SOCKET, libc::SO_RCVLOWAT) => "a socket is readable from its first byte on, whatever `SO_RCVLOWAT` says",
         (SOL_SOCKET, libc::SO_BINDTODEVICE) => "a socket cannot be kept to one interface. Bind it to an address",
         (SOL_SOCKET, libc::SO_ATTACH_FILTER | libc::SO_ATTACH_BPF) => "sockets have no filters",
         (SOL_SOCKET, libc::SO_TIMESTAMP | libc::SO_TIMESTAMPNS | libc::SO_TIMESTAMPING)
-        | (IPPROTO_IP, IP_RECVERR | IP_RECVORIGDSTADDR | IP_RECVTOS | IP_RECVTTL)
-        | (IPPROTO_IPV6, IPV6_RECVERR | IPV6_RECVHOPLIMIT | IPV6_RECVTCLASS) => {
-            "`IP_RECVTOS`, `IP_RECVERR`, `SO_TIMESTAMP` and their kin add no control messages. Only `IP_PKTINFO` does"
+        | (IPPROTO_IP, IP_RECVORIGDSTADDR | IP_RECVTOS | IP_RECVTTL)
+        | (IPPROTO_IPV6, IPV6_RECVHOPLIMIT | IPV6_RECVTCLASS) => {
+            "`IP_RECVTOS`, `SO_TIMESTAMP` and their kin add no control messages. Only `IP_PKTINFO` does"
         }
         _ => return None,
     })
