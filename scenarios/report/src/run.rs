@@ -91,6 +91,9 @@ pub struct RunResult {
     /// The assertions in the code under test that are meant to be reached, and whether each was.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     assertions: Vec<AssertionCount>,
+    /// For each test program of a system file, how often it has passed.
+    #[serde(skip)]
+    tests: Vec<String>,
     #[serde(skip)]
     has_own_workload: bool,
     /// Whether the clients send the user's own commands, for which `workload.keys` means nothing.
@@ -189,6 +192,7 @@ impl RunResult {
             unknown_outcomes: report.unknown_outcomes,
             committed: report.committed,
             assertions: count_assertions(&report.exposure),
+            tests: describe_tests(report),
             has_own_workload: own.is_some() || system::binding::find_system_file().is_some(),
             has_own_commands: own.as_ref().is_some_and(|own| own.carries_commands()),
             check_options: own.as_ref().and_then(|own| own.check_options()),
@@ -335,6 +339,9 @@ impl RunResult {
             ran.push(format!("{} {noun} committed", grouped(self.committed)));
         }
         text += &layout.label("ran", &ran);
+        if !self.tests.is_empty() {
+            text += &layout.label("passed", &self.tests);
+        }
         if !self.healed.is_empty() {
             text += &layout.label("healed", &[self.healed.join(" ")]);
         }
@@ -497,6 +504,16 @@ fn drawn(draw: &Parameters, has_own_workload: bool, has_own_commands: bool) -> V
         phrases.push(format!("{} B values", draw.value_bytes));
     }
     phrases
+}
+
+fn describe_tests(report: &RunReport) -> Vec<String> {
+    let counts = &report.exposure;
+    // A system file counts its test programs as kinds of operation.
+    let is_test = |kind: &str| system::binding::find_system_file().is_some() && kind.starts_with("test ");
+    let tests = Counter::Tried.list(counts).filter(|(kind, _)| is_test(kind));
+    tests
+        .map(|(kind, started)| format!("{kind} {} of {started}", Counter::Succeeded.get(counts, kind)))
+        .collect()
 }
 
 /// Returns the labelled lines that count the assertions in the code under test, and name those that were not reached.

@@ -233,7 +233,14 @@ fn list_problems(sources: &Sources) -> Vec<String> {
 fn no_crate_of_the_harness_has_a_circle_of_modules() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let mut packages = Vec::new();
-    for parent in ["scenarios", "systems/files", "systems/program", "systems/tokio"] {
+    for parent in [
+        "scenarios",
+        "systems/binary",
+        "systems/files",
+        "systems/hosting",
+        "systems/program",
+        "systems/tokio",
+    ] {
         packages.push(root.join(parent));
         packages.extend(
             fs::read_dir(root.join(parent))

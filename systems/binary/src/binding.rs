@@ -1,6 +1,6 @@
 //! Checks a scenario against a system file before its first run, and records the file in it.
 
-use crate::file::File;
+use crate::file::{Command, File};
 use crate::run::Run;
 use crate::settings::FILE;
 use crate::warm_up::WarmUp;
@@ -49,29 +49,44 @@ pub(crate) fn bind(
 fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
     let cluster = &scenario.cluster;
     let name = &scenario.name;
-    let has_own_size = cluster.nodes.options().iter().all(|nodes| *nodes == u32::from(file.nodes));
+    let has_own_size = cluster
+        .nodes
+        .options()
+        .iter()
+        .all(|nodes| *nodes == u32::from(file.nodes));
     if !has_own_size || cluster.spares.largest() > 0 {
-        let what = format!("this system has {} nodes and no spares, but `{name}` asks for others", file.nodes);
+        let what = format!(
+            "this system has {} nodes and no spares, but `{name}` asks for others",
+            file.nodes
+        );
         let remedy = "leave `cluster.nodes` and `cluster.spares` to the system file";
         return Err(file.locate("cluster.nodes", what, remedy));
     }
     if scenario.operator.is_some() || !scenario.orders.is_empty() {
-        return Err(format!("`{name}` has an operator, whose commands no real server takes: remove it"));
+        return Err(format!(
+            "`{name}` has an operator, whose commands no real server takes: remove it"
+        ));
     }
     if u32::from(file.nodes) + scenario.workload.clients.largest() > MACHINES_MAX {
-        return Err(format!("a run has at most {MACHINES_MAX} nodes and clients: lower `workload.clients`"));
+        return Err(format!(
+            "a run has at most {MACHINES_MAX} nodes and clients: lower `workload.clients`"
+        ));
     }
     if file.client.is_some()
         && let Err(why) = driven::find_workload(scenario)
     {
-        let key = if why.contains("system.isolation") { "system.isolation" } else { "system.workload" };
+        let key = if why.contains("system.isolation") {
+            "system.isolation"
+        } else {
+            "system.workload"
+        };
         return Err(file.locate(key, why, "`squall list settings --system FILE` describes it"));
     }
     Ok(())
 }
 
 fn check_choices(file: &File, scenario: &Scenario) -> Result<(), String> {
-    let texts: Vec<&str> = file.list_commands().flat_map(|command| command.list_texts()).collect();
+    let texts: Vec<&str> = file.list_commands().flat_map(Command::list_texts).collect();
     match scenario.named_choices().find_unused(&texts) {
         None => Ok(()),
         Some(name) => {
@@ -95,7 +110,11 @@ fn try_boot(file: &'static File, names: &'static [(String, Endpoint)], scenario:
     if record.broken.contains_key(crate::record::ASSERTION) {
         return Ok(());
     }
-    let Failure { mut message, mut details, .. } = *unready;
+    let Failure {
+        mut message,
+        mut details,
+        ..
+    } = *unready;
     if let Some(halt) = record.halt.take() {
         message = halt.message;
     }
@@ -111,5 +130,7 @@ fn try_boot(file: &'static File, names: &'static [(String, Endpoint)], scenario:
         details = "it printed nothing".to_owned();
     }
     let located = file.locate(&format!("process.{place}.{key}"), message, remedy);
-    Err(format!("{located}\n{details}\nSQUALL_PRINT=all shows all lines of all processes"))
+    Err(format!(
+        "{located}\n{details}\nSQUALL_PRINT=all shows all lines of all processes"
+    ))
 }

@@ -55,7 +55,14 @@ impl Client {
 }
 
 impl<C: ClientOf<Node>> OwnClient<C> for Client {
-    fn call(&mut self, node: NodeId, operation: Operation, attempt: Attempt, stall: Duration, ctx: &mut ClientContext<'_, C>) {
+    fn call(
+        &mut self,
+        node: NodeId,
+        operation: Operation,
+        attempt: Attempt,
+        stall: Duration,
+        ctx: &mut ClientContext<'_, C>,
+    ) {
         if self.machine().borrow().is_none() {
             let seed = ctx.stream().on(Topic::Process, Stream::next_u64);
             match ClientMachine::boot(&self.run.setup, self.id, seed, ctx.now()) {
@@ -63,7 +70,12 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
                 Err(failure) => self.run.setup.record().halt(*failure),
             }
         }
-        if let Some(ClientMachine { machine, driven: Some(driven), .. }) = &mut *self.machine().borrow_mut() {
+        if let Some(ClientMachine {
+            machine,
+            driven: Some(driven),
+            ..
+        }) = &mut *self.machine().borrow_mut()
+        {
             let body = to_body(&operation).expect("the system has accepted this operation");
             driven.call(machine, node, body, attempt.sequence, ctx.now());
         }

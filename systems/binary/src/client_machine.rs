@@ -48,7 +48,10 @@ impl ClientMachine {
     pub(crate) fn find_deadline(&self) -> Option<Time> {
         let of_machine = self.machine.find_deadline(None).map(|local| Time(local.0));
         let of_driven = self.driven.as_ref().and_then(|it| it.find_deadline(&self.machine));
-        [of_machine, of_driven, self.tests.find_deadline()].into_iter().flatten().min()
+        [of_machine, of_driven, self.tests.find_deadline()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Runs its jobs for one event, with those that become due in it.

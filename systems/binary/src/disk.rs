@@ -61,7 +61,14 @@ impl IdealDisk {
         let how = Opening {
             creates: true,
             truncates: true,
-            mode: Some(REGULAR | if text.starts_with("#!") { PROGRAM_MODE } else { PLAIN_MODE }),
+            mode: Some(
+                REGULAR
+                    | if text.starts_with("#!") {
+                        PROGRAM_MODE
+                    } else {
+                        PLAIN_MODE
+                    },
+            ),
             ..Opening::default()
         };
         self.carry_out(async |files| {

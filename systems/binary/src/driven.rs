@@ -78,14 +78,20 @@ impl Driven {
 
     pub(crate) fn find_deadline(&self, machine: &Machine) -> Option<Time> {
         let finished = self.call.as_ref().filter(|call| call.outcome.is_some());
-        finished.map(|call| call.began + CALL_MIN).or(self.find_restart(machine))
+        finished
+            .map(|call| call.began + CALL_MIN)
+            .or(self.find_restart(machine))
     }
 
     /// Gives the process the request that waits, if it is free for one. Returns whether it has.
     pub(crate) fn hand_over(&mut self, machine: &mut Machine, now: Time, port: &mut dyn Port) -> bool {
         if self.find_restart(machine).is_some_and(|at| at <= now) {
             let last_words = machine.kernel.job_tail(JOB);
-            self.note_error(machine, "it was silent for twice `workload.timeout`. Does it flush its replies?", &last_words);
+            self.note_error(
+                machine,
+                "it was silent for twice `workload.timeout`. Does it flush its replies?",
+                &last_words,
+            );
             port.tell("client-restarts", "is silent, so its process is restarted");
             machine.kill(JOB, port);
             self.busy = None;
@@ -118,7 +124,11 @@ impl Driven {
             self.errors = 0;
             machine.setup.record().has_served = true;
         } else {
-            let what = format!("error {}: {}", body["code"], body["text"].as_str().unwrap_or("no `text`"));
+            let what = format!(
+                "error {}: {}",
+                body["code"],
+                body["text"].as_str().unwrap_or("no `text`")
+            );
             self.note_error(machine, &what, "");
             port.log(NAME, &self.last_error);
         }
@@ -172,7 +182,9 @@ pub(crate) fn describe_unserved(error: &str) -> Failure {
                    address and the port on which the servers listen";
     let error = Some(error.trim_end()).filter(|error| !error.is_empty());
     Failure {
-        details: error.map(|error| format!("The last trouble of a client: {error}")).unwrap_or_default(),
+        details: error
+            .map(|error| format!("The last trouble of a client: {error}"))
+            .unwrap_or_default(),
         ..Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "client", message.to_owned())
     }
 }

@@ -66,7 +66,11 @@ fn write(run: &Run, folder: &Path) -> io::Result<String> {
             }
             for (name, program) in machine.kernel.write_cores(&own)? {
                 let words = [program, own.join(name).to_string_lossy().into_owned()];
-                _ = writeln!(commands, "  gdb {}", plain::line(&words.map(|word| shell::quote(&word)).join(" ")));
+                _ = writeln!(
+                    commands,
+                    "  gdb {}",
+                    plain::line(&words.map(|word| shell::quote(&word)).join(" "))
+                );
             }
             io::Result::Ok(())
         };

@@ -22,6 +22,10 @@ pub(crate) fn describe(bytes: &[u8]) -> Option<Description> {
     let text = text.or(lines.next().map(str::to_owned)).unwrap_or_default();
     let text = &text[..text.floor_char_boundary(SHOWN_BYTES_MAX)];
     let is_binary = text.is_empty() || text.contains(|it: char| it.is_control() || it == char::REPLACEMENT_CHARACTER);
-    let fields = if is_binary { json!({ "bytes": bytes.len() }) } else { json!({ "text": text }) };
+    let fields = if is_binary {
+        json!({ "bytes": bytes.len() })
+    } else {
+        json!({ "text": text })
+    };
     Some(Description::new(DATA, fields))
 }

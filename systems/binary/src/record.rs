@@ -72,7 +72,9 @@ impl Record {
 
     /// Notes an assertion of the job `who`, which runs on the machine `at`.
     pub(crate) fn note_assertion(&mut self, assertion: Assertion, who: &str, at: Endpoint) {
-        let Assertion { id, outcome, details, .. } = assertion;
+        let Assertion {
+            id, outcome, details, ..
+        } = assertion;
         self.has_checked |= outcome == Outcome::Reached;
         if assertion.is_wanted && (self.assertions.len() < ASSERTIONS_MAX || self.assertions.contains_key(&id)) {
             *self.assertions.entry(id.clone()).or_default() |= outcome != Outcome::NotReached;

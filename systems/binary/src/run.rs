@@ -73,7 +73,9 @@ impl Run {
     /// Returns whether all nodes are up, with all their processes ready. Do not call it in the event of a node.
     pub(crate) fn are_servers_ready(&self) -> bool {
         let is_ready = |servers: &Servers| servers.find_unready().is_none();
-        self.nodes.iter().all(|node| node.borrow().as_ref().is_some_and(is_ready))
+        self.nodes
+            .iter()
+            .all(|node| node.borrow().as_ref().is_some_and(is_ready))
     }
 
     /// Returns whether a machine is in the middle of an event.

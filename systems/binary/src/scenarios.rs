@@ -46,16 +46,26 @@ pub(crate) struct Catalogue {
 
 /// Returns the file's values for the keys of a scenario, with those that any real server needs where it has none.
 pub(crate) fn list_defaults(file: &File) -> Vec<(String, Value)> {
-    let election = if file.nodes == 1 { ELECTION_OF_SINGLE } else { ELECTION_OF_CLUSTER };
+    let election = if file.nodes == 1 {
+        ELECTION_OF_SINGLE
+    } else {
+        ELECTION_OF_CLUSTER
+    };
     let settle = (10 * find_election(file)).max(Duration::from_secs(60));
     let usual = [
         ("cluster.election", Value::from(election)),
         ("time.settle", write_duration(settle).into()),
         ("time.max_events", EVENTS_MAX.into()),
         // All test programs share one machine.
-        ("workload.clients", if file.client.is_some() { CLIENTS } else { 1 }.into()),
+        (
+            "workload.clients",
+            if file.client.is_some() { CLIENTS } else { 1 }.into(),
+        ),
         ("workload.think", write_think(find_chaos_max(file)).into()),
-        ("workload.timeout", write_duration((find_election(file) / 2).max(Duration::from_secs(1))).into()),
+        (
+            "workload.timeout",
+            write_duration((find_election(file) / 2).max(Duration::from_secs(1))).into(),
+        ),
     ];
     let usual = usual.into_iter().filter(|(path, _)| file.find_default(path).is_none());
     let usual = usual.map(|(path, value)| (path.to_owned(), value));
@@ -112,7 +122,10 @@ fn adapt(scenario: &mut Table, file: &File) {
         set(scenario, "workload.operations", (OPERATIONS / CLIENTS).into());
     }
     // What a scenario expects to happen assumes thousands of runs, and that no call fails without a fault.
-    scenario.insert("expect".to_owned(), Table::from_iter([("generic".to_owned(), true.into())]).into());
+    scenario.insert(
+        "expect".to_owned(),
+        Table::from_iter([("generic".to_owned(), true.into())]).into(),
+    );
     set(scenario, "time.chaos", write_duration(chaos).into());
     for (path, value) in list_defaults(file) {
         // With the size that it was written for, the engine can tell which of its faults name too many nodes.
@@ -133,7 +146,9 @@ fn stretch(fault: &mut Table, election: Duration, chaos: Duration) {
             continue;
         };
         let wanted = scale(longest, election, ELECTION_UNSCALED).min(chaos / 2);
-        let ends = text.split("..").map(|end| parse_duration(end).expect("a built-in duration is valid"));
+        let ends = text
+            .split("..")
+            .map(|end| parse_duration(end).expect("a built-in duration is valid"));
         let ends: Vec<String> = ends.map(|end| write_duration(scale(end, wanted, longest))).collect();
         *value = ends.join("..").into();
     }
@@ -141,7 +156,11 @@ fn stretch(fault: &mut Table, election: Duration, chaos: Duration) {
 
 /// Returns the longest election timeout.
 fn find_election(file: &File) -> Duration {
-    let usual = Value::from(if file.nodes == 1 { ELECTION_OF_SINGLE } else { ELECTION_OF_CLUSTER });
+    let usual = Value::from(if file.nodes == 1 {
+        ELECTION_OF_SINGLE
+    } else {
+        ELECTION_OF_CLUSTER
+    });
     // A mistake in the file is reported later, by the reader of scenarios.
     let given = file.find_default("cluster.election").and_then(find_longest);
     let election = given.or(find_longest(&usual)).expect("the usual one is valid");

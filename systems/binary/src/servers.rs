@@ -59,7 +59,9 @@ impl Servers {
 
     /// Returns the name and the last lines of each process.
     pub(crate) fn list_last_words(&self) -> impl Iterator<Item = (&str, String)> {
-        self.slots.iter().map(|slot| (slot.process.name.as_str(), self.find_last_words(slot)))
+        self.slots
+            .iter()
+            .map(|slot| (slot.process.name.as_str(), self.find_last_words(slot)))
     }
 
     pub(crate) fn find_last_words(&self, slot: &Slot) -> String {
@@ -78,7 +80,10 @@ impl Servers {
         let now = self.machine.now(port);
         for slot in &mut self.slots {
             if slot.restarts_at.take_if(|at| *at <= now).is_some() {
-                port.tell("process-restarts", &format!("restarts its process {}", slot.process.name));
+                port.tell(
+                    "process-restarts",
+                    &format!("restarts its process {}", slot.process.name),
+                );
                 slot.start(&mut self.machine);
             }
         }
@@ -86,20 +91,29 @@ impl Servers {
         let follows_disk_error = is_recent(self.machine.kernel.disk_failed_at(), port.read_clock().local);
         for slot in &self.slots {
             // A runtime such as Tokio swallows the panic of a task, and its server goes on.
-            if let Some(panic) = self.machine.kernel.take_job_panic(slot.job).filter(|_| !follows_disk_error) {
+            if let Some(panic) = self
+                .machine
+                .kernel
+                .take_job_panic(slot.job)
+                .filter(|_| !follows_disk_error)
+            {
                 let failure = describe_panic(&panic, &self.machine.kernel.describe_gaps());
                 self.machine.setup.record().halt(failure);
             }
         }
         for notice in notices {
             if let Notice::Ended(job, ended) = notice {
-                self.judge(job, ended, follows_disk_error, port);
+                self.judge(job, &ended, follows_disk_error, port);
             }
         }
     }
 
-    fn judge(&mut self, job: JobId, ended: JobEnd, follows_disk_error: bool, port: &mut dyn Port) {
-        let slot = self.slots.iter_mut().find(|slot| slot.job == job).expect("each job has one");
+    fn judge(&mut self, job: JobId, ended: &JobEnd, follows_disk_error: bool, port: &mut dyn Port) {
+        let slot = self
+            .slots
+            .iter_mut()
+            .find(|slot| slot.job == job)
+            .expect("each job has one");
         let who = format!("{} on {}", slot.process.name, self.node);
         let how = describe_exit(&ended.end);
         port.tell("process-ends", &format!("its process {} has {how}", slot.process.name));
@@ -121,7 +135,7 @@ impl Servers {
                 ..describe_panic(panic, &[])
             });
         } else {
-            let details = [quote_last_words(&ended.last_words), advise(&ended)].join("\n");
+            let details = [quote_last_words(&ended.last_words), advise(ended)].join("\n");
             let message = format!("{who} has {how}, with no recent error of its disk");
             let broken = Broken::new(if is_fatal { "dies" } else { "stops" }, message).of(self.node);
             let broken = broken.reported_as(FailureKind::Safety, details.trim().to_owned());
@@ -133,7 +147,10 @@ impl Servers {
 impl Slot {
     fn start(&self, machine: &mut Machine) {
         let has_input = false;
-        let command = self.process.command.fill(&machine.setup.names_on(machine.me), has_input);
+        let command = self
+            .process
+            .command
+            .fill(&machine.setup.names_on(machine.me), has_input);
         machine.start(self.job, &self.process.name, command, Some(self.process));
     }
 }

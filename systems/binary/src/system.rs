@@ -86,9 +86,17 @@ pub(crate) fn register(path: &str, text: &str) -> Result<(), String> {
 
 fn list_host_names(file: &File) -> Vec<(String, Endpoint)> {
     // The first name of a machine is the one that messages use.
-    let mut names: Vec<_> = (0..file.nodes).map(NodeId).map(|node| (node.to_string(), node.into())).collect();
+    let mut names: Vec<_> = (0..file.nodes)
+        .map(NodeId)
+        .map(|node| (node.to_string(), node.into()))
+        .collect();
     for process in &file.processes {
-        names.extend(process.nodes.iter().map(|node| (process.name.clone(), Endpoint::from(*node))));
+        names.extend(
+            process
+                .nodes
+                .iter()
+                .map(|node| (process.name.clone(), Endpoint::from(*node))),
+        );
     }
     names
 }
@@ -110,7 +118,11 @@ impl System for Described {
 
     fn shape(&self) -> SystemShape {
         let shape = SystemShape::default().nodes([self.file.nodes]);
-        if self.file.client.is_some() { shape } else { shape.without_clients() }
+        if self.file.client.is_some() {
+            shape
+        } else {
+            shape.without_clients()
+        }
     }
 
     /// Makes the state that all nodes of a run share. `boot_all` calls this once, and gives each a clone.
@@ -124,7 +136,10 @@ impl System for Described {
     fn request(&self, operation: Operation, _: Attempt) -> Option<Packet> {
         let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
         driven::to_body(&operation).map(|_| Packet {
-            body: Body::Unreachable { from: nowhere, to: nowhere },
+            body: Body::Unreachable {
+                from: nowhere,
+                to: nowhere,
+            },
             describe: |_| None,
         })
     }
@@ -186,7 +201,10 @@ impl System for Described {
 
     fn properties(&self) -> Vec<OwnProperty<Node>> {
         let all = [
-            (KEEPS_RUNNING, "a process exits only after an error of its disk, or if it is supervised"),
+            (
+                KEEPS_RUNNING,
+                "a process exits only after an error of its disk, or if it is supervised",
+            ),
             (ASSERTION, "no assertion of an Antithesis SDK fails"),
             (TEST, "each test program exits with 0, in time"),
         ];
@@ -220,7 +238,11 @@ impl System for Described {
         let is_first_edition = false;
         let of_clients = CATCH_UP + network::catch_up(scenario, is_first_edition) + driven::find_wait(scenario);
         // The tests have a deadline of their own.
-        let of_tests = if self.file.tests.is_empty() { 0 } else { scenario.time.settle_ns };
+        let of_tests = if self.file.tests.is_empty() {
+            0
+        } else {
+            scenario.time.settle_ns
+        };
         of_clients.max(Duration(of_tests))
     }
 
@@ -272,8 +294,16 @@ impl HostHooks<Node> for Described {
         if let Some(servers) = &*node.servers().borrow()
             && (is_stalled || failure.property == KEEPS_RUNNING && failure.node == Some(id.0.into()))
         {
+            if let Some(slot) = servers.find_unready().filter(|_| is_stalled) {
+                let name = &slot.process.name;
+                let unready = format!("{name} on {id} has not got ready since it was last started.");
+                failure.details = format!("{}\n{unready}", failure.details).trim().to_owned();
+            }
             for (name, words) in servers.list_last_words().filter(|_| is_stalled) {
-                let lines: Vec<String> = words.lines().map(|line| squall_base::plain::line(line).into()).collect();
+                let lines: Vec<String> = words
+                    .lines()
+                    .map(|line| squall_base::plain::line(line).into())
+                    .collect();
                 let last = &lines[lines.len().saturating_sub(LAST_LINES)..];
                 add_lines(&mut failure.details, &format!("{name} on {id} last printed"), last);
             }
@@ -295,14 +325,18 @@ struct Unbroken(&'static str);
 impl Property<Node> for Unbroken {
     fn judge(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
         // While all nodes are down, a violation waits for the first that comes back.
-        let Some((_, node)) = moment.up().next() else { return Ok(()) };
+        let Some((_, node)) = moment.up().next() else {
+            return Ok(());
+        };
         node.run.setup.record().broken.remove(self.0).map_or(Ok(()), Err)
     }
 
     /// A pass must rest on something.
     fn at_rest(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
         self.judge(moment)?;
-        let Some((_, node)) = moment.up().next() else { return Ok(()) };
+        let Some((_, node)) = moment.up().next() else {
+            return Ok(());
+        };
         let has_checked = {
             let record = node.run.setup.record();
             record.has_served || record.has_checked || !record.broken.is_empty()
@@ -310,7 +344,12 @@ impl Property<Node> for Unbroken {
         if !has_checked {
             let message = "the servers got ready and kept running, but nothing was checked. Add a [client], or a \
                            [[test]] of the phase \"faults\" or \"end\"";
-            panics::raise(Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "nothing", message.to_owned()));
+            panics::raise(Failure::new(
+                FailureKind::Inconclusive,
+                NOT_EXERCISED,
+                "nothing",
+                message.to_owned(),
+            ));
         }
         Ok(())
     }

@@ -42,7 +42,10 @@ enum State {
 pub(crate) enum Stage {
     /// Before its first event. All servers are ready.
     WarmUp,
-    Run { now: Time, are_servers_ready: bool },
+    Run {
+        now: Time,
+        are_servers_ready: bool,
+    },
 }
 
 impl Tests {
@@ -50,7 +53,9 @@ impl Tests {
     pub(crate) fn new(tests: &'static [Test], first_job: JobId) -> Self {
         let mut tests: Vec<&Test> = tests.iter().collect();
         tests.sort_by_key(|test| test.phase);
-        let numbered = tests.into_iter().flat_map(|test| (1..=test.copies).map(move |number| (test, number)));
+        let numbered = tests
+            .into_iter()
+            .flat_map(|test| (1..=test.copies).map(move |number| (test, number)));
         let copies = numbered.zip(first_job..).map(|((test, number), job)| Copy {
             test,
             number,
@@ -125,7 +130,14 @@ impl Tests {
         self.next_look = None;
     }
 
-    pub(crate) fn take_end(&mut self, machine: &Machine, job: JobId, ended: &JobEnd, stage: Stage, port: &mut dyn Port) {
+    pub(crate) fn take_end(
+        &mut self,
+        machine: &Machine,
+        job: JobId,
+        ended: &JobEnd,
+        stage: Stage,
+        port: &mut dyn Port,
+    ) {
         let Some(copy) = self.copies.iter_mut().find(|copy| copy.job == job) else {
             return;
         };
@@ -150,7 +162,9 @@ impl Tests {
         {
             let think = scenario.workload.think;
             // Shrinking makes this decision 0, and fewer starts are the simpler run.
-            let saved = port.stream().on(Topic::Process, |stream| stream.range(0, think.max_ns - think.min_ns));
+            let saved = port
+                .stream()
+                .on(Topic::Process, |stream| stream.range(0, think.max_ns - think.min_ns));
             let next = now + START + Duration(think.max_ns - saved);
             if next < Time(scenario.time.chaos_ns) {
                 copy.state = State::Due(next);

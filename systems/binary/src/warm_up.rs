@@ -58,7 +58,12 @@ struct World {
 
 impl WarmUp {
     /// Boots a node on each volume.
-    pub(crate) fn begin(setup: &Rc<Setup>, volumes: &[Volume], offsets: &[LocalTime], seed: u64) -> Result<Self, Box<Failure>> {
+    pub(crate) fn begin(
+        setup: &Rc<Setup>,
+        volumes: &[Volume],
+        offsets: &[LocalTime],
+        seed: u64,
+    ) -> Result<Self, Box<Failure>> {
         let mut nodes = Vec::new();
         for (node, (volume, offset)) in (0..).map(NodeId).zip(volumes.iter().zip(offsets)) {
             let start = Start {
@@ -111,13 +116,19 @@ impl WarmUp {
         };
         let why = match (&slot.last_end, &slot.process.ready) {
             (Some((how, _)), _) => format!("it has {how}"),
-            (None, Readiness::Prints(_)) => format!("no line of it matched `ready` within {}", Duration(self.world.now.0)),
+            (None, Readiness::Prints(_)) => {
+                format!("no line of it matched `ready` within {}", Duration(self.world.now.0))
+            }
             (None, _) => format!("it listened on no TCP port within {}", Duration(self.world.now.0)),
         };
         let (name, at) = (&slot.process.name, node.machine.me);
         let message = format!("{name} on {at} did not get ready, although there was no fault: {why}");
         let mut details = quote_last_words(&node.find_last_words(slot));
-        add_lines(&mut details, "What may have troubled it", &node.machine.kernel.describe_gaps());
+        add_lines(
+            &mut details,
+            "What may have troubled it",
+            &node.machine.kernel.describe_gaps(),
+        );
         let failure = Failure {
             details,
             ..Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "not-ready", message)
@@ -143,7 +154,9 @@ impl WarmUp {
             && !self.setup.record().has_failed()
             && let Some(client) = &mut self.client
         {
-            client.tests.time_out(&client.machine, &format!("within {patience} (`time.settle`)"));
+            client
+                .tests
+                .time_out(&client.machine, &format!("within {patience} (`time.settle`)"));
         }
         Ok(())
     }
@@ -181,7 +194,10 @@ impl WarmUp {
     fn find_next_timer(&self) -> Option<(Time, Endpoint)> {
         let of_nodes = self.nodes.iter().zip(&self.offsets).filter_map(|(node, offset)| {
             let at = node.find_deadline()?.0.saturating_sub(offset.0);
-            Some((Time(at).max(self.starts[node.machine.me.node()?.index()]), node.machine.me))
+            Some((
+                Time(at).max(self.starts[node.machine.me.node()?.index()]),
+                node.machine.me,
+            ))
         });
         let of_client = self.client.as_ref().and_then(|client| {
             let at = client.machine.find_deadline(None)?;

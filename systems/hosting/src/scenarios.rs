@@ -9,4 +9,7 @@ macro_rules! scenarios {
 /// What a cluster gets beside the generic scenarios.
 pub const OF_CLUSTER: &[(&str, &str)] = scenarios!("": "broken-connections", "unsynced-names");
 /// What a single server gets in their place.
-pub const OF_SINGLE: &[(&str, &str)] = scenarios!("single/": "calm", "broken-connections", "pauses", "crashes", "failing-disks", "disk-errors", "unsynced-names", "swarm");
+pub const OF_SINGLE: &[(&str, &str)] = scenarios!(
+    "single/": "calm", "broken-connections", "pauses", "crashes", "failing-disks", "disk-errors", "unsynced-names",
+    "swarm"
+);

@@ -4,21 +4,24 @@
 use super::Run;
 use crate::situations::Situation;
 use crate::system::System;
+use crate::system::hooks::HostHooks;
 use simulator::volume::FileRule;
 use simulator::{DiskEffect, NodeId};
 
-/// For each effect that loses something: what happened to the nodes, and what they have to do about it.
-const LOSSES: [(DiskEffect, &str); 2] = [
+/// For each effect that loses something: what happened to the nodes, what they have to do about it, and what else a
+/// state machine in Rust can do.
+const LOSSES: [(DiskEffect, &str, &str); 2] = [
     (
         DiskEffect::CachedDataLost,
         "restarted with data that was only in the page cache, and lost it later, which may be unrelated. What a node \
-         reads at boot is durable only once it has written and synced it again. A `Process` can also take it from \
-         `DiskImage::synced`, or call `File::drop_cache` and sync.",
+         reads at boot is durable only once it has written and synced it again",
+        ". A `Process` can also take it from `DiskImage::synced`, or call `File::drop_cache` and sync",
     ),
     (
         DiskEffect::NameLost,
         "lost the creation, renaming or removal of a file in a power cut, which may be unrelated. That is durable only \
-         once the directory is opened and synced or, in a `Process`, after `Context::sync_directory`.",
+         once the directory is opened and synced",
+        " or, in a `Process`, after `Context::sync_directory`",
     ),
 ];
 
@@ -45,11 +48,12 @@ impl<S: System> Run<'_, S> {
 
     /// Returns a note for each kind of loss that the disk model has caused. It may or may not explain a failure.
     pub(super) fn describe_disk_losses(&self) -> impl Iterator<Item = String> {
-        let losses = LOSSES.into_iter().filter_map(|(effect, what)| {
+        let losses = LOSSES.into_iter().filter_map(|(effect, what, in_rust)| {
             // For a program's files, the rules say more about a lost name.
             let is_told = |node| effect == DiskEffect::NameLost && self.world.has_applied(node, FileRule::Unsynced);
             let names = self.name_nodes(|node| self.world.count_disk_effect(node, effect) > 0 && !is_told(node))?;
-            Some(format!("In this run, {names} {what}"))
+            let in_rust = self.system.host_hooks().system_file().map_or(in_rust, |_| "");
+            Some(format!("In this run, {names} {what}{in_rust}."))
         });
         losses.chain(self.describe_file_rules(|rule| rule != FileRule::ListingOrder))
     }

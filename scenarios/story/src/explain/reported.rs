@@ -184,8 +184,8 @@ pub(super) fn suggest_reports(timeline: &Chronicle) -> Option<&'static str> {
     if !timeline.failed() || timeline.events.iter().any(|event| event.state_update().is_some()) {
         return None;
     }
-    // A program has no adapter, and can only log.
-    if scenario.lines().any(|line| line == "name = \"program\"") {
+    // A program or a real server has no adapter, and can only log.
+    if scenario.lines().any(|line| line == "name = \"program\"") || scenario.contains("squall-system/") {
         let is_silent = timeline
             .events
             .iter()

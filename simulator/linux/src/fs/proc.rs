@@ -113,7 +113,10 @@ fn describe_machine(kernel: &mut Kernel, path: &str) -> Option<String> {
     let kibibytes = kernel.identity.memory_bytes >> 10;
     Some(match path {
         "/etc/hosts" => format!("127.0.0.1 localhost\n{} {name}\n", kernel.network.own_ip()),
-        "/etc/resolv.conf" => format!("nameserver {}\nsearch .\n", dns::SERVER.ip()),
+        // Without a list to search, resolvers take the domain of the host's name. But c-ares 1.18, and so gRPC, cannot
+        // read the empty list, so it is there only where the name has a domain.
+        "/etc/resolv.conf" if name.contains('.') => format!("nameserver {}\nsearch .\n", dns::SERVER.ip()),
+        "/etc/resolv.conf" => format!("nameserver {}\n", dns::SERVER.ip()),
         "/etc/nsswitch.conf" => "passwd: files\ngroup: files\nhosts: files dns\n".to_owned(),
         "/etc/passwd" => format!("{OTHER_USERS}node:x:{USER}:{USER}::/:/bin/sh\n"),
         "/etc/group" => format!("{OTHER_GROUPS}node:x:{USER}:\n"),

@@ -23,7 +23,7 @@ fn a_correct_server_passes_under_faults_and_repeats() {
 
 #[test]
 fn a_lost_write_is_shrunk_and_replayed_only_with_the_file() {
-    let lab = lose_a_write("--shrink on");
+    let lab = lose_a_write("--shrink first");
     let story = lab.read(&format!("{FAILURE}/explained.txt"));
     assert!(
         story.contains("log: INFO store: added") && story.contains("loses"),
@@ -49,7 +49,7 @@ fn a_lost_write_is_shrunk_and_replayed_only_with_the_file() {
 fn a_dump_has_the_files_the_log_and_a_core_of_each_process() {
     let lab = lose_a_write("--shrink off");
     let dump = format!("replay {FAILURE} --break-at 200 --dump dump");
-    assert_ends(&lab.squall(&dump), 0, &["dump/n0/core.store."]);
+    assert_ends(&lab.squall(&dump), 100, &["dump/n0/core.store."]);
     let added = lab.read("dump/n0/log").matches("added").count();
     assert!(added > 0);
     assert_eq!(fs::read(lab.0.join("dump/n0/files/log")).unwrap().len(), 8 * added);

@@ -1,5 +1,6 @@
 //! A mistake in the file gets its line and a remedy, before any run.
 
+use super::processes::script;
 use super::{CLIENT, Lab, SERVER, assert_ends};
 
 #[test]
@@ -10,7 +11,7 @@ fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
     let after_server = |rest: &str| format!("{SERVER}{rest}\n");
     for (text, line, remedy) in [
         (after_server("redy = 'x'"), 6, "ready"),
-        (after_server("ready = '('"), 6, "pattern"),
+        (after_server("ready = '('"), 6, "within single quotes"),
         (after_server("ready = 7"), 6, "ready = \""),
         (after_server("nodes = ['n1']"), 6, "raise `cluster.nodes`"),
         (after_server("files.a.conf = 'x'"), 6, "in quotes"),
@@ -54,4 +55,14 @@ fn a_system_file_and_a_scenario_are_told_apart() {
     assert_ends(&lab.call("run system.toml"), 3, &["--system"]);
     lab.write("system.toml", "schema = \"squall-scenario/1\"\nname = \"x\"\n");
     assert_ends(&lab.run_calm(), 3, &["this is a scenario"]);
+}
+
+#[test]
+fn the_line_ends_of_windows_do_not_reach_a_script() {
+    let lab = Lab::new(&format!(
+        "{}[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n",
+        script("sleep 999")
+    ));
+    lab.write("system.toml", &lab.read("system.toml").replace('\n', "\r\n"));
+    assert_ends(&lab.run_calm(), 0, &["PASS"]);
 }

@@ -8,7 +8,7 @@ mod packages;
 mod processes;
 mod test_programs;
 
-use crate::{Called, command, folder};
+use crate::{Called, command, folder, unsaved_command};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -59,7 +59,15 @@ impl Lab {
 
     /// Calls Squall in this folder with the words of `line`, and nothing else.
     fn call(&self, line: &str) -> Called {
-        let mut squall = command();
+        self.call_with(command(), line)
+    }
+
+    /// Like [`Self::squall`], for a sweep whose failures' files the test never opens.
+    fn squall_unsaved(&self, line: &str) -> Called {
+        self.call_with(unsaved_command(), &format!("{line} --system system.toml"))
+    }
+
+    fn call_with(&self, mut squall: Command, line: &str) -> Called {
         squall.current_dir(&self.0).env("SQUALL_OUT", self.0.join("out"));
         squall.args(line.split(' ')).output().unwrap().into()
     }

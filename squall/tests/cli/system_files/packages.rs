@@ -17,9 +17,14 @@ fn sweep_example(name: &str, options: &[&str]) -> Called {
 fn the_starter_passes_and_loses_a_write_as_its_comment_says() {
     let lab = Lab::new("");
     assert_ends(&lab.call("new server mine"), 0, &["mine/system.toml"]);
-    let sweep = "sweep crashes --system mine/system.toml -j1 --verify-determinism off --artifacts off";
-    assert_ends(&lab.call(&format!("{sweep} --seeds 0..1")), 0, &["PASS"]);
-    assert_ends(&lab.call(&format!("{sweep} --set system.choices=sync=no")), 100, &[]);
+    let lab = Lab(lab.0.join("mine"));
+    let sweep = "sweep crashes -j1 --verify-determinism off";
+    assert_ends(&lab.squall_unsaved(&format!("{sweep} --seeds 0..1")), 0, &["PASS"]);
+    assert_ends(
+        &lab.squall_unsaved(&format!("{sweep} --set system.choices=sync=no")),
+        100,
+        &[],
+    );
 }
 
 #[test]
@@ -47,10 +52,10 @@ fn redis_does_what_the_guide_says() {
     let read = |name: &str| fs::read_to_string(format!("{ROOT}/docs/guide/files/{name}")).unwrap();
     lab.write("redis_client.py", &read("redis_client.py"));
     lab.write("system.toml", &read("redis.toml"));
-    let sweep = "sweep crashes -j1 --verify-determinism off --artifacts off";
-    assert_ends(&lab.squall(sweep), 100, &[]);
+    let sweep = "sweep crashes -j1 --verify-determinism off";
+    assert_ends(&lab.squall_unsaved(sweep), 100, &[]);
     let sweep = format!("{sweep} --set disk.safe_append=true");
-    assert_ends(&lab.squall(&sweep), 100, &["g-set/lost"]);
+    assert_ends(&lab.squall_unsaved(&sweep), 100, &["g-set/lost"]);
     let mended = read("redis.toml").replace("--appendonly yes", "--appendonly yes --appendfsync always");
     lab.write("system.toml", &mended);
     assert_ends(&lab.squall(&format!("{sweep} --seeds 0..1")), 0, &["PASS"]);
@@ -78,4 +83,35 @@ fn slowly_the_shop_loses_an_order_only_without_synchronous_commits() {
     );
     let unsynced = sweep_example("shop", &["--tag", "crash", "--set", "system.choices=commit=off"]);
     assert_ends(&unsynced, 100, &["test/audit", "were confirmed, and are gone"]);
+}
+
+#[test]
+#[ignore = "needs etcd-server, python3-etcd3 and openssl"]
+fn slowly_a_client_of_grpc_reaches_etcd_by_name_over_tls() {
+    let lab = Lab::new(
+        r#"[[process]]
+name = "etcd"
+command = """etcd --listen-client-urls https://0.0.0.0:2379 --advertise-client-urls https://n0:2379
+  --cert-file cert --key-file key"""
+ready = "ready to serve client requests"
+[[test]]
+name = "put"
+phase = "end"
+command = """/usr/bin/python3 -c 'import etcd3; etcd3.client("n0", ca_cert="cert", timeout=5).put("k", "v")'"""
+"#,
+    );
+    let make = "openssl req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -days 36500 -subj /CN=n0 \
+                -addext subjectAltName=DNS:n0";
+    assert_ends(&run_printed(&format!("cd \"{}\"; {make}", lab.0.display())), 0, &[]);
+    let [cert, key] = ["cert", "key"].map(|name| format!("files.{name} = '''{}'''\n", lab.read(name)));
+    let text = lab
+        .read("system.toml")
+        .replace("[[test]]", &format!("{cert}{key}[[test]]"));
+    lab.write("system.toml", &(text + &cert));
+    // The certificate is valid from today on.
+    assert_ends(
+        &lab.squall("run calm --seed 0 --set system.date=2099-01-01"),
+        0,
+        &["test put 1 of 1"],
+    );
 }

@@ -1,6 +1,6 @@
 //! What a process is given, and what is read from its lines and its end.
 
-use super::{Lab, SERVER, assert_ends};
+use super::{CLIENT, Lab, SERVER, assert_ends};
 
 /// Without it, a run has checked nothing.
 const TEST: &str = "[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n";
@@ -41,7 +41,7 @@ fn a_fault_waits_for_a_line_and_finds_the_leader() {
     let text = script("sleep 1; [ {node} != n2 ] || { echo leads; sleep 1; echo compacts; }; sleep 999");
     let patterns = "leader = '^leads$'\nsituations = { compaction = 'compacts' }\n";
     let lab = Lab::new(&format!("cluster.nodes = 3\n{text}{patterns}{TEST}"));
-    let fault = "[[fault]]\nkind = 'crash'\ntarget = 'leader'\nwhen = 'compaction'\n";
+    let fault = "[[fault]]\nkind = 'crash'\ntarget = 'leader'\nwhen = 'compaction'\nfor = '1s'\n";
     lab.write(
         "aimed.toml",
         &format!("schema = 'squall-scenario/1'\nname = 'aimed'\n{fault}"),
@@ -53,6 +53,14 @@ fn a_fault_waits_for_a_line_and_finds_the_leader() {
     let trace = lab.read("trace.jsonl");
     let crash = trace.lines().find(|line| line.contains(r#""kind":"crash""#)).unwrap();
     assert!(crash.contains(r#""node":2"#), "{crash}");
+}
+
+#[test]
+fn a_server_that_hangs_after_a_restart_is_named() {
+    let start = "[ ! -e started ] || exec sleep 999; touch started; sync; exec \"{here}/store\" serve sync";
+    let lab = Lab::new(&format!("{CLIENT}{}", script(start).replace("ready = ''\n", "")));
+    let run = lab.squall("run crashes --seed 0 --set workload.operations=3");
+    assert_ends(&run, 102, &["app on n0 has not got ready since it was last started"]);
 }
 
 #[test]

@@ -28,7 +28,11 @@ fn phases_follow_each_other_and_share_their_files() {
         ),
         test("first", "setup", "sh -c 'sleep 5; echo setup >>/tmp/notes'"),
     ));
-    assert_ends(&lab.run_calm(), 100, &["test/last", "saw setup copy1 copy2"]);
+    assert_ends(
+        &lab.run_calm(),
+        100,
+        &["test/last", "saw setup copy1 copy2", "passed test both 2 of 2"],
+    );
 }
 
 #[test]

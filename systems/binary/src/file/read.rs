@@ -38,6 +38,8 @@ const PROCESS_KEYS: &[&str] = &[
 
 /// Reads the text of the file at `path`. The error has its line and a remedy.
 pub(crate) fn read(path: &str, text: &str) -> std::result::Result<File, String> {
+    // TOML keeps the line ends of Windows in a long text, where they would break a script or a configuration.
+    let text = &text.replace("\r\n", "\n");
     if let Some(error) = ScenarioError::of_syntax(path, text) {
         return Err(error.to_string());
     }

@@ -59,6 +59,10 @@ impl Program {
             program.command.words.push(word);
         }
         for name in SEARCH_PATHS.into_iter().filter(|name| *name != "PATH") {
+            #[expect(
+                clippy::disallowed_methods,
+                reason = "it says where the program's own code is, before any run"
+            )]
             if let Ok(value) = std::env::var(name) {
                 let value = program.declare_all(&value);
                 program.command.variables.push((name.to_owned(), value));
