@@ -40,6 +40,10 @@ pub(super) fn select(past: Past<'_>, selection: &mut Selection) {
         selection.add(past, rank.plus(1), band.end);
         selection.add(past, rank, list_lost_writes(past, band.row));
     }
+    // A node that reports its log shows by that what a failed sync did to it.
+    if !past.scene.tells.log {
+        selection.add(past, Rank::CAUSE, list_first_failed_syncs(past));
+    }
     let rows = (0..=past.scene.steps.end(past.focus)).rev();
     for is_of_sort in [is_damage, is_lost_or_copied, is_late, is_of_host] {
         let latest: Vec<Row> = rows
@@ -58,6 +62,15 @@ pub(super) fn select(past: Past<'_>, selection: &mut Selection) {
             selection.add(past, rank, list_meanwhile(past, row));
         }
     }
+}
+
+/// Returns the first failed sync of each node. A server may never get over it, and later ones would push it out.
+fn list_first_failed_syncs(past: Past<'_>) -> Vec<Row> {
+    let failed: Vec<Row> = (0..=past.focus)
+        .filter(|row| past.event(*row).kind == "sync-failed")
+        .collect();
+    let find_first = |node| failed.iter().copied().find(|row| past.node_of(*row) == Some(node));
+    past.nodes().filter_map(find_first).collect()
 }
 
 fn is_damage(past: Past<'_>, row: Row) -> bool {

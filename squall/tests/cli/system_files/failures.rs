@@ -106,3 +106,24 @@ fn scenarios_are_fitted_to_the_nodes_and_the_claims() {
         &["left out, since they restart nodes, and `system.durable` is off: crashes"],
     );
 }
+
+#[test]
+fn a_story_keeps_the_first_of_many_failed_syncs() {
+    let lab = Lab::new(&format!(
+        "{CLIENT}{SERVER}[[test]]\nname = 'fails'\nphase = 'end'\ncommand = 'false'\n"
+    ));
+    let run = lab.squall("run calm --seed 0 --set disk.error=30% --set time.chaos=30s --trace trace.jsonl");
+    assert_ends(&run, 100, &["test/fails"]);
+    let trace = lab.read("trace.jsonl");
+    let failed: Vec<&str> = trace
+        .lines()
+        .filter(|line| line.contains(r#""kind":"sync-failed""#))
+        .collect();
+    assert!(failed.len() > 4, "{failed:?}");
+    let first: serde_json::Value = serde_json::from_str(failed[0]).unwrap();
+    assert_ends(
+        &lab.call("explain trace.jsonl --lines 8"),
+        0,
+        &[&format!("#{} n0", first["seq"])],
+    );
+}
