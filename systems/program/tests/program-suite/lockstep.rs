@@ -180,7 +180,7 @@ fn a_command_that_ignores_boot_is_refused_long_before_it_counts_as_stuck() {
     let ran = Lab::new().run_program("--program cat --workload echo --stuck-after 1h");
     ran.exits(exit::BAD_FILE)
         .says("did not answer with `done`")
-        .says("A JVM");
+        .says("--native");
 }
 
 #[test]
