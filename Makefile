@@ -199,7 +199,7 @@ picture: ## regenerate docs/page.png, the README's screenshot of a planted bug (
 lint-format:
 	cargo fmt --all --check
 	@# rustfmt does not follow the modules that a macro declares.
-	rustfmt --edition 2024 --check systems/tokio/libc/src/linux/mod.rs systems/tokio/libc/src/elsewhere.rs systems/binary/src/*.rs
+	rustfmt --edition 2024 --check systems/tokio/libc/src/linux/mod.rs systems/tokio/libc/src/elsewhere.rs systems/binary/src/*.rs systems/binary/src/*/mod.rs
 
 lint: lint-format ## formatting, and clippy with warnings denied
 	cargo clippy --workspace --all-targets --features squall-cli/queue,squall-cli/programs -- -D warnings

@@ -119,8 +119,8 @@ fn try_boot(file: &'static File, names: &'static [(String, Endpoint)], scenario:
         message = halt.message;
     }
     let mut key = "command";
-    let mut remedy = "it must stay in the foreground. It starts in an empty folder, and sees only `files`, {here} and \
-                      the system's folders";
+    let mut remedy = "it must stay in the foreground. It starts in an empty folder, so write {here}/NAME for a file \
+                      beside this one";
     if message.ends_with(|it: char| it.is_ascii_alphabetic()) && message.contains(" within ") {
         key = "ready";
         remedy = "set `ready` to a pattern of a line that it prints, or to \"\" if it needs no wait. If it is only \

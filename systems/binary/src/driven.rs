@@ -1,14 +1,16 @@
 //! The process of `[client]`, which gets one request at a time as a line, and answers with one.
 //!
 //! No mistake of this program is a finding about the servers. If it exits or hangs, the outcome of its request is
-//! unknown, and it is started again.
+//! unknown, and it is started again. If its reply is malformed, the run is inconclusive.
 
 use crate::file::Command;
 use crate::machine::{Machine, Port};
+use crate::replies;
 use serde_json::{Value, json};
 use simulator::{Duration, NodeId, Time};
 use squall_base::plain;
 use squall_engine::account::NOT_EXERCISED;
+use squall_engine::system::binding;
 use squall_engine::system::own_client::Outcome;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::linux::describe_exit;
@@ -21,6 +23,10 @@ const NAME: &str = "client";
 const CALL_MIN: Duration = Duration::from_millis(1);
 /// A program that exits this often before it has sent a single packet will never work.
 const FALSE_STARTS_MAX: u32 = 3;
+/// After this many exits in a row, when the faults are over, a stall would be blamed on servers that may be well.
+const LATE_EXITS_MAX: u32 = 15;
+const EXITS: &str = "the [client] has exited, so the outcome of its request is unknown. If that is not meant, see why \
+                     with SQUALL_PRINT=all, and answer with error 13 instead";
 const ERROR_CHARS_MAX: usize = 300;
 
 pub(crate) struct Driven {
@@ -33,6 +39,8 @@ pub(crate) struct Driven {
     errors: u32,
     last_error: String,
     exits: u32,
+    /// How often it has exited since the faults ended, and since its last result.
+    late_exits: u32,
 }
 
 struct Call {
@@ -53,6 +61,7 @@ impl Driven {
             errors: 0,
             last_error: String::new(),
             exits: 0,
+            late_exits: 0,
         }
     }
 
@@ -89,7 +98,7 @@ impl Driven {
             let last_words = machine.kernel.job_tail(JOB);
             self.note_error(
                 machine,
-                "it was silent for twice `workload.timeout`. Does it flush its replies?",
+                "it was silent for twice `workload.timeout`. Does it flush its replies, each with a `body`?",
                 &last_words,
             );
             port.tell("client-restarts", "is silent, so its process is restarted");
@@ -112,16 +121,22 @@ impl Driven {
 
     pub(crate) fn take_reply(&mut self, machine: &Machine, line: &str, port: &mut dyn Port) {
         let mut message: Value = serde_json::from_str(line).unwrap_or_default();
-        let body = message.get_mut("body").map(Value::take).unwrap_or_default();
-        let sequence = body["in_reply_to"].as_u64();
-        if self.busy.take_if(|(awaited, _)| Some(*awaited) == sequence).is_none() {
+        if !replies::is_reply(&message) {
             // A library may log JSON to standard output.
-            port.log(NAME, line);
-            let what = format!("it wrote a line without the request's `msg_id` as `body.in_reply_to`: {line}");
-            return self.note_error(machine, &what, "");
+            return port.log(NAME, line);
         }
+        let sequence = self.busy.take().map(|(awaited, _)| awaited);
+        if let Some(mistake) = replies::find_mistake(&message, sequence) {
+            let line: String = plain::line(line).chars().take(ERROR_CHARS_MAX).collect();
+            return machine
+                .setup
+                .record()
+                .halt(blame_client(mistake, format!("It wrote: {line}")));
+        }
+        let body = message["body"].take();
         if is_result(&body) {
             self.errors = 0;
+            self.late_exits = 0;
             machine.setup.record().has_served = true;
         } else {
             let what = format!(
@@ -144,26 +159,30 @@ impl Driven {
         }
         port.tell("process-ends", &how);
         self.note_error(machine, &how, &ended.last_words);
-        let lost = self.busy.take().map(|(sequence, _)| sequence);
-        if let Some(call) = self.call.as_mut().filter(|call| Some(call.sequence) == lost) {
-            call.outcome = Some(Outcome::Lost);
-        }
+        // The call is left to time out. If it ended now, a program that always exits would be started without a pause.
+        self.busy = None;
         self.exits += 1;
+        let is_late = port.read_clock().local.0 > machine.setup.scenario.time.chaos_ns;
+        self.late_exits += u32::from(is_late);
         let mut record = machine.setup.record();
         if self.exits >= FALSE_STARTS_MAX && !machine.has_sent && !record.has_served {
             let failure = describe_unserved(&record.client_error);
             record.halt(failure);
+        } else if self.late_exits >= LATE_EXITS_MAX {
+            let failure = blame_client(
+                "keeps exiting, where it should answer with error 13",
+                record.client_error.clone(),
+            );
+            record.halt(failure);
+        } else if machine.has_sent {
+            binding::warn_once(EXITS);
         }
     }
 
     fn note_error(&mut self, machine: &Machine, what: &str, last_words: &str) {
         self.errors += 1;
         self.last_error = plain::line(what).chars().take(ERROR_CHARS_MAX).collect();
-        let mut record = machine.setup.record();
-        // A reply that was not understood is the cause of the silence that follows it.
-        if !what.starts_with("it was silent") || !record.client_error.starts_with("it wrote") {
-            record.client_error = [&*self.last_error, &*plain::block(last_words)].join("\n");
-        }
+        machine.setup.record().client_error = [&*self.last_error, &*plain::block(last_words)].join("\n");
     }
 
     pub(crate) fn take_outcome(&mut self, now: Time) -> Option<Outcome> {
@@ -173,6 +192,14 @@ impl Driven {
 
     pub(crate) fn find_lasting_error(&self) -> Option<String> {
         (self.errors > 1).then(|| self.last_error.clone())
+    }
+}
+
+fn blame_client(mistake: &str, details: String) -> Failure {
+    let message = format!("the [client] {mistake}. That says nothing about the servers");
+    Failure {
+        details,
+        ..Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "client", message)
     }
 }
 

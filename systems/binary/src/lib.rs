@@ -10,7 +10,7 @@
 //! | `assertions`, `record` | the lines of Antithesis's SDKs, and all else that a run notes beside its trace |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
-//! | `servers`, `driven`, `test_programs`, `client_machine` | what runs on the machines of nodes and clients |
+//! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
 //! | `warm_up`, `run`, `dump` | the boot before a run's first event, all machines of a run, and writing them out |
 //! | `binding` | the checks of a scenario before its first run |
 //! | `node`, `client`, `system` | all that, as the engine sees it |
@@ -33,6 +33,7 @@ cfg_select! {
         mod node;
         mod packets;
         mod record;
+        mod replies;
         mod run;
         mod scenarios;
         mod servers;

@@ -20,7 +20,8 @@ fn new_nodes_that_are_told_to_found_join_the_cluster_that_exists() {
     for id in [2, 3] {
         cluster.start(id, "");
     }
-    cluster.assert_logged_by(2, "n1 has one that began with n1. It joins that one");
+    // n2 may hear of it from n1, or from n3.
+    cluster.assert_logged_by(2, " has one that began with n1. It joins that one");
     cluster.assert_logged("n2 is at");
     cluster.assert_logged("n3 is at");
     cluster.wait_for_status(|status| (1..3).all(|at| status["nodes"][at]["cluster"] == status["cluster"]));

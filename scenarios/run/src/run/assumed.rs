@@ -1,6 +1,7 @@
 //! Connects a system's assumptions to its scenarios, and says in a failure which of them the run broke.
 
 use super::Run;
+use crate::system::hooks::HostHooks;
 use crate::system::{Cluster, System};
 use crate::verdict::{Failure, FailureKind};
 use simulator::FaultClass;
@@ -80,6 +81,8 @@ impl<S: System> Run<'_, S> {
         let exposure = self.world.exposure();
         self.scenario.is_generic()
             && !self.system.shape().is_diskless()
+            // Such a system says with `system.durable` whether it may be restarted.
+            && self.system.host_hooks().system_file().is_none()
             && exposure.count(FaultClass::Restart) > 0
             && self.world.nodes().all(|node| self.world.count_stored_bytes(node) == 0)
             && exposure.count(FaultClass::LostWrite) + exposure.count(FaultClass::Wipe) == 0

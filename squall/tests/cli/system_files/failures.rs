@@ -79,7 +79,7 @@ fn a_client_that_never_succeeds_earns_no_pass() {
     let lab = Lab::new("");
     for (command, said) in [
         ("sh -c 'echo cannot import >&2; exit 1'", "cannot import"),
-        ("sleep 1000", "Does it flush its replies?"),
+        ("sleep 1000", "Does it flush its replies"),
     ] {
         lab.describe(&format!("{}{SERVER}", CLIENT.replace("{here}/store client", command)));
         assert_ends(&lab.run_calm(), 98, &["not-exercised/client", said]);

@@ -66,3 +66,50 @@ fn the_line_ends_of_windows_do_not_reach_a_script() {
     lab.write("system.toml", &lab.read("system.toml").replace('\n', "\r\n"));
     assert_ends(&lab.run_calm(), 0, &["PASS"]);
 }
+
+/// Returns a lab whose client has its replies edited by `sed`.
+fn edit_replies(edit: &str) -> Lab {
+    let client = CLIENT.replace("{here}/store client", "./client");
+    let script = format!("#!/bin/sh\n\"{{here}}/store\" client | sed -uE '{edit}'\n");
+    Lab::new(&format!("{client}files.client = '''{script}'''\n{SERVER}"))
+}
+
+#[test]
+fn a_malformed_reply_is_never_blamed_on_the_server() {
+    for (edit, remedy) in [
+        ("s/value/val/", "its `value`"),
+        (r#"s/\[([0-9]+)/["\1"/"#, "not as strings"),
+        ("/read_ok/s/in_reply_to/id/", "`in_reply_to`"),
+        ("p", "each request once"),
+        (r#"s/.*"body":(.*)\}/\1/"#, "must wrap"),
+        (r#"s/"add_ok"/"error","code":"11"/"#, "a number as its `code`"),
+    ] {
+        assert_ends(
+            &edit_replies(edit).run_calm(),
+            98,
+            &[remedy, "says nothing about the servers"],
+        );
+    }
+    let logs = edit_replies(r#"s/^/{"type":"error","body":"a log"}\n/"#);
+    assert_ends(
+        &logs.squall("run calm --seed 0 --set workload.operations=3"),
+        0,
+        &["PASS"],
+    );
+}
+
+#[test]
+fn a_client_that_exits_is_named_and_never_stalls_the_server() {
+    let lab = edit_replies("");
+    // It ends in place of each `read_ok`.
+    let text = lab
+        .read("system.toml")
+        .replace("sed -uE ''", "{ sed -u /read_ok/Q; echo a traceback >&2; kill $$; }");
+    lab.write("system.toml", &text);
+    let run = lab.squall("run calm --seed 0 --set workload.operations=5");
+    assert_ends(
+        &run,
+        98,
+        &["warning: the [client] has exited", "keeps exiting", "a traceback"],
+    );
+}

@@ -57,7 +57,10 @@ impl Command {
 
         let mut variables = programs::list_usual_variables(Path::new(&words[0]));
         variables.push(("ANTITHESIS_OUTPUT_DIR".to_owned(), SDK_FOLDER.to_owned()));
-        variables.push(("ANTITHESIS_SDK_LOCAL_OUTPUT".to_owned(), format!("{SDK_FOLDER}/sdk.jsonl")));
+        variables.push((
+            "ANTITHESIS_SDK_LOCAL_OUTPUT".to_owned(),
+            format!("{SDK_FOLDER}/sdk.jsonl"),
+        ));
         for (name, value) in read_variables(section)? {
             if SEARCH_PATHS.contains(&name.as_str()) {
                 readable.extend(programs::list_searched(&NamedChoices::replace(&value, "here", here)));
@@ -78,7 +81,9 @@ impl Command {
         let variables = self.variables.iter();
         squall_linux::Command {
             words: [self.words[0].clone()].into_iter().chain(arguments).collect(),
-            variables: variables.map(|(name, value)| (name.clone(), names.fill(value))).collect(),
+            variables: variables
+                .map(|(name, value)| (name.clone(), names.fill(value)))
+                .collect(),
             has_input,
         }
     }
@@ -94,7 +99,10 @@ fn read_words(section: &Section<'_>) -> Result<Vec<String>> {
     let text = section.text("command", "redis-server --port 6379")?;
     let refuse = |what: String, remedy: &str| section.refuse("command", what, remedy);
     let Some(words) = shlex::split(text) else {
-        return refuse("a quotation mark in `command` is not closed".to_owned(), "close it, or put \\ before it");
+        return refuse(
+            "a quotation mark in `command` is not closed".to_owned(),
+            "close it, or put \\ before it",
+        );
     };
     if words.is_empty() {
         return refuse("`command` is empty".to_owned(), "name a program, with its arguments");
@@ -117,8 +125,14 @@ fn find_program(section: &Section<'_>, program: &str, here: &str) -> Result<Stri
     let refuse = |what: String, remedy: &str| section.refuse("command", what, remedy);
     if !program.starts_with('/') && (program.contains('/') || programs::locate(program).is_none()) {
         if Path::new(here).join(program).is_file() {
-            let remedy = format!("a node starts on its own disk: write {{here}}/{}", name.trim_start_matches("./"));
-            return refuse(format!("\"{name}\" lies beside this file, and not on the node"), &remedy);
+            let remedy = format!(
+                "a node starts on its own disk: write {{here}}/{}",
+                name.trim_start_matches("./")
+            );
+            return refuse(
+                format!("\"{name}\" lies beside this file, and not on the node"),
+                &remedy,
+            );
         }
         let remedy = "install it, or write its whole path. {here} stands for the folder of this file";
         return refuse(format!("there is no program \"{name}\" on the PATH"), remedy);
@@ -185,11 +199,16 @@ fn from_root(path: &str) -> String {
 /// Refuses a `{word}` in a command that is nearly one of the names. Any other may be meant for the program.
 pub(super) fn check_names(section: &Section<'_>, choices: &str) -> Result<()> {
     let text = section.text("command", "")?;
-    for (start, _) in text.match_indices('{').filter(|(start, _)| !text[..*start].ends_with('$')) {
+    for (start, _) in text
+        .match_indices('{')
+        .filter(|(start, _)| !text[..*start].ends_with('$'))
+    {
         let Some((word, _)) = text[start + 1..].split_once('}') else {
             break;
         };
-        let is_choice = choices.split_whitespace().any(|list| list.split('=').next() == Some(word));
+        let is_choice = choices
+            .split_whitespace()
+            .any(|list| list.split('=').next() == Some(word));
         if !is_choice
             && !NAMES.contains(&word)
             && let Some(meant) = nearest(word, &NAMES)

@@ -43,7 +43,11 @@ pub(crate) fn read(path: &str, text: &str) -> std::result::Result<File, String> 
     if let Some(error) = ScenarioError::of_syntax(path, text) {
         return Err(error.to_string());
     }
-    let locate = |Mistake { path: key, what, remedy }| ScenarioError::at(path, text, &key, what, &remedy).to_string();
+    let locate = |Mistake {
+                      path: key,
+                      what,
+                      remedy,
+                  }| ScenarioError::at(path, text, &key, what, &remedy).to_string();
     let table: Table = text.parse().map_err(|error: toml::de::Error| {
         let what = format!("this is not TOML: {}", shown(error.message()));
         ScenarioError::at(path, text, "", what, "check its numbers and dates").to_string()
@@ -81,7 +85,10 @@ fn read_top(top: &Section<'_>, path: &str, text: &str) -> Result<File> {
         let process = read_process(&section, &file)?;
         file.processes.push(process);
     }
-    if let Some(node) = (0..nodes).map(NodeId).find(|node| file.list_processes(*node).next().is_none()) {
+    if let Some(node) = (0..nodes)
+        .map(NodeId)
+        .find(|node| file.list_processes(*node).next().is_none())
+    {
         let remedy = "add a [[process]] with a `name` and a `command`, or lower `cluster.nodes`";
         return top.refuse("cluster.nodes", format!("no process runs on {node}"), remedy);
     }
@@ -112,7 +119,11 @@ fn check_kind(top: &Section<'_>) -> Result<()> {
     for key in ["fault", "swarm", "node", "operator"] {
         if top.table.contains_key(key) {
             let remedy = "put it into a scenario file, and name both: squall run SCENARIO.toml --system FILE";
-            return top.refuse(key, format!("`{key}` belongs to a scenario, and not to a system"), remedy);
+            return top.refuse(
+                key,
+                format!("`{key}` belongs to a scenario, and not to a system"),
+                remedy,
+            );
         }
     }
     Ok(())
@@ -157,7 +168,11 @@ fn read_defaults(top: &Section<'_>) -> Result<Vec<(String, Value)>> {
 }
 
 /// Reads a command that shares a disk with its `neighbours`.
-fn read_command<'a>(section: &Section<'_>, file: &File, neighbours: impl Iterator<Item = &'a Command>) -> Result<Command> {
+fn read_command<'a>(
+    section: &Section<'_>,
+    file: &File,
+    neighbours: impl Iterator<Item = &'a Command>,
+) -> Result<Command> {
     let command = Command::read(section, &file.here)?;
     let choices = file.find_default("system.choices").and_then(Value::as_str);
     check_names(section, choices.unwrap_or_default())?;
@@ -166,7 +181,11 @@ fn read_command<'a>(section: &Section<'_>, file: &File, neighbours: impl Iterato
         for (path, text) in &command.files {
             let is_nested = Path::new(path).starts_with(other) || Path::new(other).starts_with(path);
             if is_nested && (path != other || text != other_text) {
-                let what = format!("the files \"{}\" and \"{}\" collide on one disk", shown(path), shown(other));
+                let what = format!(
+                    "the files \"{}\" and \"{}\" collide on one disk",
+                    shown(path),
+                    shown(other)
+                );
                 return section.refuse("files", what, "give each a path of its own");
             }
         }
@@ -213,11 +232,17 @@ fn read_nodes(section: &Section<'_>, count: u16) -> Result<Vec<NodeId>> {
         names.filter(|names| !names.is_empty())
     })?;
     let Some(names) = names else { return Ok(all) };
-    if let Some(unknown) = names.iter().find(|name| all.iter().all(|node| node.to_string() != **name)) {
+    if let Some(unknown) = names
+        .iter()
+        .find(|name| all.iter().all(|node| node.to_string() != **name))
+    {
         let remedy = format!("name nodes from n0 to n{}, or raise `cluster.nodes`", count - 1);
         return section.refuse("nodes", format!("there is no node \"{}\"", shown(unknown)), &remedy);
     }
-    Ok(all.into_iter().filter(|node| names.contains(&&*node.to_string())).collect())
+    Ok(all
+        .into_iter()
+        .filter(|node| names.contains(&&*node.to_string()))
+        .collect())
 }
 
 fn read_situations(section: &Section<'_>, file: &File) -> Result<Vec<(Sometimes, regex_lite::Regex)>> {
@@ -230,7 +255,11 @@ fn read_situations(section: &Section<'_>, file: &File) -> Result<Vec<(Sometimes,
     for name in listed.table.keys() {
         listed.check_name(name, name)?;
         if Situation::from_name(name).is_some() {
-            return listed.refuse(name, format!("Squall has a situation `{name}` of its own"), "choose another name");
+            return listed.refuse(
+                name,
+                format!("Squall has a situation `{name}` of its own"),
+                "choose another name",
+            );
         }
         names.insert(name);
         if names.len() > SITUATIONS_MAX {
@@ -240,7 +269,10 @@ fn read_situations(section: &Section<'_>, file: &File) -> Result<Vec<(Sometimes,
         let pattern = listed.find_pattern(name)?.expect("it is a key of this table");
         let situation = Sometimes {
             name: intern(name),
-            about: intern(&format!("a process prints a line that matches {}", shown(pattern.as_str()))),
+            about: intern(&format!(
+                "a process prints a line that matches {}",
+                shown(pattern.as_str())
+            )),
         };
         situations.push((situation, pattern));
     }
@@ -281,11 +313,19 @@ fn check_workload(top: &Section<'_>, file: &File) -> Result<()> {
     match (&file.client, file.find_default("system.workload")) {
         (Some(_), None) => {
             let remedy = "say what it is asked, as with workload = \"lin-kv\" under [system]";
-            top.refuse("client", "there is a [client], but no `system.workload`".to_owned(), remedy)
+            top.refuse(
+                "client",
+                "there is a [client], but no `system.workload`".to_owned(),
+                remedy,
+            )
         }
         (None, Some(_)) => {
             let remedy = "add a [client] with a `command`, or remove the workload";
-            top.refuse("system.workload", "no client carries this workload out".to_owned(), remedy)
+            top.refuse(
+                "system.workload",
+                "no client carries this workload out".to_owned(),
+                remedy,
+            )
         }
         _ => Ok(()),
     }

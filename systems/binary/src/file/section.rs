@@ -109,7 +109,11 @@ impl<'a> Section<'a> {
 
     /// Returns a number from 1 to `most`, which is 1 by default.
     pub(super) fn count(&self, key: &str, most: u16) -> Result<u16> {
-        let convert = |value: &Value| u16::try_from(value.as_integer()?).ok().filter(|it| (1..=most).contains(it));
+        let convert = |value: &Value| {
+            u16::try_from(value.as_integer()?)
+                .ok()
+                .filter(|it| (1..=most).contains(it))
+        };
         let count = self.find(key, (&format!("one number from 1 to {most}"), "3"), convert)?;
         Ok(count.unwrap_or(1))
     }
@@ -127,7 +131,10 @@ impl<'a> Section<'a> {
         if is_plain && name.len() <= NAME_BYTES_MAX && name.starts_with(|it: char| it.is_ascii_alphabetic()) {
             return Ok(());
         }
-        let remedy = format!("write a letter, and then up to {} letters, digits, `-` or `_`", NAME_BYTES_MAX - 1);
+        let remedy = format!(
+            "write a letter, and then up to {} letters, digits, `-` or `_`",
+            NAME_BYTES_MAX - 1
+        );
         self.refuse(key, format!("\"{}\" cannot be a name", shown(name)), &remedy)
     }
 

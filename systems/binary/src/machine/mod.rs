@@ -161,12 +161,21 @@ impl Machine {
     }
 
     /// Starts a job. One for a `process` has patterns, and one that `has_input` writes replies.
-    pub(crate) fn start(&mut self, id: JobId, name: &'static str, command: squall_linux::Command, process: Option<&'static Process>) {
+    pub(crate) fn start(
+        &mut self,
+        id: JobId,
+        name: &'static str,
+        command: squall_linux::Command,
+        process: Option<&'static Process>,
+    ) {
         let is_ready = process.is_none_or(|process| matches!(process.ready, Readiness::AtOnce));
-        self.jobs.insert(id, Job::new(name, process, command.has_input, is_ready));
+        self.jobs
+            .insert(id, Job::new(name, process, command.has_input, is_ready));
         let launcher = self.setup.launcher.as_ref().expect("this machine has booted");
         if let Err(error) = self.kernel.start_job(id, command, launcher) {
-            self.setup.record().halt(linux::describe_unstarted(&error, ALLOW_PTRACE));
+            self.setup
+                .record()
+                .halt(linux::describe_unstarted(&error, ALLOW_PTRACE));
         }
     }
 
@@ -203,7 +212,10 @@ impl Machine {
     /// Returns when it next has something to do, or when its owner has at `also`. Unlike `also`, the result is on the
     /// clock of its port.
     pub(crate) fn find_deadline(&self, also: Option<LocalTime>) -> Option<LocalTime> {
-        let next = [self.kernel.deadline(), self.synced_at, also].into_iter().flatten().min()?;
+        let next = [self.kernel.deadline(), self.synced_at, also]
+            .into_iter()
+            .flatten()
+            .min()?;
         Some(self.to_port_time(next))
     }
 

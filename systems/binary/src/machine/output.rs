@@ -34,7 +34,12 @@ pub(super) struct Job {
 }
 
 impl Job {
-    pub(super) fn new(name: &'static str, process: Option<&'static Process>, writes_replies: bool, is_ready: bool) -> Self {
+    pub(super) fn new(
+        name: &'static str,
+        process: Option<&'static Process>,
+        writes_replies: bool,
+        is_ready: bool,
+    ) -> Self {
         Self {
             name,
             process,
@@ -89,13 +94,19 @@ impl EventWorld<'_> {
             self.seen.is_leader = Some(false);
         }
         let reached = process.situations.iter().filter(|(_, pattern)| matches(pattern));
-        self.seen.situations.extend(reached.map(|(situation, _)| situation.name));
+        self.seen
+            .situations
+            .extend(reached.map(|(situation, _)| situation.name));
     }
 
     fn log(&mut self, job: &str, line: &str) {
         let time = simulator::Duration(self.port.read_clock().local.0);
         // The warm-up has a time of its own, which also begins at 0.
-        let clock = if self.setup.head_start.get() == 0 { "boot+" } else { "t=" };
+        let clock = if self.setup.head_start.get() == 0 {
+            "boot+"
+        } else {
+            "t="
+        };
         let kept = format!("{clock}{time} {job}: {line}");
         if self.setup.prints {
             // A closed standard error is no fault of the node.
@@ -120,7 +131,9 @@ impl EventWorld<'_> {
                 self.setup.record().note_assertion(assertion, name, self.me);
             }
             Line::SetupComplete => self.job(id).is_ready = true,
-            Line::Event(event, details) => self.port.trace("event", &|| json!({ "name": event, "details": details })),
+            Line::Event(event, details) => self
+                .port
+                .trace("event", &|| json!({ "name": event, "details": details })),
             Line::Ignored => {}
         }
     }
@@ -177,7 +190,9 @@ impl World for EventWorld<'_> {
 
     fn note_listening(&mut self, id: JobId) {
         let job = self.job(id);
-        job.is_ready |= job.process.is_some_and(|process| matches!(process.ready, Readiness::Listens));
+        job.is_ready |= job
+            .process
+            .is_some_and(|process| matches!(process.ready, Readiness::Listens));
     }
 
     fn end_job(&mut self, id: JobId, end: JobEnd) {
