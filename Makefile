@@ -94,7 +94,7 @@ lint-wrappers: | $(JS_TOOLS) ## lint and type-check the wrappers of Python and J
 	$(TSC) $(WRAPPERS)/javascript/*.js $(ORDER)/*.js $(RELEASED_NODES)/*.js
 
 SERVERS = systems/binary/servers/programs
-PYTHON_GUESTS = systems/binary/servers systems/binary/sdks examples/servers scenarios/commands/template/server docs/guide/files/redis_client.py
+PYTHON_GUESTS = systems/binary/servers systems/binary/bugs tools/bench/servers systems/binary/sdks examples/servers scenarios/commands/template/server docs/guide/files/redis_client.py
 MYPY_GUESTS = mypy --strict --cache-dir target/programs/mypy --ignore-missing-imports
 
 lint-guests: | $(JS_TOOLS) ## lint the programs that run on the simulated Linux (needs cppcheck, and what the two above need)
@@ -105,6 +105,7 @@ lint-guests: | $(JS_TOOLS) ## lint the programs that run on the simulated Linux 
 	ruff format --check --config examples/programs/python/ruff.toml $(PYTHON_GUESTS)
 	$(MYPY_GUESTS) $(SERVERS) systems/binary/servers/client.py systems/binary/sdks/*.py examples/servers/*.py docs/guide/files/redis_client.py
 	$(MYPY_GUESTS) scenarios/commands/template/server
+	$(MYPY_GUESTS) systems/binary/bugs/*_test.py systems/binary/bugs/postgresql_client.py tools/bench/servers/*.py
 	NODE_PATH=$(JS_TOOLS) $(JS_TOOLS)/.bin/eslint --config $(WRAPPERS)/eslint.config.js $(SERVERS)
 	$(TSC) $(SERVERS)/*.js
 
@@ -227,7 +228,7 @@ lint-scripts: ## lint the shell scripts (needs shellcheck)
 	shellcheck -x .ci/run .ci/rustc tools/rustc-for-tests fleet/drills/crowd fleet/drills/tls tools/fuzz/seed examples/programs/test systems/foreign/go/test tools/bench/programs/run
 	shellcheck tools/demo tools/build-cost/check tools/build-cost/rustc
 	shellcheck examples/server/bench examples/server/cluster examples/server/drill tools/bench/tokio/run systems/tokio/stock/test systems/tokio/durable/test
-	shellcheck systems/binary/servers/test systems/binary/sdks/test $(SERVERS)/*.sh
+	shellcheck systems/binary/servers/test systems/binary/bugs/run systems/binary/sdks/test $(SERVERS)/*.sh
 	shellcheck tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check tools/released/run-nodes
 
 no-std: ## proof that raft-core needs no standard library

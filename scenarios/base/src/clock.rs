@@ -47,7 +47,7 @@ impl WallWatch {
 }
 
 /// Lets other threads ask the OS about a thread.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ThreadHandle(Option<PathBuf>);
 
 impl ThreadHandle {
@@ -84,6 +84,12 @@ pub struct BusyMeter {
 }
 
 impl BusyMeter {
+    /// Says that the next sample is of another thread, whose time is added to that of the earlier ones.
+    #[doc(hidden)]
+    pub fn change_thread(&mut self) {
+        self.last = None;
+    }
+
     /// Returns the time since the first sample. Call this several times a second, always for the same thread.
     pub fn sample(&mut self, thread: &ThreadHandle) -> Duration {
         let cpu = thread.cpu();

@@ -25,6 +25,7 @@ pub mod clock;
 pub mod counts;
 pub mod deadlines;
 pub mod exit;
+pub mod log_lines;
 pub mod names;
 pub mod originals;
 pub mod plain;

@@ -79,3 +79,6 @@ pub fn intern(name: &str) -> &'static str {
         name
     })
 }
+
+/// How the schema of a system file begins. The scenario of a run of one has the file's text, and so this too.
+pub const SYSTEM_FILE_SCHEMA: &str = "squall-system/";

@@ -16,7 +16,7 @@ use simulator::trace::format::TraceFooter;
 use squall_base::exit;
 use squall_base::text::layout::Layout;
 use squall_engine::capsule::is_same_digest;
-use squall_report::explanation::{LAST, render_columns, render_story, sentences};
+use squall_report::explanation::{LAST, render_columns, render_end, render_story, sentences};
 use squall_report::when::WhenResult;
 use squall_search::forks::{self, ForkBudget, ForkObserver, ForkSource};
 use squall_search::store::rerun;
@@ -108,11 +108,11 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
         stale: chronicle.stale.as_deref(),
     };
     output::result(global, &document, || {
-        let columns = render_columns(&explanation.columns, args.legend, layout());
         if args.columns {
-            columns
+            render_columns(&explanation.columns, args.legend, layout())
         } else {
-            render_story(&explanation, &reported, &chronicle.header, layout()) + &columns
+            render_story(&explanation, &reported, &chronicle.header, layout())
+                + &render_end(&explanation, &reported, args.legend, layout())
         }
     })?;
     Ok(exit::PASSED)

@@ -235,6 +235,7 @@ fn replay_capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Glo
         met: missed.is_none(),
         comparison: &comparison,
         changed_files,
+        retry: offer_retry(capsule, file, &comparison),
         run: &result,
     };
     let mut evidence = Evidence::default();
@@ -278,7 +279,24 @@ struct ReplayResult<'a> {
     /// The real files that the recorded run read, and that are no longer as they were.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     changed_files: Vec<ChangedFile>,
+    /// The command that searches for the failure near a run which has become another.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    retry: Option<String>,
     run: &'a RunResult,
+}
+
+/// Any change to a program makes another run of its capsule, even one more line in its log. So a pass says little.
+fn offer_retry(capsule: &Capsule, file: &str, comparison: &Comparison) -> Option<String> {
+    squall_engine::run::find_sandbox(&capsule.scenario)?;
+    if comparison.outcome != Outcome::Gone || !comparison.stale {
+        return None;
+    }
+    // A sweep keeps a capsule as OUT/failures/SIGNATURE/capsule.json.
+    let failures = Path::new(file).ancestors().nth(2).filter(|it| it.ends_with("failures"));
+    Some(match failures.and_then(Path::parent) {
+        Some(out) => subject::format_command("sweep --failed --out", &Path::new(".").join(out).to_string_lossy()),
+        None => subject::format_command("corpus add --expect-pass", file),
+    })
 }
 
 impl ReplayResult<'_> {
@@ -297,8 +315,13 @@ impl ReplayResult<'_> {
         for changed in &self.changed_files {
             let _ = writeln!(text, "{}", changed.describe(!self.comparison.stale));
         }
+        if let Some(retry) = &self.retry {
+            text += "this is another run than the recorded one, so it does not show that the failure is gone\n";
+            text += &layout.label("retry", std::slice::from_ref(retry));
+        }
         if !self.met {
             let missed = match self.expected {
+                "fail" if self.retry.is_some() => "the capsule's failure",
                 "fail" if self.comparison.outcome == Outcome::Gone => {
                     "the failure again. Other code may only have changed the timing. `sweep --failed` and `corpus add \
                      --expect-pass` search near this run before they call it fixed"

@@ -31,8 +31,8 @@ pub const CORES: Setting = Setting::count("cores", 8, (1, 1024), "the number of 
 /// `system.machine_edition`.
 pub const EDITION: Setting = Setting::edition(
     "machine_edition",
-    2,
-    "1 shows nodes their machine as the releases up to ea309e0 did, whose capsules imply it",
+    3,
+    "1 shows nodes their machine as the releases up to ea309e0 did, and 2 lets printing change a run as 99978be did",
 );
 
 /// Programs subtract from the monotonic clock, and expect that to work.

@@ -18,7 +18,7 @@ use squall_base::text::{grouped, plural, wrapped};
 use squall_base::{atomic_file, program};
 use squall_engine::capsule::{Capsule, Outcome, compare};
 use squall_engine::run::{RunOptions, guarded_with_sink};
-use squall_engine::scenario::Setting;
+use squall_engine::scenario::{Setting, SettingValue};
 use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
 use squall_search::store::failures::{PAGE, SHRUNK_HISTORY, STORY, folder_of, set_aside_capsule};
@@ -172,13 +172,11 @@ pub fn write_failure(
 fn still_shows(earlier: &Capsule, subject: &Subject, signature: &str) -> bool {
     let then = &earlier.scenario;
     let now = &subject.scenario;
-    // If a system's code lies outside this binary, fixed settings name it. The choices are fixed too, but a capsule
-    // has one draw where the subject has the lists.
-    let mut fixed = then
-        .known
-        .settings
-        .iter()
-        .filter(|setting| setting.is_fixed() && **setting != Setting::CHOICES);
+    // If a system's code lies outside this binary, fixed settings name it. The choices and what a boot draws are fixed
+    // too, but a capsule has one draw where the subject leaves them open.
+    let mut fixed = then.known.settings.iter().filter(|setting| {
+        setting.is_fixed() && **setting != Setting::CHOICES && now.setting(setting) != SettingValue::Off
+    });
     then.known.system == now.known.system
         && fixed.all(|setting| then.setting(setting) == now.setting(setting))
         && earlier.bug == subject.bug

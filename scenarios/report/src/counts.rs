@@ -5,7 +5,9 @@ use serde::Serialize;
 use serde::ser::SerializeMap as _;
 use serde::ser::Serializer;
 use simulator::Exposure;
+use squall_base::names::intern;
 use squall_base::text::grouped;
+use squall_engine::run::activity::Counter;
 use squall_engine::situations::Situations;
 
 /// Counters by name, in the order in which reports show them.
@@ -16,6 +18,14 @@ impl Counts {
     /// Collects the count of each fault class.
     pub fn of_faults(exposure: &Exposure) -> Self {
         Self(exposure.iter().map(|(class, count)| (class.name(), count)).collect())
+    }
+
+    /// The same for one run, with the faults that its host has injected itself.
+    pub(crate) fn of_faults_in_run(exposure: &Exposure) -> Self {
+        let mut counts = Self::of_faults(exposure);
+        let injected = Counter::Injected.list(exposure);
+        counts.0.extend(injected.map(|(name, count)| (intern(name), count)));
+        counts
     }
 
     /// Collects the count of each situation.

@@ -33,13 +33,22 @@ pub fn plain_text(trace: &Trace, files: Option<&str>, layout: Layout) -> String 
         .expect("no event was asked for");
     let whole = head(&explanation, &trace.header, files, layout)
         + &body(&explanation, &reported, layout)
-        + &render_columns(&explanation.columns, true, layout);
+        + &render_end(&explanation, &reported, true, layout);
     strip_str(&whole).to_string()
 }
 
 /// Renders an explanation up to the heading of its columns.
 pub fn render_story(explanation: &Explanation, reported: &Reported, header: &TraceHeader, layout: Layout) -> String {
     head(explanation, header, None, layout) + &body(explanation, reported, layout)
+}
+
+/// Renders what follows [`render_story`]: the last lines of real servers, or else the columns.
+pub fn render_end(explanation: &Explanation, reported: &Reported, legend: bool, layout: Layout) -> String {
+    if reported.last_lines.is_empty() {
+        render_columns(&explanation.columns, legend, layout)
+    } else {
+        sentences(&reported.last_lines, layout)
+    }
 }
 
 /// Renders the nodes and the steps.
@@ -75,6 +84,9 @@ fn body(explanation: &Explanation, reported: &Reported, layout: Layout) -> Strin
     text += &sentences(&explanation.story, layout);
     if let Some(hint) = reported.hint {
         text += &indented(&hanging(&format!("hint: {hint}"), layout.width - 2), 2);
+    }
+    if !reported.last_lines.is_empty() {
+        return format!("{text}\n{DIM}The last lines of each node{DIM:#}\n");
     }
     let whose = match (explanation.columns.nodes.len(), explanation.nodes.len()) {
         (shown, all) if shown < all => format!("{shown} of the {all} nodes"),

@@ -205,7 +205,7 @@ impl RunResult {
                 .list(&report.exposure)
                 .map(|(node, _)| node.to_owned())
                 .collect(),
-            faults: Counts::of_faults(&report.exposure),
+            faults: Counts::of_faults_in_run(&report.exposure),
             faults_skipped: report.exposure.skipped(),
             situations: Counts::of_situations(&report.situations),
             digest: report.digest.to_string(),

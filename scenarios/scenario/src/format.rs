@@ -49,7 +49,7 @@ pub use crate::spec::pace::Pace;
 pub use crate::spec::progress::{ProgressTimes, WORKING_LOSS_MAX_PPM, raise_progress_bound};
 pub use crate::spec::range::{Choice, DurationRange, OffsetRange};
 pub use crate::spec::rate::{Expected, Rate};
-pub use crate::spec::scenario::{Alternatives, Scenario};
+pub use crate::spec::scenario::{Alternatives, DEADLINES, Scenario};
 pub use crate::spec::sections::{
     Budget, Clock, Cluster, Damage, Disk, Expect, Mix, Model, Network, Operator, Order, OrderMix, PermanentLoss,
     Recovery, ScriptedOrder, Swarm, Timing, Verdict, Workload,

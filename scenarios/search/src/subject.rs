@@ -26,6 +26,8 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
+const FIRM: &str = "recovery.firm";
+
 /// The scenario that is run when none is named.
 pub const DEFAULT: &str = "storm";
 
@@ -177,6 +179,22 @@ impl Loader<'_> {
         defaults
     }
 
+    /// Returns the value of `recovery.firm` by which the user's own deadlines hold, unless the scenario has it already.
+    ///
+    /// Those of a state machine were checked against its timeouts when they were read. Nothing is known of a program's,
+    /// so Squall's estimates for it are minutes long, and would make a deadline meaningless.
+    fn find_firm_deadlines(self, scenario: &Scenario, name: &str, text: &str) -> Option<String> {
+        run::find_sandbox(scenario)?;
+        // A scenario file that was written for a release keeps its runs.
+        let counts_text = binding::find_file_of(self.system.name).is_some() && self.system.scenario(name).is_err();
+        let is_given =
+            |key: &str| self.set.iter().any(|(path, _)| path == key) || counts_text && scenario::has_key(text, key);
+        let before = scenario.firm_deadlines();
+        let mut firm = scenario::DEADLINES.to_vec();
+        firm.retain(|key| is_given(key) || before.iter().any(|known| known == key));
+        (firm.len() > before.len() && !is_given(FIRM)).then(|| format!("{firm:?}"))
+    }
+
     /// Parses a scenario with its overrides, and collects its warnings.
     fn load_one(self, name: &str, selection: Selection) -> Result<Subject, LoadError> {
         let text = self.read_text(name)?;
@@ -197,6 +215,11 @@ impl Loader<'_> {
         implied.retain(|(path, _)| set.iter().all(|(explicit, _)| explicit != path));
         if !implied.is_empty() {
             set = [implied, set].concat();
+            scenario = scenario::parse(name, &text, &set, &self.system.known)?;
+        }
+        if let Some(firm) = self.find_firm_deadlines(&scenario, name, &text) {
+            set.retain(|(path, _)| path != FIRM);
+            set.push((FIRM.to_owned(), firm));
             scenario = scenario::parse(name, &text, &set, &self.system.known)?;
         }
         let bug = self.bug.map(|bug| system::of(&scenario).bug(bug)).transpose()?;

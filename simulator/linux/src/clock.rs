@@ -55,6 +55,7 @@ pub(crate) enum Timeline {
     Monotonic,
 }
 
+#[derive(Clone)]
 pub(crate) struct Clock {
     epoch: Duration,
     /// The monotonic clock at the boot.
@@ -134,6 +135,14 @@ impl Clock {
             follows_wall: timeline == Timeline::Wall,
             ..self.after(reading.saturating_sub(self.read(timeline)))
         }
+    }
+
+    /// Makes a sleep last at least `slack` nanoseconds, unless it is over at once.
+    pub(crate) fn add_slack(&self, mut deadline: Deadline, slack: u64) -> Deadline {
+        if deadline.at > self.seen {
+            deadline.at = deadline.at.max(self.seen + slack);
+        }
+        deadline
     }
 
     pub(crate) fn is_due(&self, deadline: Deadline) -> bool {

@@ -28,7 +28,7 @@ impl fmt::Display for Gap {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Gaps {
     /// The latest is the last.
     met: Vec<Gap>,

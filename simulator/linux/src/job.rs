@@ -3,6 +3,7 @@
 //! A job is a command with all processes that descend from it. They share its output, so the host knows whose each line
 //! is. When its first process ends, the others are killed, and the node goes on.
 
+use crate::copy::Copier;
 use crate::exit::Exit;
 use crate::fd::File;
 use crate::fd::pipe::{Pipe, PipeEnd};
@@ -11,7 +12,8 @@ use crate::fs::device::Device;
 use crate::gaps::Gap;
 use crate::kernel::Kernel;
 use crate::launcher::Launcher;
-use crate::output::{Output, Panic};
+use crate::output::Output;
+use crate::panics::Panic;
 use crate::process::Pid;
 use crate::world::{End, Heard, World};
 use squall_tracer::exchange;
@@ -56,7 +58,7 @@ pub struct JobEnd {
     pub end: End,
     /// The last lines that it has printed.
     pub last_words: String,
-    /// The panic of Rust or Go among those.
+    /// The panic or the uncaught exception among those.
     pub panic: Option<Panic>,
     /// The call that has just failed for lack of support, if one has.
     pub gap: Option<Gap>,
@@ -70,6 +72,17 @@ pub(crate) struct Job {
     command: Option<Command>,
     input: Option<PipeEnd>,
     output: Output,
+}
+
+impl Job {
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        Self {
+            leader: self.leader,
+            command: self.command.clone(),
+            input: self.input.as_ref().map(|input| input.copy(copier)),
+            output: self.output.clone(),
+        }
+    }
 }
 
 impl Launcher {
@@ -123,7 +136,7 @@ impl Kernel {
             leader,
             command: Some(command),
             input,
-            output: Output::default(),
+            output: Output::new(self.rules),
         };
         self.jobs.insert(id, job);
         Ok(())
@@ -153,7 +166,7 @@ impl Kernel {
         self.jobs.get(&id).map(|job| job.output.tail()).unwrap_or_default()
     }
 
-    /// Returns the first panic that a running job in Rust has printed since the last call.
+    /// Returns the first panic or uncaught exception that a running job has printed since the last call.
     pub fn take_job_panic(&mut self, id: JobId) -> Option<Panic> {
         self.jobs.get_mut(&id)?.output.take_panic()
     }
@@ -181,6 +194,7 @@ impl Kernel {
         let Some(job) = self.jobs.get_mut(&id) else { return };
         if channel == Channel::Errors || channel == Channel::Output && job.input.is_none() {
             job.output.add(bytes);
+            self.has_printed = true;
         }
         self.is_event_over |= world.take_output(id, channel, bytes);
     }
@@ -189,12 +203,11 @@ impl Kernel {
         let mut pids = self.list_processes_of(id);
         let job = self.jobs.get_mut(&id).expect("a job ends once");
         pids.retain(|pid| *pid != job.leader);
-        // That is the code with which Go's runtime exits.
-        let go_panic = job.output.find_go_panic().filter(|_| end == End::Exited(2));
+        let fatal_panic = job.output.find_fatal_panic(&end);
         let ended = JobEnd {
             end,
             last_words: job.output.tail(),
-            panic: job.output.take_panic().or(go_panic),
+            panic: job.output.take_panic().or(fatal_panic),
             gap: self.gaps.find_recent().cloned(),
             left_running: pids.iter().map(|pid| self.processes[*pid].name()).collect(),
         };

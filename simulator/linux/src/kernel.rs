@@ -14,7 +14,7 @@ use crate::scheduler::Threads;
 use crate::signal::Actions;
 use crate::timer::Timers;
 use crate::world::{End, World, disturb};
-use simulator::delays::{Delays, Drawn, draw_is_for_thread};
+use simulator::delays::{Delay, Delays, Drawn, draw_is_for_thread};
 use simulator::{Endpoint, LocalTime, Stream, SyncToken};
 use squall_base::text::span;
 use squall_files::{FileError, Volume};
@@ -48,6 +48,16 @@ pub struct Identity {
     pub memory_bytes: u64,
 }
 
+/// How a kernel simulates, where there is a choice.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Rules {
+    /// The nanoseconds that a sleep lasts at least. Go's runtime sleeps for microseconds all the time, and each of those
+    /// sleeps would be an event.
+    pub timer_slack: u64,
+    /// As in release 99978be: printing counts like any other call, and only panics of Rust and Go are known.
+    pub is_second_edition: bool,
+}
+
 /// What a kernel starts with.
 pub struct Boot {
     /// The number of the node in its run.
@@ -62,6 +72,8 @@ pub struct Boot {
     pub random: Stream,
     /// How often its threads are held up.
     pub delays: Delays,
+    /// How it simulates.
+    pub rules: Rules,
     /// The names on its disk, which outlive a boot.
     pub volume: Volume,
     /// The real files and folders that it may read, beside the system's.
@@ -85,15 +97,18 @@ pub struct Kernel {
     pub(crate) output: Output,
     pub(crate) gaps: Gaps,
     pub(crate) delays: Delays,
+    pub(crate) rules: Rules,
     /// The memory that its processes share with us: the page of the clocks, and the files that they map.
     pub(crate) shared: Arc<std::fs::File>,
     pub(crate) traces_calls: bool,
     /// No thread runs before this.
-    busy_until: Option<u64>,
-    has_started: bool,
+    pub(crate) busy_until: Option<u64>,
+    pub(crate) has_started: bool,
     pub(crate) jobs: BTreeMap<JobId, Job>,
     /// Whether the host wants no more code to run in this event.
     pub(crate) is_event_over: bool,
+    /// Whether the current call has written to a log on standard output or error.
+    pub(crate) has_printed: bool,
     /// The real CPU time for which a thread may compute without a call.
     pub(crate) computing_max: Option<Duration>,
 }
@@ -117,15 +132,17 @@ impl Kernel {
             files: FileSystem::new(boot.volume, Arc::clone(&shared), boot.node),
             identity: boot.identity,
             random: boot.random,
-            output: Output::default(),
+            output: Output::new(boot.rules),
             gaps: Gaps::default(),
             delays: boot.delays,
+            rules: boot.rules,
             shared,
             traces_calls: launcher.traces_calls,
             busy_until: None,
             has_started: false,
             jobs: BTreeMap::new(),
             is_event_over: false,
+            has_printed: false,
             computing_max: None,
         };
         for path in &boot.declared {
@@ -163,9 +180,24 @@ impl Kernel {
 
     /// Changes how often the sockets and the threads of a running node are disturbed.
     pub fn rewire(&mut self, wiring: Wiring, delays: Delays) {
-        self.network.cuts = Cuts::new(wiring.partial);
+        self.network.cuts = Cuts::new(&wiring);
         self.network.sockets.wiring = wiring;
         self.delays = delays;
+    }
+
+    /// Changes the source of the bytes that its programs take for random from now on.
+    pub fn reseed(&mut self, random: Stream) {
+        self.random = random;
+    }
+
+    /// Holds up whichever thread this delay hits, in place of one that the kernel has drawn itself.
+    pub fn delay_thread(&mut self, delay: Delay) {
+        self.threads.next_delay = Some(delay);
+    }
+
+    /// Returns whether a thread waits for a sync.
+    pub fn is_syncing(&self) -> bool {
+        self.files.is_syncing()
     }
 
     /// Returns the node's sockets.

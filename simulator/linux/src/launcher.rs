@@ -1,10 +1,13 @@
 //! Starts the first process of each boot of one run, as a copy of the run's process from before any node had run.
 
+use crate::fs::mappings::{IN_MEMORY, clear};
 use crate::syscall::table;
+use rustix::fs::{SeekFrom, seek};
 use squall_base::clock::add_delegated_time;
 use squall_tracer::Template;
 use std::fs::File;
 use std::io::{self, ErrorKind};
+use std::os::unix::fs::FileExt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -20,6 +23,10 @@ pub struct Launcher {
     pub(crate) shared_file: Arc<File>,
     pub(crate) traces_calls: bool,
 }
+
+/// What the memory that all processes of a [`Launcher`] share has held at some moment: each part with its offset.
+#[derive(Debug)]
+pub struct SavedMemory(Vec<(u64, Vec<u8>)>);
 
 impl Launcher {
     /// Prepares processes that each call `main`. With `traces_calls`, the trace gets each of their system calls.
@@ -50,6 +57,40 @@ impl Launcher {
             template: Mutex::new(template),
             traces_calls,
         })
+    }
+
+    /// Returns what its processes share with us: the files that they map, and their shared memory.
+    pub fn save_memory(&self) -> SavedMemory {
+        let file = &*self.shared_file;
+        let mut parts = Vec::new();
+        let mut next = 0;
+        // Nearly all of it is holes.
+        while let Ok(start) = seek(file, SeekFrom::Data(next)) {
+            next = seek(file, SeekFrom::Hole(start)).expect(IN_MEMORY);
+            let mut bytes = vec![0; (next - start) as usize];
+            file.read_exact_at(&mut bytes, start).expect(IN_MEMORY);
+            parts.push((start, bytes));
+        }
+        SavedMemory(parts)
+    }
+
+    /// Makes that memory as it was. Only [copies](crate::Kernel::copy) of the kernels of that moment may run then.
+    pub fn restore_memory(&self, SavedMemory(parts): &SavedMemory) {
+        let file = &*self.shared_file;
+        clear(file, 0..file.metadata().expect(IN_MEMORY).len());
+        for (start, bytes) in parts {
+            file.write_all_at(bytes, *start).expect(IN_MEMORY);
+        }
+    }
+
+    /// Lets the calling thread run on any processor, while the launcher waits for another run.
+    pub fn release_processor(&self) {
+        self.template().release_processor();
+    }
+
+    /// Keeps the calling thread and the processes that it starts on one processor again.
+    pub fn claim_processor(&self) {
+        self.template().claim_processor();
     }
 
     pub(crate) fn template(&self) -> MutexGuard<'_, Template> {

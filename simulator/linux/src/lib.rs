@@ -17,7 +17,8 @@
 //! | `fd` | the table of descriptors, and each kind of open file |
 //! | `fs` | paths, and what they lead to: the simulated disk, real files, `/proc`, mappings and locks |
 //! | `syscall`, `abi` | the table of calls and their handlers, and the structures that they exchange |
-//! | `output`, `gaps`, `report` | what a node has printed, what it has found missing, and what it waits for |
+//! | `copy` | copying a kernel with its processes |
+//! | `output`, `panics`, `gaps`, `report` | what a node has printed, what it has found missing, and what it waits for |
 //! | `core_file` | a process as a file for a debugger |
 //!
 //! On other targets than Linux with glibc on x86-64, the crate is empty.
@@ -27,6 +28,7 @@
 
 mod abi;
 mod clock;
+mod copy;
 mod core_file;
 mod exit;
 mod fd;
@@ -38,6 +40,7 @@ mod kernel;
 mod launcher;
 mod outcome;
 mod output;
+mod panics;
 mod process;
 mod report;
 mod scheduler;
@@ -52,9 +55,9 @@ pub use clock::Reading;
 pub use fs::real::is_in_system_folder;
 pub use gaps::Gap;
 pub use job::{Channel, Command, JobEnd, JobId, SDK_FOLDER};
-pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES};
-pub use launcher::Launcher;
-pub use output::Panic;
+pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
+pub use launcher::{Launcher, SavedMemory};
+pub use panics::Panic;
 pub use report::WaitingThread;
 pub use squall_tracer::{Memory, exchange, hides_processor, make_probe};
 pub use syscall::reference::write_reference;

@@ -1,6 +1,7 @@
 //! A process: what its threads share, and its place in its family. `exit` has its end.
 
 use crate::abi::Rlimit;
+use crate::copy::Copier;
 use crate::fd::table::Descriptors;
 use crate::fs::Folder;
 use crate::fs::address_space::AddressSpace;
@@ -82,6 +83,7 @@ pub(crate) struct Family {
 }
 
 /// A process that has ended, and for which its parent has not waited yet.
+#[derive(Clone)]
 pub(crate) struct Zombie {
     pub pid: Pid,
     pub family: Family,
@@ -183,6 +185,23 @@ impl Process {
         }
     }
 
+    /// It must not share its address space.
+    fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let program = copier.share(&self.program, |copier| Program {
+            content: self.program.content.as_ref().map(|content| content.copy(copier)),
+            ..Program::clone(&self.program)
+        });
+        Self {
+            program,
+            space: Rc::new(AddressSpace::clone(&self.space)),
+            descriptors: self.descriptors.copy(copier),
+            working_directory: self.working_directory.clone(),
+            actions: self.actions.clone(),
+            pending: self.pending.clone(),
+            ..*self
+        }
+    }
+
     /// Returns the soft limit of a resource.
     pub(crate) fn limit(&self, resource: u32) -> u64 {
         self.limits[resource as usize].soft
@@ -208,6 +227,15 @@ pub(crate) struct Processes {
 }
 
 impl Processes {
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let running = self.running.iter().map(|(pid, process)| (*pid, process.copy(copier)));
+        Self {
+            running: running.collect(),
+            zombies: self.zombies.clone(),
+            ..*self
+        }
+    }
+
     pub(crate) fn new(first: Pid) -> Self {
         Self {
             first,

@@ -5,8 +5,9 @@ use crate::fd::{File, OUT, OpenFile};
 use crate::futex::FutexKey;
 use crate::gaps::Gap;
 use crate::kernel::Kernel;
-use crate::output::Panic;
+use crate::panics::Panic;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
+use crate::world::End;
 use crate::world::World;
 use squall_tracer::Memory;
 
@@ -36,9 +37,9 @@ impl Kernel {
         self.output.take_panic()
     }
 
-    /// Returns the panic of a Go program among the last lines. Ask only if the node has ended.
-    pub fn find_go_panic(&self) -> Option<Panic> {
-        self.output.find_go_panic()
+    /// Returns the panic or the uncaught exception for which the node has ended in this way, if it has.
+    pub fn find_fatal_panic(&self, end: &End) -> Option<Panic> {
+        self.output.find_fatal_panic(end)
     }
 
     /// Returns the last lines that the node has printed.

@@ -4,6 +4,7 @@
 //! three ways, each a recorded decision that shrinking removes if a failure does not need it: another ready thread goes
 //! first, a thread is late when it is woken, or it is held up after a system call.
 
+use crate::copy::Copier;
 use crate::process::Pid;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
 use crate::world::{World, disturb};
@@ -52,6 +53,16 @@ impl Threads {
         }
     }
 
+    /// `tracees` has the copy of each real thread.
+    pub(crate) fn copy(&self, tracees: BTreeMap<ThreadId, Tracee>, copier: &mut Copier<'_>) -> Self {
+        let all = tracees.into_iter();
+        Self {
+            all: all.map(|(id, tracee)| (id, self[id].copy(tracee, copier))).collect(),
+            ready: self.ready.clone(),
+            ..*self
+        }
+    }
+
     /// Adds a ready thread to the process `pid`, or as the first of a new one.
     pub(crate) fn add(&mut self, tracee: Tracee, pid: Option<Pid>, name: String) -> ThreadId {
         let id = self.started;
@@ -83,6 +94,11 @@ impl Threads {
 
     pub(crate) fn list_of(&self, pid: Pid) -> impl Iterator<Item = (ThreadId, &Thread)> {
         self.list().filter(move |(_, thread)| thread.pid == pid)
+    }
+
+    pub(crate) fn list_tracees(&mut self, pid: Pid) -> impl Iterator<Item = (ThreadId, &mut Tracee)> {
+        let of_process = self.all.iter_mut().filter(move |(_, thread)| thread.pid == pid);
+        of_process.map(|(id, thread)| (*id, &mut thread.tracee))
     }
 
     pub(crate) fn count(&self) -> usize {

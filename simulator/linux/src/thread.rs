@@ -1,6 +1,7 @@
 //! A thread: its state, what it waits for, and how far its current call has come.
 
 use crate::clock::Deadline;
+use crate::copy::Copier;
 use crate::fd::OpenFile;
 use crate::fd::table::Fd;
 use crate::fs::locks::Lock;
@@ -14,6 +15,7 @@ use std::rc::Rc;
 pub(crate) type ThreadId = u32;
 
 /// What a thread waits for, beside its deadline. Unless it says otherwise, its call is made again when that comes.
+#[derive(Clone)]
 pub(crate) enum Wait {
     /// A wake-up of this futex that has one of these bits, which is the call's result. Every lock ends in one.
     Futex { key: FutexKey, bits: u32 },
@@ -55,6 +57,7 @@ pub(crate) enum Resumption {
     Retry,
 }
 
+#[derive(Clone)]
 pub(crate) enum State {
     Ready(Resumption),
     Running,
@@ -151,6 +154,29 @@ impl Thread {
             overruns: 0,
             spin: None,
             ticket: 0,
+        }
+    }
+
+    /// `tracee` is the copy of the real one.
+    pub(crate) fn copy(&self, tracee: Tracee, copier: &mut Copier<'_>) -> Self {
+        let mut state = self.state.clone();
+        if let State::Waiting(Wait::Events(wanted)) = &mut state {
+            for (file, _) in wanted {
+                *file = OpenFile::copy(file, copier);
+            }
+        }
+        let file = self.progress.file.as_ref();
+        Self {
+            tracee,
+            name: self.name.clone(),
+            state,
+            progress: Progress {
+                file: file.map(|(fd, file)| (*fd, OpenFile::copy(file, copier))),
+                ..self.progress
+            },
+            pending: self.pending.clone(),
+            scheduling: self.scheduling.clone(),
+            ..*self
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::abi::Siginfo;
 use crate::clock::{Clock, Deadline, Timeline};
+use crate::copy::Copier;
 use crate::fd::{File, OpenFile};
 use crate::kernel::Kernel;
 use crate::process::Pid;
@@ -83,6 +84,7 @@ impl Timer {
 }
 
 /// A timer of `timer_create`, or one of `alarm` and `setitimer`.
+#[derive(Clone)]
 pub(crate) struct SignalTimer {
     pub timer: Timer,
     /// What it sends, if anything.
@@ -94,6 +96,7 @@ pub(crate) struct SignalTimer {
 }
 
 /// What a `timerfd` stands for.
+#[derive(Clone)]
 pub(crate) struct Timerfd {
     pub timer: Timer,
     /// Since it was last read or set.
@@ -108,6 +111,13 @@ pub(crate) struct Timers {
 }
 
 impl Timers {
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        Self {
+            signalling: self.signalling.clone(),
+            timerfds: copier.copy_files(&self.timerfds),
+        }
+    }
+
     /// The ID of the timer of `alarm`. The other two of `setitimer` lie below, and those of `timer_create` above.
     pub(crate) const ALARM: i32 = -1;
 

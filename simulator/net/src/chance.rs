@@ -3,7 +3,10 @@
 //! Each is a *decision*: a random draw that a saved run records. A missing decision replays as no fault, so shrinking a
 //! failed run removes those that do not matter.
 
+use crate::sockets::Wiring;
 use simulator::{Ratio, Stream, Topic};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// Draws where to cut something short, or `None` to leave it whole.
 #[inline]
@@ -45,21 +48,30 @@ impl Cut {
 }
 
 /// Whether the next read or write is cut short. It is drawn ahead, because a task cannot reach the simulator's stream.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Cuts {
     rate: Ratio,
     /// `None` if the draw is used up, and `Some(None)` if it leaves the call whole.
     next: Option<Option<Cut>>,
+    made: Arc<AtomicU64>,
 }
 
 impl Cuts {
-    pub fn new(rate: Ratio) -> Self {
-        Self { rate, next: None }
+    pub fn new(wiring: &Wiring) -> Self {
+        Self {
+            rate: wiring.partial,
+            next: None,
+            made: Arc::clone(&wiring.cuts_made),
+        }
     }
 
     #[inline]
     pub fn shorten(&mut self, len: usize) -> usize {
-        self.next.take().flatten().map_or(len, |cut| cut.keep(len))
+        let kept = self.next.take().flatten().map_or(len, |cut| cut.keep(len));
+        if kept < len {
+            self.made.fetch_add(1, Relaxed);
+        }
+        kept
     }
 
     #[inline]

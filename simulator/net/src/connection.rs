@@ -22,7 +22,7 @@ const WINDOW: u64 = 256 << 10;
 const PACKET_BYTES_MAX: u64 = 64 << 10;
 
 /// The tasks that wait for something.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Waiting(Vec<Waker>);
 
 impl Waiting {
@@ -31,6 +31,10 @@ impl Waiting {
         if !self.0.iter().any(|known| known.will_wake(waker)) {
             self.0.push(waker.clone());
         }
+    }
+
+    pub(crate) fn replace_each(&mut self, replace: &dyn Fn(&Waker) -> Option<Waker>) {
+        self.0 = self.0.iter().filter_map(replace).collect();
     }
 
     pub fn wake(&mut self) {
@@ -68,7 +72,7 @@ pub struct KeepAlive {
 }
 
 /// The state of a connection's keep-alive.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Probing {
     pub settings: KeepAlive,
     /// When its timer is due, once that is set.
@@ -76,7 +80,7 @@ pub struct Probing {
     pub unanswered: u32,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Connection {
     pub link: Arc<Link>,
     /// Which end of the link this is: 0 has connected, and 1 has accepted.

@@ -67,7 +67,8 @@ fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
             "`{name}` has an operator, whose commands no real server takes: remove it"
         ));
     }
-    if u32::from(file.nodes) + scenario.workload.clients.largest() > MACHINES_MAX {
+    let clients = scenario.workload.clients.largest();
+    if u32::from(file.nodes) + clients.max(file.count_warm_clients().into()) > MACHINES_MAX {
         return Err(format!(
             "a run has at most {MACHINES_MAX} nodes and clients: lower `workload.clients`"
         ));
@@ -98,10 +99,11 @@ fn check_choices(file: &File, scenario: &Scenario) -> Result<(), String> {
 
 /// Boots the cluster once. If it does not get ready, no run would say anything about the servers.
 fn try_boot(file: &'static File, names: &'static [(String, Endpoint)], scenario: &Scenario) -> Result<(), String> {
+    let scenario = &*scenario.of_seed(0).map_err(|error| error.to_string())?;
     let draw = Parameters::new(scenario, 0);
     let run = Run::new(file, names, &Cluster::new(scenario, &draw));
     let offsets = vec![LocalTime::ZERO; file.nodes.into()];
-    let mut warm_up = WarmUp::begin(&run.setup, &run.volumes, &offsets, 0).map_err(|failure| failure.message)?;
+    let mut warm_up = WarmUp::begin(&run.setup, &run.volumes, &offsets).map_err(|failure| failure.message)?;
     let Err((place, unready)) = warm_up.get_ready() else {
         return Ok(());
     };

@@ -34,16 +34,18 @@ impl Client {
         }
     }
 
-    /// Returns its machine, which boots with the first operation unless the tests have needed it.
+    /// Returns its machine, which boots with the first operation unless the warm-up has had it.
     fn machine(&self) -> &RefCell<Option<ClientMachine>> {
         &self.run.clients[self.id.index()]
     }
 
     fn advance<C: ClientOf<Node>>(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut ClientContext<'_, C>) {
         self.run.stop_if_halted();
+        let are_servers_ready = self.run.are_servers_ready();
+        self.run.follow_first_boot(are_servers_ready);
         let stage = Stage::Run {
             now: ctx.now(),
-            are_servers_ready: self.run.are_servers_ready(),
+            are_servers_ready,
         };
         if let Some(machine) = &mut *self.run.clients[self.id.index()].borrow_mut() {
             let stalls = &mut self.stalls;
@@ -66,7 +68,10 @@ impl<C: ClientOf<Node>> OwnClient<C> for Client {
         if self.machine().borrow().is_none() {
             let seed = ctx.stream().on(Topic::Process, Stream::next_u64);
             match ClientMachine::boot(&self.run.setup, self.id, seed, ctx.now()) {
-                Ok(machine) => _ = self.machine().replace(Some(machine)),
+                Ok(mut client) => {
+                    client.machine.expose();
+                    self.machine().replace(Some(client));
+                }
                 Err(failure) => self.run.setup.record().halt(*failure),
             }
         }
@@ -135,8 +140,12 @@ impl<C: ClientOf<Node>> Port for ClientPort<'_, '_, C> {
         self.ctx.trace(kind, fields);
     }
 
-    fn log(&mut self, job: &str, line: &str) {
-        self.ctx.log(LogLevel::Info, job, line);
+    fn is_traced(&self) -> bool {
+        self.ctx.tracing()
+    }
+
+    fn log(&mut self, level: LogLevel, job: &str, line: &str) {
+        self.ctx.log(level, job, line);
     }
 
     fn stream(&mut self) -> &mut Stream {

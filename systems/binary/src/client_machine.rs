@@ -10,6 +10,8 @@ use squall_engine::verdict::Failure;
 use squall_files::Volume;
 use squall_linux::Reading;
 use squall_net::packet::Packet;
+use squall_net::sockets::LinkCopies;
+use std::io;
 use std::rc::Rc;
 
 pub(crate) struct ClientMachine {
@@ -45,6 +47,15 @@ impl ClientMachine {
         })
     }
 
+    /// See [`Machine::copy`].
+    pub(crate) fn copy(&mut self, setup: &Rc<Setup>, links: &mut LinkCopies) -> io::Result<Self> {
+        Ok(Self {
+            machine: self.machine.copy(setup, &Volume::default(), links)?,
+            driven: self.driven.clone(),
+            tests: self.tests.clone(),
+        })
+    }
+
     pub(crate) fn find_deadline(&self) -> Option<Time> {
         let of_machine = self.machine.find_deadline(None).map(|local| Time(local.0));
         let of_driven = self.driven.as_ref().and_then(|it| it.find_deadline(&self.machine));
@@ -74,8 +85,10 @@ impl ClientMachine {
 
     /// Returns whether any job has got something to do.
     fn start_due(&mut self, stage: Stage, port: &mut dyn Port) -> bool {
+        // After faults in the first boot, a request may come before there is anything that could serve it.
+        let is_set_up = self.machine.setup.record().is_set_up;
         let has_request = match (&mut self.driven, stage) {
-            (Some(driven), Stage::Run { now, .. }) => driven.hand_over(&mut self.machine, now, port),
+            (Some(driven), Stage::Run { now, .. }) if is_set_up => driven.hand_over(&mut self.machine, now, port),
             _ => false,
         };
         self.tests.start_due(&mut self.machine, stage, port) || has_request

@@ -23,7 +23,10 @@ pub(crate) struct IdealDisk {
 }
 
 impl IdealDisk {
-    pub(crate) fn new(volume: &Volume, model: DiskModel, stream: Stream) -> Self {
+    pub(crate) fn new(volume: &Volume, of_run: DiskModel, stream: Stream) -> Self {
+        // The other rules matter only at a crash, and would keep scenarios from sharing a warm-up.
+        let mut model = DiskModel::default();
+        model.ordered_listings = of_run.ordered_listings;
         Self {
             volume: volume.clone(),
             model,
@@ -31,6 +34,16 @@ impl IdealDisk {
             syncs: Vec::new(),
             misdirects: false,
             held_bytes: 0,
+        }
+    }
+
+    /// Returns the disk of `volume`, which is a copy of its own.
+    pub(crate) fn copy(&self, volume: &Volume) -> Self {
+        Self {
+            volume: volume.clone(),
+            stream: self.stream.clone(),
+            syncs: self.syncs.clone(),
+            ..*self
         }
     }
 

@@ -7,6 +7,7 @@ use crate::file::Command;
 use crate::machine::{Machine, Port};
 use crate::replies;
 use serde_json::{Value, json};
+use simulator::trace::LogLevel;
 use simulator::{Duration, NodeId, Time};
 use squall_base::plain;
 use squall_engine::account::NOT_EXERCISED;
@@ -29,6 +30,7 @@ const EXITS: &str = "the [client] has exited, so the outcome of its request is u
                      with SQUALL_PRINT=all, and answer with error 13 instead";
 const ERROR_CHARS_MAX: usize = 300;
 
+#[derive(Clone)]
 pub(crate) struct Driven {
     command: &'static Command,
     /// The engine's latest call.
@@ -43,6 +45,7 @@ pub(crate) struct Driven {
     late_exits: u32,
 }
 
+#[derive(Clone)]
 struct Call {
     node: NodeId,
     sequence: u64,
@@ -109,21 +112,26 @@ impl Driven {
             return false;
         };
         let Some(line) = call.line.take() else { return false };
+        self.busy = Some((call.sequence, now));
+        self.start(machine);
+        machine.kernel.feed_job(JOB, line.as_bytes());
+        true
+    }
+
+    /// Starts the process, unless it runs.
+    pub(crate) fn start(&self, machine: &mut Machine) {
         if !machine.is_running(JOB) {
             let has_input = true;
             let command = self.command.fill(&machine.setup.names_on(machine.me), has_input);
             machine.start(JOB, NAME, command, None);
         }
-        machine.kernel.feed_job(JOB, line.as_bytes());
-        self.busy = Some((call.sequence, now));
-        true
     }
 
     pub(crate) fn take_reply(&mut self, machine: &Machine, line: &str, port: &mut dyn Port) {
         let mut message: Value = serde_json::from_str(line).unwrap_or_default();
         if !replies::is_reply(&message) {
             // A library may log JSON to standard output.
-            return port.log(NAME, line);
+            return port.log(LogLevel::Info, NAME, line);
         }
         let sequence = self.busy.take().map(|(awaited, _)| awaited);
         if let Some(mistake) = replies::find_mistake(&message, sequence) {
@@ -145,7 +153,7 @@ impl Driven {
                 body["text"].as_str().unwrap_or("no `text`")
             );
             self.note_error(machine, &what, "");
-            port.log(NAME, &self.last_error);
+            port.log(LogLevel::Info, NAME, &self.last_error);
         }
         if let Some(call) = self.call.as_mut().filter(|call| Some(call.sequence) == sequence) {
             call.outcome = Some(Outcome::Answered(call.node, to_answer(body)));
@@ -162,7 +170,8 @@ impl Driven {
         // The call is left to time out. If it ended now, a program that always exits would be started without a pause.
         self.busy = None;
         self.exits += 1;
-        let is_late = port.read_clock().local.0 > machine.setup.scenario.time.chaos_ns;
+        let is_late =
+            !machine.setup.is_warming_up() && port.read_clock().local.0 > machine.setup.scenario.time.chaos_ns;
         self.late_exits += u32::from(is_late);
         let mut record = machine.setup.record();
         if self.exits >= FALSE_STARTS_MAX && !machine.has_sent && !record.has_served {

@@ -11,7 +11,9 @@
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
-//! | `warm_up`, `run`, `dump` | the boot before a run's first event, all machines of a run, and writing them out |
+//! | `scheduling` | starved threads, and the order in which a node reads after a pause |
+//! | `boots`, `warm_up` | copies of booted clusters, and the boot before a run's first event |
+//! | `run`, `dump`, `sandbox` | all machines of a run, writing them out, and the thread that they belong to |
 //! | `binding` | the checks of a scenario before its first run |
 //! | `node`, `client`, `system` | all that, as the engine sees it |
 //!
@@ -23,6 +25,7 @@ cfg_select! {
     all(target_os = "linux", target_env = "gnu", target_arch = "x86_64") => {
         mod assertions;
         mod binding;
+        mod boots;
         mod client;
         mod client_machine;
         mod disk;
@@ -35,7 +38,9 @@ cfg_select! {
         mod record;
         mod replies;
         mod run;
+        mod sandbox;
         mod scenarios;
+        mod scheduling;
         mod servers;
         mod settings;
         mod setup;

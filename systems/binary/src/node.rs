@@ -3,7 +3,9 @@
 use crate::dump;
 use crate::machine::{Port, Start};
 use crate::run::Run;
+use crate::scheduling::{Backlog, draw_starvation};
 use crate::servers::Servers;
+use crate::settings::{STARVATION, has_first_boot_faults};
 use send_wrapper::SendWrapper;
 use serde_json::Value;
 use simulator::Endpoint;
@@ -16,12 +18,18 @@ use squall_net::packet::Packet;
 use std::cell::RefCell;
 use std::rc::Rc;
 
+/// The nanoseconds by which a node may be late to read a connection after a pause.
+const LATE_READ_MAX: u64 = 50_000_000;
+
 /// A run stays on one thread, but the engine's types do not say so.
 pub(crate) type SharedRun = SendWrapper<Rc<Run>>;
 
 pub(crate) struct Node {
     pub run: Rc<Run>,
     id: NodeId,
+    backlog: Backlog,
+    /// `system.starvation`, in nanoseconds.
+    starvation: u64,
 }
 
 type Ctx<'a> = Context<'a, Node>;
@@ -39,12 +47,17 @@ impl Process for Node {
         let node = Self {
             run: Rc::clone(run),
             id: ctx.id(),
+            backlog: Backlog::default(),
+            starvation: run.setup.cluster_at(ctx.id().into()).number(STARVATION.name),
         };
         let volume = &run.volumes[node.id.index()];
         // The first power cut may come before the node's first use of the simulator's disk.
         drop(ctx.mount(|| volume.share()));
         if ctx.boots() > 1 {
-            node.restart(ctx);
+            node.start(ctx);
+        } else if has_first_boot_faults(&run.setup.scenario) {
+            run.skip_warm_up();
+            node.start(ctx);
         } else if run.note_first_boot(ctx.now()) {
             run.warm_up(ctx.random());
         }
@@ -87,7 +100,7 @@ impl Node {
         self.servers().borrow().as_ref()?.machine.seen.is_leader
     }
 
-    fn restart(&self, ctx: &mut Ctx<'_>) {
+    fn start(&self, ctx: &mut Ctx<'_>) {
         let setup = &self.run.setup;
         let start = Start {
             me: self.id.into(),
@@ -95,7 +108,7 @@ impl Node {
             reading: linux::read_clock(ctx),
             seed: ctx.random(),
             volume: self.run.volumes[self.id.index()].clone(),
-            is_new: ctx.wiped(),
+            is_new: ctx.boots() == 1 || ctx.wiped(),
         };
         match Servers::boot(setup, self.id, start) {
             Ok(mut servers) => {
@@ -118,9 +131,25 @@ impl Node {
     fn advance(&mut self, packet: Option<(Endpoint, Packet)>, ctx: &mut Ctx<'_>) {
         dump::write_if_due(&self.run);
         self.run.stop_if_halted();
-        if let Some(servers) = &mut *self.servers().borrow_mut() {
-            servers.advance(packet, &mut NodePort(ctx));
-            ctx.set_timer(servers.find_deadline());
+        if let Some(servers) = &mut *self.run.nodes[self.id.index()].borrow_mut() {
+            let scenario = &self.run.setup.scenario;
+            let now = ctx.now();
+            let port = &mut NodePort {
+                ctx,
+                clients: self.run.clients.len(),
+            };
+            // A node knows only its own clock. One that is wrong makes threads starve a little longer or shorter.
+            if self.starvation > 0
+                && now.0 < scenario.time.chaos_ns
+                && let Some(delay) = draw_starvation(self.starvation, port)
+            {
+                servers.machine.kernel.delay_thread(delay);
+            }
+            // That is no fault, so it must stay well below the servers' timeouts.
+            let longest = LATE_READ_MAX.min(scenario.cluster.election.min_ns / 8);
+            let packet = self.backlog.admit(packet, longest, port);
+            servers.advance(packet.or_else(|| self.backlog.release(now)), port);
+            ctx.set_timer(self.backlog.plan(servers.find_deadline()));
         }
         dump::write_if_due(&self.run);
         self.run.stop_if_halted();
@@ -136,34 +165,44 @@ impl Drop for Node {
     }
 }
 
-struct NodePort<'a, 'c>(&'a mut Ctx<'c>);
+struct NodePort<'a, 'c> {
+    ctx: &'a mut Ctx<'c>,
+    clients: usize,
+}
 
 impl Port for NodePort<'_, '_> {
     fn read_clock(&mut self) -> Reading {
-        linux::read_clock(self.0)
+        linux::read_clock(self.ctx)
     }
 
     fn send(&mut self, to: Endpoint, packet: Packet) {
-        network::send(to, packet, self.0);
+        // The warm-up may have had more clients than the run. Their machines are simply gone.
+        if !matches!(to, Endpoint::Client(client) if client.index() >= self.clients) {
+            network::send(to, packet, self.ctx);
+        }
     }
 
     fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value) {
-        self.0.trace(kind, fields);
+        self.ctx.trace(kind, fields);
     }
 
-    fn log(&mut self, job: &str, line: &str) {
-        self.0.log(LogLevel::Info, job, line);
+    fn is_traced(&self) -> bool {
+        self.ctx.tracing()
+    }
+
+    fn log(&mut self, level: LogLevel, job: &str, line: &str) {
+        self.ctx.log(level, job, line);
     }
 
     fn stream(&mut self) -> &mut Stream {
-        self.0.stream()
+        self.ctx.stream()
     }
 
     fn serve_disk(&mut self, controller: &mut Controller, device: &Device) -> bool {
-        controller.serve(device, self.0)
+        controller.serve(device, self.ctx)
     }
 
     fn has_lost_power(&self) -> bool {
-        self.0.has_lost_power()
+        self.ctx.has_lost_power()
     }
 }

@@ -6,7 +6,7 @@ use squall_base::names::intern;
 use squall_engine::prelude::Broken;
 use squall_engine::run::activity::Counter;
 use squall_engine::verdict::{Failure, FailureKind};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub(crate) const KEEPS_RUNNING: &str = "keeps-running";
 pub(crate) const TEST: &str = "test";
@@ -17,12 +17,15 @@ const ASSERTIONS_MAX: usize = 2_000;
 /// How much of the end of each machine's log is kept.
 const LOG_BYTES_MAX: usize = 8 << 20;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Record {
     /// The first violation of each property.
     pub broken: BTreeMap<&'static str, Broken>,
     /// What ends the run although no property is violated: a panic, or something that cannot be simulated.
     pub halt: Option<Failure>,
+    /// Whether all processes have ever been ready at once, and whether the tests of `setup` have passed.
+    pub was_ready: bool,
+    pub is_set_up: bool,
     /// Whether a driven client has had a result.
     pub has_served: bool,
     /// What last went wrong in a driven client.
@@ -34,9 +37,13 @@ pub(crate) struct Record {
     /// The assertions that are meant to be reached, each with whether it was.
     assertions: BTreeMap<String, bool>,
     pub logs: BTreeMap<Endpoint, Log>,
+    /// The patterns of the lines of the warm-up. Later lines like them say nothing about a fault.
+    pub routine: BTreeSet<String>,
+    /// The real files that have been read, each with whether it is declared.
+    pub real_files: Vec<(String, bool)>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Log {
     pub lines: VecDeque<String>,
     bytes: usize,

@@ -1,5 +1,6 @@
 //! All machines of one run. The engine's nodes and clients only refer to them, since they exist before the first event.
 
+use crate::boots::{self, Booted, Key};
 use crate::client_machine::ClientMachine;
 use crate::file::File;
 use crate::machine::Machine;
@@ -7,7 +8,7 @@ use crate::servers::Servers;
 use crate::setup::Setup;
 use crate::warm_up::WarmUp;
 use simulator::pulse::{Pulse, Stage};
-use simulator::{Endpoint, LocalTime};
+use simulator::{ClientId, Endpoint, LocalTime, Time};
 use squall_engine::panics;
 use squall_engine::prelude::Cluster;
 use squall_engine::verdict::Failure;
@@ -43,31 +44,70 @@ impl Run {
         offsets.len() == self.nodes.len()
     }
 
-    /// Brings the cluster up. If that fails, the first event says so.
+    /// Brings the cluster up. If that fails, the first event says so. `seed` decides nothing before that event.
     pub(crate) fn warm_up(&self, seed: u64) {
         // All this is one step to the watchdog. Each kernel finds out by itself if a process is stuck.
         let pulse = Pulse::of_this_thread();
         pulse.enter(Stage::Concluding);
-        if let Err(failure) = self.try_warm_up(seed) {
-            self.setup.record().halt(*failure);
+        match self.find_or_boot() {
+            Ok(cluster) => self.take_over(cluster, seed),
+            Err(failure) => self.setup.record().halt(*failure),
         }
         pulse.enter(Stage::Handling);
     }
 
-    fn try_warm_up(&self, seed: u64) -> Result<(), Box<Failure>> {
-        let mut warm_up = WarmUp::begin(&self.setup, &self.volumes, &self.offsets.borrow(), seed)?;
+    fn find_or_boot(&self) -> Result<Booted, Box<Failure>> {
+        let offsets = self.offsets.borrow();
+        let key = Key::new(&self.setup, &offsets);
+        if let Some(copy) = boots::find(&key, &self.setup, &self.volumes) {
+            return Ok(copy);
+        }
+        let mut warm_up = WarmUp::begin(&self.setup, &self.volumes, &offsets)?;
         match warm_up.get_ready() {
             // That is a finding, and says more.
             _ if self.setup.record().has_failed() => {}
             Err((_, failure)) => return Err(failure),
             Ok(()) => warm_up.set_up()?,
         }
-        warm_up.finish();
-        for (place, servers) in self.nodes.iter().zip(warm_up.nodes) {
+        let mut cluster = warm_up.finish();
+        boots::keep(key, &mut cluster, &self.setup);
+        Ok(cluster)
+    }
+
+    fn take_over(&self, cluster: Booted, seed: u64) {
+        for (place, mut servers) in self.nodes.iter().zip(cluster.nodes) {
+            servers.machine.expose();
+            servers.machine.reseed(seed);
             place.replace(Some(servers));
         }
-        self.clients[0].replace(warm_up.client);
-        Ok(())
+        for (place, mut client) in self.clients.iter().zip(cluster.clients) {
+            client.machine.expose();
+            client.machine.reseed(seed);
+            place.replace(Some(client));
+        }
+    }
+
+    /// Prepares a run whose nodes boot for the first time under its faults.
+    pub(crate) fn skip_warm_up(&self) {
+        self.setup.head_start.set(1);
+        if self.setup.file.tests.is_empty() || self.clients[0].borrow().is_some() {
+            return;
+        }
+        match ClientMachine::boot(&self.setup, ClientId(0), 0, Time::ZERO) {
+            Ok(mut client) => {
+                client.machine.expose();
+                self.clients[0].replace(Some(client));
+            }
+            Err(failure) => self.setup.record().halt(*failure),
+        }
+    }
+
+    /// Notes when a cluster without a warm-up has come as far as one would have taken it.
+    pub(crate) fn follow_first_boot(&self, are_servers_ready: bool) {
+        let of_tests = self.clients[0].borrow();
+        let mut record = self.setup.record();
+        record.was_ready |= are_servers_ready;
+        record.is_set_up |= record.was_ready && of_tests.as_ref().is_none_or(|it| it.tests.is_setup_over());
     }
 
     /// Returns whether all nodes are up, with all their processes ready. Do not call it in the event of a node.
@@ -103,5 +143,11 @@ impl Run {
         if let Some(failure) = halt {
             panics::raise(failure);
         }
+    }
+}
+
+impl Drop for Run {
+    fn drop(&mut self) {
+        self.setup.release_processor();
     }
 }

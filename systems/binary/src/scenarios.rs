@@ -4,9 +4,9 @@
 //! notices no fault that short, and each of its requests costs milliseconds. So faults get longer with the file's
 //! `cluster.election`, and clients fewer and slower. The engine then fits the size of the cluster.
 
-use crate::file::File;
+use crate::file::{self, File};
 use squall_base::quantity::parse_duration;
-use squall_engine::scenario::FOR_ANY_SYSTEM;
+use squall_engine::scenario::{DEADLINES, FOR_ANY_SYSTEM};
 use squall_hosting::scenarios::{OF_CLUSTER, OF_SINGLE};
 use std::time::Duration;
 use toml::{Table, Value};
@@ -18,11 +18,16 @@ const ELECTION_OF_SINGLE: &str = "300ms..600ms";
 const ELECTION_UNSCALED: Duration = Duration::from_millis(600);
 /// The usual `time.chaos`.
 const CHAOS: Duration = Duration::from_secs(20);
-const CLIENTS: u32 = 3;
+const CLIENTS: u32 = file::CLIENTS as u32;
 /// About how many operations the clients of one run begin together.
 const OPERATIONS: u32 = 300;
 /// Real servers are busy even when they are idle.
 const EVENTS_MAX: i64 = 5_000_000;
+
+const LEADER_PAUSES: (&str, &str) = ("leader-pauses", include_str!("../scenarios/leader-pauses.toml"));
+const SITUATIONS: (&str, &str) = ("situations", include_str!("../scenarios/situations.toml"));
+const STARVED_THREADS: (&str, &str) = ("starved-threads", include_str!("../scenarios/starved-threads.toml"));
+const FIRST_BOOT: (&str, &str) = ("first-boot", include_str!("../scenarios/first-boot.toml"));
 
 /// They need an operator's commands, or a promise that a system file cannot make.
 const UNFIT: [&str; 3] = ["steady", "steady-operator", "pairwise"];
@@ -69,7 +74,14 @@ pub(crate) fn list_defaults(file: &File) -> Vec<(String, Value)> {
     ];
     let usual = usual.into_iter().filter(|(path, _)| file.find_default(path).is_none());
     let usual = usual.map(|(path, value)| (path.to_owned(), value));
-    usual.chain(file.defaults.iter().cloned()).collect()
+    let mut defaults: Vec<_> = usual.chain(file.defaults.iter().cloned()).collect();
+    // Squall's own deadlines leave a system as much time as it may need. Those of the user hold.
+    let firm = DEADLINES.iter().filter(|path| file.find_default(path).is_some());
+    let firm: Vec<&str> = firm.copied().collect();
+    if !firm.is_empty() && file.find_default("recovery.firm").is_none() {
+        defaults.push(("recovery.firm".to_owned(), firm.into()));
+    }
+    defaults
 }
 
 pub(crate) fn fit(file: &File) -> Catalogue {
@@ -80,10 +92,20 @@ pub(crate) fn fit(file: &File) -> Catalogue {
         [FOR_ANY_SYSTEM, OF_CLUSTER].concat()
     };
     given.retain(|(name, _)| !UNFIT.contains(name));
+    let situations = file.list_situations();
+    given.extend((file.nodes > 1).then_some(LEADER_PAUSES));
+    given.extend((!situations.is_empty()).then_some(SITUATIONS));
+    given.push(STARVED_THREADS);
+    given.extend((file.find_default("system.first_boot_faults") != Some(&false.into())).then_some(FIRST_BOOT));
     let is_durable = file.find_default("system.durable") == Some(&Value::Boolean(true));
     for (name, text) in given {
         let mut scenario: Table = text.parse().expect("a built-in scenario is TOML");
         if let Some(Value::Array(faults)) = scenario.get_mut("fault") {
+            if name == SITUATIONS.0 {
+                faults.extend(situations.iter().flat_map(|situation| aim_at(situation.name)));
+            } else if name == LEADER_PAUSES.0 && file.processes.iter().all(|process| process.leader.is_none()) {
+                faults[0]["target"] = "any".into();
+            }
             if faults.iter().all(is_restart) {
                 catalogue.restarting.push(name);
             } else if !is_durable {
@@ -97,6 +119,23 @@ pub(crate) fn fit(file: &File) -> Catalogue {
         catalogue.fitted.push((name, scenario.to_string().leak()));
     }
     catalogue
+}
+
+/// Returns the faults that hit a node when it has just logged a situation.
+fn aim_at(situation: &str) -> [Value; 2] {
+    [("crash", "30%", "20ms..600ms"), ("pause", "15%", "300ms..1s")].map(|(kind, probability, length)| {
+        let fault = toml::toml! {
+            kind = kind
+            when = situation
+            target = "observed"
+            probability = probability
+            after = "0ms..20ms"
+            limit = 4
+            for = length
+            fires = "off"
+        };
+        fault.into()
+    })
 }
 
 fn is_restart(fault: &Value) -> bool {
@@ -115,6 +154,12 @@ fn adapt(scenario: &mut Table, file: &File) {
         for fault in faults.iter_mut().filter_map(Value::as_table_mut) {
             stretch(fault, election, chaos);
         }
+    }
+    if let Some(starvation) = scenario
+        .get_mut("system")
+        .and_then(|system| system.get_mut("starvation"))
+    {
+        *starvation = write_duration(find_election(file)).into();
     }
     if scenario.contains_key("swarm") {
         // Only this edition leaves restarts out for a system that is not durable.

@@ -7,10 +7,13 @@ use crate::setup::Setup;
 use simulator::{Endpoint, LocalTime, NodeId};
 use squall_engine::prelude::Broken;
 use squall_engine::verdict::{Failure, FailureKind};
+use squall_files::Volume;
 use squall_hosting::linux::{blame_gap, describe_exit, describe_panic, quote_last_words};
 use squall_hosting::{RESTART_AFTER, is_recent};
-use squall_linux::{End, JobEnd, JobId};
+use squall_linux::{End, JobEnd, JobId, Panic};
 use squall_net::packet::Packet;
+use squall_net::sockets::LinkCopies;
+use std::io;
 use std::rc::Rc;
 
 /// The pause before a restart doubles this often, for a process that keeps exiting.
@@ -23,6 +26,7 @@ pub(crate) struct Servers {
 }
 
 /// One `[[process]]` on this node.
+#[derive(Clone)]
 pub(crate) struct Slot {
     /// Also its place in the file.
     pub job: JobId,
@@ -50,6 +54,15 @@ impl Servers {
             slot.start(&mut machine);
         }
         Ok(Self { machine, node, slots })
+    }
+
+    /// See [`Machine::copy`].
+    pub(crate) fn copy(&mut self, setup: &Rc<Setup>, volume: &Volume, links: &mut LinkCopies) -> io::Result<Self> {
+        Ok(Self {
+            machine: self.machine.copy(setup, volume, links)?,
+            node: self.node,
+            slots: self.slots.clone(),
+        })
     }
 
     /// Returns the first process that is not ready.
@@ -97,7 +110,13 @@ impl Servers {
                 .take_job_panic(slot.job)
                 .filter(|_| !follows_disk_error)
             {
-                let failure = describe_panic(&panic, &self.machine.kernel.describe_gaps());
+                let kernel = &self.machine.kernel;
+                let last_words = kernel.job_tail(slot.job);
+                let who = format!("{} on {}", slot.process.name, self.node);
+                let failure = match kernel.find_recent_gap() {
+                    Some(gap) => blame_gap(gap, &who, "panicked", &last_words),
+                    None => describe_own_panic(&panic, self.node, &last_words),
+                };
                 self.machine.setup.record().halt(failure);
             }
         }
@@ -129,14 +148,10 @@ impl Servers {
         } else if let Some(gap) = &ended.gap {
             record.halt(blame_gap(gap, &who, "stopped", &ended.last_words));
         } else if let Some(panic) = &ended.panic {
-            record.halt(Failure {
-                node: Some(self.node.0.into()),
-                details: quote_last_words(&ended.last_words),
-                ..describe_panic(panic, &[])
-            });
+            record.halt(describe_own_panic(panic, self.node, &ended.last_words));
         } else {
             let details = [quote_last_words(&ended.last_words), advise(ended)].join("\n");
-            let message = format!("{who} has {how}, with no recent error of its disk");
+            let message = format!("{who} has {how}");
             let broken = Broken::new(if is_fatal { "dies" } else { "stops" }, message).of(self.node);
             let broken = broken.reported_as(FailureKind::Safety, details.trim().to_owned());
             record.violate(KEEPS_RUNNING, broken);
@@ -155,11 +170,20 @@ impl Slot {
     }
 }
 
+fn describe_own_panic(panic: &Panic, node: NodeId, last_words: &str) -> Failure {
+    Failure {
+        node: Some(node.0.into()),
+        details: quote_last_words(last_words),
+        ..describe_panic(panic, &[])
+    }
+}
+
 fn advise(ended: &JobEnd) -> String {
     match &ended.end {
         End::Killed(_) => String::new(),
         _ if ended.left_running.is_empty() => {
-            "If something restarts it whenever it exits, say so with `supervised = true`.".to_owned()
+            "If it is meant to exit there, and would come up when it is started again, say so with `supervised = true`."
+                .to_owned()
         }
         _ => format!(
             "It has left other processes behind, which end with it: {}. If it means to go into the background, have \

@@ -1,7 +1,8 @@
 //! The keys of `[system]`.
 
 use squall_engine::machine;
-use squall_engine::scenario::{Scenario, Setting, SettingValue};
+use squall_engine::scenario::SettingValue::{self, Number};
+use squall_engine::scenario::{Scenario, Setting};
 use squall_hosting::settings::{self, ACCEPT_ERRORS, FEW_CORES, RESETS, TASK_DELAYS};
 use squall_program::driven;
 
@@ -10,17 +11,51 @@ pub(crate) const FILE: Setting = Setting::text("file", "the text of the system f
 
 /// Linux cuts a small write short only when its buffer is full, and some servers take that for a broken connection. So
 /// only a scenario that asks for it has them.
-const PARTIAL_IO: Setting = Setting::ratio(settings::PARTIAL_IO.name, 0, (0, 1_000_000), settings::PARTIAL_IO.about);
+const PARTIAL_IO: Setting =
+    Setting::ratio(settings::PARTIAL_IO.name, 0, (0, 1_000_000), settings::PARTIAL_IO.about).noise();
 
-const OF_MACHINES: [Setting; 9] = [
+/// One core and long sleeps make a run about half as costly, but either could hide a bug. So only most boots have them.
+const CORES: Setting = FEW_CORES.drawn_at_boot(&[Number(1), Number(1), Number(1), Number(2), Number(2), Number(4)]);
+const TIMER_SLACK: Setting = settings::TIMER_SLACK.drawn_at_boot(&[
+    Number(50_000),
+    Number(2_000_000),
+    Number(2_000_000),
+    Number(2_000_000),
+    Number(4_000_000),
+    Number(4_000_000),
+]);
+
+pub(crate) const STARVATION: Setting = Setting::duration(
+    "starvation",
+    0,
+    (0, 600_000_000_000),
+    "while the faults last, a thread is now and then kept from running for up to this long",
+)
+.cluster_wide()
+.noise()
+.added_later();
+
+pub(crate) const FIRST_BOOT_FAULTS: Setting = Setting::flag(
+    "first_boot_faults",
+    false,
+    "whether the run and its faults begin with the very first start of the servers, and not once they are ready",
+)
+.fixed()
+.added_later();
+
+const OF_MACHINES: [Setting; 13] = [
     FILE,
     Setting::CHOICES,
+    Setting::BOOT,
+    FIRST_BOOT_FAULTS,
     PARTIAL_IO,
     RESETS,
     ACCEPT_ERRORS,
     TASK_DELAYS,
+    STARVATION,
     machine::DATE,
-    FEW_CORES,
+    CORES,
+    TIMER_SLACK,
     machine::EDITION,
 ];
 
@@ -30,4 +65,8 @@ pub(crate) fn list() -> Vec<Setting> {
 
 pub(crate) fn is_durable(scenario: &Scenario) -> bool {
     scenario.settings.get(&scenario.known, "durable") == Some(SettingValue::Flag(true))
+}
+
+pub(crate) fn has_first_boot_faults(scenario: &Scenario) -> bool {
+    scenario.setting(&FIRST_BOOT_FAULTS) == SettingValue::Flag(true)
 }

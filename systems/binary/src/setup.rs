@@ -11,8 +11,9 @@ use squall_hosting::linux;
 use squall_hosting::network::Network;
 use squall_linux::Launcher;
 use squall_net::addresses::{Directory, to_ip};
-use std::cell::{Cell, RefCell, RefMut};
+use std::cell::{Cell, OnceCell, RefCell, RefMut};
 use std::io;
+use std::rc::Rc;
 
 pub(crate) struct Setup {
     pub file: &'static File,
@@ -20,7 +21,8 @@ pub(crate) struct Setup {
     draw: Parameters,
     choices: NamedChoices,
     pub network: Network,
-    pub launcher: io::Result<Launcher>,
+    /// A run that starts from a copy has the launcher of its original.
+    launcher: OnceCell<io::Result<Rc<Launcher>>>,
     /// The nanoseconds that the warm-up has taken, by which all clocks are ahead of the run's.
     pub head_start: Cell<u64>,
     /// Whether the user wants all lines on standard error.
@@ -43,11 +45,32 @@ impl Setup {
             draw: *cluster.draw,
             choices: cluster.scenario.named_choices(),
             network: Network::new(directory, packets::describe, is_first_edition),
-            launcher: Launcher::for_jobs(linux::traces_calls()),
+            launcher: OnceCell::new(),
             head_start: Cell::new(0),
             prints: std::env::var_os("SQUALL_PRINT").is_some_and(|value| value == "all" || value == "unlimited"),
             record: RefCell::default(),
         }
+    }
+
+    pub(crate) fn launcher(&self) -> Result<&Rc<Launcher>, &io::Error> {
+        let start = || Launcher::for_jobs(linux::traces_calls()).map(Rc::new);
+        self.launcher.get_or_init(start).as_ref()
+    }
+
+    /// Call it before any machine has booted.
+    pub(crate) fn adopt_launcher(&self, launcher: &Rc<Launcher>) {
+        self.launcher.get_or_init(|| Ok(Rc::clone(launcher)));
+    }
+
+    /// Lets this thread use any processor again. The launcher may outlive the run.
+    pub(crate) fn release_processor(&self) {
+        if let Some(Ok(launcher)) = self.launcher.get() {
+            launcher.release_processor();
+        }
+    }
+
+    pub(crate) fn is_warming_up(&self) -> bool {
+        self.head_start.get() == 0
     }
 
     /// Returns the cluster with the settings that a machine has.

@@ -6,14 +6,13 @@ use crate::file::{self, File};
 use crate::node::{Node, SharedRun};
 use crate::record::{ASSERTION, KEEPS_RUNNING, TEST};
 use crate::run::Run;
+use crate::sandbox::OnLastingThread;
 use crate::scenarios::{self, Catalogue};
 use crate::{binding, dump, settings};
 use send_wrapper::SendWrapper;
 use simulator::{ClientOf, Endpoint, Exposure};
 use squall_engine::account::NOT_EXERCISED;
 use squall_engine::prelude::*;
-use squall_engine::run::Steering;
-use squall_engine::run::sandbox::{Job, JobResult, Sandbox};
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::system::hooks::{HostHooks, Origin, SystemFile};
 use squall_engine::system::own_client::OwnClient;
@@ -24,7 +23,6 @@ use squall_hosting::{add_lines, network};
 use squall_net::packet::{Body, KINDS, Packet};
 use squall_program::driven;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -64,21 +62,15 @@ pub(crate) fn register(path: &str, text: &str) -> Result<(), String> {
         defaults: defaults.map(|(path, value)| (path, value.to_string())).collect(),
         runs: RUNS,
     }));
-    let mut situations: Vec<Sometimes> = Vec::new();
-    for (situation, _) in file.processes.iter().flat_map(|process| &process.situations) {
-        if situations.iter().all(|known| known.name != situation.name) {
-            situations.push(*situation);
-        }
-    }
     let described = Described {
         file,
         for_commands,
         catalogue: scenarios::fit(file),
         names: list_host_names(file).leak(),
         settings: settings::list().leak(),
-        situations: situations.leak(),
+        situations: file.list_situations().leak(),
     };
-    let known = &Registered::in_sandbox(described, &OnThisThread).info().known;
+    let known = &Registered::in_sandbox(described, &OnLastingThread).info().known;
     let empty = format!("schema = \"{}\"\nname = \"defaults\"\n", scenario::SCHEMA);
     let checked = scenario::parse(path, &empty, &for_commands.defaults, known);
     checked.map(drop).map_err(|error| error.move_to(path, text).to_string())
@@ -236,7 +228,7 @@ impl System for Described {
     fn catch_up(&self, _: &Survivors<'_, Node>, cluster: &Cluster<'_>) -> Duration {
         let scenario = cluster.scenario;
         let is_first_edition = false;
-        let of_clients = CATCH_UP + network::catch_up(scenario, is_first_edition) + driven::find_wait(scenario);
+        let of_clients = CATCH_UP.max(network::catch_up(scenario, is_first_edition)) + driven::find_wait(scenario);
         // The tests have a deadline of their own.
         let of_tests = if self.file.tests.is_empty() {
             0
@@ -278,6 +270,7 @@ impl HostHooks<Node> for Described {
 
     fn count_activity(&self, run: &SharedRun, counts: &mut Exposure) {
         run.setup.record().count(counts);
+        run.setup.network.count_cuts(counts);
     }
 
     fn explain_failure(&self, id: NodeId, node: &Node, failure: &mut Failure) -> bool {
@@ -287,7 +280,8 @@ impl HostHooks<Node> for Described {
             return true;
         }
         let record = node.run.setup.record();
-        if failure.property == RECOVERS && self.file.client.is_some() && !record.has_served {
+        // If a fault in the first boot has kept the servers from ever getting ready, no client was at fault.
+        if failure.property == RECOVERS && self.file.client.is_some() && !record.has_served && record.was_ready {
             *failure = describe_unserved(&record.client_error);
         }
         let is_stalled = failure.kind == FailureKind::Liveness || failure.signature == "not-exercised/client";
@@ -352,27 +346,5 @@ impl Property<Node> for Unbroken {
             ));
         }
         Ok(())
-    }
-}
-
-/// The processes of a run are its own already, so it needs no other place. But its nodes cannot be copied or debugged
-/// like those of a state machine, which the engine knows by there being a sandbox.
-struct OnThisThread;
-
-impl Sandbox for OnThisThread {
-    fn execute(&self, job: &Job<'_>, steering: Steering<'_>) -> JobResult {
-        (job.run)(steering)
-    }
-
-    fn take_process(&self) {}
-
-    fn stay_in_process(&self) {}
-
-    fn find_dumper(&self) -> Option<fn(&Path)> {
-        Some(dump::request)
-    }
-
-    fn run_test(&self, test: &dyn Fn() -> Result<(), String>) -> Result<(), String> {
-        test()
     }
 }

@@ -15,6 +15,7 @@ const START: Duration = Duration::from_millis(50);
 /// How often the last tests look whether the servers are ready again.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
+#[derive(Clone)]
 pub(crate) struct Tests {
     /// In the order in which they begin.
     copies: Vec<Copy>,
@@ -22,6 +23,7 @@ pub(crate) struct Tests {
     next_look: Option<Time>,
 }
 
+#[derive(Clone)]
 struct Copy {
     test: &'static Test,
     number: u16,
@@ -72,6 +74,10 @@ impl Tests {
     /// Returns the first test that is not over.
     pub(crate) fn find_unfinished(&self) -> Option<&'static Test> {
         Some(self.copies.iter().find(|copy| copy.state != State::Over)?.test)
+    }
+
+    pub(crate) fn is_setup_over(&self) -> bool {
+        self.find_unfinished().is_none_or(|test| test.phase != Phase::Setup)
     }
 
     pub(crate) fn find_deadline(&self) -> Option<Time> {

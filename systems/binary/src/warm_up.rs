@@ -2,18 +2,22 @@
 //!
 //! How long that takes depends on the servers and the seed, but a scenario's faults have fixed times. So it happens in
 //! a small world of its own, with a steady network and no fault. The machines then move to the simulator as they are,
-//! and their clocks stay ahead of the run's by the time that has passed. One number decides all of it, so shrinking a
-//! run does not disturb its start.
+//! and their clocks stay ahead of the run's by the time that has passed. One number decides all of it, `system.boot`.
+//! So shrinking a run does not disturb its start, and many runs can [share](crate::boots) one. Whatever else it reads of
+//! the scenario must be in [`Key`](crate::boots::Key).
 
+use crate::boots::Booted;
 use crate::client_machine::ClientMachine;
-use crate::file::{Phase, Readiness};
+use crate::file::Readiness;
 use crate::machine::{Port, Start};
 use crate::servers::Servers;
 use crate::setup::Setup;
 use crate::test_programs::Stage;
 use serde_json::Value;
+use simulator::trace::LogLevel;
 use simulator::{ClientId, Duration, Endpoint, LocalTime, NodeId, Stream, Time};
 use squall_engine::account::NOT_EXERCISED;
+use squall_engine::scenario::Setting;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_files::Volume;
 use squall_hosting::add_lines;
@@ -34,9 +38,9 @@ const EVENTS_MAX: u64 = 2_000_000;
 
 pub(crate) struct WarmUp {
     setup: Rc<Setup>,
-    pub nodes: Vec<Servers>,
-    /// The machine of the tests, once the servers are ready.
-    pub client: Option<ClientMachine>,
+    nodes: Vec<Servers>,
+    /// They boot once the servers are ready. The first has the tests.
+    clients: Vec<ClientMachine>,
     /// What each node's clock shows when the run begins.
     offsets: Vec<LocalTime>,
     /// When each node's processes begin, unless a packet reaches it sooner.
@@ -58,12 +62,8 @@ struct World {
 
 impl WarmUp {
     /// Boots a node on each volume.
-    pub(crate) fn begin(
-        setup: &Rc<Setup>,
-        volumes: &[Volume],
-        offsets: &[LocalTime],
-        seed: u64,
-    ) -> Result<Self, Box<Failure>> {
+    pub(crate) fn begin(setup: &Rc<Setup>, volumes: &[Volume], offsets: &[LocalTime]) -> Result<Self, Box<Failure>> {
+        let seed = setup.cluster_at(NodeId(0).into()).number(Setting::BOOT.name);
         let mut nodes = Vec::new();
         for (node, (volume, offset)) in (0..).map(NodeId).zip(volumes.iter().zip(offsets)) {
             let start = Start {
@@ -83,7 +83,7 @@ impl WarmUp {
         Ok(Self {
             setup: Rc::clone(setup),
             nodes,
-            client: None,
+            clients: Vec::new(),
             offsets: offsets.to_vec(),
             starts: offsets.iter().map(|_| Time(stream.range(0, START_SPREAD.0))).collect(),
             seed,
@@ -136,40 +136,57 @@ impl WarmUp {
         Err((slot.job.into(), Box::new(failure)))
     }
 
-    /// Runs the tests of the phase `setup`, one after the other.
+    /// Runs the tests of the phase `setup`, one after the other, and then starts the clients.
     pub(crate) fn set_up(&mut self) -> Result<(), Box<Failure>> {
-        if self.setup.file.tests.is_empty() {
-            return Ok(());
+        for id in (0..self.setup.file.count_warm_clients()).map(ClientId) {
+            let client = ClientMachine::boot(&self.setup, id, self.seed, self.world.now)?;
+            self.clients.push(client);
         }
-        let id = ClientId(0);
-        self.client = Some(ClientMachine::boot(&self.setup, id, self.seed, self.world.now)?);
-        self.advance(id.into(), None);
-        let is_over = |it: &Self| {
-            let unfinished = it.client.as_ref().and_then(|client| client.tests.find_unfinished());
-            unfinished.is_none_or(|test| test.phase != Phase::Setup)
-        };
+        self.advance(ClientId(0).into(), None);
+        let is_over = |it: &Self| it.clients.first().is_none_or(|client| client.tests.is_setup_over());
         let patience = self.find_patience();
         self.run_until(self.world.now + patience, is_over);
-        if !is_over(self)
-            && !self.setup.record().has_failed()
-            && let Some(client) = &mut self.client
-        {
-            client
-                .tests
-                .time_out(&client.machine, &format!("within {patience} (`time.settle`)"));
+        if self.setup.record().has_failed() {
+            return Ok(());
+        } else if !is_over(self) {
+            let ClientMachine { tests, machine, .. } = &mut self.clients[0];
+            tests.time_out(machine, &format!("within {patience} (`time.settle`)"));
+            return Ok(());
+        }
+        // An interpreter takes longer to start than to make all its requests.
+        for place in 0..self.clients.len() {
+            let ClientMachine { driven, machine, .. } = &mut self.clients[place];
+            if let Some(driven) = driven {
+                driven.start(machine);
+                let client = machine.me;
+                self.advance(client, None);
+            }
         }
         Ok(())
     }
 
     /// Makes the machines fit for the simulator.
-    pub(crate) fn finish(&mut self) {
-        self.run_until(self.world.now + QUIET_WITHIN, |it| it.world.in_flight.is_empty());
+    pub(crate) fn finish(mut self) -> Booted {
+        self.run_until(self.world.now + QUIET_WITHIN, Self::is_quiet);
         for (node, offset) in self.nodes.iter_mut().zip(&self.offsets) {
             node.machine.settle(*offset);
-            node.machine.expose();
         }
+        let mut record = self.setup.record();
+        record.was_ready = true;
+        record.is_set_up = true;
         // It also tells the run from the warm-up, so it must not be 0.
         self.setup.head_start.set(self.world.now.0 + 1);
+        Booted {
+            nodes: self.nodes,
+            clients: self.clients,
+        }
+    }
+
+    /// Returns whether no packet is on its way, and no sync. A machine that waits for one cannot be copied.
+    fn is_quiet(&self) -> bool {
+        let of_clients = self.clients.iter().map(|client| &client.machine);
+        let mut machines = self.nodes.iter().map(|node| &node.machine).chain(of_clients);
+        self.world.in_flight.is_empty() && !machines.any(|machine| machine.kernel.is_syncing())
     }
 
     fn run_until(&mut self, limit: Time, is_done: impl Fn(&Self) -> bool) {
@@ -199,26 +216,27 @@ impl WarmUp {
                 node.machine.me,
             ))
         });
-        let of_client = self.client.as_ref().and_then(|client| {
+        let of_clients = self.clients.iter().filter_map(|client| {
             let at = client.machine.find_deadline(None)?;
             Some((Time(at.0), client.machine.me))
         });
-        of_nodes.chain(of_client).min()
+        of_nodes.chain(of_clients).min()
     }
 
     fn advance(&mut self, machine: Endpoint, packet: Option<(Endpoint, Packet)>) {
-        match (machine, &mut self.client) {
-            (Endpoint::Node(node), _) => {
+        match machine {
+            Endpoint::Node(node) => {
                 self.world.current = (machine, self.offsets[node.index()]);
                 self.starts[node.index()] = Time::ZERO;
                 self.nodes[node.index()].advance(packet, &mut self.world);
             }
-            (Endpoint::Client(ClientId(0)), Some(client)) => {
+            Endpoint::Client(client) => {
                 self.world.current = (machine, LocalTime::ZERO);
-                client.advance(packet, Stage::WarmUp, &mut self.world);
+                // That machine may not be up yet.
+                if let Some(client) = self.clients.get_mut(client.index()) {
+                    client.advance(packet, Stage::WarmUp, &mut self.world);
+                }
             }
-            // That machine is not up yet.
-            (Endpoint::Client(_), _) => {}
         }
     }
 }
@@ -239,7 +257,11 @@ impl Port for World {
 
     fn trace(&mut self, _: &'static str, _: &dyn Fn() -> Value) {}
 
-    fn log(&mut self, _: &str, _: &str) {}
+    fn is_traced(&self) -> bool {
+        false
+    }
+
+    fn log(&mut self, _: LogLevel, _: &str, _: &str) {}
 
     fn stream(&mut self) -> &mut Stream {
         &mut self.stream

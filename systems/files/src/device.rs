@@ -26,7 +26,7 @@ struct Slot {
 }
 
 /// A node's side of its devices.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Controller {
     /// When the disk last reported an error.
     pub failed_at: Option<LocalTime>,

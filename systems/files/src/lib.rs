@@ -20,7 +20,7 @@ mod raw;
 
 pub use device::{Controller, Device};
 pub use files::Files;
-pub use model::Volume;
+pub use model::{Volume, VolumeCopy};
 pub use paths::normalize;
 /// Only for `squall-tokio-core`, which may name no crate that the patches of earlier releases lack.
 pub use squall_net as net;

@@ -1,12 +1,14 @@
 //! Between a kernel and a run: what the kernel boots with, and the failures that its ends stand for.
 
+use crate::settings::TIMER_SLACK;
 use simulator::{Context, Process};
 use squall_base::names::UNSUPPORTED;
 use squall_base::plain;
 use squall_engine::machine;
 use squall_engine::panics::PANIC;
+use squall_engine::system::Cluster;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_linux::{End, Gap, Identity, MEMORY_BYTES, Panic, Reading};
+use squall_linux::{End, Gap, Identity, MEMORY_BYTES, Panic, Reading, Rules};
 
 /// Returns whether the user wants each system call in the trace.
 pub fn traces_calls() -> bool {
@@ -22,6 +24,14 @@ pub fn convert_identity(identity: machine::Identity) -> Identity {
         host_name: identity.host_name,
         cores: identity.cores,
         memory_bytes: MEMORY_BYTES,
+    }
+}
+
+/// Returns how the kernels of a run simulate.
+pub fn find_rules(cluster: &Cluster<'_>) -> Rules {
+    Rules {
+        timer_slack: cluster.number(TIMER_SLACK.name),
+        is_second_edition: cluster.number(machine::EDITION.name) <= 2,
     }
 }
 

@@ -1,8 +1,9 @@
 //! What the sockets of one run have in common, and what becomes of a process's connections when it ends.
 
 use crate::settings::{ACCEPT_ERRORS, PARTIAL_IO, RESETS};
-use simulator::{Endpoint, Ratio, Topic};
+use simulator::{Endpoint, Exposure, Ratio, Topic};
 use squall_engine::prelude::*;
+use squall_engine::run::activity::{Counter, PARTIAL_IO_FAULT};
 use squall_engine::scenario::Scenario;
 use squall_net::addresses::{Directory, name_of};
 use squall_net::packet::{Describe, Packet};
@@ -31,6 +32,7 @@ pub struct Network {
     is_first_edition: bool,
     clients: Arc<AtomicU64>,
     connections: Arc<AtomicU64>,
+    cuts_made: Arc<AtomicU64>,
     /// For each node, the connections of its last process.
     farewells: Vec<Mutex<Vec<Farewell>>>,
 }
@@ -44,6 +46,7 @@ impl Network {
             is_first_edition,
             clients: Arc::default(),
             connections: Arc::default(),
+            cuts_made: Arc::default(),
             farewells: (0..directory.nodes).map(|_| Mutex::default()).collect(),
         }
     }
@@ -58,6 +61,24 @@ impl Network {
         self.clients.fetch_add(1, Relaxed);
     }
 
+    /// Returns how many connections have been opened.
+    pub fn count_connections(&self) -> u64 {
+        self.connections.load(Relaxed)
+    }
+
+    /// Numbers further connections as if so many had been opened.
+    pub fn continue_after(&self, connections: u64) {
+        self.connections.store(connections, Relaxed);
+    }
+
+    /// Adds the partial reads and writes to a run's activity.
+    pub fn count_cuts(&self, counts: &mut Exposure) {
+        let cuts = self.cuts_made.load(Relaxed);
+        if cuts > 0 {
+            Counter::Injected.add(counts, PARTIAL_IO_FAULT, cuts);
+        }
+    }
+
     /// Returns how the machine `me` is connected.
     pub fn wire(&self, me: Endpoint, cluster: &Cluster<'_>) -> Wiring {
         let read_ratio = |setting: Setting| Ratio::from_ppm(cluster.number(setting.name) as u32);
@@ -66,6 +87,7 @@ impl Network {
             directory: self.directory,
             clients: Arc::clone(&self.clients),
             connections: Arc::clone(&self.connections),
+            cuts_made: Arc::clone(&self.cuts_made),
             describe: self.describe,
             retry: choose_retry(cluster.scenario),
             retry_max: choose_retry_max(cluster.scenario, self.is_first_edition),

@@ -12,6 +12,16 @@ pub const FEW_CORES: Setting = Setting::count(machine::CORES.name, 2, (1, 1024),
     .fixed()
     .added_later();
 
+/// `system.timer_slack`.
+pub const TIMER_SLACK: Setting = Setting::duration(
+    "timer_slack",
+    0,
+    (0, 1_000_000_000),
+    "how long a sleep of a node's own process lasts at least. With 2ms, a run of Go has a quarter of the events",
+)
+.fixed()
+.added_later();
+
 const RATES: &[SettingValue] = &[
     SettingValue::Number(0),
     SettingValue::Number(50_000),
@@ -25,7 +35,8 @@ pub const PARTIAL_IO: Setting = Setting::ratio(
     (0, 1_000_000),
     "the share of reads and writes, of sockets and files, that handle only a part of the bytes",
 )
-.drawn(RATES);
+.drawn(RATES)
+.noise();
 
 /// `system.resets`.
 pub const RESETS: Setting = Setting::ratio(
@@ -57,6 +68,7 @@ pub const TASK_DELAYS: Setting = Setting::ratio(
     SettingValue::Number(50_000),
     SettingValue::Number(250_000),
 ])
+.noise()
 .added_later();
 
 /// Returns the delays of a scenario in which [`TASK_DELAYS`] is `ppm`.

@@ -10,7 +10,11 @@ use squall_base::program;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog::{self, Cut, PoolOptions};
 use squall_report::cut::CutRunResult;
+use std::sync::mpsc::channel;
 use std::time::Duration;
+
+/// How long a run that is cut off gets to end.
+const WIND_UP: Duration = Duration::from_millis(300);
 
 /// A single run, as its reports name it.
 pub(crate) struct WatchedRun<'a> {
@@ -41,12 +45,23 @@ impl WatchedRun<'_> {
             ..PoolOptions::new(&interrupted)
         };
         let mut next_line = progress::HEARTBEAT;
-        watchdog::watch(pool_options, work, |run| {
+        // Nothing is ever sent. The channel closes when the work is over.
+        let (working, worked) = channel::<()>();
+        let work = move || {
+            let _working = working;
+            work()
+        };
+        let result = watchdog::watch(pool_options, work, |run| {
             if run.lasted >= next_line && progress::is_shown(global) {
                 next_line = run.lasted + progress::HEARTBEAT;
                 output::notice(global, &format_args!("{} s: {}", run.lasted.as_secs(), run.position));
             }
-        })
+        });
+        // The run ends at its next event. One in a process of its own then hands over what its nodes have printed.
+        if matches!(result, Err(Cut::Stopped(_))) {
+            _ = worked.recv_timeout(WIND_UP);
+        }
+        result
     }
 
     /// Prints and writes the reports of a run without an end, and returns the error that ends the command.

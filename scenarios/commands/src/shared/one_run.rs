@@ -104,10 +104,9 @@ fn name_run<'a>(subject: &Subject, seed: u64, outputs: &'a Outputs) -> WatchedRu
     }
 }
 
-/// Keeps the trace of a stuck run, whose last event is the one that never ended.
-fn keep_stuck_trace(global: &Global, trace: Option<Recording>, cut: &Cut, subject: &Subject, seed: u64) {
+/// Keeps the trace of a run without an end. If that is stuck, its last event is the one that never ended.
+fn keep_cut_trace(global: &Global, trace: Option<Recording>, cut: &Cut, subject: &Subject, seed: u64) {
     let report = RunReport::without_events(seed, Parameters::new(&subject.scenario, seed), to_failure(cut));
-    let trace = trace.filter(|_| matches!(cut, Cut::Stuck(_)));
     if let Some(path) = try_write(global, trace, |recording| recording.finish(&report.trace_footer())) {
         notice(global, &format_args!("trace       {}", path.display()));
     }
@@ -140,7 +139,7 @@ pub(crate) fn run_and_record(
         Ok(ended) => ended,
         Err(cut) => {
             let error = run.report(global, &cut);
-            keep_stuck_trace(global, trace, &cut, subject, seed);
+            keep_cut_trace(global, trace, &cut, subject, seed);
             return Err(error);
         }
     };
@@ -223,7 +222,7 @@ pub(crate) fn replay_and_record(
         Ok(replayed) => replayed,
         Err(cut) => {
             let error = run.report(global, &cut);
-            keep_stuck_trace(global, trace, &cut, &subject, 0);
+            keep_cut_trace(global, trace, &cut, &subject, 0);
             return Err(error);
         }
     };

@@ -1,6 +1,7 @@
 //! `squall sweep`: many seeds of many scenarios.
 
 mod failed;
+mod order;
 
 use crate::error::{CliError, Done};
 use crate::parse;
@@ -334,10 +335,18 @@ fn header_from_args(
     journal: Option<&Header>,
 ) -> Result<(Vec<Subject>, Header), CliError> {
     let chooses_subjects = !args.scenarios.is_empty() || !args.changes.is_empty();
-    let subjects = match journal {
+    let mut subjects = match journal {
         Some(header) if !chooses_subjects => header.subjects(global.system())?,
         _ => args.changes.loader(global).load_tagged(&args.scenarios, &args.tag)?,
     };
+    if args.scenarios.is_empty() {
+        match journal {
+            // It may be from before a system's scenarios had this order.
+            Some(header) if chooses_subjects => order::follow(&mut subjects, &header.subjects(global.system())?),
+            Some(_) => {}
+            None => order::sort_by_yield(&mut subjects),
+        }
+    }
     if let Some(seeds) = &args.seeds {
         notice_single_seed(seeds, global);
     }

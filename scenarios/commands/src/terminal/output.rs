@@ -15,10 +15,12 @@ use squall_base::seed::format_seed;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::strip_str;
 use squall_base::text::style::{BAD, CAUTION};
+use squall_engine::system;
 use squall_search::findings::retry::RetryResult;
 use squall_search::subject::Subject;
 use std::fmt::Display;
 use std::io::{self, IsTerminal as _, Write};
+use std::sync::{Mutex, PoisonError};
 
 /// The narrowest and the widest terminal that text is laid out for.
 const WIDTH_LEAST: usize = 60;
@@ -219,5 +221,16 @@ impl Notices for Global {
 
 /// Prints a scenario's warnings to standard error, also with `--quiet`: they change what a verdict means.
 pub(crate) fn print_warnings(_: &Global, subject: &Subject) {
-    subject.warnings.iter().for_each(|warning| warn(warning));
+    static SAID: Mutex<Vec<String>> = Mutex::new(Vec::new());
+    let mut said = SAID.lock().unwrap_or_else(PoisonError::into_inner);
+    let is_built_in = system::of(&subject.scenario).scenario(&subject.name).is_ok();
+    for warning in &subject.warnings {
+        // What is wrong with a system is so in each built-in scenario, and the user can mend it in none of them.
+        let first_line = warning.lines().next().unwrap_or_default();
+        let what = first_line.split_once(": ").map_or(first_line, |(_place, what)| what);
+        if !(is_built_in && said.iter().any(|earlier| earlier == what)) {
+            said.push(what.to_owned());
+            warn(warning);
+        }
+    }
 }

@@ -99,7 +99,7 @@ impl Capsule {
             })
         };
         let one = marked();
-        let (other, files_read) = real_files::collect(marked);
+        let (other, files_read) = real_files::collect(|| squall_run::run::sandbox::from_nothing(marked));
         if one.digest != other.digest || one.failure != other.failure {
             let one = one.digest.short();
             let other = other.digest.short();

@@ -66,6 +66,13 @@ impl FilesRead {
         }
     }
 
+    /// The same, for a host that has told the user already.
+    pub fn pass_on(self) {
+        for (path, is_declared) in self.is_declared {
+            note(&path, is_declared);
+        }
+    }
+
     /// Returns the files with their hashes, in the order of their paths. What has no content to hash, such as a folder
     /// or a device, is left out.
     pub(crate) fn hash(self) -> Vec<RealFile> {

@@ -14,6 +14,7 @@ use super::jury::Variant;
 use super::limits::Limits;
 use super::passes::{Demand, Pass, Source};
 use super::remix::Mixer;
+use super::slow::Timetable;
 use crate::capsule::{Capsule, Size};
 use std::sync::Arc;
 
@@ -128,6 +129,8 @@ pub(super) struct Agenda {
     /// The edits of each pass, once it has needed them.
     edits: Vec<Option<Vec<Edit>>>,
     mixer: Option<Mixer>,
+    /// That of the current capsule, if a pass needs it.
+    pub timetable: Timetable,
 }
 
 impl Agenda {
@@ -142,6 +145,7 @@ impl Agenda {
             bare,
             size: current.size(),
             mixer: None,
+            timetable: Timetable::default(),
         }
     }
 
@@ -158,8 +162,8 @@ impl Agenda {
             let events = estimate_events(&self.current, &candidate);
             self.ledger.accounts[index].debt += ONE_RUN * (events + START_EVENTS) / (self.size.events + START_EVENTS);
             let variant = match pass.source {
-                Source::Own(_) => Variant::own(candidate, &self.limits),
-                Source::Fresh(_) | Source::Remixes => {
+                Source::Own(_) | Source::Timed(_, false) => Variant::own(candidate, &self.limits),
+                Source::Fresh(_) | Source::Timed(_, true) | Source::Remixes => {
                     self.ledger.seed += 1;
                     Variant::fresh(candidate, self.ledger.seed)
                 }
@@ -171,12 +175,16 @@ impl Agenda {
 
     /// Returns the next candidate of a pass, or `None` if it has none left.
     fn make_candidate(&mut self, index: usize) -> Option<Capsule> {
-        let (list_edits, is_fresh) = match self.ledger.passes[index].source {
-            Source::Own(list_edits) => (list_edits, false),
-            Source::Fresh(list_edits) => (list_edits, true),
-            Source::Remixes => return self.make_remix(),
-        };
-        let edits = self.edits[index].get_or_insert_with(|| list_edits(&self.current));
+        let source = self.ledger.passes[index].source;
+        if matches!(source, Source::Remixes) {
+            return self.make_remix();
+        }
+        let is_fresh = matches!(source, Source::Fresh(_) | Source::Timed(_, true));
+        let edits = self.edits[index].get_or_insert_with(|| match source {
+            Source::Own(list_edits) | Source::Fresh(list_edits) => list_edits(&self.current),
+            Source::Timed(list_edits, _) => list_edits(&self.current, &self.timetable),
+            Source::Remixes => Vec::new(),
+        });
         let account = &mut self.ledger.accounts[index];
         let base = if is_fresh { &self.bare } else { &self.current };
         while account.tried < edits.len() {

@@ -13,7 +13,7 @@
 //! | `search` | the loop |
 //! | `passes` | the table of what is tried |
 //! | `agenda` | whose turn it is, and when to stop |
-//! | `cuts`, `excerpt`, `large`, `remix`, `settings` | the edits of the passes, made from those of `change` |
+//! | `cuts`, `excerpt`, `large`, `remix`, `settings`, `slow` | the edits of the passes, made from those of `change` |
 //! | `pool` | the threads |
 //! | `jury`, `cost`, `limits` | what is acceptable, what is smaller, and what is allowed |
 //!
@@ -46,6 +46,7 @@ mod pool;
 mod remix;
 mod search;
 mod settings;
+mod slow;
 
 use crate::capsule::{Capsule, Size};
 use crate::divergence::CAUSES;

@@ -10,6 +10,7 @@ use super::excerpt::excerpts;
 use super::large::{far_fewer_clients, far_fewer_nodes};
 use super::limits::Limits;
 use super::remix::Mixer;
+use super::slow::{self, Timetable};
 use crate::capsule::Capsule;
 
 /// One way to look for a smaller run.
@@ -30,6 +31,8 @@ pub(super) enum Source {
     Own(fn(&Capsule) -> Vec<Edit>),
     /// Edits that get fresh decisions. They are tried in turn, again and again, while the pass has patience.
     Fresh(fn(&Capsule) -> Vec<Edit>),
+    /// Edits that need to know when the operations began. They get fresh decisions if the flag is set.
+    Timed(fn(&Capsule, &Timetable) -> Vec<Edit>, bool),
     /// Short new runs that are made of the capsule's faults.
     Remixes,
 }
@@ -109,6 +112,23 @@ pub(super) const BEFORE_STALL: &[Pass] = &[
     own("nodes", cuts::three_nodes, 30).demanding(LENIENT),
     own("nodes", cuts::fewer_nodes, 30).demanding(LENIENT),
 ];
+
+/// The passes that come first for a run of real servers, which takes a second where others take a millisecond.
+pub(super) const BEFORE_SLOW: &[Pass] = &[
+    own("time", cuts::until_failure, 800),
+    own("noise", slow::without_noise, 400).demanding(LENIENT),
+    timed(Source::Timed(slow::likely_operations, false), 2),
+    timed(Source::Timed(slow::likely_operations, true), 2),
+];
+
+const fn timed(source: Source, patience: u64) -> Pass {
+    Pass {
+        label: "operations",
+        source,
+        demand: Demand::Less,
+        patience,
+    }
+}
 
 const LENIENT: Demand = Demand::Percent(125);
 

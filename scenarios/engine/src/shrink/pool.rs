@@ -3,10 +3,11 @@
 use super::Options;
 use super::agenda::{Agenda, Attempt, Ledger};
 use super::jury::Jury;
+use super::slow::Timetable;
 use crate::capsule::Capsule;
 use squall_base::clock::Stopwatch;
 use squall_run::verdict::Failure;
-use squall_run::watchdog::{PoolEvent, PoolOptions, Worker, WorkerPool};
+use squall_run::watchdog::{self, PoolEvent, PoolOptions, Worker, WorkerPool};
 use squall_scenario::scenario::Scenario;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -157,6 +158,20 @@ impl Pool<'_> {
             // Otherwise the last attempts may have been given up.
             is_exhausted: queue.is_exhausted && !self.is_over(),
         }
+    }
+
+    /// Runs a capsule to learn its timetable. That is empty if the search ends meanwhile.
+    pub(super) fn measure_timetable(&self, capsule: &Capsule) -> Timetable {
+        if capsule.run_plan.operations() == 0 {
+            return Timetable::default();
+        }
+        let limits = PoolOptions {
+            grace: Duration::ZERO,
+            time: self.time_left(),
+            ..PoolOptions::new(self.interrupted)
+        };
+        let capsule = capsule.clone();
+        watchdog::watch(limits, move || Timetable::measure(&capsule), |_| {}).unwrap_or_default()
     }
 
     fn time_left(&self) -> Option<Duration> {

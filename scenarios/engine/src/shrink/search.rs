@@ -3,7 +3,7 @@
 use super::agenda::{Agenda, Ledger};
 use super::cost::cost;
 use super::jury::is_stall;
-use super::passes::{BEFORE_STALL, PASSES, Pass};
+use super::passes::{BEFORE_SLOW, BEFORE_STALL, PASSES, Pass, Source};
 use super::pool::Pool;
 use super::{ShrinkObserver, ShrinkProgress};
 use crate::capsule::{Capsule, Size};
@@ -14,6 +14,9 @@ const LONG_STALL: u64 = 3_000;
 const FUTILE_EVENTS: u64 = 500_000;
 /// However long the stall is, it gets this many attempts to gain something.
 const FUTILE_ATTEMPTS_LEAST: u64 = 40;
+
+/// The events from which a run of a Tokio service or of a program is slow. One of a system file always is.
+const SLOW_RUN: u64 = 3_000;
 
 /// The state of a search for a smaller capsule.
 pub(super) struct Search<'a> {
@@ -50,6 +53,11 @@ impl<'a> Search<'a> {
 
     /// Searches until no pass gains any more. Returns false if a limit has stopped it before.
     pub(super) fn run(&mut self) -> bool {
+        let sandbox = squall_run::run::find_sandbox(&self.current.scenario);
+        if sandbox.is_some_and(|sandbox| sandbox.keeps_boots() || self.current.outcome.events >= SLOW_RUN) {
+            self.exhaust(BEFORE_SLOW);
+            self.note_gain();
+        }
         if is_stall(&self.pool.jury.signature) {
             self.exhaust(BEFORE_STALL);
             // Those passes gain by removing things, even if the cost does not show it.
@@ -64,7 +72,10 @@ impl<'a> Search<'a> {
         let mut ledger = Ledger::new(passes);
         while !self.pool.is_over() {
             let attempts_max = (self.pool.options.attempts - self.attempts).min(self.count_hopeful_attempts());
-            let agenda = Agenda::new(&self.current, ledger.clone(), &self.pool.jury.limits);
+            let mut agenda = Agenda::new(&self.current, ledger.clone(), &self.pool.jury.limits);
+            if passes.iter().any(|pass| matches!(pass.source, Source::Timed(..))) {
+                agenda.timetable = self.pool.measure_timetable(&self.current);
+            }
             let start = self.describe_progress(ledger.label());
             let watch = self.pool.watch;
             let ending = self.pool.work_through(agenda, attempts_max, &mut |begun, pass| {

@@ -2,6 +2,7 @@
 
 use super::remaining::RemainingWork;
 use super::{BACK_WITHIN, clients_are_served};
+use crate::system::hooks::HostHooks;
 use crate::system::{Survivors, System};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
@@ -84,6 +85,8 @@ pub struct RecoveryProgress {
     deadlines: [Time; 4],
     /// The deadline for all milestones to hold at once.
     last: Time,
+    /// No deadline is ever later than these, which follow from `recovery.firm`.
+    firm: [Time; 4],
     reached: Reached,
     /// The remaining work. It is next sampled at `next_look`, and last shrank at `moved`.
     left: RemainingWork,
@@ -123,7 +126,12 @@ impl RecoveryProgress {
         let own_timeout = super::find_own_timeout(system, scenario);
         let own_elections = own_timeout.map_or(0, |timeout| Pace::with_election(scenario, timeout).elections_ns);
         let elections = Duration(pace.elections_ns.max(own_elections));
-        let backed_off_attempts = Duration(pace.patience_ns(&scenario.workload).saturating_mul(2));
+        // The client of a system file gives up after its timeout, where Squall's own backs off.
+        let attempt_max = match system.host_hooks().system_file() {
+            Some(_) => scenario.workload.timeout_ns,
+            None => pace.patience_ns(&scenario.workload),
+        };
+        let backed_off_attempts = Duration(attempt_max.saturating_mul(2));
         let time_to_serve = elections + Duration(pace.operation_ns.saturating_mul(OPERATIONS));
         // Before it backs off, a client waits a quarter of its timeout for each node that it tries.
         let two_attempts = Duration((scenario.workload.timeout_ns / 4).saturating_mul(2));
@@ -143,10 +151,27 @@ impl RecoveryProgress {
             // The scenario's bound, within `time.settle`, but never less than a correct system needs.
             (faults_end + Duration(bound) + catch_up).min(last).max(begin + least)
         };
+        // A workload may itself wait before its last operations, and that is not the cluster's time.
+        let clients = world.clients().filter_map(|id| world.client(id).client());
+        let asked_from = faults_end + clients.map(Client::wait_before_last).max().unwrap_or(Duration::ZERO);
+        let find_firm = |name: &str, length: u64| {
+            let is_firm = scenario.firm_deadlines().iter().any(|key| key.ends_with(name));
+            if is_firm {
+                asked_from + Duration(length)
+            } else {
+                Time(u64::MAX)
+            }
+        };
+        let firm_last = find_firm("settle", scenario.time.settle_ns);
+        let firm = Milestone::ALL.map(|milestone| {
+            let bound = u64::from(milestone.bound(scenario)).saturating_mul(scenario.cluster.election.max_ns);
+            find_firm(milestone.name(), bound).min(firm_last)
+        });
         Self {
             faults_end,
-            deadlines: Milestone::ALL.map(deadline),
-            last: last.max(begin + time_to_serve),
+            firm,
+            deadlines: Milestone::ALL.map(|milestone| deadline(milestone).min(firm[milestone as usize])),
+            last: last.max(begin + time_to_serve).min(firm_last),
             reached: Reached::default(),
             left: RemainingWork::new(system, world),
             next_look: faults_end,
@@ -155,7 +180,7 @@ impl RecoveryProgress {
             patience,
             waiting: patience + backed_off_attempts,
             ready: begin + time_to_serve,
-            attempt_max: Duration(pace.patience_ns(&scenario.workload)),
+            attempt_max: Duration(attempt_max),
         }
     }
 
@@ -196,6 +221,7 @@ impl RecoveryProgress {
             Milestone::Serve | Milestone::Durable => (self.moved + self.waiting).max(self.found_by(lost.len())),
             Milestone::Elect | Milestone::Converge => self.moved + self.patience,
         };
+        let until = until.min(self.firm[milestone as usize]);
         if until <= world.now() {
             return false;
         }

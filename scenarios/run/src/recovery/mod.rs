@@ -27,7 +27,7 @@ use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use simulator::{Duration, NodeId, Time};
-use squall_base::counts::counted;
+use squall_base::counts::{counted, grouped};
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{DurationRange, Scenario};
 use std::collections::BTreeSet;
@@ -142,7 +142,9 @@ fn find_waiting_client<S: System>(world: &WorldOf<S>, faults_end: Time) -> Optio
     } else {
         format!("request to {operation}")
     };
+    let refusals = actor.client()?.count_refusals();
     let sentence = match actor.client()?.recorded().last() {
+        _ if refusals > 1 => format!("{client}'s {request} has been refused {} times", grouped(refusals)),
         // Only a client that sends each request once records a refusal during recovery.
         Some(last) if last.is_refused() && last.call >= faults_end => {
             format!("{client} has still had no result for its {request}; its last answer was a refusal")

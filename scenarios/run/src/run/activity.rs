@@ -41,7 +41,12 @@ pub enum Counter {
     Declared,
     /// Those of them that have reached it.
     Reached,
+    /// The faults of a kind that a host injects itself, such as [`PARTIAL_IO_FAULT`].
+    Injected,
 }
+
+/// A read or a write that has handled only a part of its bytes.
+pub const PARTIAL_IO_FAULT: &str = "partial-io";
 
 impl Counter {
     fn prefix(self) -> &'static str {
@@ -58,6 +63,7 @@ impl Counter {
             Self::Healed => "healed/",
             Self::Declared => "declared/",
             Self::Reached => "reached/",
+            Self::Injected => "injected/",
         }
     }
 

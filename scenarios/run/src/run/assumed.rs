@@ -28,6 +28,7 @@ impl<S: System> Run<'_, S> {
     /// faults or settings beyond what the system says it tolerates. The failure's kind and signature stay, because it
     /// may be a bug all the same.
     pub(super) fn add_breaches(&self, failure: &mut Failure) {
+        let is_stall = failure.kind == FailureKind::Liveness;
         // A panic is recognised again by its message, so that must stay as it is.
         let text = match failure.kind {
             FailureKind::Safety | FailureKind::Liveness => &mut failure.message,
@@ -57,6 +58,7 @@ impl<S: System> Run<'_, S> {
         };
         // A fault that had no effect in this run explains nothing.
         breaches.retain(|breach| breach.shows_in(self.world.exposure()));
+        breaches.retain(|breach| is_stall || !breach.is_only_slow());
         let mut said = Vec::new();
         for warning in breaches.iter().map(|breach| breach.warning().to_string()) {
             if !said.contains(&warning) {

@@ -2,15 +2,20 @@
 //!
 //! Each future clones the world and the checkers, reseeds the randomness (`World::reseed`) and keeps the fault plan.
 //! The fraction of futures that fail shows how far the failure was already determined at that point.
+//!
+//! Real servers can be copied only as they are before a run's first event. So each of their futures repeats the run from
+//! there, and then goes its own way.
 
 use super::judgement::Judgement;
-use super::registry::runner;
+use super::registry::{find_sandbox, runner};
 use super::runner::Forked;
-use super::{Checked, LINEARIZABLE, Run, RunInputs, RunOptions, is_listed};
+use super::sandbox::{self, Sandbox};
+use super::{Checked, LINEARIZABLE, Run, RunInputs, RunOptions, Steering, is_listed};
 use crate::panics;
 use crate::run_plan::RunPlan;
 use crate::system::{PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
+use crate::watchdog::WatchedRun;
 use simulator::{DecisionSource, Time};
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::Scenario;
@@ -24,6 +29,13 @@ pub struct Fork<'a> {
 /// A paused run of system `S`.
 pub(super) struct PausedRun<'a, S: System> {
     pub run: Run<'a, S>,
+}
+
+/// A run that stands for its state at the time `at`, and is made again for each future.
+struct RepeatedRun<'a> {
+    sandbox: &'static dyn Sandbox,
+    inputs: RunInputs<'a>,
+    at: Time,
 }
 
 impl<'a> Fork<'a> {
@@ -44,6 +56,9 @@ impl<'a> Fork<'a> {
             ..RunOptions::default()
         };
         let inputs = RunInputs::new(scenario, draw, seed, options);
+        if let Some(repeated) = Self::repeat(&inputs) {
+            return Ok(repeated);
+        }
         let run = runner(scenario).begin(&inputs);
         Self::start(
             run.expect("the scenario format admits only settings that make a world"),
@@ -71,10 +86,22 @@ impl<'a> Fork<'a> {
             // The plan takes the place of the seed, so any will do.
             ..RunInputs::new(scenario, draw, 0, options)
         };
+        if let Some(repeated) = Self::repeat(&inputs) {
+            return Ok(repeated);
+        }
         let run = runner(scenario)
             .begin(&inputs)
             .map_err(|error| Failure::new(FailureKind::Inconclusive, "capsule", "misfit", error.to_string()))?;
         Self::start(run, scenario)
+    }
+
+    fn repeat(inputs: &RunInputs<'a>) -> Option<Self> {
+        let run = RepeatedRun {
+            sandbox: find_sandbox(inputs.scenario).filter(|sandbox| sandbox.keeps_boots())?,
+            inputs: inputs.clone(),
+            at: Time::ZERO,
+        };
+        Some(Self { run: Box::new(run) })
     }
 
     /// Checks the first boots of `run`, and that it can be copied at all.
@@ -138,5 +165,49 @@ impl<'a, S: System> Forked<'a> for PausedRun<'a, S> {
         }
         let failure = Judgement::of(scenario.workload.model, &run.collect_history(), run.draw.clients).failure();
         failure.map(Box::new)
+    }
+}
+
+impl<'a> Forked<'a> for RepeatedRun<'a> {
+    fn begin(&mut self) -> Result<bool, Box<Failure>> {
+        Ok(true)
+    }
+
+    fn copied(&self) -> Box<dyn Forked<'a> + 'a> {
+        Box::new(Self {
+            inputs: self.inputs.clone(),
+            ..*self
+        })
+    }
+
+    fn advance(&mut self, to: Time) -> Checked {
+        self.at = to;
+        Ok(())
+    }
+
+    /// It runs to its end, since only then is the history of a system's own workload judged.
+    fn future(&self, number: u64, until: Time, _: bool) -> Option<Box<Failure>> {
+        let inputs = RunInputs {
+            future: Some((self.at, number)),
+            ..self.inputs.clone()
+        };
+        let watched = WatchedRun::begin(&inputs.scenario.name, None);
+        let runner = runner(inputs.scenario);
+        let report = sandbox::execute_in(self.sandbox, &watched, runner, &inputs, Steering::default()).ok()?;
+        let is_in_time = |failure: &Failure| failure.time.is_none_or(|time| time <= until.0);
+        report.failure.filter(is_in_time).map(Box::new)
+    }
+}
+
+impl<S: System> Run<'_, S> {
+    /// Makes the whole run, with the decisions of the future `number` after the time `from`.
+    #[cold]
+    pub(super) fn follow_future(&mut self, from: Time, number: u64) -> Checked {
+        self.observe_all()?;
+        self.pause_at = Some(from);
+        self.resume()?;
+        self.world.reseed(number);
+        self.pause_at = None;
+        self.resume()
     }
 }

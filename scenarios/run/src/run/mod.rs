@@ -180,6 +180,7 @@ impl fmt::Debug for Probe<'_> {
 }
 
 /// The inputs that determine a run, once the seed has resolved the scenario.
+#[derive(Clone)]
 struct RunInputs<'a> {
     scenario: &'a Scenario,
     /// The scenario parameters drawn from the seed.
@@ -192,6 +193,8 @@ struct RunInputs<'a> {
     chance: DecisionSource,
     /// Receives the deviations at the end of the run, if they are wanted.
     deviations: Option<&'a Cell<Vec<Deviation>>>,
+    /// A time from which the run draws other decisions, and the number that seeds those.
+    future: Option<(Time, u64)>,
 }
 
 impl<'a> RunInputs<'a> {
@@ -205,6 +208,7 @@ impl<'a> RunInputs<'a> {
             run_plan: None,
             chance: DecisionSource::Drawn,
             deviations: None,
+            future: None,
         }
     }
 

@@ -41,8 +41,11 @@ impl<S: System> Runner for SystemRunner<S> {
         let mut run = prepare(self.0, inputs, steering.sink)?;
         run.probe = steering.probe;
         // A panic ends the run like a violation, so that the report keeps all that happened before it.
-        let ended = panics::caught(|| run.drive(steering.branches)).flatten();
-        Ok(run.conclude(inputs, ended))
+        let ended = panics::caught(|| match inputs.future {
+            Some((from, number)) => run.follow_future(from, number),
+            None => run.drive(steering.branches),
+        });
+        Ok(run.conclude(inputs, ended.flatten()))
     }
 
     fn run_on_copies(&self, inputs: &RunInputs<'_>, trunk: &[Branch], futures: &[Branch]) -> Option<Vec<RunReport>> {

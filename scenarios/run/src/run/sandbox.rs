@@ -9,6 +9,7 @@ use squall_scenario::parameters::Parameters;
 use std::cell::Cell;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 /// Makes each run of a system in a place where no earlier run has left anything.
 pub trait Sandbox: Sync {
@@ -27,6 +28,11 @@ pub trait Sandbox: Sync {
         None
     }
 
+    /// Returns whether a run may start from a copy of a cluster that an earlier run has booted.
+    fn keeps_boots(&self) -> bool {
+        false
+    }
+
     /// Calls `test`, which is all that a `#[test]` does, where the other tests have left nothing either.
     fn run_test(&self, test: &dyn Fn() -> Result<(), String>) -> Result<(), String>;
 }
@@ -40,6 +46,10 @@ pub struct Job<'a> {
     pub draw: Parameters,
     /// Shows the run to the watchdog.
     pub watched: &'a WatchedRun,
+    /// Whether it may start from a copy, and whether it has: see [`Sandbox::keeps_boots`].
+    pub may_copy: bool,
+    /// The sandbox sets it.
+    pub has_copied: Cell<bool>,
     /// Makes the run.
     pub run: Arc<MakeRun>,
 }
@@ -50,6 +60,36 @@ pub type MakeRun = dyn Fn(Steering<'_>) -> JobResult + Send + Sync;
 
 /// A run's report, and the scripted events that did not happen as written.
 pub type JobResult = Result<(RunReport, Vec<Deviation>), ConfigError>;
+
+/// Set once a copy has turned out to differ from its original.
+static ARE_COPIES_WRONG: AtomicBool = AtomicBool::new(false);
+
+thread_local! {
+    static IS_FROM_NOTHING: Cell<bool> = const { Cell::new(false) };
+    static HAS_COPIED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Calls `run`, whose runs each boot a cluster of their own.
+pub fn from_nothing<T>(run: impl FnOnce() -> T) -> T {
+    let outer = IS_FROM_NOTHING.replace(true);
+    let result = run();
+    IS_FROM_NOTHING.set(outer);
+    result
+}
+
+/// Returns whether the calling thread's last run has started from a copy.
+pub fn has_copied() -> bool {
+    HAS_COPIED.get()
+}
+
+/// Has all further runs of this process start [from nothing](from_nothing), and says so.
+pub fn distrust_copies() {
+    ARE_COPIES_WRONG.store(true, Relaxed);
+    crate::binding::warn_once(
+        "a run from a copy of the booted cluster differed from its run from nothing. That is Squall's fault, and no \
+         finding. From now on each run boots by itself",
+    );
+}
 
 /// Has `sandbox` call `runner`, which it may do on another thread or in another process.
 pub(super) fn execute_in(
@@ -69,6 +109,7 @@ pub(super) fn execute_in(
         run_plan,
         ref chance,
         deviations: callers_cell,
+        future,
     } = *inputs;
     let scenario = scenario.clone();
     let draw = *draw;
@@ -85,6 +126,7 @@ pub(super) fn execute_in(
             run_plan: run_plan.as_ref(),
             chance: chance.clone(),
             deviations: wants_deviations.then_some(&deviations),
+            future,
         };
         let report = match panics::caught(|| runner.execute(&inputs, steering)) {
             Ok(report) => report?,
@@ -96,9 +138,12 @@ pub(super) fn execute_in(
         seed,
         draw,
         watched,
+        may_copy: !IS_FROM_NOTHING.get() && !ARE_COPIES_WRONG.load(Relaxed),
+        has_copied: Cell::new(false),
         run: Arc::new(run),
     };
     let (report, deviations) = sandbox.execute(&job, steering)?;
+    HAS_COPIED.set(job.has_copied.get());
     if let Some(cell) = callers_cell {
         cell.set(deviations);
     }

@@ -49,7 +49,9 @@ fn run_lean(scenario: &Scenario, seed: u64, options: RunOptions, conformance: Co
     let may_skip = conformance == Conformance::Skipped && options.bug.is_none_or(|bug| !bug.is_gated());
     let is_skipped = |property: &String| may_skip && is_conformance(property);
     let expect = &resolved.expect;
-    let saves_work = super::prepare::checks_online(&resolved) || expect.properties.iter().any(is_skipped);
+    // A program's own code takes far longer than the check of its history.
+    let saves_check = super::prepare::checks_online(&resolved) && super::find_sandbox(scenario).is_none();
+    let saves_work = saves_check || expect.properties.iter().any(is_skipped);
     // A run that fails is made twice, so screening would only slow down those that are likely to.
     let is_meant_to_fail = expect.verdict != Verdict::Pass || (options.bug.is_some() && !may_skip);
     if !saves_work || is_meant_to_fail {

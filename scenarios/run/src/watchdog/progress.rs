@@ -136,7 +136,13 @@ impl WatchedRun {
     /// Shows how far `delegate` has come, which makes the run while this thread waits. The watchdog measures its time.
     #[doc(hidden)]
     pub fn follow(&self, delegate: &ThreadHandle, beat: Beat) {
-        lock(&self.0.state).delegate = Some(delegate.clone());
+        let mut state = lock(&self.0.state);
+        // One event may have many delegates in turn, whose total times have nothing to do with each other.
+        if state.delegate.replace(delegate.clone()).as_ref() != Some(delegate)
+            && let Some(meter) = &mut state.meter
+        {
+            meter.change_thread();
+        }
         self.0.pulse.show(beat);
     }
 

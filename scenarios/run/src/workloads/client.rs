@@ -64,6 +64,8 @@ pub struct Client {
     late_requests: Ratio,
     /// Takes the place of the usual longest pause before a retry, if it is longer.
     retry_pause: Duration,
+    /// The sequence number of the operation that was last refused, and how often it was.
+    refusals: (u64, u64),
     edge_values: EdgeValues,
     /// Present with `workload.chained`.
     chains: Option<Chains>,
@@ -176,6 +178,9 @@ impl Client {
         // After a retry a refusal proves nothing, since an earlier attempt may still take effect. Nor does it end an
         // operation of the serve phase, which has no time to `give_up`.
         let is_final = self.is_refusal_final && current.attempts == 1 && current.give_up.is_some();
+        if matches!(answer.reply, Reply::NotLeader { .. } | Reply::Refused) {
+            self.refusals = (self.sequence, self.count_refusals() + 1);
+        }
         if let Some(own) = &self.own {
             cold_path();
             let asks_for_retry = match answer.reply {
@@ -250,6 +255,7 @@ impl Client {
             is_refusal_final: false,
             late_requests: Ratio::ZERO,
             retry_pause: Duration::ZERO,
+            refusals: (0, 0),
             edge_values: EdgeValues::default(),
             chains: None,
             aimed: None,
@@ -641,6 +647,12 @@ impl Client {
     /// Returns the number of operations that the client has invoked.
     pub(crate) fn invoked(&self) -> u64 {
         self.sequence
+    }
+
+    /// Returns how often nodes have refused its latest operation.
+    pub(crate) fn count_refusals(&self) -> u64 {
+        let (sequence, count) = self.refusals;
+        if sequence == self.sequence { count } else { 0 }
     }
 
     /// Returns the size of all values that the client has written or read.

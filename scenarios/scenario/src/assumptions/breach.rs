@@ -25,12 +25,18 @@ pub struct Breach {
     pub(crate) fault: Option<usize>,
     /// The fault classes of which one fires if a run really breaks the assumption. Empty if there is no such evidence.
     evidence: &'static [FaultClass],
+    is_only_slow: bool,
 }
 
 impl Breach {
     /// Returns the assumption, the key that breaks it and the remedy.
     pub fn warning(&self) -> &Warning {
         &self.warning
+    }
+
+    /// Returns whether it can only keep a correct system from serving, and so excuses no wrong answer and no panic.
+    pub fn is_only_slow(&self) -> bool {
+        self.is_only_slow
     }
 
     /// Returns whether a run with these faults may have broken the assumption.
@@ -211,6 +217,7 @@ impl<'a> Check<'a> {
             warning: Warning::new(path, &what, remedy),
             fault: None,
             evidence: &[],
+            is_only_slow: false,
         }
     }
 
@@ -382,13 +389,24 @@ impl<'a> Check<'a> {
         if pace.can_elect(timeout) {
             return None;
         }
-        let assumption = format!(
-            "an election takes well under its own timeout of {}..{}, and here it takes about {}",
-            duration(timeout.min_ns),
-            duration(timeout.max_ns),
-            duration(pace.votes_ns)
-        );
-        let remedy = "lower `network.latency` or `disk.sync`; `cluster.election` does not change this system's timeout";
-        Some(self.breach("network.latency", &assumption, remedy))
+        let range = format!("{}..{}", duration(timeout.min_ns), duration(timeout.max_ns));
+        // With a timeout that is long enough, nodes fail to elect only because they all campaign at once.
+        let breach = if timeout.min_ns > pace.votes_ns {
+            let assumption =
+                format!("its nodes campaign at different times, but its timeout of {range} has too little spread");
+            let remedy = "declare the whole range from which it draws its timeout, or none if it holds no elections";
+            self.breach("cluster.election", &assumption, remedy)
+        } else {
+            let votes = duration(pace.votes_ns);
+            let assumption =
+                format!("an election takes well under its own timeout of {range}, and here it takes about {votes}");
+            let remedy =
+                "lower `network.latency` or `disk.sync`; `cluster.election` does not change this system's timeout";
+            self.breach("network.latency", &assumption, remedy)
+        };
+        Some(Breach {
+            is_only_slow: true,
+            ..breach
+        })
     }
 }

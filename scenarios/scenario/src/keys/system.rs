@@ -88,9 +88,16 @@ pub(crate) fn declare_setting(keys: &mut Keys<'_>, setting: &Setting, current: S
             }
         }
         (SettingKind::NumberOrOff(unit, min, max), SettingValue::Off) => {
-            let family = unit.family().expect("no constructor makes a count that can be off");
             let mut number = None;
-            key.quantity_or_off(family, &mut number, min..=max)?;
+            if let Some(family) = unit.family() {
+                key.quantity_or_off(family, &mut number, min..=max)?;
+            } else {
+                // Such a count is drawn at the boot, unless it is given.
+                let mut count = None;
+                key.default_in_words("drawn")
+                    .optional_count(&mut count, min as u32, min as u32..=max as u32)?;
+                number = count.map(u64::from);
+            }
             number.map_or(SettingValue::Off, SettingValue::Number)
         }
         _ => unreachable!("the constructors give a setting a default of its own type"),

@@ -4,7 +4,7 @@ use crate::keys::key::Key;
 use crate::keys::pass::{Keys, Pass};
 use crate::spec::pace::Pace;
 use crate::spec::progress::raise_progress_bound;
-use crate::spec::scenario::Scenario;
+use crate::spec::scenario::{DEADLINES, Scenario};
 use crate::spec::sections::{PermanentLoss, Timing};
 use crate::syntax::error::{ReadError, Result, SourceMark};
 use crate::syntax::quantity::{DURATION, duration};
@@ -146,6 +146,18 @@ pub(super) fn declare_recovery(keys: &mut Keys<'_>, scenario: &mut Scenario) -> 
         "the deadline for reading every key back, in election timeouts",
     )
     .deadline(&mut recovery.durable, durable.max(60), durable_ns, timeout_ns)?;
+    let firm = &mut scenario.settings.extensions.firm_deadlines;
+    let listed = keys
+        .key(
+            "firm",
+            "the deadlines that are never extended, even if a correct system may then miss them",
+        )
+        .default_in_words("for a Tokio service, a program or a system file, those that `--set` gives")
+        .written_if(!firm.is_empty())
+        .names(Some(firm), &DEADLINES, "[\"time.settle\"]")?;
+    if let Some(listed) = listed {
+        *firm = listed;
+    }
     Ok(())
 }
 

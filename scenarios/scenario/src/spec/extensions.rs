@@ -30,6 +30,8 @@ pub(crate) struct Extensions {
     pub is_generic: bool,
     /// `time.heal_majority`, in nanoseconds.
     pub majority_healed_ns: Option<u64>,
+    /// `recovery.firm`.
+    pub firm_deadlines: Vec<String>,
     /// In a capsule, the scenario that this one was drawn from, and the real files that its run read.
     pub source: SourceSlot,
 }

@@ -12,6 +12,16 @@ use crate::spec::source::{RealFile, ScenarioSource};
 use simulator::DiskModel;
 use std::sync::Arc;
 
+/// The keys that bound how long a cluster may take to recover.
+#[doc(hidden)]
+pub const DEADLINES: [&str; 5] = [
+    "time.settle",
+    "recovery.elect",
+    "recovery.converge",
+    "recovery.serve",
+    "recovery.durable",
+];
+
 /// A scenario: a cluster, its environment, the client workload, the faults to inject and the properties that must hold.
 ///
 /// A value of this type has passed every check that [`parse`](crate::format::parse) makes, so the bounds stated on the
@@ -231,6 +241,12 @@ impl Scenario {
     /// changes, so a seed of the same text stays the same run. It is 1 without `[swarm]`, and once a seed has drawn.
     pub fn swarm_edition(&self) -> u32 {
         self.settings.extensions.swarm_edition
+    }
+
+    /// Returns `recovery.firm`: those of the [`DEADLINES`] that are never extended.
+    #[doc(hidden)]
+    pub fn firm_deadlines(&self) -> &[String] {
+        &self.settings.extensions.firm_deadlines
     }
 
     /// Returns what the scenario asks beyond the default.

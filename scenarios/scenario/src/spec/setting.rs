@@ -27,6 +27,7 @@ pub struct Setting {
     cluster_wide: bool,
     is_fixed: bool,
     is_late: bool,
+    is_noise: bool,
     /// The value in a capsule that does not name the setting. If there is one, every new capsule names the setting.
     pub(crate) in_old_capsules: Option<SettingValue>,
     /// The name of the value in `--NAME VALUE`, if the setting has an option of its own.
@@ -95,6 +96,18 @@ impl Setting {
     .fixed()
     .added_later();
 
+    /// `system.boot`, for a system whose runs can share the boot of their cluster. With it, the [choices](Self::CHOICES)
+    /// and all that is [drawn at the boot](Self::drawn_at_boot) follow from that number.
+    #[doc(hidden)]
+    pub const BOOT: Self = Self::of(
+        "boot",
+        SettingKind::NumberOrOff(SettingUnit::Items, 0, u32::MAX as u64),
+        SettingValue::Off,
+        "the number that decides all up to a run's first event; seeds that lie close together draw the same",
+    )
+    .fixed()
+    .added_later();
+
     const fn of(name: &'static str, form: SettingKind, default: SettingValue, about: &'static str) -> Self {
         Self {
             name,
@@ -106,6 +119,7 @@ impl Setting {
             cluster_wide: false,
             is_fixed: false,
             is_late: false,
+            is_noise: false,
             in_old_capsules: None,
             option: None,
         }
@@ -227,6 +241,39 @@ impl Setting {
     #[must_use]
     pub const fn drawn(self, values: &'static [SettingValue]) -> Self {
         Self { drawn: values, ..self }
+    }
+
+    /// Makes a number [fixed](Self::fixed), and has each [boot](Self::BOOT) draw one of `values` unless it is given.
+    /// Until then it is [`Off`](SettingValue::Off).
+    ///
+    /// # Panics
+    /// Panics if it is no number.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn drawn_at_boot(self, values: &'static [SettingValue]) -> Self {
+        let SettingKind::Number(unit, min, max) = self.form else {
+            panic!("only a number can be drawn at the boot");
+        };
+        Self {
+            form: SettingKind::NumberOrOff(unit, min, max),
+            default: SettingValue::Off,
+            drawn: values,
+            ..self.fixed()
+        }
+    }
+
+    /// Declares that the setting is a number which only disturbs a program's threads, reads or writes, and that 0 stops
+    /// that. The shrinker tries 0 before all else.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn noise(self) -> Self {
+        Self { is_noise: true, ..self }
+    }
+
+    /// Whether the setting is [noise](Self::noise).
+    #[doc(hidden)]
+    pub fn is_noise(&self) -> bool {
+        self.is_noise
     }
 
     /// Declares that all nodes must have the same value, so that `[[node]]` refuses the setting.

@@ -134,7 +134,8 @@ fn workload(scenario: &mut Scenario, draws: &mut Draws) {
 pub(super) fn draw_own_settings(drawn: &mut Scenario, seed: u64) {
     let known = drawn.known;
     for setting in known.settings.iter().filter(|setting| !setting.is_in_cluster()) {
-        if let Some(value) = setting.draw(seed) {
+        // A fixed one has been drawn at the boot.
+        if let Some(value) = setting.draw(seed).filter(|_| !setting.is_fixed()) {
             drawn.set(setting, value);
         }
     }

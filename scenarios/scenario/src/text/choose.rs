@@ -30,12 +30,35 @@ impl Scenario {
         if !self.alternatives.is_empty() {
             chosen = Cow::Owned(self.choose(&format!("{} as drawn by seed {seed:#018x}", self.name), draw)?);
         }
-        if let Some(drawn) = chosen.named_choices().draw(seed) {
+        let has_boots = self.known.settings.contains(&Setting::BOOT);
+        let seed_of_choices = if has_boots {
+            chosen.to_mut().draw_boot(seed)
+        } else {
+            seed
+        };
+        if let Some(drawn) = chosen.named_choices().draw(seed_of_choices) {
             chosen
                 .to_mut()
                 .set(&Setting::CHOICES, SettingValue::Word(names::intern(&drawn)));
         }
         Ok(chosen)
+    }
+
+    /// Fills in `system.boot` and what is drawn with it, where the scenario leaves them open. Returns that number.
+    fn draw_boot(&mut self, seed: u64) -> u64 {
+        let boot = match self.setting(&Setting::BOOT) {
+            SettingValue::Number(boot) => boot,
+            _ => number_boot(seed),
+        };
+        self.set(&Setting::BOOT, SettingValue::Number(boot));
+        for setting in self.known.settings.iter().filter(|setting| setting.is_fixed()) {
+            if self.setting(setting) == SettingValue::Off
+                && let Some(value) = setting.draw(boot)
+            {
+                self.set(setting, value);
+            }
+        }
+        boot
     }
 
     /// Returns the lists of `system.choices`. In the scenario of a run, each has one value.
@@ -101,4 +124,12 @@ impl Scenario {
         }
         Ok(chosen)
     }
+}
+
+/// Returns the boot of a seed. Each of the first 8 has its own, since a short sweep runs many scenarios with each and
+/// needs their variety. Then 2 seeds in a row share one, then 4, and so on up to 32.
+fn number_boot(seed: u64) -> u64 {
+    let shared_bits = (u64::BITS - seed.leading_zeros()).saturating_sub(3).min(5);
+    let first = seed >> shared_bits << shared_bits;
+    (first ^ first >> 32) & u64::from(u32::MAX)
 }

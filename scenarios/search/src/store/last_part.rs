@@ -10,6 +10,7 @@ use crate::store::trace::{Length, TraceReader};
 use simulator::TraceEvent;
 use simulator::trace::events::{Append, TypedEvent as _};
 use simulator::trace::format::Trace;
+use squall_base::names::SYSTEM_FILE_SCHEMA;
 use squall_engine::checker::sort;
 use squall_engine::run::RunOptions;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -28,7 +29,7 @@ const EARLIER_MAX: usize = 20_000;
 const AFTERMATH: u64 = 1_000;
 
 /// The kinds that leave no state behind.
-const STATELESS_KINDS: [&str; 18] = [
+const STATELESS_KINDS: [&str; 17] = [
     "send",
     "deliver",
     "request",
@@ -36,7 +37,6 @@ const STATELESS_KINDS: [&str; 18] = [
     "drop",
     "duplicate",
     "timer",
-    "write",
     "discard",
     "squall:change",
     "sync-start",
@@ -63,6 +63,9 @@ const CUMULATIVE_KINDS: [&str; 11] = [
     "install",
     "configuration",
 ];
+
+/// What the story of real servers needs from the whole run, beside the lines that they have printed.
+const KINDS_OF_SERVERS: [&str; 6] = ["invoke", "return", "response", "lost", "torn", "sync-failed"];
 
 /// The kinds with which a run states its verdict, at its end.
 const VERDICTS: [&str; 3] = ["history", "violation", "verdict"];
@@ -93,6 +96,7 @@ impl TracePart {
         let mut reader = reader.abbreviating();
         let end = failed_at.map_or(u64::MAX, |event| event.saturating_add(AFTERMATH));
         let mut window = Window::new(RECENT_MAX);
+        window.is_of_servers = reader.header().run.as_ref().is_some_and(has_system_file);
         let mut verdicts = Vec::new();
         while let Some(event) = reader.next_event()? {
             // Verdicts are kept apart, since one may come after `end` or be larger than the whole window. They come
@@ -127,6 +131,12 @@ impl TracePart {
     }
 }
 
+fn has_system_file(run: &serde_json::Value) -> bool {
+    run["toml"]
+        .as_str()
+        .is_some_and(|text| text.contains(SYSTEM_FILE_SCHEMA))
+}
+
 /// A node or a client, or neither.
 type Place = (Option<u16>, Option<u16>);
 
@@ -136,6 +146,7 @@ type Topic = (String, Option<(u64, u64)>);
 /// The latest events, and what is kept of those before them.
 struct Window {
     limit: Length,
+    is_of_servers: bool,
     recent: VecDeque<TraceEvent>,
     /// The size of `recent`.
     bytes: usize,
@@ -154,6 +165,7 @@ impl Window {
     fn new(limit: Length) -> Self {
         Self {
             limit,
+            is_of_servers: false,
             recent: VecDeque::new(),
             bytes: 0,
             earlier: BTreeMap::new(),
@@ -174,7 +186,9 @@ impl Window {
 
     /// Moves an event that is no longer recent to `earlier`, if it says something about the state that follows.
     fn retire(&mut self, mut event: TraceEvent) {
-        if STATELESS_KINDS.contains(&&*event.kind) {
+        let is_told =
+            self.is_of_servers && (KINDS_OF_SERVERS.contains(&&*event.kind) || !event.log_records().is_empty());
+        if STATELESS_KINDS.contains(&&*event.kind) && !is_told {
             return;
         }
         // An event's line may carry an update of its node's state. Later updates get dropped, so this one would seem to
@@ -185,7 +199,9 @@ impl Window {
         let replaceable = self.replaceable.entry((event.node, event.client)).or_default();
         // Faults are injected from outside, so no other event causes them.
         let is_fault = event.cause.is_none() && event.client.is_none();
-        if is_fault || CUMULATIVE_KINDS.contains(&&*event.kind) {
+        if is_told {
+            // It replaces nothing, and nothing replaces it.
+        } else if is_fault || CUMULATIVE_KINDS.contains(&&*event.kind) {
             // No later event replaces this one, nor the earlier ones of its place. For example, a truncation makes
             // sense only with the appends before it.
             replaceable.clear();

@@ -5,12 +5,12 @@ use super::{JobOutcome, Sample, Seeds, Sweep, SweepState};
 use squall_engine::divergence;
 use squall_engine::expectation;
 use squall_engine::pairs::Pairs;
-use squall_engine::run::{Conformance, RunOptions, RunReport, guarded, screen};
+use squall_engine::run::{Conformance, RunOptions, RunReport, find_sandbox, guarded, sandbox, screen};
 use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::system::PlantedBug;
 use squall_engine::tally::Tally;
-use squall_engine::verdict::Failure;
+use squall_engine::verdict::{Failure, RECOVERS};
 use squall_engine::watchdog;
 
 /// What each job number of a sweep stands for.
@@ -80,24 +80,46 @@ impl Jobs {
             Conformance::Skipped
         };
         // A screened run leaves out costly checks, and is repeated with all of them if it fails.
-        let report = screen(scenario, seed, options, conformance);
-        let mut tally = count_run(scenario, &report);
-        let mut failure = expectation::judged(scenario, report.failure.clone());
-        // An endless run has used up all the work that one event allows, and is too costly to repeat.
-        if self.runs_twice(index) && !failure.as_ref().is_some_and(Failure::is_endless) {
-            tally.verified = 1;
+        let mut report = screen(scenario, seed, options, conformance);
+        let failed = report.failure.as_ref();
+        let judged = expectation::judged(scenario, report.failure.clone());
+        // An endless run has used up all the work that one event allows, and a program's stall has waited for minutes.
+        // Both are too costly to repeat.
+        let is_costly = judged.as_ref().is_some_and(|failure| {
+            failure.is_endless() || failure.property == RECOVERS && find_sandbox(scenario).is_some()
+        });
+        let is_verified = self.runs_twice(index) && !is_costly;
+        let mut difference = None;
+        // What a copy of a booted cluster has found must happen without one too.
+        if is_verified || failed.is_some() && sandbox::has_copied() {
+            let has_copied = sandbox::has_copied();
             // The report of a failure comes from a run with all checks. `guarded` makes that run at once, where
             // `screen` would make two.
-            let again = if report.failure.is_some() {
-                guarded(scenario, seed, options)
-            } else {
-                screen(scenario, seed, options, conformance)
+            let has_failed = failed.is_some();
+            let run_again = || {
+                if has_failed {
+                    guarded(scenario, seed, options)
+                } else {
+                    screen(scenario, seed, options, conformance)
+                }
             };
+            let again = sandbox::from_nothing(run_again);
             // If the sweep has given up on this thread, the run was cut short, and a difference would mean nothing.
-            if !watchdog::is_abandoned() {
-                failure = divergence::compare_reports(scenario, self.bug, &report, &again).or(failure);
+            if watchdog::is_abandoned() {
+                // Nobody reads the outcome.
+            } else if has_copied
+                && again.digest != report.digest
+                && sandbox::from_nothing(run_again).digest == again.digest
+            {
+                sandbox::distrust_copies();
+                report = again;
+            } else {
+                difference = divergence::compare_reports(scenario, self.bug, &report, &again);
             }
         }
+        let failure = difference.or_else(|| expectation::judged(scenario, report.failure.clone()));
+        let mut tally = count_run(scenario, &report);
+        tally.verified = is_verified.into();
         tally.failed = u64::from(failure.is_some());
         JobOutcome { tally, failure }
     }

@@ -110,7 +110,7 @@ fn is_missing(past: Past<'_>, root: Row, told: &[Row]) -> bool {
     writer.is_none_or(|writer| told.binary_search(&writer).is_err())
 }
 
-fn count_lines(sentence: &Sentence) -> usize {
+pub(crate) fn count_lines(sentence: &Sentence) -> usize {
     let parts = sentence.split_parts().into_iter();
     parts.map(|part| part.chars().count().div_ceil(ROOM)).sum()
 }

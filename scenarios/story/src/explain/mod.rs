@@ -11,7 +11,8 @@
 //! 5. `table`, `remarks` and `columns` show the nodes.
 //!
 //! None of that knows a protocol. If the nodes report a replicated log, the `ingredients` of the violated property add
-//! `evidence` in Raft's terms.
+//! `evidence` in Raft's terms. For the real `servers` of a system file, stages 3 and 4 are others, and rest on what
+//! those have `printed`.
 
 mod causes;
 mod changes;
@@ -27,6 +28,7 @@ mod novelty;
 mod origins;
 mod past;
 mod phrases;
+mod printed;
 mod progress;
 mod reads;
 mod remarks;
@@ -36,6 +38,7 @@ mod selection;
 mod sends;
 mod sentence;
 mod sentences;
+mod servers;
 mod standstill;
 mod steps;
 mod table;
@@ -65,6 +68,7 @@ use checker::properties::PROPERTIES;
 use past::Past;
 use serde::Serialize;
 use simulator::trace::events::Violated;
+use simulator::trace::format::TraceHeader;
 use squall_base::names;
 use steps::Steps;
 use witnesses::Witnesses;
@@ -232,7 +236,14 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
     let mut told = selection::Selection::default();
     let mut story = length::Story::default();
     let mut witnesses = Vec::new();
-    if let Some(focus) = focus {
+    let mut last_lines = Vec::new();
+    if let Some(focus) = focus.filter(|_| is_of_servers(header)) {
+        witnesses = Witnesses::find(scene.past(focus)).list(scene.past(focus));
+        let account = servers::tell(scene.past(focus), lines);
+        story = account.story;
+        told.leads = account.leads;
+        last_lines = account.last_lines;
+    } else if let Some(focus) = focus {
         let found = Witnesses::find(scene.past(focus));
         witnesses = found.list(scene.past(focus));
         scene.steps.values_at_fault = trails::list_values(scene.past(focus), &found);
@@ -242,6 +253,7 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
         } else {
             narrative::select(scene.past(focus), &found)
         };
+        told.leads.extend(printed::point_to_warnings(scene.past(focus)));
         scene.steps.terse = length::list_terse(&told, lines);
         story = length::fit(scene.past(focus), &told, lines);
     }
@@ -275,6 +287,7 @@ fn tell(scene: &mut Scene<'_>, question: Question, lines: usize) -> Result<(Expl
     let reported = Reported {
         leads: told.leads,
         witnesses,
+        last_lines,
         story_is_abridged: story.is_abridged,
         hint: reported::suggest_reports(timeline).filter(|_| !scene.tells.log),
         ..reported::collect(&scene.steps, &explanation)
@@ -335,6 +348,12 @@ impl Chronicle {
         }
         steps.sentences(&told)
     }
+}
+
+/// Returns whether a trace is of the real servers of a system file, whose text its scenario then has.
+fn is_of_servers(header: &TraceHeader) -> bool {
+    let scenario = header.run.as_ref().and_then(|run| run.get("toml")?.as_str());
+    scenario.is_some_and(|scenario| scenario.contains(names::SYSTEM_FILE_SCHEMA))
 }
 
 fn is_liveness(signature: &str) -> bool {

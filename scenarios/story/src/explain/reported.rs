@@ -2,7 +2,7 @@
 //! them into a step's sentence, and collects them as data.
 
 use super::changes::{Change, Group, describe_group, read_changes};
-use super::sentence::LEADS;
+use super::sentence::{LEADS, Sentence};
 use super::steps::Steps;
 use super::table::IngredientColumn;
 use super::witnesses::Witness;
@@ -36,6 +36,9 @@ pub struct Reported {
     pub witnesses: Vec<Witness>,
     /// Whether the story omits any step, even one that does not seem to matter. It is set along with `leads`.
     pub story_is_abridged: bool,
+    /// The last lines that each real server has printed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub last_lines: Vec<Sentence>,
     /// What the system could report to get a better story.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hint: Option<&'static str>,
@@ -185,7 +188,7 @@ pub(super) fn suggest_reports(timeline: &Chronicle) -> Option<&'static str> {
         return None;
     }
     // A program or a real server has no adapter, and can only log.
-    if scenario.lines().any(|line| line == "name = \"program\"") || scenario.contains("squall-system/") {
+    if scenario.lines().any(|line| line == "name = \"program\"") || super::is_of_servers(&timeline.header) {
         let is_silent = timeline
             .events
             .iter()

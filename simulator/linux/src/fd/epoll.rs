@@ -3,6 +3,7 @@
 use super::table::Fd;
 use super::{File, OpenFile, Poller};
 use crate::abi::EpollEvent;
+use crate::copy::Copier;
 use crate::outcome::{Outcome, fail, require};
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -19,6 +20,7 @@ pub(crate) struct Epoll {
     last: Cell<i32>,
 }
 
+#[derive(Clone)]
 struct Interest {
     file: Weak<OpenFile>,
     /// The events and the flags, and the program's own word for it.
@@ -56,6 +58,19 @@ impl Interest {
 }
 
 impl Epoll {
+    pub(super) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let mut interests = BTreeMap::new();
+        for (key, interest) in &self.interests {
+            let mut copy = interest.clone();
+            copy.file = copier.follow(&interest.file, OpenFile::copy);
+            interests.insert(*key, copy);
+        }
+        Self {
+            interests,
+            last: self.last.clone(),
+        }
+    }
+
     pub(crate) fn add(&mut self, fd: Fd, file: &Rc<OpenFile>, wanted: EpollEvent) -> Outcome<()> {
         require(!self.interests.contains_key(&(fd, file.id)), libc::EEXIST)?;
         self.interests.insert((fd, file.id), Interest::new(file, wanted));

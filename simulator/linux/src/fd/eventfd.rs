@@ -5,6 +5,7 @@ use crate::outcome::{Outcome, require};
 
 const COUNT_MAX: u64 = u64::MAX - 1;
 
+#[derive(Clone)]
 pub(crate) struct Eventfd {
     pub count: u64,
     pub is_semaphore: bool,

@@ -4,6 +4,7 @@
 //! by the path, and follows it when it is renamed.
 
 use super::{File, OpenFile};
+use crate::copy::Copier;
 use crate::fs::path::strip_folder;
 use crate::fs::spelling;
 use crate::outcome::{Outcome, require};
@@ -17,12 +18,13 @@ const EVENTS_MAX: usize = 16_384;
 /// The size of an event without its name, and what a name is padded to.
 const HEADER_BYTES: usize = size_of::<libc::inotify_event>();
 
+#[derive(Clone)]
 struct Watch {
     path: String,
     mask: u32,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Inotify {
     watches: BTreeMap<i32, Watch>,
     last_watch: i32,
@@ -138,6 +140,13 @@ pub(crate) struct Watchers {
 }
 
 impl Watchers {
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        Self {
+            instances: copier.copy_files(&self.instances),
+            ..*self
+        }
+    }
+
     pub(crate) fn add(&mut self, instance: &Rc<OpenFile>) {
         self.instances.retain(|instance| instance.strong_count() > 0);
         self.instances.push(Rc::downgrade(instance));

@@ -10,6 +10,7 @@ pub(crate) mod pipe;
 pub(crate) mod socket;
 pub(crate) mod table;
 
+use crate::copy::Copier;
 use crate::fs::device::Device;
 use crate::fs::directory::OpenDirectory;
 use crate::fs::regular::Regular;
@@ -60,11 +61,37 @@ pub(crate) enum File {
     Blank,
 }
 
+impl File {
+    fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        match self {
+            Self::Regular(regular) => Self::Regular(Regular {
+                content: regular.content.copy(copier),
+                path: regular.path.clone(),
+                ..*regular
+            }),
+            Self::Directory(directory) => Self::Directory(directory.clone()),
+            Self::Device(device) => Self::Device(*device),
+            Self::Socket(socket) => Self::Socket(socket.copy(copier)),
+            Self::Pipe(end) => Self::Pipe(end.copy(copier)),
+            Self::Eventfd(eventfd) => Self::Eventfd(eventfd.clone()),
+            Self::Timerfd(timerfd) => Self::Timerfd(timerfd.clone()),
+            Self::Signalfd(signals) => Self::Signalfd(*signals),
+            Self::Epoll(epoll) => Self::Epoll(epoll.copy(copier)),
+            Self::Inotify(inotify) => Self::Inotify(inotify.clone()),
+            Self::Blank => Self::Blank,
+        }
+    }
+}
+
 /// Counts how often something has happened to a file. `epoll` reports edges by it.
 #[derive(Debug, Default)]
 pub(crate) struct Changes(AtomicU64);
 
 impl Changes {
+    pub(crate) fn copy(&self) -> Self {
+        Self(self.count().into())
+    }
+
     fn count(&self) -> u64 {
         self.0.load(Relaxed)
     }
@@ -103,6 +130,24 @@ pub(crate) struct OpenFile {
 }
 
 impl OpenFile {
+    pub(crate) fn copy(original: &Rc<Self>, copier: &mut Copier<'_>) -> Rc<Self> {
+        let make = |copier: &mut Copier<'_>| {
+            let changes = copier.copy_changes(&original.changes);
+            Self {
+                id: original.id,
+                file: RefCell::new(File::Blank),
+                flags: original.flags.clone(),
+                waker: Arc::clone(&changes).into(),
+                changes,
+                closed: Rc::clone(&copier.open_files.closed),
+            }
+        };
+        // A socket may have been sent to itself.
+        copier.share_in_steps(original, make, |copier, copy| {
+            copy.file.replace(original.file.borrow().copy(copier));
+        })
+    }
+
     pub(crate) fn has_flag(&self, flag: i32) -> bool {
         self.flags.get() & flag != 0
     }
@@ -140,6 +185,14 @@ pub(crate) struct OpenFiles {
 }
 
 impl OpenFiles {
+    /// Returns those of a copy of the kernel, which has no file yet.
+    pub(crate) fn begin_copy(&self) -> Self {
+        Self {
+            ids: self.ids,
+            closed: Closed::default(),
+        }
+    }
+
     pub(crate) fn make_id(&mut self) -> u64 {
         self.ids += 1;
         self.ids

@@ -1,6 +1,7 @@
 //! Pipes and FIFOs. As on Linux, one holds a number of pages, which small writes do not quite fill.
 
 use super::{Changes, ERROR, HUNG_UP, IN, OUT, flag};
+use crate::copy::Copier;
 use crate::outcome::{Outcome, require};
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -13,6 +14,7 @@ const PAGES: usize = 16;
 /// The most that a user without privileges can ask for.
 pub(crate) const CAPACITY_MAX: usize = 1 << 20;
 
+#[derive(Clone)]
 struct Page {
     bytes: Vec<u8>,
     /// How many of them have been read.
@@ -33,6 +35,18 @@ pub(crate) struct Pipe {
 }
 
 impl Pipe {
+    pub(crate) fn copy(original: &Rc<RefCell<Self>>, copier: &mut Copier<'_>) -> Rc<RefCell<Self>> {
+        copier.share(original, |copier| {
+            let pipe = original.borrow();
+            RefCell::new(Self {
+                pages: pipe.pages.clone(),
+                for_readers: copier.copy_changes(&pipe.for_readers),
+                for_writers: copier.copy_changes(&pipe.for_writers),
+                ..*pipe
+            })
+        })
+    }
+
     pub(crate) fn new(inode: u64) -> Rc<RefCell<Self>> {
         Rc::new(RefCell::new(Self {
             inode,
@@ -139,6 +153,14 @@ pub(crate) struct PipeEnd {
 }
 
 impl PipeEnd {
+    /// The copy of its pipe counts it already.
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        Self {
+            pipe: Pipe::copy(&self.pipe, copier),
+            ..*self
+        }
+    }
+
     /// `flags` are those of `open`.
     pub(crate) fn new(pipe: &Rc<RefCell<Pipe>>, flags: i32) -> Self {
         let reads = flags & libc::O_ACCMODE != libc::O_WRONLY;

@@ -1,6 +1,7 @@
 //! The descriptors of one process. None is real: a program never learns the numbers of the few that Linux has for it.
 
 use super::{File, OpenFile, OpenFiles};
+use crate::copy::Copier;
 use crate::fs::device::Device;
 use crate::outcome::{Outcome, fail, require};
 use squall_tracer::SHARED_FILE;
@@ -29,6 +30,15 @@ pub(crate) struct Descriptors {
 }
 
 impl Descriptors {
+    /// Returns those of a copy of the kernel. A mere clone, as after `fork`, shares their files.
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let mut copy = self.clone();
+        for descriptor in copy.open.values_mut() {
+            descriptor.open = OpenFile::copy(&descriptor.open, copier);
+        }
+        copy
+    }
+
     /// Returns those of a copy of the run's process, which has `inherited` these numbers.
     pub(crate) fn of_first_process(files: &mut OpenFiles, inherited: &[i32]) -> Self {
         let mut table = Self::default();

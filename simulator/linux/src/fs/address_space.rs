@@ -44,6 +44,11 @@ impl Mapping {
         self.access.ends_with('s')
     }
 
+    /// Returns whether a shared one has no file. That is how Linux names it then.
+    pub(crate) fn is_anonymous(&self) -> bool {
+        self.path.starts_with("/dev/zero")
+    }
+
     /// Returns whether it is of the memory that the process shares with us.
     pub(crate) fn is_of_slot(&self) -> bool {
         self.path.starts_with("/memfd:squall ")

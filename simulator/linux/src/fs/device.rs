@@ -81,6 +81,7 @@ impl Kernel {
             Device::Output => {
                 world.print(bytes);
                 self.output.add(bytes);
+                self.has_printed = true;
             }
             Device::OfJob(job, channel) => self.write_for_job(job, channel, bytes, world),
             _ => return require(device != Device::Full, libc::ENOSPC),

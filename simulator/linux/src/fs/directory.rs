@@ -8,6 +8,7 @@ use squall_files::Listed;
 /// The entries that are not on the simulated disk are numbered from here on.
 const FIRST_OTHER: u64 = 1 << 62;
 
+#[derive(Clone)]
 pub(crate) struct OpenDirectory {
     pub folder: Folder,
     /// The number of the next entry. An entry keeps its number, so this stays valid while others are removed.

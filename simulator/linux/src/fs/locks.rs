@@ -62,7 +62,7 @@ impl Lock {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Locks {
     held: Vec<Lock>,
 }

@@ -6,6 +6,7 @@
 //! written to the simulated disk, where a crash may lose them like any other write.
 
 use super::address_space::{Mapping, list_mappings};
+use crate::copy::Copier;
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, refuse};
 use crate::world::World;
@@ -27,10 +28,11 @@ const SHARED_BYTES: u64 = 127 * NODE_BYTES;
 /// The most that is read at once to find the stores to a mapping.
 const COMPARED_BYTES: u64 = 1 << 20;
 
-const IN_MEMORY: &str = "the shared file is in memory";
+pub(crate) const IN_MEMORY: &str = "the shared file is in memory";
 
 type Page = [u8; PAGE_BYTES];
 
+#[derive(Clone)]
 pub(crate) struct Slot {
     pub file: Handle,
     /// Where it begins in the shared file.
@@ -52,6 +54,18 @@ pub(super) struct Mappings {
 }
 
 impl Mappings {
+    pub(super) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let mut slots = self.slots.clone();
+        for slot in slots.values_mut() {
+            slot.file = copier.volume.copy_handle(&slot.file);
+        }
+        Self {
+            shared: Arc::clone(&self.shared),
+            slots,
+            ..*self
+        }
+    }
+
     pub(super) fn new(shared: Arc<File>, node: u16) -> Self {
         Self {
             shared,
@@ -82,7 +96,7 @@ impl Drop for Mappings {
 }
 
 /// Makes a part of the shared file zeros, which take no memory.
-pub(super) fn clear(shared: &File, range: Range<u64>) {
+pub(crate) fn clear(shared: &File, range: Range<u64>) {
     let flags = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
     fallocate(shared, flags, range.start, range.end - range.start).expect(IN_MEMORY);
 }

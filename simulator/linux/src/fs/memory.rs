@@ -3,6 +3,7 @@
 //! Each has a slot of the memory that the processes share with us, so Linux can map it as it is.
 
 use super::mappings::{SLOT_BYTES, clear};
+use crate::copy::Copier;
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, refuse, require};
 use crate::process::Pid;
@@ -16,6 +17,7 @@ use std::rc::Rc;
 pub(crate) const FOLDER: &str = "/dev/shm";
 pub(crate) const WRITE_SEALS: i32 = libc::F_SEAL_WRITE | libc::F_SEAL_FUTURE_WRITE;
 
+#[derive(Clone)]
 pub(crate) struct MemoryFile {
     pub inode: u64,
     /// Where its slot begins in the shared file.
@@ -28,6 +30,11 @@ pub(crate) struct MemoryFile {
 }
 
 impl MemoryFile {
+    /// Its bytes stay where they are.
+    pub(super) fn copy(original: &Rc<Self>, copier: &mut Copier<'_>) -> Rc<Self> {
+        copier.share(original, |_| Self::clone(original))
+    }
+
     /// Fails if it has one of these seals.
     pub(crate) fn check_seals(&self, seals: i32) -> Outcome<()> {
         require(self.seals.get() & seals == 0, libc::EPERM)
@@ -60,6 +67,7 @@ impl MemoryFile {
 }
 
 /// A segment of System V.
+#[derive(Clone)]
 pub(crate) struct Segment {
     /// It is `IPC_PRIVATE` once the segment is removed.
     pub key: i32,
@@ -70,7 +78,7 @@ pub(crate) struct Segment {
     pub is_removed: bool,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct MemoryFiles {
     /// All whose slots are in use. One that nothing else refers to may still be mapped.
     pub(super) all: Vec<Rc<MemoryFile>>,
@@ -81,6 +89,15 @@ pub(crate) struct MemoryFiles {
 }
 
 impl MemoryFiles {
+    pub(super) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let mut copy = self.clone();
+        let of_segments = copy.segments.values_mut().map(|segment| &mut segment.file);
+        for file in copy.all.iter_mut().chain(copy.named.values_mut()).chain(of_segments) {
+            *file = MemoryFile::copy(file, copier);
+        }
+        copy
+    }
+
     /// Returns the name that a path has in `/dev/shm`, if it is there.
     pub(crate) fn name_of(path: &str) -> Option<&str> {
         let name = path.strip_prefix(FOLDER)?.strip_prefix('/')?;

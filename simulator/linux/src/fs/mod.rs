@@ -24,6 +24,7 @@ pub(crate) mod regular;
 pub(crate) mod spelling;
 pub(crate) mod status;
 
+use crate::copy::Copier;
 use crate::fd::inotify::Watchers;
 use crate::fd::pipe::Pipe;
 use crate::fd::{File, OpenFile};
@@ -59,6 +60,28 @@ pub(crate) struct FileSystem {
 }
 
 impl FileSystem {
+    /// No sync may be under way.
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let fifos = self.fifos.iter();
+        let fifos = fifos.map(|(inode, pipe)| (*inode, copier.follow(pipe, Pipe::copy)));
+        Self {
+            fifos: fifos.collect(),
+            volume: copier.volume.volume(),
+            controller: self.controller.clone(),
+            jobs: Vec::new(),
+            mappings: self.mappings.copy(copier),
+            real: self.real.clone(),
+            memory: self.memory.copy(copier),
+            locks: self.locks.clone(),
+            watchers: self.watchers.copy(copier),
+            ..*self
+        }
+    }
+
+    pub(crate) fn is_syncing(&self) -> bool {
+        !self.jobs.is_empty()
+    }
+
     pub(crate) fn new(volume: Volume, shared: Arc<std::fs::File>, node: u16) -> Self {
         Self {
             volume,

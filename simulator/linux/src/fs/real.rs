@@ -48,7 +48,7 @@ pub(crate) struct RealFile {
     file: OnceCell<File>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct RealFiles {
     /// Each with whether it is a folder.
     declared: BTreeMap<String, bool>,

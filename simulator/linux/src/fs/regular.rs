@@ -2,6 +2,7 @@
 
 use super::memory::MemoryFile;
 use super::real::RealFile;
+use crate::copy::Copier;
 use crate::kernel::Kernel;
 use crate::outcome::{Outcome, fail};
 use crate::world::World;
@@ -114,5 +115,16 @@ impl Kernel {
             return Ok(());
         }
         self.on_disk(world, async |files| files.drop_cache(file).await)
+    }
+}
+
+impl Content {
+    pub(crate) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        match self {
+            Self::Disk(handle) => Self::Disk(copier.volume.copy_handle(handle)),
+            Self::Memory(file) => Self::Memory(MemoryFile::copy(file, copier)),
+            // These never change.
+            Self::Real(_) | Self::Text(_) => self.clone(),
+        }
     }
 }

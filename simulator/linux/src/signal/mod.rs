@@ -183,7 +183,7 @@ impl Actions {
 }
 
 /// The signals that wait to be taken, in the order in which they were sent.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Pending(Vec<Siginfo>);
 
 impl Pending {

@@ -50,6 +50,11 @@ pub(super) fn mmap(
     if flags & MAP_ANONYMOUS != 0 {
         // Whether a machine has huge pages set aside must not matter.
         require(!is_shared || flags & libc::MAP_HUGETLB == 0, libc::ENOMEM)?;
+        // The kernel of a job may be copied, and only memory that we share too can be restored for each copy.
+        if is_shared && caller.process().job.is_some() && len <= SLOT_BYTES {
+            let start = caller.kernel.create_memory_file(0, caller.world)?.start;
+            return map(caller, flags & !MAP_ANONYMOUS, SHARED_FILE.into(), start);
+        }
         return Err(Detour::Native);
     }
     let open = caller.file(fd)?;

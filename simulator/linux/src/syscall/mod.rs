@@ -108,9 +108,14 @@ fn find_effect(caller: &mut Caller<'_>, entry: Option<&Entry>, outcome: &Outcome
     let kernel = &mut *caller.kernel;
     let has_used_disk = std::mem::take(&mut kernel.files.has_used_disk);
     let has_used_real = std::mem::take(&mut kernel.files.has_used_real);
+    // A debug log must not change the run that it is to explain.
+    let has_printed = std::mem::take(&mut kernel.has_printed) && !kernel.rules.is_second_edition;
     let usual = entry.map_or(Effect::Counted, |entry| entry.effect);
     if matches!(outcome, Err(Detour::Native)) {
         // Most of these stop only for a trace of calls, which must not change the run.
+        return Effect::Private;
+    } else if has_printed && kernel.threads.private_calls < PRIVATE_CALLS_MAX {
+        kernel.threads.private_calls += 1;
         return Effect::Private;
     } else if has_used_disk || caller.has_started_process || usual == Effect::SeenByOthers {
         return Effect::SeenByOthers;

@@ -164,12 +164,13 @@ pub(super) fn clock_nanosleep(
     } else {
         clock.after(time)
     };
+    let deadline = clock.add_slack(deadline, caller.kernel.rules.timer_slack);
     if caller.has_reached(Some(deadline)) {
         return Err(Detour::Idle(0));
     }
     let outcome = caller.block(Wait::Time, Restart::Never);
     if let (Err(Detour::Interrupted(_)), Some(rest), false) = (&outcome, caller.measure_time_left(), is_absolute) {
-        caller.store_unless_null(left, rest.into())?;
+        caller.store_unless_null(left, rest.min(time).into())?;
     }
     outcome
 }

@@ -157,6 +157,7 @@ impl Process for Node {
                 },
                 clients: Arc::default(),
                 connections: Arc::clone(&shared.connections),
+                cuts_made: Arc::default(),
                 describe: |_| None,
                 retry: SECOND / 50,
                 retry_max: SECOND,
@@ -173,6 +174,7 @@ impl Process for Node {
             },
             volume: shared.volumes[node.index()].clone(),
             declared: [&run.declared[..], &[run.program.display().to_string()]].concat(),
+            rules: squall_linux::Rules::default(),
             has_program: true,
         };
         ctx.set_timer(Some(ctx.now()));

@@ -10,6 +10,8 @@
 //! | `injection` | what Linux is made to do for a thread: calls, new threads, programs and frames of signals |
 //! | `vdso`, `processor` | the clocks and the facts of the processor, which a program reads without a call |
 //! | `spinning` | stopping a thread that waits without any call |
+//! | `copy` | copying a stopped process with its threads |
+//! | `affinity` | keeping all that takes turns on one processor |
 //! | `guest` | what the code in a copy can do |
 //!
 //! All of it must be used from one thread, as `ptrace` demands. On other targets than Linux on x86-64 it is empty.
@@ -18,6 +20,8 @@
 #![warn(missing_docs, unreachable_pub, clippy::undocumented_unsafe_blocks)]
 #![deny(unsafe_op_in_unsafe_fn)]
 
+mod affinity;
+mod copy;
 mod filter;
 mod guest;
 mod injection;
@@ -28,6 +32,7 @@ mod template;
 mod tracee;
 mod vdso;
 
+pub use copy::copy_process;
 pub use filter::Unseen;
 pub use guest::{MESSAGE, exchange, make_probe};
 pub use injection::SIGNAL_INFO_BYTES;

@@ -2,6 +2,7 @@
 //!
 //! It is made before a run's code has touched a static. So each boot of a node begins as a new process would.
 
+use crate::affinity::{self, Binding};
 use crate::filter::{self, Unseen};
 use crate::guest::{MESSAGE, exchange};
 use crate::tracee::{Call, Stop, Tracee};
@@ -27,8 +28,8 @@ pub struct Template {
     tracee: Tracee,
     shared_file: File,
     inherited: Vec<c_int>,
-    /// The processors on which the calling thread was allowed to run before.
-    processors: libc::cpu_set_t,
+    /// Keeps the calling thread on the processor of the copies.
+    binding: Option<Binding>,
 }
 
 /// A copy of the template, which has not called `main` yet.
@@ -67,7 +68,7 @@ impl Template {
             File::from_raw_fd(descriptor)
         };
         shared_file.set_len(vdso::MAPPED_BYTES)?;
-        let processors = stay_on_this_processor();
+        let binding = Some(Binding::new());
         let task = Task {
             // SAFETY: It takes nothing. The function of the C library may be one that a simulation has replaced.
             parent: unsafe { libc::syscall(libc::SYS_getpid) } as pid_t,
@@ -87,7 +88,7 @@ impl Template {
             tracee: Tracee::new(id),
             shared_file,
             inherited: Vec::new(),
-            processors,
+            binding,
         };
         template.take_control()?;
         Ok(template)
@@ -187,6 +188,17 @@ impl Template {
         }
     }
 
+    /// Lets the calling thread run on any processor, until it uses the template [again](Self::claim_processor).
+    pub fn release_processor(&mut self) {
+        self.binding = None;
+    }
+
+    /// Binds the calling thread and all further copies to the processor on which that runs now.
+    pub fn claim_processor(&mut self) {
+        self.binding.get_or_insert_with(Binding::new);
+        affinity::bring_here(self.tracee.id);
+    }
+
     /// Ends the template, and returns the CPU time that it has used.
     pub fn end(&mut self) -> Duration {
         self.tracee.kill(std::iter::empty())
@@ -196,9 +208,6 @@ impl Template {
 impl Drop for Template {
     fn drop(&mut self) {
         self.end();
-        // Otherwise two threads of a sweep that have once met on a processor would share it for good.
-        // SAFETY: It reads one set.
-        unsafe { libc::sched_setaffinity(0, size_of_val(&self.processors), &raw const self.processors) };
     }
 }
 
@@ -207,23 +216,6 @@ fn is_wait(operation: c_int) -> bool {
         operation & libc::FUTEX_CMD_MASK,
         libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET
     )
-}
-
-/// Returns the processors that the calling thread had.
-fn stay_on_this_processor() -> libc::cpu_set_t {
-    // SAFETY: All zeros are an empty set, and the index is within it. A failure only makes the run slower.
-    unsafe {
-        let mut set: libc::cpu_set_t = std::mem::zeroed();
-        let mut before = set;
-        libc::sched_getaffinity(0, size_of_val(&before), &raw mut before);
-        if let Ok(processor) = usize::try_from(libc::sched_getcpu())
-            && processor < libc::CPU_SETSIZE as usize
-        {
-            libc::CPU_SET(processor, &mut set);
-            libc::sched_setaffinity(0, size_of_val(&set), &raw const set);
-        }
-        before
-    }
 }
 
 /// It is `extern`, so that a panic aborts instead of unwinding into the parent's code.

@@ -10,7 +10,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 /// The length of the instruction `syscall`.
-const SYSCALL_BYTES: u64 = 2;
+pub(crate) const SYSCALL_BYTES: u64 = 2;
 /// As the number of a system call, it makes Linux skip the call and leave its result as the tracer has set it.
 pub(crate) const SKIP: u64 = u64::MAX;
 
@@ -223,7 +223,7 @@ impl Tracee {
         for other in others {
             while other.ended.is_none() && other.wait().is_ok() {}
         }
-        while self.ended.is_none() && self.wait().is_ok() {}
+        self.wait_for_end();
         self.ended.unwrap_or_default()
     }
 
@@ -262,11 +262,24 @@ impl Tracee {
     }
 
     pub(crate) fn wait(&mut self) -> io::Result<c_int> {
-        let mut status = 0;
+        self.wait_with(std::ptr::null_mut())
+    }
+
+    /// Waits for a thread that has been killed, and notes the CPU time of its process. Asking for that at every stop
+    /// would have Linux add it up over all threads.
+    fn wait_for_end(&mut self) {
         // SAFETY: It has only numbers.
         let mut usage: libc::rusage = unsafe { std::mem::zeroed() };
-        // SAFETY: It writes the status and the usage.
-        while unsafe { libc::wait4(self.id, &raw mut status, libc::__WALL, &raw mut usage) } == -1 {
+        while self.ended.is_none() && self.wait_with(&raw mut usage).is_ok() {}
+        let times = [usage.ru_utime, usage.ru_stime];
+        let microseconds: i64 = times.iter().map(|time| time.tv_sec * 1_000_000 + time.tv_usec).sum();
+        self.ended = Some(Duration::from_micros(microseconds.unsigned_abs()));
+    }
+
+    fn wait_with(&mut self, usage: *mut libc::rusage) -> io::Result<c_int> {
+        let mut status = 0;
+        // SAFETY: It writes the status, and the usage unless that is null. Both callers pass one that is valid.
+        while unsafe { libc::wait4(self.id, &raw mut status, libc::__WALL, usage) } == -1 {
             let error = io::Error::last_os_error();
             if error.kind() != io::ErrorKind::Interrupted {
                 // Somebody else has waited for it.
@@ -275,9 +288,7 @@ impl Tracee {
             }
         }
         if !libc::WIFSTOPPED(status) {
-            let times = [usage.ru_utime, usage.ru_stime];
-            let microseconds: i64 = times.iter().map(|time| time.tv_sec * 1_000_000 + time.tv_usec).sum();
-            self.ended = Some(Duration::from_micros(microseconds.unsigned_abs()));
+            self.ended = Some(Duration::ZERO);
         }
         Ok(status)
     }

@@ -82,6 +82,7 @@ impl Sockets {
                     port.note("waits-for-earlier-bytes", json!({ "tcp": key.id() }));
                 } else if !was_holding && let Some(at) = connection.held_until {
                     // The cut has taken effect, and a timer must release the held bytes.
+                    self.wiring.cuts_made.fetch_add(1, Relaxed);
                     port.note(
                         "partial-read",
                         json!({ "tcp": key.id(), "bytes_late": connection.count_held() }),

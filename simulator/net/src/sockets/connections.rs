@@ -30,7 +30,7 @@ impl Key {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Connections(Slab<(Key, Connection)>);
 
 impl Connections {
@@ -58,6 +58,10 @@ impl Connections {
         if self.get(key).is_some() {
             self.0.remove(key.slot);
         }
+    }
+
+    pub fn list_mut(&mut self) -> impl Iterator<Item = &mut Connection> {
+        self.0.iter_mut().map(|(_, (_, connection))| connection)
     }
 
     /// Returns the connections in the order of their keys.

@@ -4,6 +4,7 @@
 
 mod arrivals;
 mod connections;
+mod copy;
 mod errors;
 mod farewell;
 mod keep_alive;
@@ -12,6 +13,7 @@ mod timers;
 mod udp;
 
 pub use connections::Key;
+pub use copy::LinkCopies;
 pub use farewell::Farewell;
 pub use ports::Mailbox;
 
@@ -39,6 +41,8 @@ pub struct Wiring {
     /// The number of clients and operators that have started, and of the run's connections.
     pub clients: Arc<AtomicU64>,
     pub connections: Arc<AtomicU64>,
+    /// The number of the run's reads and writes that have handled only a part of their bytes.
+    pub cuts_made: Arc<AtomicU64>,
     pub describe: Describe,
     /// The first and the longest pause before something is sent again.
     pub retry: u64,

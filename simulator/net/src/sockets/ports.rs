@@ -16,7 +16,7 @@ const QUEUE_MAX: usize = 1_024;
 pub type Datagram = (SocketAddr, Arc<[u8]>);
 
 /// The bound sockets of one protocol. A machine has few, so they are searched in order.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Table<T> {
     bound: Vec<(SocketAddr, T)>,
     only_v6: Vec<SocketAddr>,
@@ -32,6 +32,10 @@ impl<T> Default for Table<T> {
 }
 
 impl<T> Table<T> {
+    pub(super) fn list_mut(&mut self) -> impl Iterator<Item = &mut T> {
+        self.bound.iter_mut().map(|(_, bound)| bound)
+    }
+
     /// Returns the addresses that are bound with this port.
     pub fn list(&self, port: u16) -> impl Iterator<Item = SocketAddr> {
         self.bound
@@ -100,7 +104,7 @@ fn covers(bound: IpAddr, other: IpAddr) -> bool {
 }
 
 /// The connections of a listener that the program has not accepted yet.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Backlog {
     pub capacity: usize,
     /// Each with the address of its peer.
@@ -137,7 +141,7 @@ impl Backlog {
 }
 
 /// The state of a UDP socket.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Mailbox {
     /// Its own address, which `connect` makes specific.
     pub local: SocketAddr,

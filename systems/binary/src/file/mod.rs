@@ -12,6 +12,10 @@ use simulator::NodeId;
 use squall_engine::scenario::ScenarioError;
 use squall_engine::situations::Sometimes;
 
+/// How many clients a run has unless the file says otherwise, and the most that start in a warm-up.
+pub(crate) const CLIENTS: u16 = 3;
+const WARM_CLIENTS_MAX: i64 = 8;
+
 pub(crate) struct File {
     /// As the user gave it.
     pub path: String,
@@ -72,6 +76,17 @@ impl File {
         all.filter(move |(_, process)| process.nodes.contains(&node))
     }
 
+    /// Returns the situations of all processes. Several may have a pattern for the same.
+    pub(crate) fn list_situations(&self) -> Vec<Sometimes> {
+        let mut situations: Vec<Sometimes> = Vec::new();
+        for (situation, _) in self.processes.iter().flat_map(|process| &process.situations) {
+            if situations.iter().all(|known| known.name != situation.name) {
+                situations.push(*situation);
+            }
+        }
+        situations
+    }
+
     pub(crate) fn list_commands(&self) -> impl Iterator<Item = &Command> {
         let of_processes = self.processes.iter().map(|process| &process.command);
         of_processes.chain(self.list_commands_of_clients())
@@ -79,6 +94,15 @@ impl File {
 
     pub(crate) fn list_commands_of_clients(&self) -> impl Iterator<Item = &Command> {
         self.client.iter().chain(self.tests.iter().map(|test| &test.command))
+    }
+
+    /// Returns how many machines of clients a warm-up has. Whatever number a run draws, it can then share that warm-up.
+    pub(crate) fn count_warm_clients(&self) -> u16 {
+        if self.client.is_none() {
+            return (!self.tests.is_empty()).into();
+        }
+        let own = self.find_default("workload.clients").and_then(toml::Value::as_integer);
+        own.map_or(CLIENTS, |own| own.clamp(1, WARM_CLIENTS_MAX) as u16)
     }
 
     pub(crate) fn find_default(&self, path: &str) -> Option<&toml::Value> {

@@ -8,33 +8,45 @@ use crate::file::{Command, Names, Process, Readiness};
 use crate::setup::Setup;
 use output::{EventWorld, Job};
 use serde_json::{Value, json};
+use simulator::delays::Delays;
+use simulator::trace::LogLevel;
 use simulator::volume::VOLUME_BYTES_MAX;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
 use squall_base::names::{DISTURBANCE, PROCESS};
 use squall_engine::machine::Identity;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog;
-use squall_files::{Controller, Device, FileError, Volume};
+use squall_files::{Controller, Device, FileError, Volume, VolumeCopy};
 use squall_hosting::linux;
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
 use squall_linux::{Boot, End, JobEnd, JobId, Kernel, Reading};
 use squall_net::packet::Packet;
-use squall_net::sockets::Wiring;
+use squall_net::sockets::{LinkCopies, Wiring};
 use std::collections::BTreeMap;
+use std::io;
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// What a sync of an ideal disk takes, in nanoseconds. Without any time, a program that only syncs would stop the
 /// clock.
 const SYNC_NS: u64 = 100_000;
 
+/// The shortest and the longest pause before TCP sends again, until a machine is exposed. Those of the scenario would
+/// keep its runs from sharing a warm-up with those of others.
+const RETRY: u64 = 20_000_000;
+const RETRY_MAX: u64 = 400_000_000;
+
 pub(crate) const ALLOW_PTRACE: &str = ". With Docker, add --cap-add SYS_PTRACE --security-opt seccomp=unconfined";
+
+const NO_DELAYS: Delays = Delays { ppm: 0, longest: 0 };
 
 /// The world around a machine, during one event.
 pub(crate) trait Port {
     fn read_clock(&mut self) -> Reading;
     fn send(&mut self, to: Endpoint, packet: Packet);
     fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value);
-    fn log(&mut self, job: &str, line: &str);
+    fn is_traced(&self) -> bool;
+    fn log(&mut self, level: LogLevel, job: &str, line: &str);
     fn stream(&mut self) -> &mut Stream;
 
     /// It is called only if the machine has no [`IdealDisk`].
@@ -60,7 +72,7 @@ pub(crate) enum Notice {
 }
 
 /// What the patterns of a machine's processes have found.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Seen {
     pub is_leader: Option<bool>,
     pub situations: Vec<&'static str>,
@@ -96,10 +108,7 @@ impl Machine {
     pub(crate) fn boot(setup: &Rc<Setup>, start: Start, commands: &[&Command]) -> Result<Self, Box<Failure>> {
         let Start { me, boots, .. } = start;
         let cluster = setup.cluster_at(me);
-        let number = match me {
-            Endpoint::Node(node) => node.0,
-            Endpoint::Client(client) => cluster.nodes() + client.0,
-        };
+        let number = count_before(me, setup);
         // Shrinking can make the seed the same for all machines, so the machine and its boot count too.
         let index = u64::from(number) << 32 | u64::from(boots);
         let mut disk = IdealDisk::new(
@@ -115,20 +124,21 @@ impl Machine {
             node: number,
             identity: linux::convert_identity(Identity::new(&cluster, me, boots, None)),
             wiring: Wiring {
-                partial: Ratio::ZERO,
-                resets: Ratio::ZERO,
-                accept_errors: Ratio::ZERO,
-                ..setup.network.wire(me, &cluster)
+                clients: Arc::new(u64::from(setup.file.count_warm_clients()).into()),
+                retry: RETRY,
+                retry_max: RETRY_MAX,
+                ..without_faults(setup.network.wire(me, &cluster))
             },
             reading: shift(start.reading, setup),
             random: Stream::new(start.seed, "server-machine", index),
-            delays: make_delays(0, &setup.scenario),
+            delays: NO_DELAYS,
+            rules: linux::find_rules(&cluster),
             volume: start.volume.clone(),
             declared: readable.chain(setup.file.readable.iter().cloned()).collect(),
             has_program: false,
         };
-        let describe = |error: &std::io::Error| Box::new(linux::describe_unstarted(error, ALLOW_PTRACE));
-        let launcher = setup.launcher.as_ref().map_err(describe)?;
+        let describe = |error: &io::Error| Box::new(linux::describe_unstarted(error, ALLOW_PTRACE));
+        let launcher = setup.launcher().map_err(describe)?;
         let mut kernel = Kernel::boot(boot, launcher).map_err(|error| describe(&error))?;
         kernel.limit_computing(watchdog::limit());
         Ok(Self {
@@ -152,12 +162,38 @@ impl Machine {
         }
     }
 
-    /// Gives a node the simulator's disk, and the scenario's faults of sockets and threads.
+    /// Gives it the scenario's network. A node also gets the simulator's disk, and the faults of sockets and threads.
     pub(crate) fn expose(&mut self) {
-        self.ideal_disk = None;
         let cluster = self.setup.cluster_at(self.me);
+        let wiring = self.setup.network.wire(self.me, &cluster);
+        if self.me.node().is_none() {
+            return self.kernel.rewire(without_faults(wiring), NO_DELAYS);
+        }
+        self.ideal_disk = None;
         let delays = make_delays(cluster.number(TASK_DELAYS.name), cluster.scenario);
-        self.kernel.rewire(self.setup.network.wire(self.me, &cluster), delays);
+        self.kernel.rewire(wiring, delays);
+    }
+
+    /// Gives its programs other random bytes than the other runs of the same boot have.
+    pub(crate) fn reseed(&mut self, seed: u64) {
+        let index = count_before(self.me, &self.setup).into();
+        self.kernel.reseed(Stream::new(seed, "server-machine", index));
+    }
+
+    /// Returns a copy for the run of `setup`, with `volume` as its disk. It must be [exposed](Self::expose) before it
+    /// runs, since it has the original's network until then.
+    pub(crate) fn copy(&mut self, setup: &Rc<Setup>, volume: &Volume, links: &mut LinkCopies) -> io::Result<Self> {
+        Ok(Self {
+            me: self.me,
+            setup: Rc::clone(setup),
+            kernel: self.kernel.copy(&mut VolumeCopy::new(&self.volume, volume), links)?,
+            volume: volume.clone(),
+            seen: self.seen.clone(),
+            has_sent: self.has_sent,
+            jobs: self.jobs.clone(),
+            ideal_disk: self.ideal_disk.as_ref().map(|disk| disk.copy(volume)),
+            synced_at: self.synced_at,
+        })
     }
 
     /// Starts a job. One for a `process` has patterns, and one that `has_input` writes replies.
@@ -171,7 +207,7 @@ impl Machine {
         let is_ready = process.is_none_or(|process| matches!(process.ready, Readiness::AtOnce));
         self.jobs
             .insert(id, Job::new(name, process, command.has_input, is_ready));
-        let launcher = self.setup.launcher.as_ref().expect("this machine has booted");
+        let launcher = self.setup.launcher().expect("this machine has booted");
         if let Err(error) = self.kernel.start_job(id, command, launcher) {
             self.setup
                 .record()
@@ -275,6 +311,23 @@ impl Machine {
             }
             _ => unreachable!("a kernel outlives its jobs"),
         }
+    }
+}
+
+/// Returns the number of a machine in its run. The nodes come first.
+fn count_before(machine: Endpoint, setup: &Setup) -> u16 {
+    match machine {
+        Endpoint::Node(node) => node.0,
+        Endpoint::Client(client) => setup.file.nodes + client.0,
+    }
+}
+
+fn without_faults(wiring: Wiring) -> Wiring {
+    Wiring {
+        partial: Ratio::ZERO,
+        resets: Ratio::ZERO,
+        accept_errors: Ratio::ZERO,
+        ..wiring
     }
 }
 

@@ -7,8 +7,9 @@ use crate::file::{Process, Readiness};
 use crate::setup::Setup;
 use regex_lite::Regex;
 use serde_json::{Value, json};
+use simulator::trace::LogLevel;
 use simulator::{Endpoint, Stream};
-use squall_base::plain;
+use squall_base::{log_lines, plain};
 use squall_engine::real_files;
 use squall_engine::system::binding;
 use squall_files::{Controller, Device};
@@ -23,7 +24,10 @@ const LINE_BYTES_MAX: usize = 8 << 20;
 const LOGGED_BYTES_MAX: usize = 4 << 10;
 /// How much of one machine's log goes into a trace.
 const TRACED_BYTES_MAX: usize = 16 << 20;
+/// The most kinds of lines that are remembered of a warm-up.
+const ROUTINE_MAX: usize = 2_000;
 
+#[derive(Clone)]
 pub(super) struct Job {
     name: &'static str,
     process: Option<&'static Process>,
@@ -102,11 +106,7 @@ impl EventWorld<'_> {
     fn log(&mut self, job: &str, line: &str) {
         let time = simulator::Duration(self.port.read_clock().local.0);
         // The warm-up has a time of its own, which also begins at 0.
-        let clock = if self.setup.head_start.get() == 0 {
-            "boot+"
-        } else {
-            "t="
-        };
+        let clock = if self.setup.is_warming_up() { "boot+" } else { "t=" };
         let kept = format!("{clock}{time} {job}: {line}");
         if self.setup.prints {
             // A closed standard error is no fault of the node.
@@ -115,8 +115,15 @@ impl EventWorld<'_> {
         let mut record = self.setup.record();
         let log = record.logs.entry(self.me).or_default();
         log.add(kept);
-        if log.all_bytes <= TRACED_BYTES_MAX {
-            self.port.log(job, line);
+        let fits = log.all_bytes <= TRACED_BYTES_MAX;
+        if self.setup.is_warming_up() {
+            if record.routine.len() < ROUTINE_MAX {
+                record.routine.insert(log_lines::to_pattern(line));
+            }
+        } else if fits && self.port.is_traced() {
+            let is_routine = record.routine.contains(&log_lines::to_pattern(line));
+            let level = if is_routine { LogLevel::Debug } else { LogLevel::Info };
+            self.port.log(level, job, line);
         }
     }
 
@@ -166,6 +173,9 @@ impl World for EventWorld<'_> {
 
     fn note_real_file(&mut self, path: &str, is_declared: bool) {
         real_files::note(path, is_declared);
+        if self.setup.is_warming_up() {
+            self.setup.record().real_files.push((path.to_owned(), is_declared));
+        }
         if !is_declared {
             binding::warn_once(&format!(
                 "a process has read the real file {}, so runs may differ on another machine. Put it beside the \

@@ -15,7 +15,7 @@ use std::ops::Range;
 /// What an update takes beside its data, and a run of allocated pages.
 const OVERHEAD_BYTES: u64 = 128;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Content {
     pub(super) cache: Image,
     pub(super) disk: Image,
@@ -35,17 +35,20 @@ pub(crate) struct Content {
     pub(super) unreadable: Ranges,
 }
 
+#[derive(Clone)]
 pub(super) struct Update {
     pub number: Number,
     pub action: Action,
 }
 
+#[derive(Clone)]
 pub(super) enum Action {
     Write(Write),
     /// The journal has a change with the same number, until that is durable.
     Layout(Layout),
 }
 
+#[derive(Clone)]
 pub(super) struct Write {
     /// What the program wrote.
     pub range: Range<u64>,

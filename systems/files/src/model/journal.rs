@@ -18,7 +18,7 @@ const UNDONE_MAX: usize = 50;
 /// Roughly the memory of a change.
 const CHANGE_BYTES: u64 = 1_024;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Journal {
     changes: BTreeMap<Number, Change>,
     /// The changes of each directory and file.
@@ -31,6 +31,7 @@ pub(super) struct Journal {
     pub synced_until: Number,
 }
 
+#[derive(Clone)]
 struct Change {
     /// As a trace has it.
     verb: &'static str,
@@ -41,6 +42,7 @@ struct Change {
     is_promised: bool,
 }
 
+#[derive(Clone)]
 pub(super) enum Undo {
     Names(Vec<Binding>),
     /// The file's content has the update, under the same number.
@@ -51,6 +53,7 @@ pub(super) enum Undo {
     },
 }
 
+#[derive(Clone)]
 pub(super) struct Binding {
     pub place: Place,
     pub before: Option<Inode>,

@@ -11,6 +11,7 @@
 //! | `damage` | rot, unreadable sectors and misdirected writes |
 
 mod content;
+mod copy;
 mod damage;
 mod data;
 mod fate;
@@ -23,6 +24,8 @@ mod tree;
 
 pub(crate) use image::Layout;
 pub(crate) use tree::NewFile;
+
+pub use copy::VolumeCopy;
 
 use crate::{Directory, Inode};
 use content::Content;
@@ -84,6 +87,7 @@ impl Volume {
     }
 }
 
+#[derive(Clone)]
 pub(crate) struct FileSystem {
     /// The node's time of the current operation.
     pub now: LocalTime,

@@ -14,6 +14,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 const WHOLE: Range<u64> = 0..u64::MAX;
 
+#[derive(Clone)]
 pub(super) struct PendingSync {
     /// `None` for all files.
     inode: Option<Inode>,

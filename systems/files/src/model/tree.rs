@@ -27,6 +27,7 @@ pub(crate) enum NewFile {
     Existing(Entry),
 }
 
+#[derive(Clone)]
 pub(super) struct Node {
     body: Body,
     pub mode: u32,
@@ -41,13 +42,14 @@ pub(super) struct Node {
     pub claims: u32,
 }
 
+#[derive(Clone)]
 enum Body {
     File(Box<Content>),
     Directory(Listing),
     Link(String),
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Listing {
     /// Each with its position.
     entries: BTreeMap<String, (Inode, u64)>,

@@ -4,10 +4,10 @@ use crate::machine::clock::DATE;
 use squall_engine::machine;
 use squall_engine::scenario::Setting;
 use squall_engine::system::Cluster;
-use squall_hosting::settings::{ACCEPT_ERRORS, FEW_CORES, PARTIAL_IO, RESETS, TASK_DELAYS};
+use squall_hosting::settings::{ACCEPT_ERRORS, FEW_CORES, PARTIAL_IO, RESETS, TASK_DELAYS, TIMER_SLACK};
 
 /// Returns them for a service whose nodes may have processes of their own, or for one whose nodes share one.
-pub(crate) fn list(has_own_processes: bool) -> [Setting; 8] {
+pub(crate) fn list(has_own_processes: bool) -> [Setting; 9] {
     let cores = if has_own_processes { FEW_CORES } else { machine::CORES };
     [
         PARTIAL_IO,
@@ -18,6 +18,7 @@ pub(crate) fn list(has_own_processes: bool) -> [Setting; 8] {
         machine::date(DATE),
         cores,
         machine::EDITION,
+        TIMER_SLACK,
     ]
 }
 

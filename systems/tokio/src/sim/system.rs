@@ -249,6 +249,10 @@ impl HostHooks<Node> for Simulated {
         Some(vec![self.boot(cluster, NodeId(0)); cluster.nodes().into()])
     }
 
+    fn count_activity(&self, config: &NodeConfig, counts: &mut simulator::Exposure) {
+        config.run.network.count_cuts(counts);
+    }
+
     fn own_workload(&self, _: &Scenario) -> Option<Arc<dyn OwnWorkload>> {
         self.service.models().is_empty().then(|| Arc::new(Calls) as _)
     }

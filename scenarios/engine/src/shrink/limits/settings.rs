@@ -131,6 +131,11 @@ fn take_absent_faults(expected: &mut Scenario, candidate: &Scenario) {
     if candidate.network.links.shape == Shape::Uniform {
         links.shape = Shape::Uniform;
     }
+    for (at, setting, value) in candidate.settings.each(&candidate.known) {
+        if setting.is_noise() && value == SettingValue::Number(0) {
+            expected.settings.set(at, value);
+        }
+    }
 }
 
 /// Takes over a lower threshold and tail. A system that takes snapshots then does the same after fewer operations.

@@ -68,6 +68,11 @@ impl Client {
         self.own.as_ref().is_some_and(|own| own.carries_commands)
     }
 
+    /// Returns how long it waits after the faults, before its last operations.
+    pub(crate) fn wait_before_last(&self) -> Duration {
+        self.own.as_ref().map_or(Duration::ZERO, |own| own.script.wait())
+    }
+
     /// Returns what was wrong with the response to the operation in flight, if anything.
     pub(crate) fn misfit(&self) -> Option<&str> {
         self.own.as_ref()?.misfit.as_deref()

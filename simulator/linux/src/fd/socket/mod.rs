@@ -13,6 +13,7 @@ pub(crate) mod udp;
 pub(crate) mod unix;
 
 use super::{Changes, OpenFile};
+use crate::copy::Copier;
 use crate::outcome::to_errno;
 use crate::process::Pid;
 use address::Address;
@@ -20,6 +21,7 @@ use netlink::Netlink;
 use options::Options;
 use ports::Ports;
 use squall_net::chance::Cuts;
+use squall_net::sockets::LinkCopies;
 use squall_net::sockets::{Sockets, Wiring};
 use std::net::IpAddr;
 use std::rc::Rc;
@@ -39,9 +41,18 @@ pub(crate) struct Network {
 }
 
 impl Network {
+    pub(crate) fn copy(&self, links: &mut LinkCopies, copier: &mut Copier<'_>) -> Self {
+        Self {
+            unix_names: self.unix_names.copy(copier),
+            sockets: self.sockets.copy(links, &|waker| copier.find_waker(waker)),
+            cuts: self.cuts.clone(),
+            ports: self.ports.clone(),
+        }
+    }
+
     pub(crate) fn new(wiring: Wiring) -> Self {
         Self {
-            cuts: Cuts::new(wiring.partial),
+            cuts: Cuts::new(&wiring),
             sockets: Sockets::new(wiring),
             ports: Ports::default(),
             unix_names: unix::Names::default(),
@@ -83,6 +94,20 @@ pub(crate) struct Received {
 }
 
 impl Socket {
+    pub(super) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let protocol = match &self.protocol {
+            Protocol::Tcp(tcp) => Protocol::Tcp(tcp.clone()),
+            Protocol::Udp(udp) => Protocol::Udp(udp.clone()),
+            Protocol::Unix(unix) => Protocol::Unix(unix.copy(copier)),
+            Protocol::Netlink(netlink) => Protocol::Netlink(netlink.clone()),
+        };
+        Self {
+            protocol,
+            options: self.options.clone(),
+            ..*self
+        }
+    }
+
     pub(crate) fn new(family: i32, kind: i32, protocol: Protocol) -> Self {
         Self {
             family,

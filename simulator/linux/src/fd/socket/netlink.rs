@@ -121,6 +121,7 @@ fn encode_attribute(kind: u16, value: &[u8]) -> Vec<u8> {
     bytes
 }
 
+#[derive(Clone)]
 pub(crate) struct Netlink {
     pub port: u32,
     replies: VecDeque<Vec<u8>>,

@@ -41,7 +41,7 @@ impl Binding {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Ports {
     /// By their IDs, each with whether it receives: a TCP socket does so only once it listens.
     bindings: BTreeMap<u64, (Binding, bool)>,

@@ -15,7 +15,7 @@ use std::io::IoSlice;
 use std::net::SocketAddr;
 use std::task::{Poll, Waker};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Tcp {
     binding: Option<Binding>,
     state: State,

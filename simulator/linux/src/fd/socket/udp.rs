@@ -13,7 +13,7 @@ use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::task::Waker;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Udp {
     binding: Option<Binding>,
     /// Whether the program has asked for the very port that it has.

@@ -2,6 +2,7 @@
 
 use super::Received;
 use super::address::Address;
+use crate::copy::Copier;
 use crate::fd::{Changes, ERROR, HUNG_UP, IN, INPUT_ENDED, OUT, OpenFile, flag};
 use crate::outcome::{Outcome, fail, require};
 use crate::process::Pid;
@@ -32,6 +33,7 @@ impl Names {
     }
 }
 
+#[derive(Clone)]
 struct Message {
     bytes: VecDeque<u8>,
     rights: Vec<Rc<OpenFile>>,
@@ -40,7 +42,7 @@ struct Message {
     sender: Pid,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct State {
     kind: i32,
     name: Vec<u8>,
@@ -65,6 +67,10 @@ struct State {
 pub(crate) struct Unix(Rc<RefCell<State>>);
 
 impl Unix {
+    pub(super) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        Self(copy_state(&self.0, copier))
+    }
+
     pub(crate) fn new(kind: i32) -> Self {
         Self(Rc::new(RefCell::new(State {
             kind,
@@ -323,4 +329,29 @@ impl Unix {
             unaccepted.close();
         }
     }
+}
+
+impl Names {
+    pub(super) fn copy(&self, copier: &mut Copier<'_>) -> Self {
+        let names = self.0.iter();
+        let names = names.map(|(key, state)| (key.clone(), copier.follow(state, copy_state)));
+        Self(names.collect())
+    }
+}
+
+fn copy_state(original: &Rc<RefCell<State>>, copier: &mut Copier<'_>) -> Rc<RefCell<State>> {
+    let fill = |copier: &mut Copier<'_>, copy: &RefCell<State>| {
+        let mut state = original.borrow().clone();
+        state.changes = copier.copy_changes(&state.changes);
+        let waiting = state.backlog.iter_mut().flat_map(|(_, queue)| queue);
+        for other in state.peer.iter_mut().chain(waiting) {
+            *other = other.copy(copier);
+        }
+        for file in state.queue.iter_mut().flat_map(|message| &mut message.rights) {
+            *file = OpenFile::copy(file, copier);
+        }
+        copy.replace(state);
+    };
+    // It is the peer of its peer.
+    copier.share_in_steps(original, |_| RefCell::default(), fill)
 }

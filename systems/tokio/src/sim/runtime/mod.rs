@@ -140,7 +140,7 @@ impl Runtime {
         let state = State {
             clock: Clock::new(started_at, epoch, start.local, start.has_hidden_timers),
             random: start.random,
-            cuts: Cuts::new(start.wiring.partial),
+            cuts: Cuts::new(&start.wiring),
             late_tasks: LateTasks::default(),
             // Only a node has a disk, and so a queue of file operations.
             jobs: start.wiring.me.node().map(|_| Default::default()),

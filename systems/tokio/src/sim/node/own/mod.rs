@@ -91,6 +91,7 @@ impl Processes {
             reading: read_clock(ctx),
             random,
             delays: read_delays(&cluster),
+            rules: linux::find_rules(&cluster),
             volume: run.volumes[node.index()].clone(),
             declared: list_declared(run),
             has_program,
@@ -106,6 +107,7 @@ impl Processes {
             },
             order,
             is_traced: false,
+            is_mid_line: false,
         }
     }
 }
@@ -126,6 +128,8 @@ pub(super) struct OwnLife {
     state: State,
     order: Order,
     is_traced: bool,
+    /// Whether the last line that it has printed has no end yet.
+    is_mid_line: bool,
 }
 
 enum State {
@@ -205,6 +209,7 @@ impl OwnLife {
             run,
             reported,
             order: self.order,
+            is_mid_line: &mut self.is_mid_line,
             panic: None,
             has_failed: false,
         };
@@ -236,13 +241,12 @@ impl OwnLife {
             return None;
         };
         kernel.shut_down(&mut world);
-        // That is the code with which Go's runtime exits.
-        let go_panic = kernel.find_go_panic().filter(|_| end == End::Exited(2));
+        let fatal_panic = kernel.find_fatal_panic(&end);
         let mut stop = describe_end(end, follows_disk_error);
         stop.last_words = kernel.output_tail();
         stop.left_running = kernel.list_other_processes();
         stop.instead = blame_gap(kernel, &name(), "stopped")
-            .or(go_panic.map(|panic| describe_panic(&panic, &kernel.describe_gaps())));
+            .or(fatal_panic.map(|panic| describe_panic(&panic, &kernel.describe_gaps())));
         ctx.trace("stop", || &stop.fields);
         network::exit(kernel.sockets(), ctx);
         let mut gaps = kernel.describe_gaps();

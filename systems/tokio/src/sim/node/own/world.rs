@@ -6,6 +6,7 @@ use crate::sim::message::{Command, Message, Order};
 use crate::sim::node::host::Report;
 use crate::sim::node::run::Run;
 use crate::sim::node::{Ctx, Reported};
+use crate::sim::sandbox::label_line;
 use serde_json::{Value, json};
 use simulator::delays::Delay;
 use simulator::{Endpoint, Stream};
@@ -30,6 +31,7 @@ pub(super) struct NodeWorld<'a, 'c> {
     pub run: &'a Run,
     pub reported: &'a mut Reported,
     pub order: Order,
+    pub is_mid_line: &'a mut bool,
     /// The first panic that Squall's hook has seen.
     pub panic: Option<Panic>,
     /// Whether the host of a test has returned an error.
@@ -59,8 +61,17 @@ impl World for NodeWorld<'_, '_> {
 
     /// Passes the bytes on to the run's own output, from where they get into its trace.
     fn print(&mut self, bytes: &[u8]) {
+        let time = simulator::Duration(self.ctx.now().0);
+        let label = label_line(&format!("{} t={time}", self.run.network.name_of(self.ctx.id())));
+        let mut labelled = Vec::new();
+        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+            if !std::mem::replace(self.is_mid_line, !part.ends_with(b"\n")) {
+                labelled.extend(label.bytes());
+            }
+            labelled.extend(part);
+        }
         // A closed standard error is no fault of the node.
-        _ = std::io::stderr().write_all(bytes);
+        _ = std::io::stderr().write_all(&labelled);
     }
 
     fn note_real_file(&mut self, path: &str, is_declared: bool) {

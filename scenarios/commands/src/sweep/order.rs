@@ -1,0 +1,50 @@
+//! The order of the built-in scenarios in a sweep of a slow system.
+//!
+//! A state machine gets through all of them in a second. Real servers may have time for a few, so those must be the ones
+//! that find most, and must differ from each other.
+
+use checker::sort;
+use squall_engine::run::find_sandbox;
+use squall_search::subject::Subject;
+
+/// `calm` finds little, but what it finds has the simplest story. Those that are not listed follow in their own order.
+const FIRST: [&str; 16] = [
+    "calm",
+    "crash-in-a-write",
+    "broken-connections",
+    "power-loss",
+    "leader-pauses",
+    "partitions",
+    "crashes",
+    "situations",
+    "pauses",
+    "swarm",
+    "impaired-links",
+    "starved-threads",
+    "kills-and-power-cuts",
+    "storm",
+    "unsynced-names",
+    "rivals",
+];
+
+/// Sorts the scenarios of a system whose nodes are programs, and leaves those of others alone.
+pub(super) fn sort_by_yield(subjects: &mut [Subject]) {
+    if subjects.iter().all(|subject| find_sandbox(&subject.scenario).is_some()) {
+        sort_as(subjects, &FIRST);
+    }
+}
+
+/// Sorts them as an earlier sweep has had them.
+pub(super) fn follow(subjects: &mut [Subject], earlier: &[Subject]) {
+    let names: Vec<&str> = earlier.iter().map(|subject| subject.name.as_str()).collect();
+    sort_as(subjects, &names);
+}
+
+fn sort_as(subjects: &mut [Subject], names: &[&str]) {
+    sort::by_any_key(subjects, |subject| {
+        names
+            .iter()
+            .position(|name| *name == subject.name)
+            .unwrap_or(names.len())
+    });
+}

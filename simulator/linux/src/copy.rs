@@ -1,0 +1,157 @@
+//! Copies a kernel between two of its events, with all its processes. The copy goes on exactly as the original would.
+//!
+//! Much of a kernel's state is shared: descriptors by processes, pipes by their ends, connections by two machines. The
+//! [`Copier`] copies each such object once. Each type says in its own module how it is copied.
+//!
+//! The copy has the same [`Launcher`](crate::Launcher), and so the same shared memory. Only one of the two may therefore
+//! be used at a time, and that memory must be [restored](crate::Launcher::restore_memory) in between.
+
+use crate::fd::{Changes, OpenFile, OpenFiles};
+use crate::fs::address_space::list_mappings;
+use crate::kernel::Kernel;
+use crate::thread::ThreadId;
+use squall_files::VolumeCopy;
+use squall_net::sockets::LinkCopies;
+use squall_tracer::{Tracee, copy_process};
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::io;
+use std::rc::{Rc, Weak};
+use std::sync::Arc;
+use std::task::Waker;
+
+/// The copies that have been made, by the addresses of their originals. Those are only looked up, and decide nothing.
+pub(crate) struct Copier<'a> {
+    pub volume: &'a mut VolumeCopy,
+    pub open_files: OpenFiles,
+    objects: BTreeMap<*const (), Rc<dyn Any>>,
+    changes: BTreeMap<*const (), Arc<Changes>>,
+}
+
+impl Copier<'_> {
+    /// Returns the copy of a shared object. It calls `make` and then `fill` if there is none yet. Only `fill` may copy
+    /// what can refer back to the object.
+    pub(crate) fn share_in_steps<T: Any>(
+        &mut self,
+        original: &Rc<T>,
+        make: impl FnOnce(&mut Self) -> T,
+        fill: impl FnOnce(&mut Self, &T),
+    ) -> Rc<T> {
+        let address = Rc::as_ptr(original).cast();
+        if let Some(known) = self.objects.get(&address) {
+            return Rc::clone(known).downcast().expect("an address has one object");
+        }
+        let copy = Rc::new(make(self));
+        self.objects.insert(address, Rc::clone(&copy) as Rc<dyn Any>);
+        fill(self, &copy);
+        copy
+    }
+
+    /// The same, for an object to which nothing in it refers.
+    pub(crate) fn share<T: Any>(&mut self, original: &Rc<T>, make: impl FnOnce(&mut Self) -> T) -> Rc<T> {
+        self.share_in_steps(original, make, |_, _| {})
+    }
+
+    /// Copies a weak reference, given how a strong one is copied.
+    pub(crate) fn follow<T>(&mut self, original: &Weak<T>, copy: fn(&Rc<T>, &mut Self) -> Rc<T>) -> Weak<T> {
+        match original.upgrade() {
+            Some(original) => Rc::downgrade(&copy(&original, self)),
+            None => Weak::new(),
+        }
+    }
+
+    pub(crate) fn copy_files(&mut self, files: &[Weak<OpenFile>]) -> Vec<Weak<OpenFile>> {
+        files.iter().map(|file| self.follow(file, OpenFile::copy)).collect()
+    }
+
+    pub(crate) fn copy_changes(&mut self, original: &Arc<Changes>) -> Arc<Changes> {
+        let copy = self.changes.entry(Arc::as_ptr(original).cast());
+        Arc::clone(copy.or_insert_with(|| Arc::new(original.copy())))
+    }
+
+    /// Returns the waker of the copy of a file. Call it only once all files are copied. One that is closed has none.
+    pub(crate) fn find_waker(&self, original: &Waker) -> Option<Waker> {
+        self.changes.get(&original.data()).cloned().map(Waker::from)
+    }
+}
+
+impl Kernel {
+    /// Returns a copy whose disk is `volume`, which must be a copy of its own. All machines that have connections to
+    /// each other must be copied with the same `links`.
+    ///
+    /// # Errors
+    /// Fails if the kernel is in a state that cannot be copied, or if the system refuses another process.
+    pub fn copy(&mut self, volume: &mut VolumeCopy, links: &mut LinkCopies) -> io::Result<Self> {
+        self.check_can_be_copied()?;
+        let tracees = self.copy_real_processes()?;
+        let copier = &mut Copier {
+            volume,
+            open_files: self.open_files.begin_copy(),
+            objects: BTreeMap::new(),
+            changes: BTreeMap::new(),
+        };
+        Ok(Self {
+            node: self.node,
+            identity: self.identity.clone(),
+            clock: self.clock.clone(),
+            timers: self.timers.copy(copier),
+            processes: self.processes.copy(copier),
+            threads: self.threads.copy(tracees, copier),
+            files: self.files.copy(copier),
+            jobs: self.jobs.iter().map(|(id, job)| (*id, job.copy(copier))).collect(),
+            // The sockets wake files, so they come after all that has one.
+            network: self.network.copy(links, copier),
+            open_files: std::mem::take(&mut copier.open_files),
+            random: self.random.clone(),
+            output: self.output.clone(),
+            gaps: self.gaps.clone(),
+            delays: self.delays,
+            rules: self.rules,
+            shared: Arc::clone(&self.shared),
+            traces_calls: self.traces_calls,
+            busy_until: self.busy_until,
+            has_started: self.has_started,
+            is_event_over: self.is_event_over,
+            has_printed: self.has_printed,
+            computing_max: self.computing_max,
+        })
+    }
+
+    fn check_can_be_copied(&mut self) -> io::Result<()> {
+        self.release_files();
+        if self.files.is_syncing() {
+            return Err(io::Error::other("a sync is under way"));
+        }
+        for process in self.processes.list() {
+            if Rc::strong_count(&process.space) > 1 {
+                return Err(io::Error::other("two processes share all their memory"));
+            }
+            // Real files are open only for reading, so a shared mapping of one never changes.
+            let mut mappings = list_mappings(&self.threads[process.leader].tracee).into_iter();
+            if mappings.any(|it| it.is_shared() && it.is_anonymous()) {
+                return Err(io::Error::other("a process shares memory that we cannot restore"));
+            }
+        }
+        Ok(())
+    }
+
+    fn copy_real_processes(&mut self) -> io::Result<BTreeMap<ThreadId, Tracee>> {
+        let mut copied: Vec<(Vec<ThreadId>, Vec<Tracee>)> = Vec::new();
+        for process in self.processes.list() {
+            // A leader is older than the other threads of its process, and so comes first.
+            let (ids, mut tracees): (Vec<_>, Vec<_>) = self.threads.list_tracees(process.pid).unzip();
+            match copy_process(&mut tracees) {
+                Ok(copies) => copied.push((ids, copies)),
+                Err(error) => {
+                    for (_, mut copies) in copied {
+                        let (first, others) = copies.split_first_mut().expect("a process has a thread");
+                        first.kill(others.iter_mut());
+                    }
+                    return Err(error);
+                }
+            }
+        }
+        let pairs = copied.into_iter().flat_map(|(ids, copies)| ids.into_iter().zip(copies));
+        Ok(pairs.collect())
+    }
+}

@@ -1,0 +1,157 @@
+//! Keeps the latest clusters that a thread has booted, so that further runs can start from copies of them.
+//!
+//! It is only a cache. A [`Key`] has all that a warm-up depends on, and a copy goes on exactly as its original does. So
+//! a run is the same whether or not it finds its cluster here.
+
+use crate::client_machine::ClientMachine;
+use crate::record::Record;
+use crate::servers::Servers;
+use crate::setup::Setup;
+use simulator::LocalTime;
+use squall_engine::machine::DATE;
+use squall_engine::scenario::{Setting, SettingValue};
+use squall_engine::{machine, real_files};
+use squall_files::Volume;
+use squall_hosting::settings::TIMER_SLACK;
+use squall_linux::{Launcher, SavedMemory};
+use squall_net::sockets::LinkCopies;
+use std::cell::{Cell, RefCell};
+use std::io;
+use std::rc::Rc;
+
+/// The runs of one boot come in a row, except for those whose clocks differ. A cluster can take hundreds of megabytes.
+const KEPT_MAX: usize = 2;
+
+thread_local! {
+    /// The one that was used last is the last.
+    static KEPT: RefCell<Vec<Kept>> = const { RefCell::new(Vec::new()) };
+    static IS_ALLOWED: Cell<bool> = const { Cell::new(false) };
+    static HAS_COPIED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// The machines of a cluster at the end of its warm-up.
+pub(crate) struct Booted {
+    pub nodes: Vec<Servers>,
+    pub clients: Vec<ClientMachine>,
+}
+
+#[derive(PartialEq, Eq)]
+pub(crate) struct Key {
+    settings: [SettingValue; 6],
+    has_ordered_listings: bool,
+    patience: u64,
+    offsets: Vec<LocalTime>,
+}
+
+/// Its processes never run.
+struct Kept {
+    key: Key,
+    cluster: Booted,
+    launcher: Rc<Launcher>,
+    memory: SavedMemory,
+    record: Record,
+    connections: u64,
+    head_start: u64,
+}
+
+/// Makes a run that `may_copy` a cluster and leave one here. Also returns whether it has started from a copy.
+pub(crate) fn keeping<T>(may_copy: bool, run: impl FnOnce() -> T) -> (T, bool) {
+    IS_ALLOWED.set(may_copy);
+    let result = run();
+    IS_ALLOWED.set(false);
+    (result, HAS_COPIED.take())
+}
+
+/// Ends the processes of this thread's clusters. That needs other thread-locals, so it cannot be left to a destructor.
+pub(crate) fn forget_all() {
+    drop(KEPT.take());
+}
+
+impl Key {
+    /// `offsets` has what the clock of each node shows when the run begins.
+    pub(crate) fn new(setup: &Setup, offsets: &[LocalTime]) -> Self {
+        let scenario = &setup.scenario;
+        let settings = [
+            Setting::BOOT,
+            Setting::CHOICES,
+            machine::CORES,
+            machine::EDITION,
+            DATE,
+            TIMER_SLACK,
+        ];
+        Self {
+            settings: settings.map(|setting| scenario.setting(&setting)),
+            has_ordered_listings: scenario.disk_model().ordered_listings,
+            patience: scenario.time.settle_ns,
+            offsets: offsets.to_vec(),
+        }
+    }
+}
+
+/// Returns a copy of the cluster with this key, if there is one. Its nodes get the run's `volumes` as their disks.
+pub(crate) fn find(key: &Key, setup: &Rc<Setup>, volumes: &[Volume]) -> Option<Booted> {
+    let mut kept = KEPT.with_borrow_mut(|all| {
+        let place = all.iter().position(|kept| kept.key == *key && IS_ALLOWED.get())?;
+        Some(all.remove(place))
+    })?;
+    kept.launcher.claim_processor();
+    let Ok(copy) = kept.cluster.copy(setup, volumes) else {
+        // The run boots by itself, on disks that must be empty again.
+        volumes.iter().for_each(Volume::erase);
+        return None;
+    };
+    kept.launcher.restore_memory(&kept.memory);
+    setup.adopt_launcher(&kept.launcher);
+    setup.network.continue_after(kept.connections);
+    setup.head_start.set(kept.head_start);
+    for (path, is_declared) in &kept.record.real_files {
+        real_files::note(path, *is_declared);
+    }
+    *setup.record() = kept.record.clone();
+    KEPT.with_borrow_mut(|all| all.push(kept));
+    HAS_COPIED.set(true);
+    Some(copy)
+}
+
+/// Keeps a copy of a cluster that has just booted, if it can be copied.
+pub(crate) fn keep(key: Key, cluster: &mut Booted, setup: &Rc<Setup>) {
+    let Ok(launcher) = setup.launcher() else { return };
+    // Such a run ends at its first event.
+    if !IS_ALLOWED.get() || setup.record().has_failed() {
+        return;
+    }
+    KEPT.with_borrow_mut(|all| {
+        if all.len() == KEPT_MAX {
+            all.remove(0);
+        }
+        let volumes: Vec<Volume> = cluster.nodes.iter().map(|_| Volume::default()).collect();
+        let memory = launcher.save_memory();
+        match cluster.copy(setup, &volumes) {
+            Ok(cluster) => all.push(Kept {
+                key,
+                cluster,
+                launcher: Rc::clone(launcher),
+                memory,
+                record: setup.record().clone(),
+                connections: setup.network.count_connections(),
+                head_start: setup.head_start.get(),
+            }),
+            // The machines that were copied until then have cleared their part of it as they ended.
+            Err(_) => launcher.restore_memory(&memory),
+        }
+    });
+}
+
+impl Booted {
+    fn copy(&mut self, setup: &Rc<Setup>, volumes: &[Volume]) -> io::Result<Self> {
+        let links = &mut LinkCopies::default();
+        let nodes = self.nodes.iter_mut().zip(volumes);
+        let nodes = nodes.map(|(node, volume)| node.copy(setup, volume, links));
+        let nodes = nodes.collect::<io::Result<_>>()?;
+        let clients = self.clients.iter_mut().map(|client| client.copy(setup, links));
+        Ok(Self {
+            nodes,
+            clients: clients.collect::<io::Result<_>>()?,
+        })
+    }
+}

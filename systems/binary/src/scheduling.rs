@@ -1,0 +1,90 @@
+//! Two ways in which a real machine treats a server's threads unfairly. Each is made of decisions whose neutral value
+//! is no delay, so shrinking removes those that do not matter.
+
+use crate::machine::Port;
+use simulator::delays::{Delay, Moment};
+use simulator::{Endpoint, LocalTime, Ratio, Topic};
+use squall_base::text::span;
+use squall_net::packet::{Body, Packet};
+use std::collections::BTreeMap;
+
+/// The share of a node's events that starve a thread. A busy server has hundreds in a second.
+const STARVING: Ratio = Ratio::from_ppm(4_000);
+/// The length is the longest, halved up to this many times.
+const HALVINGS_MAX: u64 = 4;
+/// A node whose timer is this many nanoseconds overdue has been paused.
+const OVERDUE: u64 = 1_000_000;
+
+/// Draws whether a thread is kept from running, for up to `longest` nanoseconds.
+pub(crate) fn draw_starvation(longest: u64, port: &mut dyn Port) -> Option<Delay> {
+    port.stream().on(Topic::Process, |stream| {
+        stream.chance(STARVING).then(|| Delay {
+            moment: [Moment::Wake, Moment::Operation][stream.below(2) as usize],
+            steps: stream.below(4),
+            length: longest >> stream.range(0, HALVINGS_MAX),
+        })
+    })
+}
+
+/// The packets that have piled up while a node was paused.
+///
+/// The simulator delivers them in the order of their arrival. A real process finds all its connections readable at once,
+/// and its threads get to them in any order. So each connection is late by a time of its own.
+#[derive(Default)]
+pub(crate) struct Backlog {
+    /// When the node was to run next.
+    due: Option<LocalTime>,
+    resumed_at: Option<LocalTime>,
+    /// By the IDs of the connections.
+    late_until: BTreeMap<u64, LocalTime>,
+    /// Each with when it is read, in the order of arrival.
+    held: Vec<(LocalTime, Endpoint, Packet)>,
+}
+
+impl Backlog {
+    /// Begins an event. Returns its packet unless that must wait, for up to `longest` nanoseconds.
+    pub(crate) fn admit(
+        &mut self,
+        packet: Option<(Endpoint, Packet)>,
+        longest: u64,
+        port: &mut dyn Port,
+    ) -> Option<(Endpoint, Packet)> {
+        let now = port.read_clock().local;
+        if self.due.is_some_and(|due| now.0 > due.0 + OVERDUE) {
+            self.resumed_at = Some(now);
+            self.late_until.clear();
+        }
+        let (from, packet) = packet?;
+        let Body::Tcp { link, .. } = &packet.body else {
+            return Some((from, packet));
+        };
+        if self.resumed_at == Some(now) && !self.late_until.contains_key(&link.id) {
+            let delay = port.stream().on(Topic::Process, |stream| stream.range(0, longest));
+            self.late_until.insert(link.id, LocalTime(now.0 + delay));
+            if delay > 0 {
+                let words = format!("gets to its connection with {from} only {} later", span(delay.into()));
+                port.tell("connection-late", &words);
+            }
+        }
+        match self.late_until.get(&link.id) {
+            Some(until) if *until > now => {
+                self.held.push((*until, from, packet));
+                None
+            }
+            _ => Some((from, packet)),
+        }
+    }
+
+    /// Returns the next packet that has waited long enough.
+    pub(crate) fn release(&mut self, now: LocalTime) -> Option<(Endpoint, Packet)> {
+        let place = self.held.iter().position(|(until, ..)| *until <= now)?;
+        let (_, from, packet) = self.held.remove(place);
+        Some((from, packet))
+    }
+
+    /// Ends an event. Returns when the node runs next, given when its programs would.
+    pub(crate) fn plan(&mut self, deadline: Option<LocalTime>) -> Option<LocalTime> {
+        self.due = self.held.iter().map(|(until, ..)| *until).chain(deadline).min();
+        self.due
+    }
+}
