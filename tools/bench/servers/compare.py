@@ -105,7 +105,9 @@ def run_really(path: Path, operations: int, seconds: float) -> tuple[float, floa
             threads[-1].start()
         for thread in threads:
             thread.join()
-        return sum(map(end, servers)), sum(map(end, clients))
+        # They would complain of the servers' end.
+        of_clients = sum(map(end, clients))
+        return sum(map(end, servers)), of_clients
 
 
 def measure_real(path: Path, operations: int, seconds: float) -> list[float]:
@@ -129,7 +131,7 @@ def measure_simulated(squall: str, path: Path, seeds: range, options: list[str])
 def main(squall: str, path: Path, rounds: int) -> None:
     calm = [squall, "run", "calm", "--seed", "0", "--format", "json", "--quiet", "--system", str(path)]
     run = json.loads(subprocess.check_output(calm))
-    operations, seconds = run["operations"], run["simulated_ns"] / 1e9
+    operations, seconds = run["operations"], run["end_ns"] / 1e9
     columns: list[tuple[float, ...]] = []
     for _ in range(rounds):
         real = measure_real(path, operations, seconds)

@@ -53,11 +53,13 @@ fn assert_like_linux(name: &str) {
     for case in run_really(&program, "--list").lines() {
         let real = run_really(&program, case);
         let plain = Run::new(&program, &[case]);
-        // The second run has its threads in another order, and stops at the calls that usually pass unseen.
+        // The second run has its threads in another order, stops at the calls that usually pass unseen, and goes on in
+        // copies of its kernel.
         let other = Run {
             seed: 1,
             has_delays: true,
             traces_calls: true,
+            is_copied: true,
             ..plain.clone()
         };
         differences.extend(compare(&other, &real).or_else(|| compare(&plain, &real)));

@@ -4,11 +4,11 @@ use serde_json::Value;
 use simulator::delays::Delays;
 use simulator::{ClientId, Context, DiskImage, Endpoint, NodeId, PlannedFault, Process, Ratio, Stream, SyncToken};
 use simulator::{Time, WorldConfig};
-use squall_files::{Controller, Device, Volume};
+use squall_files::{Controller, Device, Volume, VolumeCopy};
 use squall_linux::{Boot, End, Identity, Kernel, Launcher, Reading, World};
 use squall_net::addresses::Directory;
 use squall_net::packet::Packet;
-use squall_net::sockets::Wiring;
+use squall_net::sockets::{LinkCopies, Wiring};
 use std::cell::RefCell;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -44,10 +44,15 @@ pub struct Run {
     /// Whether the seed holds threads up and changes their order.
     pub has_delays: bool,
     pub traces_calls: bool,
+    /// Whether each kernel gives way to a copy of it after each of its first events, where that is possible.
+    pub is_copied: bool,
     pub memory_bytes: u64,
     pub declared: Vec<String>,
     pub faults: Vec<PlannedFault>,
 }
+
+/// Each takes a millisecond.
+const COPIES_MAX: usize = 12;
 
 /// What all nodes of a run have done.
 #[derive(Debug, Default)]
@@ -61,6 +66,7 @@ pub struct Record {
     pub real_files: Vec<(String, bool)>,
     /// The real IDs of the processes that have run.
     pub processes: Vec<u32>,
+    pub copies: usize,
 }
 
 impl Run {
@@ -72,6 +78,7 @@ impl Run {
             nodes: 1,
             has_delays: false,
             traces_calls: false,
+            is_copied: false,
             memory_bytes: squall_linux::MEMORY_BYTES,
             declared: Vec::new(),
             faults: Vec::new(),
@@ -207,7 +214,21 @@ impl Node {
         let record = &mut *self.shared.record.borrow_mut();
         let reading = read_clock(ctx);
         match self.kernel.run(reading, packet, &mut Host { ctx, record }) {
-            Ok(()) => ctx.set_timer(self.kernel.deadline()),
+            Ok(()) => {
+                ctx.set_timer(self.kernel.deadline());
+                if self.shared.run.is_copied && record.copies < COPIES_MAX {
+                    let memory = self.shared.launcher.save_memory();
+                    let volume = &self.shared.volumes[ctx.id().index()];
+                    // The simulator has the volume, so that is copied in place. The original could not go on then.
+                    let mut trial = VolumeCopy::new(volume, &Volume::default());
+                    if self.kernel.copy(&mut trial, &mut LinkCopies::default()).is_ok() {
+                        let copy = self.kernel.copy(&mut VolumeCopy::new(volume, volume), &mut LinkCopies::default());
+                        self.kernel = copy.unwrap();
+                        record.copies += 1;
+                    }
+                    self.shared.launcher.restore_memory(&memory);
+                }
+            }
             Err(end) => {
                 record.end = Some(end);
                 record.recent_gap = self.kernel.find_recent_gap().map(|gap| gap.call);
