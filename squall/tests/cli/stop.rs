@@ -229,7 +229,7 @@ fn a_signal_names_the_long_run_and_a_resumed_sweep_makes_it_again() {
 }
 
 #[test]
-fn an_interrupted_run_writes_its_report_and_no_partial_trace() {
+fn an_interrupted_run_writes_its_report_and_the_trace_so_far() {
     let scenario = file("stop-run", "long-run.toml", LONG_RUN);
     let (junit, trace) = (format!("{scenario}.xml"), format!("{scenario}.jsonl"));
     let args = ["run", &scenario, "--seed", "1", "--junit", &junit, "--trace", &trace];
@@ -239,7 +239,9 @@ fn an_interrupted_run_writes_its_report_and_no_partial_trace() {
         "{run:?}"
     );
     assert!(fs::read_to_string(junit).unwrap().contains(SEED));
-    assert_eq!(fs::read_dir(Path::new(&scenario).parent().unwrap()).unwrap().count(), 2);
+    let events = fs::read_to_string(trace).unwrap();
+    assert!(events.lines().all(|line| serde_json::from_str::<Value>(line).is_ok()));
+    assert_eq!(fs::read_dir(Path::new(&scenario).parent().unwrap()).unwrap().count(), 3);
 }
 
 #[test]

@@ -75,7 +75,6 @@ impl Sandbox for OnLastingThread {
 }
 
 impl RunThread {
-    #[expect(clippy::disallowed_methods, reason = "a run still has one thread")]
     fn start() -> Self {
         let (work, orders) = channel::<Box<dyn FnOnce() + Send>>();
         let (introduce, introduction) = channel();

@@ -30,6 +30,19 @@ const ROUTINE: u32 = 200;
 const FEW: usize = 6;
 /// How many of each node's last lines are shown.
 const LAST_LINES: usize = 3;
+/// The kinds of events that rank with faults.
+const TROUBLES: [&str; 10] = [
+    "sync-failed",
+    "sync-lies",
+    "rot",
+    "misdirected",
+    "unreadable",
+    "squall:no-space",
+    "process-ends",
+    "process-restarts",
+    "child-dies",
+    "unsupported-call",
+];
 
 /// Something that can be told.
 struct Fact {
@@ -176,8 +189,7 @@ impl Teller<'_> {
             let event = past.event(row);
             let facts = match &*event.kind {
                 "stand" if event.fields.text("word").is_some() => &mut roles,
-                "sync-failed" | "sync-lies" | "rot" | "misdirected" | "unreadable" | "squall:no-space" => &mut troubles,
-                "process-ends" | "process-restarts" | "child-dies" | "unsupported-call" => &mut troubles,
+                kind if TROUBLES.contains(&kind) => &mut troubles,
                 "busy-ends" => continue,
                 _ if event.is_own() && event.fields.text(DISTURBANCE).is_some() => &mut delays,
                 _ => continue,

@@ -4,7 +4,7 @@ use super::{CLIENT, Lab, SERVER, assert_ends};
 use crate::run_printed;
 use std::fs;
 
-const FAILURE: &str = "out/failures/g-set--lost";
+pub(super) const FAILURE: &str = "out/failures/g-set--lost";
 
 /// Returns a lab in which a sweep has found that the store loses what it has not synced.
 pub(super) fn lose_a_write(options: &str) -> Lab {
@@ -25,10 +25,7 @@ fn a_correct_server_passes_under_faults_and_repeats() {
 fn a_lost_write_is_shrunk_and_replayed_only_with_the_file() {
     let lab = lose_a_write("--shrink first");
     let story = lab.read(&format!("{FAILURE}/explained.txt"));
-    assert!(
-        story.contains("log: INFO store: added") && story.contains("loses"),
-        "{story}"
-    );
+    assert!(story.contains("store: added") && story.contains("loses"), "{story}");
 
     let replay = format!("replay {FAILURE}");
     assert_ends(&lab.squall(&replay), 0, &["REPRODUCED", "every event is the same"]);

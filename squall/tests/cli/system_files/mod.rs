@@ -1,11 +1,14 @@
 //! Servers from a system file, and nodes with `--native`. Most tests run `store.c`, and so need only a C compiler.
 
 mod assertions;
+mod boots;
 mod failures;
 mod mistakes;
 mod native;
 mod packages;
+mod panics;
 mod processes;
+mod stories;
 mod test_programs;
 
 use crate::{Called, command, folder, unsaved_command};

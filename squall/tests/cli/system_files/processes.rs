@@ -3,7 +3,7 @@
 use super::{CLIENT, Lab, SERVER, assert_ends};
 
 /// Without it, a run has checked nothing.
-const TEST: &str = "[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n";
+pub(super) const TEST: &str = "[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n";
 
 /// Returns a process that is ready at once, and runs `script`.
 pub(super) fn script(script: &str) -> String {

@@ -153,6 +153,7 @@ fn execute_on_thread(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
     let started = &OnceLock::new();
     // Nothing is ever sent. The channel closes when the thread ends, and unlike a join it has a timeout.
     let (alive, ended) = channel::<()>();
+    let run = &*job.run;
     std::thread::scope(|scope| {
         let builder = std::thread::Builder::new()
             .name("run".to_owned())
@@ -161,7 +162,7 @@ fn execute_on_thread(job: &Job<'_>, steering: Steering<'_>) -> JobResult {
             let _alive = alive;
             let watch = ThreadStopwatch::start();
             started.get_or_init(|| (ThreadHandle::current(), Pulse::of_this_thread()));
-            let (result, files_read) = execute_here(&*job.run, steering);
+            let (result, files_read) = execute_here(run, steering);
             super::os::finish_threads();
             (result, files_read, watch.cpu())
         });

@@ -1,0 +1,88 @@
+//! Seeds share a booted cluster, which changes no run.
+
+use super::processes::{TEST, script};
+use super::{CLIENT, Lab, SERVER, assert_ends};
+use crate::{Called, unsaved_command};
+
+/// Returns a lab of two nodes, each with a shell, its child and a pipe between them beside the store.
+fn describe_cluster() -> Lab {
+    let beside = script("echo boots; while :; do sleep 2; date; done | while read line; do echo $line >>dates; done");
+    let short = "[cluster]\nnodes = 2\n[workload]\noperations = 5\n[time]\nchaos = '4s'\n";
+    Lab::new(&format!("{CLIENT}{SERVER}{beside}{short}"))
+}
+
+/// Also returns how often the cluster has booted, beside the trial that Squall makes first.
+fn count_boots(lab: &Lab, line: &str) -> (Called, usize) {
+    let mut squall = unsaved_command();
+    squall.env("SQUALL_PRINT", "all");
+    let called = lab.call_with(squall, &format!("{line} --system system.toml"));
+    let is_of_boot = |line: &&str| line.starts_with("n0 boot+") && line.ends_with("app: boots");
+    let count = called.err.lines().filter(is_of_boot).count();
+    (called, count - 1)
+}
+
+#[test]
+fn a_run_from_a_copy_is_the_run_from_nothing() {
+    let lab = describe_cluster();
+    let sweep = "sweep crashes broken-connections --seeds 16..19 -j1 --format json --verify-determinism";
+    let (copied, boots) = count_boots(&lab, &format!("{sweep} off"));
+    assert_eq!((copied.code, boots), (Some(0), 1), "{copied:?}");
+    // Each is repeated from nothing. Had one differed, it would have been made a third time.
+    let (repeated, boots) = count_boots(&lab, &format!("{sweep} all"));
+    assert_eq!((repeated.code, boots), (Some(0), 1 + 6), "{repeated:?}");
+    assert_eq!(copied.json()["total"]["digests"], repeated.json()["total"]["digests"]);
+}
+
+#[test]
+fn a_failure_of_a_copy_is_confirmed_from_nothing() {
+    let lab = describe_cluster();
+    lab.write(
+        "system.toml",
+        &(lab.read("system.toml") + &TEST.replace("true", "false")),
+    );
+    let sweep = "sweep calm --seeds 16..18 -j1 --max-fail 0 --shrink off --verify-determinism off";
+    let (found, boots) = count_boots(&lab, sweep);
+    assert_ends(&found, 100, &["2 of 2 runs failed", "test/any"]);
+    assert_eq!(boots, 2);
+}
+
+#[test]
+fn a_boot_draws_the_cores_and_the_slack_unless_they_are_given() {
+    let lab = Lab::new(&format!("time.chaos = '1s'\n{}{TEST}", script("sleep 999")));
+    let draw = |options: String| {
+        let run = lab.squall(&format!("run calm --format json {options}")).json();
+        ["boot", "cores", "timer_slack"].map(|key| run["draw"]["settings"][key].as_str().unwrap().to_owned())
+    };
+    let drawn: Vec<_> = (0..10).map(|seed| draw(format!("--seed {seed}"))).collect();
+    assert_eq!(drawn[8], drawn[9]);
+    for key in 0..3 {
+        assert!(drawn.iter().any(|other| other[key] != drawn[0][key]), "{drawn:?}");
+    }
+    let given = draw("--seed 0 --set system.boot=5 --set system.cores=3".to_owned());
+    assert_eq!(given, ["5", "3", &drawn[5][2]]);
+}
+
+#[test]
+fn only_one_scenario_has_faults_in_the_first_boot() {
+    let start =
+        "[ -e begun ] && [ ! -e done ] && exit 1; touch begun; sync; sleep 1; touch done; sync; echo up; sleep 999";
+    let text = script(start).replace("ready = ''", "ready = 'up'");
+    let lab = Lab::new(&format!("system.durable = true\n{text}{TEST}"));
+    assert_ends(&lab.squall_unsaved("sweep crashes --seeds 0..1"), 0, &["PASS"]);
+    let found = lab.squall_unsaved("sweep first-boot --seeds 0..8 -j1");
+    assert_ends(&found, 100, &["keeps-running/stops"]);
+    lab.describe(&format!("system.first_boot_faults = false\n{text}{TEST}"));
+    assert!(!lab.squall("list scenarios").out.contains("first-boot"));
+}
+
+#[test]
+fn the_futures_of_a_failure_start_from_copies() {
+    let lab = super::failures::lose_a_write("--shrink off");
+    let mut squall = unsaved_command();
+    squall.env("SQUALL_PRINT", "all");
+    let line = "explain out/failures/g-set--lost --when --futures 4 -j1 --system system.toml";
+    let explained = lab.call_with(squall, line);
+    assert_eq!(explained.code, Some(0), "{explained:?}");
+    let boots = explained.err.matches("n0 boot+").count();
+    assert!((1..=4).contains(&boots), "{boots} boots");
+}

@@ -1,0 +1,100 @@
+//! What each language prints for a panic or an uncaught exception becomes a failure with its message and its place.
+
+use super::processes::TEST;
+use super::{Lab, assert_ends};
+use std::process::Command;
+
+const PYTHON: &str = r#"import asyncio, logging, sys, threading, time
+def put(): return {}["k"]
+async def put_later(): put()
+async def start(): asyncio.create_task(put_later()); await asyncio.sleep(999)
+def hang_up(): raise ConnectionResetError()
+def log():
+    try: put()
+    except KeyError: logging.exception("cannot put")
+time.sleep(1)
+exec(sys.argv[1])
+time.sleep(999)
+"#;
+
+const GO: &str = r#"package main
+import ("net/http"; "os"; "time")
+func put(all map[int]int) { all[1] = 2 }
+func main() {
+    go http.ListenAndServe("127.0.0.1:7000", http.HandlerFunc(func(http.ResponseWriter, *http.Request) { put(nil) }))
+    time.Sleep(time.Second)
+    if len(os.Args) > 1 { put(nil) }
+    http.Get("http://127.0.0.1:7000/")
+    time.Sleep(time.Hour)
+}
+"#;
+
+const JAVA: &str = "public class App {
+    static int get() { return java.util.List.of(1).get(3); }
+    public static void main(String[] none) throws Exception { new Thread(App::get).start(); Thread.sleep(999000); }
+}";
+
+fn describe(lab: &Lab, command: &str) {
+    lab.describe(&format!(
+        "time.chaos = '2s'\n[[process]]\nname = 'app'\nready = ''\nsupervised = true\ncommand = '''{command}'''\n{TEST}"
+    ));
+}
+
+/// Writes `source` into the file that is the last word of the compiler's `line`, and runs that.
+fn compile(lab: &Lab, line: &str, source: &str) {
+    let words: Vec<&str> = line.split(' ').collect();
+    lab.write(words[words.len() - 1], source);
+    let compiled = Command::new(words[0]).args(&words[1..]).current_dir(&lab.0).status();
+    assert!(compiled.unwrap().success());
+}
+
+#[test]
+fn an_assertion_of_c_has_its_place() {
+    let lab = Lab::new("");
+    let source = "#include <assert.h>\n#include <unistd.h>\nint main(void) { assert(sleep(1) == 7); }";
+    compile(&lab, "cc -o app app.c", source);
+    describe(&lab, "{here}/app");
+    assert_ends(&lab.run_calm(), 101, &["panic/app.c:3", "sleep(1) == 7"]);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
+    let lab = Lab::new("");
+    lab.write("app.py", PYTHON);
+    let run = |code: &str| {
+        describe(&lab, &format!("/usr/bin/python3 {{here}}/app.py '{code}' "));
+        lab.run_calm()
+    };
+    for code in ["threading.Thread(target=put).start()", "asyncio.run(start())"] {
+        assert_ends(&run(code), 101, &["panic/app.py:2", "KeyError: 'k'"]);
+    }
+    for code in ["log()", "threading.Thread(target=hang_up).start()"] {
+        assert_ends(&run(code), 0, &["PASS"]);
+    }
+    describe(&lab, "/usr/bin/python3 {here}/app.py put()");
+    lab.write(
+        "system.toml",
+        &lab.read("system.toml").replace("supervised = true\n", ""),
+    );
+    assert_ends(&lab.run_calm(), 101, &["panic/app.py:2", "KeyError: 'k'"]);
+}
+
+#[test]
+#[ignore = "needs g++, golang-go and default-jdk-headless"]
+fn slowly_go_java_and_cpp_have_their_messages_and_places() {
+    let lab = Lab::new("");
+    compile(&lab, "go build -o of-go app.go", GO);
+    compile(&lab, "javac App.java", JAVA);
+    let source = "#include <unistd.h>\n#include <vector>\nint main() { return std::vector<int>().at(sleep(1)); }";
+    compile(&lab, "g++ -o of-cpp app.cpp", source);
+    for (command, parts) in [
+        ("{here}/of-go", ["app.go:3", "assignment to entry in nil map"]),
+        ("{here}/of-go fatal", ["app.go:3", "assignment to entry in nil map"]),
+        ("java -cp {here} App", ["panic/App.java:2", "IndexOutOfBoundsException"]),
+        ("{here}/of-cpp", ["panic/std::out_of_range", "_M_range_check"]),
+    ] {
+        describe(&lab, command);
+        assert_ends(&lab.run_calm(), 101, &parts);
+    }
+}
