@@ -206,7 +206,11 @@ impl Kernel {
         let fatal_panic = job.output.find_fatal_panic(&end);
         let ended = JobEnd {
             end,
-            last_words: job.output.tail(),
+            last_words: if fatal_panic.is_some() {
+                job.output.tail_before_stacks()
+            } else {
+                job.output.tail()
+            },
             panic: job.output.take_panic().or(fatal_panic),
             gap: self.gaps.find_recent().cloned(),
             left_running: pids.iter().map(|pid| self.processes[*pid].name()).collect(),

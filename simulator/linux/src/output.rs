@@ -64,11 +64,21 @@ impl Output {
     }
 
     pub(crate) fn tail(&self) -> String {
-        // Loggers colour their lines even if they go to a file.
-        let text = anstream::adapter::strip_str(&String::from_utf8_lossy(&self.latest)).to_string();
-        let start = text.ceil_char_boundary(text.len().saturating_sub(LAST_BYTES_MAX));
-        // Begin with a whole line, if there is one.
-        let line = text[start..].trim_end().find('\n').filter(|_| start > 0);
-        text[start + line.map_or(0, |end| end + 1)..].trim_end().to_owned()
+        take_tail(&String::from_utf8_lossy(&self.latest))
     }
+
+    /// The same after a panic. Go's stacks end in `main`, and would push out what has led to it.
+    pub(crate) fn tail_before_stacks(&self) -> String {
+        let text = String::from_utf8_lossy(&self.latest);
+        take_tail(panics::remove_stacks_of_go(&text))
+    }
+}
+
+fn take_tail(text: &str) -> String {
+    // Loggers colour their lines even if they go to a file.
+    let text = anstream::adapter::strip_str(text).to_string();
+    let start = text.ceil_char_boundary(text.len().saturating_sub(LAST_BYTES_MAX));
+    // Begin with a whole line, if there is one.
+    let line = text[start..].trim_end().find('\n').filter(|_| start > 0);
+    text[start + line.map_or(0, |end| end + 1)..].trim_end().to_owned()
 }

@@ -82,7 +82,14 @@ pub(crate) fn find_of_go(text: &str, end: &End) -> Option<Panic> {
     })?
 }
 
-/// The same for an exception of Python or C++, and for an assertion of C.
+/// Cuts `text` after the message of its last panic of Go, if it has one.
+pub(crate) fn remove_stacks_of_go(text: &str) -> &str {
+    let start = text.rfind("panic: ").max(text.rfind("fatal error: "));
+    let end = start.and_then(|start| Some(start + text[start..].find("\ngoroutine ")?));
+    &text[..end.unwrap_or(text.len())]
+}
+
+/// Finds an exception of Python or C++, or an assertion of C, if that has ended the process.
 pub(crate) fn find_fatal_exception(text: &str, end: &End) -> Option<Panic> {
     let lines: Vec<&str> = text.lines().collect();
     match end {

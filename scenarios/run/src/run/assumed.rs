@@ -92,7 +92,10 @@ impl<S: System> Run<'_, S> {
 }
 
 fn add_sentence(text: &mut String, sentence: &str) {
-    if !text.is_empty() {
+    if text.contains('\n') {
+        // Its last line may be one that a program has printed.
+        text.push('\n');
+    } else if !text.is_empty() {
         text.push_str(if text.ends_with('.') { " " } else { ". " });
     }
     text.push_str(sentence);

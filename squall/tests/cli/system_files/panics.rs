@@ -95,6 +95,8 @@ fn slowly_go_java_and_cpp_have_their_messages_and_places() {
         ("{here}/of-cpp", ["panic/std::out_of_range", "_M_range_check"]),
     ] {
         describe(&lab, command);
-        assert_ends(&lab.run_calm(), 101, &parts);
+        let run = lab.run_calm();
+        assert_ends(&run, 101, &parts);
+        assert!(!run.out.contains("main.main()"), "{run:?}");
     }
 }
