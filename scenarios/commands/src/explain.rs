@@ -151,7 +151,7 @@ fn explain_when(args: &ExplainArgs, chronicle: &Chronicle, global: &Global) -> D
     let signature = &chronicle.footer.verdict;
     let forks = forks::search_forks(&fork_source, signature, failed_at, effort, &interruption(), &bar);
     bar.0.iter().for_each(ProgressBar::finish_and_clear);
-    if forks.incomplete {
+    if forks.incomplete && signals::ended_early().is_none() {
         output::notice(
             global,
             &"the time was up before all futures had been followed: increase --time",

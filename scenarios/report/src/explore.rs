@@ -4,10 +4,9 @@ use crate::cut::UnfinishedRow;
 use crate::headline::{headline, headline_of};
 use crate::unchecked::Unchecked;
 use serde::Serialize;
+use squall_base::TOOL;
 use squall_base::seed::format_seed;
-use squall_base::shell::quote;
 use squall_base::text::{counted, grouped, span};
-use squall_base::{TOOL, program};
 use squall_engine::judge::{Doubt, Evidence, Judgement, Policy, judge};
 use squall_engine::verdict::Failure;
 use squall_search::explore::{EndedExploration, Exploration, Strategy};
@@ -77,7 +76,7 @@ pub struct ExploreFailure {
 
 /// Returns the command line that applies `verb` to a capsule.
 pub fn format_command(verb: &str, capsule: &Path) -> String {
-    format!("{} {verb} {}", program::name(), quote(&capsule.to_string_lossy()))
+    squall_search::subject::format_command(verb, &capsule.to_string_lossy())
 }
 
 impl ExploreResult {

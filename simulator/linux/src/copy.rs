@@ -3,8 +3,8 @@
 //! Much of a kernel's state is shared: descriptors by processes, pipes by their ends, connections by two machines. The
 //! [`Copier`] copies each such object once. Each type says in its own module how it is copied.
 //!
-//! The copy has the same [`Launcher`](crate::Launcher), and so the same shared memory. Only one of the two may therefore
-//! be used at a time, and that memory must be [restored](crate::Launcher::restore_memory) in between.
+//! The copy has the same [`Launcher`](crate::Launcher), and so the same shared memory. Only one of the two may
+//! therefore be used at a time, and that memory must be [restored](crate::Launcher::restore_memory) in between.
 
 use crate::fd::{Changes, OpenFile, OpenFiles};
 use crate::fs::address_space::list_mappings;

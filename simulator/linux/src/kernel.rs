@@ -51,8 +51,8 @@ pub struct Identity {
 /// How a kernel simulates, where there is a choice.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rules {
-    /// The nanoseconds that a sleep lasts at least. Go's runtime sleeps for microseconds all the time, and each of those
-    /// sleeps would be an event.
+    /// The nanoseconds that a sleep lasts at least. Go's runtime sleeps for microseconds all the time, and each of
+    /// those sleeps would be an event.
     pub timer_slack: u64,
     /// As in release 99978be: printing counts like any other call, and only panics of Rust and Go are known.
     pub is_second_edition: bool,

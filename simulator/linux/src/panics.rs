@@ -22,8 +22,8 @@ const BROKEN_CONNECTIONS: [&str; 4] = [
     "ConnectionResetError",
     "asyncio.exceptions.IncompleteReadError",
 ];
-/// How many lines may follow what has ended a process.
-const LINES_AFTER_MAX: usize = 3;
+/// How many of the last lines are searched for what has aborted a process.
+const LAST_LINES: usize = 5;
 
 /// A panic or an uncaught exception of any thread. The program may have survived it, as one with Tokio does.
 #[derive(Clone, Debug)]
@@ -32,6 +32,8 @@ pub struct Panic {
     pub message: String,
     /// The file and the line. C++ prints neither for an exception, so that has its type.
     pub place: String,
+    /// Whether a program that catches it, logs it and exits would look the same.
+    pub may_be_caught: bool,
 }
 
 impl Panic {
@@ -42,6 +44,7 @@ impl Panic {
         Self {
             message,
             place: place.to_owned(),
+            may_be_caught: false,
         }
     }
 }
@@ -96,10 +99,16 @@ pub(crate) fn find_fatal_exception(text: &str, end: &End) -> Option<Panic> {
         End::Exited(1) => {
             let start = lines.iter().rposition(|line| *line == TRACEBACK)?;
             let (panic, length) = read_traceback(&lines[start..])?;
-            (lines.len() - start - length <= LINES_AFTER_MAX).then_some(panic)
+            // A traceback begins at the frame that has caught it.
+            let is_from_the_top =
+                [", in <module>", ", in _run_module_as_main"].map(|end| lines[start + 1].ends_with(end));
+            (start + length == lines.len() && is_from_the_top.contains(&true)).then_some(Panic {
+                may_be_caught: true,
+                ..panic
+            })
         }
         End::Killed(libc::SIGABRT) => {
-            let mut starts = (0..lines.len()).rev().take(LINES_AFTER_MAX + 2);
+            let mut starts = (0..lines.len()).rev().take(LAST_LINES);
             starts.find_map(|start| read_of_cpp(&lines[start..]).or_else(|| read_assertion(lines[start])))
         }
         _ => None,

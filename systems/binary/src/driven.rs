@@ -147,11 +147,10 @@ impl Driven {
             self.late_exits = 0;
             machine.setup.record().has_served = true;
         } else {
-            let what = format!(
-                "error {}: {}",
-                body["code"],
-                body["text"].as_str().unwrap_or("no `text`")
-            );
+            let what = match body["text"].as_str() {
+                Some(text) => format!("error {}: {text}", body["code"]),
+                None => format!("error {}", body["code"]),
+            };
             self.note_error(machine, &what, "");
             port.log(LogLevel::Info, NAME, &self.last_error);
         }

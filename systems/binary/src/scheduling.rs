@@ -28,8 +28,8 @@ pub(crate) fn draw_starvation(longest: u64, port: &mut dyn Port) -> Option<Delay
 
 /// The packets that have piled up while a node was paused.
 ///
-/// The simulator delivers them in the order of their arrival. A real process finds all its connections readable at once,
-/// and its threads get to them in any order. So each connection is late by a time of its own.
+/// The simulator delivers them in the order of their arrival. A real process finds all its connections readable at
+/// once, and its threads get to them in any order. So each connection is late by a time of its own.
 #[derive(Default)]
 pub(crate) struct Backlog {
     /// When the node was to run next.

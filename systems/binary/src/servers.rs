@@ -139,7 +139,8 @@ impl Servers {
         slot.last_end = Some((how.clone(), ended.last_words.clone()));
         // A supervisor excuses an exit, but no panic and no signal.
         let is_fatal = matches!(ended.end, End::Killed(_));
-        let is_excused = slot.process.is_supervised && !is_fatal && ended.panic.is_none();
+        let is_excused =
+            slot.process.is_supervised && !is_fatal && ended.panic.as_ref().is_none_or(|it| it.may_be_caught);
         let mut record = self.machine.setup.record();
         if follows_disk_error || is_excused {
             let pause = RESTART_AFTER.0 << slot.exits.min(DOUBLINGS_MAX);

@@ -3,8 +3,8 @@
 //! How long that takes depends on the servers and the seed, but a scenario's faults have fixed times. So it happens in
 //! a small world of its own, with a steady network and no fault. The machines then move to the simulator as they are,
 //! and their clocks stay ahead of the run's by the time that has passed. One number decides all of it, `system.boot`.
-//! So shrinking a run does not disturb its start, and many runs can [share](crate::boots) one. Whatever else it reads of
-//! the scenario must be in [`Key`](crate::boots::Key).
+//! So shrinking a run does not disturb its start, and many runs can [share](crate::boots) one. Whatever else it reads
+//! of the scenario must be in [`Key`](crate::boots::Key).
 
 use crate::boots::Booted;
 use crate::client_machine::ClientMachine;

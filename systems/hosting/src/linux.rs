@@ -67,7 +67,7 @@ pub fn describe_refusal(name: &str, call: &str, advice: &str) -> Failure {
 }
 
 /// Returns the failure of a panic, with the lines that name the gaps which its node has met.
-pub fn describe_panic(Panic { message, place }: &Panic, gaps: &[String]) -> Failure {
+pub fn describe_panic(Panic { message, place, .. }: &Panic, gaps: &[String]) -> Failure {
     let message = format!("the code under test panicked at {place}: {message}");
     Failure {
         details: gaps.join("\n"),

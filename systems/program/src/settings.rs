@@ -370,7 +370,8 @@ pub(crate) fn bind(scenario: &mut Scenario, origin: Origin) -> Result<Option<Str
         set_word(scenario, &SERVICES, "far");
     }
     if origin == Origin::Scenario && read_number(scenario, &MACHINE_EDITION) == 0 {
-        scenario.set(&MACHINE_EDITION, machine::EDITION.default());
+        // The third edition changes nothing for a program.
+        scenario.set(&MACHINE_EDITION, SettingValue::Number(2));
     }
     if binding::find_given(NATIVE.name).is_some() {
         scenario.set(&NATIVE, SettingValue::Flag(true));

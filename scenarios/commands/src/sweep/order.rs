@@ -1,7 +1,7 @@
 //! The order of the built-in scenarios in a sweep of a slow system.
 //!
-//! A state machine gets through all of them in a second. Real servers may have time for a few, so those must be the ones
-//! that find most, and must differ from each other.
+//! A state machine gets through all of them in a second. Real servers may have time for a few, so those must be the
+//! ones that find most, and must differ from each other.
 
 use checker::sort;
 use squall_engine::run::find_sandbox;

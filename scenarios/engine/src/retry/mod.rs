@@ -10,6 +10,7 @@ mod attempt;
 
 pub use attempt::{Attempt, EndedAttempt};
 
+use crate::account::NOT_EXERCISED;
 use crate::capsule::{Capsule, Expectation, is_same_digest, is_same_failure};
 use crate::shrink::list_nearby;
 use crate::system::PlantedBug;
@@ -284,7 +285,19 @@ impl Search<'_> {
             }
         }
         if let Some((attempt, capsule)) = finding.attempt_capsule().zip(finding.capsule.as_ref()) {
-            self.try_own(&attempt)?;
+            if let Err(outcome) = self.try_own(&attempt) {
+                // A panic may have been shrunk to no operation at all. Once it is mended, its capsule checks nothing.
+                let Some(seed) = finding
+                    .attempt_seed(finding.seed)
+                    .filter(|_| has_checked_nothing(&outcome))
+                else {
+                    return Err(outcome);
+                };
+                self.tried.has_original_seed = true;
+                self.try_own(&seed)?;
+                self.confirm(seed)?;
+                return self.try_more_seeds();
+            }
             let is_as_recorded = self.tried.is_capsule_unchanged == Some(true);
             // A capsule without a signature is of a run that never failed, so there is nothing to look for.
             if is_as_recorded && capsule.outcome.verdict == Expectation::Pass || finding.signature.is_empty() {
@@ -396,6 +409,14 @@ impl Search<'_> {
         }
         Ok(ended.failure)
     }
+}
+
+fn has_checked_nothing(outcome: &Outcome) -> bool {
+    let Outcome::FailsOtherwise(Hit { failure, .. }) = outcome else {
+        return false;
+    };
+    let is_idle = failure.property == NOT_EXERCISED || failure.signature.ends_with("/undecided");
+    failure.kind == FailureKind::Inconclusive && is_idle
 }
 
 /// Returns whether a failure that the search has come upon is a bug to report.

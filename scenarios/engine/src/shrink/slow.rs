@@ -1,8 +1,8 @@
 //! The first edits of a run of real servers, of which a shrinker can afford only a few dozen.
 //!
-//! Removing operations by halves would take most of those, and each removal moves the later ones away from their faults:
-//! a task has only its pause after the previous one. So these edits begin with the operations that the failure names,
-//! and a [`Timetable`] lets each that is kept begin when it did.
+//! Removing operations by halves would take most of those, and each removal moves the later ones away from their
+//! faults: a task has only its pause after the previous one. So these edits begin with the operations that the failure
+//! names, and a [`Timetable`] lets each that is kept begin when it did.
 
 use super::change::{Edit, changed, with_decisions};
 use crate::capsule::{Capsule, ends_a_fault};

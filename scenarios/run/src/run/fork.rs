@@ -3,8 +3,8 @@
 //! Each future clones the world and the checkers, reseeds the randomness (`World::reseed`) and keeps the fault plan.
 //! The fraction of futures that fail shows how far the failure was already determined at that point.
 //!
-//! Real servers can be copied only as they are before a run's first event. So each of their futures repeats the run from
-//! there, and then goes its own way.
+//! Real servers can be copied only as they are before a run's first event. So each of their futures repeats the run
+//! from there, and then goes its own way.
 
 use super::judgement::Judgement;
 use super::registry::{find_sandbox, runner};

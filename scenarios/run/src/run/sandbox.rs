@@ -82,13 +82,9 @@ pub fn has_copied() -> bool {
     HAS_COPIED.get()
 }
 
-/// Has all further runs of this process start [from nothing](from_nothing), and says so.
+/// Has all further runs of this process start [from nothing](from_nothing).
 pub fn distrust_copies() {
     ARE_COPIES_WRONG.store(true, Relaxed);
-    crate::binding::warn_once(
-        "a run from a copy of the booted cluster differed from its run from nothing. That is Squall's fault, and no \
-         finding. From now on each run boots by itself",
-    );
 }
 
 /// Has `sandbox` call `runner`, which it may do on another thread or in another process.

@@ -96,8 +96,8 @@ impl Setting {
     .fixed()
     .added_later();
 
-    /// `system.boot`, for a system whose runs can share the boot of their cluster. With it, the [choices](Self::CHOICES)
-    /// and all that is [drawn at the boot](Self::drawn_at_boot) follow from that number.
+    /// `system.boot`, for a system whose runs can share the boot of their cluster. With it, the
+    /// [choices](Self::CHOICES) and all that is [drawn at the boot](Self::drawn_at_boot) follow from that number.
     #[doc(hidden)]
     pub const BOOT: Self = Self::of(
         "boot",

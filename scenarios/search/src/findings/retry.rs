@@ -342,8 +342,11 @@ fn list_notes(stored: &StoredFinding, loaded: &Loaded, now: Option<FailureStatus
         )];
     }
     let note = match now {
+        // A scenario has the text of its system file, but a retry runs the file as it is now.
         Some(FailureStatus::Fails | FailureStatus::Otherwise)
-            if loaded.has_scenario_changed && stored.record.kind != Some(FailureKind::Inconclusive) =>
+            if loaded.has_scenario_changed
+                && stored.record.kind != Some(FailureKind::Inconclusive)
+                && squall_engine::system::binding::find_system_file().is_none() =>
         {
             format!(
                 "{} has changed or is gone, and this was retried as it was found. If the scenario was at fault, delete {}",

@@ -13,6 +13,9 @@ use squall_engine::tally::Tally;
 use squall_engine::verdict::{Failure, RECOVERS};
 use squall_engine::watchdog;
 
+const WRONG_COPY: &str = "a run from a copy of the booted cluster differed from its run from nothing. That is Squall's \
+                          fault, and no finding. From now on each run boots by itself";
+
 /// What each job number of a sweep stands for.
 pub(super) struct Jobs {
     scenarios: Vec<Scenario>,
@@ -112,6 +115,7 @@ impl Jobs {
                 && sandbox::from_nothing(run_again).digest == again.digest
             {
                 sandbox::distrust_copies();
+                squall_engine::system::binding::warn_once(WRONG_COPY);
                 report = again;
             } else {
                 difference = divergence::compare_reports(scenario, self.bug, &report, &again);

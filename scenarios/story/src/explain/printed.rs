@@ -51,8 +51,10 @@ pub(crate) fn list(past: Past<'_>, is_of_servers: bool) -> Vec<Printed> {
         let Some(lane) = timeline.lane_of(past.event(row)) else {
             continue;
         };
-        for record in past.event(row).log_records() {
-            if !is_of_servers && record.target != PRINTED {
+        let mut records = past.event(row).log_records().into_iter().peekable();
+        while let Some(record) = records.next() {
+            let next_text = records.peek().map_or("", |next| &next.text);
+            if !is_of_servers && record.target != PRINTED || is_frame(&record.text, next_text) {
                 continue;
             }
             let next = (kinds.len(), row < start_up_ends);
@@ -77,6 +79,12 @@ pub(crate) fn list(past: Past<'_>, is_of_servers: bool) -> Vec<Printed> {
         line.count = counts.get(&(line.lane, line.kind)).copied().unwrap_or(0);
     }
     lines
+}
+
+/// Returns whether a line belongs to a stack of Go or Java. Those would push out the lines that say what has happened.
+fn is_frame(line: &str, next: &str) -> bool {
+    let is_place_in_go = |line: &str| line.starts_with('\t') && line.contains(".go:");
+    line.starts_with("goroutine ") || line.starts_with("\tat ") || is_place_in_go(line) || is_place_in_go(next)
 }
 
 impl Printed {

@@ -1,7 +1,7 @@
 //! The story of real servers: their operations, faults and roles, and their own rare lines between those.
 //!
-//! Their messages are bytes, so a chain of steps would say nothing. Instead, whatever can be told gets a rank by what it
-//! is and by how far it lies from the failure, and the story has the best that fit.
+//! Their messages are bytes, so a chain of steps would say nothing. Instead, whatever can be told gets a rank by what
+//! it is and by how far it lies from the failure, and the story has the best that fit.
 
 use super::length::{Story, count_lines};
 use super::past::Past;
@@ -30,6 +30,8 @@ const ROUTINE: u32 = 200;
 const FEW: usize = 6;
 /// How many of each node's last lines are shown.
 const LAST_LINES: usize = 3;
+/// For so many nanoseconds before a crash, a node's lines say what it was doing then.
+const BEFORE_CRASH: u64 = 50_000_000;
 /// The kinds of events that rank with faults.
 const TROUBLES: [&str; 10] = [
     "sync-failed",
@@ -198,7 +200,16 @@ impl Teller<'_> {
             facts.push(deed(row, words));
         }
         self.add_by_distance(ROLE, 2, roles);
-        self.add_by_distance(FAULT, 3, troubles);
+        // A node's first failed sync may have lost data that it misses only much later.
+        let mut hit = Vec::new();
+        let (first, later) = troubles.into_iter().partition(|fact: &Fact| {
+            let event = past.event(fact.row);
+            let is_first = event.kind == "sync-failed" && !hit.contains(&event.place());
+            hit.extend(is_first.then(|| event.place()));
+            is_first
+        });
+        self.add_by_distance(WITNESS, 0, first);
+        self.add_by_distance(FAULT, 3, later);
         // A thread that starves for long is a fault like a pause.
         let is_long = |fact: &Fact| past.event(fact.row).fields.number("nanoseconds") > Some(50_000_000);
         let (long, short): (Vec<_>, Vec<_>) = delays.into_iter().partition(is_long);
@@ -233,6 +244,26 @@ impl Teller<'_> {
             ranks.insert(place, first + *nearer + 4 * line.count.ilog2() + 20 * *alike);
             *nearer += u32::from(*alike == 0);
             *alike += 1;
+        }
+        // What a node was doing when it crashed is told with the crash, however often it does that.
+        for crash in self
+            .facts
+            .iter()
+            .filter(|fact| self.past.event(fact.row).kind == "crash")
+        {
+            let event = self.past.event(crash.row);
+            let lane = self.past.scene.timeline.lane_of(event);
+            let before = printed
+                .iter()
+                .enumerate()
+                .rev()
+                .filter(|(_, line)| line.row <= crash.row);
+            let recent = before.take_while(|(_, line)| self.past.event(line.row).t + BEFORE_CRASH >= event.t);
+            let own = recent.filter(|(_, line)| Some(line.lane) == lane && !line.is_routine);
+            for (place, _) in own.take(LAST_LINES) {
+                let rank = ranks.entry(place).or_insert(u32::MAX);
+                *rank = (*rank).min(crash.rank + 4);
+            }
         }
         for (place, rank) in ranks {
             let line = &printed[place];
@@ -415,6 +446,12 @@ fn list_last_lines(past: Past<'_>, printed: &[Printed]) -> Vec<Sentence> {
             if last.len() < LAST_LINES && last.iter().all(|later| later.kind != line.kind) {
                 last.push(line);
             }
+        }
+        if last.is_empty() {
+            sentences.push(Sentence {
+                place: past.name(lane).to_owned(),
+                ..place_at(past, past.focus, "has no line in this trace".to_owned())
+            });
         }
         let lines = last.iter().rev();
         sentences.extend(lines.map(|line| place_at(past, line.row, line.describe_with_count())));

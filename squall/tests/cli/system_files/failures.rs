@@ -4,7 +4,7 @@ use super::{CLIENT, Lab, SERVER, assert_ends};
 use crate::run_printed;
 use std::fs;
 
-pub(super) const FAILURE: &str = "out/failures/g-set--lost";
+const FAILURE: &str = "out/failures/g-set--lost";
 
 /// Returns a lab in which a sweep has found that the store loses what it has not synced.
 pub(super) fn lose_a_write(options: &str) -> Lab {
@@ -39,7 +39,11 @@ fn a_lost_write_is_shrunk_and_replayed_only_with_the_file() {
 
     // The capsule still has the old command. The one that runs is that of the file.
     lab.describe(&format!("{CLIENT}{SERVER}"));
-    assert_ends(&lab.squall(&replay), 97, &["system.toml has changed", "GONE"]);
+    assert_ends(
+        &lab.squall(&replay),
+        97,
+        &["system.toml has changed", "GONE", "sweep --failed --out"],
+    );
 }
 
 #[test]

@@ -69,15 +69,25 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
     for code in ["threading.Thread(target=put).start()", "asyncio.run(start())"] {
         assert_ends(&run(code), 101, &["panic/app.py:2", "KeyError: 'k'"]);
     }
-    for code in ["log()", "threading.Thread(target=hang_up).start()"] {
+    for code in [
+        "log()",
+        "log(); exit(1)",
+        "threading.Thread(target=hang_up).start()",
+        "put()",
+    ] {
         assert_ends(&run(code), 0, &["PASS"]);
     }
-    describe(&lab, "/usr/bin/python3 {here}/app.py put()");
+    // Without a supervisor, the last of them fails.
     lab.write(
         "system.toml",
         &lab.read("system.toml").replace("supervised = true\n", ""),
     );
     assert_ends(&lab.run_calm(), 101, &["panic/app.py:2", "KeyError: 'k'"]);
+    lab.write(
+        "system.toml",
+        &lab.read("system.toml").replace("put()", "log(); exit(1)"),
+    );
+    assert_ends(&lab.run_calm(), 100, &["keeps-running/stops"]);
 }
 
 #[test]

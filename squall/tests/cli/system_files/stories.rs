@@ -1,6 +1,5 @@
 //! What a failure of real servers is shrunk to and told as, and what their lines do to a run.
 
-use super::failures::{FAILURE, lose_a_write};
 use super::processes::{TEST, script};
 use super::{CLIENT, Lab, SERVER, assert_ends};
 use crate::running::Running;
@@ -11,8 +10,8 @@ const HANGS: &str = "[ ! -e started ] || exec sleep 999; touch started; sync; ex
 
 #[test]
 fn a_few_attempts_leave_the_lost_write_alone_and_its_story_leads_with_it() {
-    let lab = lose_a_write("--shrink off");
-    let shrunk = lab.squall(&format!("shrink {FAILURE} --attempts 8 -j1 -o small.json"));
+    let lab = Lab::new(&format!("{CLIENT}{}", SERVER.replace("sync", "nosync")));
+    let shrunk = lab.squall("shrink crashes --seed 0 --set workload.operations=30 --attempts 8 -j1 -o small.json");
     assert_eq!(shrunk.code, Some(0), "{shrunk:?}");
     let capsule: serde_json::Value = serde_json::from_str(&lab.read("small.json")).unwrap();
     assert!(capsule.to_string().matches("\"element\"").count() <= 3, "{capsule}");
@@ -45,6 +44,26 @@ fn a_story_has_the_rare_warning_and_the_last_lines_and_not_those_of_the_start() 
 }
 
 #[test]
+fn a_story_has_what_a_node_did_at_its_crash_and_no_stack() {
+    let stack = r"printf 'panic: lost\n\ngoroutine 1 [running]:\nmain.load()\n\t/src/app/load.go:7 +0x1\n'";
+    let lines = format!(
+        "[ ! -e started ] || {{ {stack}; exit 2; }}; touch started; sync; sleep 1; \
+         for n in $(seq 99999); do echo compacts $n; echo WARN $(echo $n | tr 0-9 g-p); sleep 0.04; done"
+    );
+    let lab = Lab::new(&format!("{}{TEST}", script(&lines)));
+    let fault = "[[fault]]\nkind = 'crash'\ntarget = 'any'\nat = '3s'\nfor = '1s'\n";
+    lab.write(
+        "crash.toml",
+        &format!("schema = 'squall-scenario/1'\nname = 'crash'\n{fault}"),
+    );
+    let run = lab.squall("run crash.toml --seed 0 --trace trace.jsonl");
+    assert_ends(&run, 101, &["panic/app/load.go:7"]);
+    let story = lab.call("explain trace.jsonl --lines 12").out;
+    let (steps, _) = story.split_once("The last lines").unwrap();
+    assert!(steps.contains("compacts") && !story.contains("main.load"), "{story}");
+}
+
+#[test]
 fn printing_more_changes_nothing_but_the_log() {
     let lab = Lab::new("");
     let run = |count: u32| {
@@ -59,15 +78,26 @@ fn printing_more_changes_nothing_but_the_log() {
 }
 
 #[test]
-fn a_replay_that_has_become_another_run_offers_the_retry() {
-    let lab = lose_a_write("--shrink off");
-    lab.describe(&format!("{CLIENT}{SERVER}"));
-    let replayed = lab.squall(&format!("replay {FAILURE}"));
-    assert_ends(
-        &replayed,
-        97,
-        &["does not show that the failure is gone", "sweep --failed --out"],
-    );
+fn a_mended_failure_whose_capsule_has_no_operation_is_closed() {
+    let describe = |rest: &str| {
+        let start = script(&format!(
+            "{rest} touch started; sync; exec \"{{here}}/store\" serve sync"
+        ));
+        let short = "[workload]\noperations = 2\n[time]\nchaos = '5s'\n";
+        format!("{CLIENT}{}{short}", start.replace("ready = ''\n", ""))
+    };
+    let lab = Lab::new(&describe("[ ! -e started ] || exit 1;"));
+    assert_ends(&lab.squall("sweep crashes -j1"), 100, &["→ 0 operations"]);
+    lab.describe(&describe(""));
+    assert_ends(&lab.squall("sweep --failed"), 0, &["the original seed"]);
+}
+
+#[test]
+fn explore_prints_commands_with_the_file() {
+    let lab = Lab::new(&format!("{CLIENT}{}", SERVER.replace("sync", "nosync")));
+    let found = lab.squall("explore crashes --set workload.operations=10 -j1");
+    let show = found.out.lines().find(|line| line.contains("show:"));
+    assert!(show.unwrap().ends_with("--system system.toml"), "{found:?}");
 }
 
 #[test]
@@ -92,15 +122,10 @@ fn a_sweep_begins_with_each_kind_of_fault() {
     let lab = Lab::new(&format!(
         "{CLIENT}{SERVER}[cluster]\nnodes = 3\n[workload]\noperations = 1\n"
     ));
-    let swept = lab
-        .squall_unsaved("sweep --runs 10 --verify-determinism off --format json")
-        .json();
-    let ran = swept["scenarios"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .filter(|it| it["runs"] == 1);
-    let ran: Vec<&str> = ran.map(|scenario| scenario["name"].as_str().unwrap()).collect();
+    let swept = lab.squall_unsaved("sweep --seeds 0..1 --verify-determinism off --set time.chaos=2s --format json");
+    let swept = swept.json();
+    let first = swept["scenarios"].as_array().unwrap().iter().take(10);
+    let ran: Vec<&str> = first.map(|scenario| scenario["name"].as_str().unwrap()).collect();
     for name in ["crashes", "power-loss", "partitions", "pauses"] {
         assert!(ran.contains(&name), "{ran:?}");
     }

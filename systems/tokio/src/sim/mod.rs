@@ -20,6 +20,7 @@ mod binary;
 mod calls;
 mod client;
 mod error;
+mod labels;
 mod message;
 mod node;
 mod os;

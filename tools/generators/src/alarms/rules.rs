@@ -182,6 +182,8 @@ const RULES: &[(&str, u64, Value)] = &[
     ("operator.N.campaign", 0, Value::Node),
 
     ("recovery.lasting", 40, OfSchema),
+    // A firm deadline may be too short for a correct system, as its documentation says.
+    ("recovery.firm", 0, OneOf(&["[\"time.settle\"]"])),
     ("recovery.elect", 8, BOUND),
     ("recovery.converge", 8, BOUND),
     ("recovery.serve", 8, BOUND),

@@ -12,9 +12,6 @@ mod output;
 mod report;
 mod test_process;
 
-#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
-pub(crate) use output::label_line;
-
 use simulator::pulse::Pulse;
 use squall_engine::clock::{ThreadHandle, ThreadStopwatch, add_delegated_time};
 use squall_engine::panics::FirstPanic;

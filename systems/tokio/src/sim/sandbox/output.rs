@@ -6,6 +6,7 @@
 //! A sweep or a shrinker makes thousands of runs, so the parent shows only the first lines. It shows them on standard
 //! error, since standard output may be JSON.
 
+use crate::sim::labels;
 use crate::sim::lock;
 use squall_base::counts::grouped;
 use std::fs::File;
@@ -28,10 +29,6 @@ const EVENT_EDGE_BYTES: u64 = 2 << 10;
 /// stop altogether, because the last events are those that explain a failure.
 const TRACE_BYTES_MAX: u64 = 16 << 20;
 const LATE_EDGE_BYTES: u64 = 128;
-
-/// It stands on both sides of the node and the time with which a line begins. The user is shown those, but a trace has
-/// them already. No text has this character.
-const LABEL_MARK: char = '\x1f';
 
 /// Set in a child.
 static OF_CHILD: Mutex<Option<ChildOutput>> = Mutex::new(None);
@@ -91,6 +88,7 @@ impl Output {
             event_start: 0,
             traced_bytes: 0,
         });
+        labels::begin_marking();
         simulator::logs::read_output_with(read_new);
         Ok(())
     }
@@ -106,7 +104,7 @@ impl Output {
             return String::new();
         }
         // Loggers colour their lines even if they go to a file.
-        anstream::adapter::strip_str(&remove_labels(&String::from_utf8_lossy(&bytes))).to_string()
+        anstream::adapter::strip_str(&labels::remove(&String::from_utf8_lossy(&bytes))).to_string()
     }
 
     /// Frees the memory of a range, which then reads as zeros.
@@ -146,7 +144,7 @@ impl Output {
     fn show_lines(&self, range: Range<u64>, shown: &mut usize) -> io::Result<()> {
         (&self.file).seek(io::SeekFrom::Start(range.start))?;
         for line in BufReader::new((&self.file).take(range.end - range.start)).split(b'\n') {
-            if !self.show_line(&show_labels(&String::from_utf8_lossy(&line?)), shown)? {
+            if !self.show_line(&labels::show(&String::from_utf8_lossy(&line?)), shown)? {
                 break;
             }
         }
@@ -172,25 +170,6 @@ impl Output {
         }
         Ok(true)
     }
-}
-
-/// Returns what is to be printed before a line of a node's own process, to say where and when that was printed.
-#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
-pub(crate) fn label_line(label: &str) -> String {
-    if lock(&OF_CHILD).is_some() {
-        format!("{LABEL_MARK}{label}{LABEL_MARK}")
-    } else {
-        format!("{label} ")
-    }
-}
-
-fn remove_labels(text: &str) -> String {
-    let remove = |line: &'_ str| line.rsplit(LABEL_MARK).next().unwrap_or_default().to_owned();
-    text.split_inclusive('\n').map(remove).collect()
-}
-
-fn show_labels(line: &str) -> String {
-    line.trim_start_matches(LABEL_MARK).replace(LABEL_MARK, " ")
 }
 
 fn create_file() -> io::Result<File> {

@@ -2,11 +2,11 @@
 
 use super::tasks;
 use crate::machine::packet::Packet;
+use crate::sim::labels;
 use crate::sim::message::{Command, Message, Order};
 use crate::sim::node::host::Report;
 use crate::sim::node::run::Run;
 use crate::sim::node::{Ctx, Reported};
-use crate::sim::sandbox::label_line;
 use serde_json::{Value, json};
 use simulator::delays::Delay;
 use simulator::{Endpoint, Stream};
@@ -62,7 +62,7 @@ impl World for NodeWorld<'_, '_> {
     /// Passes the bytes on to the run's own output, from where they get into its trace.
     fn print(&mut self, bytes: &[u8]) {
         let time = simulator::Duration(self.ctx.now().0);
-        let label = label_line(&format!("{} t={time}", self.run.network.name_of(self.ctx.id())));
+        let label = labels::write(&format!("{} t={time}", self.run.network.name_of(self.ctx.id())));
         let mut labelled = Vec::new();
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
             if !std::mem::replace(self.is_mid_line, !part.ends_with(b"\n")) {
