@@ -26,7 +26,7 @@ CLIENTS = 3
 KEYS = 3
 CHEAPEST = ["--set", "system.cores=1", "--set", "system.timer_slack=2ms"]
 # Each seed below 8 has a boot of its own. Those from 128 on share one in groups of 32.
-FROM_NOTHING = range(0, 4)
+FROM_NOTHING = range(4)
 FROM_COPIES = range(128, 144)
 
 
@@ -121,7 +121,9 @@ def measure_simulated(squall: str, path: Path, seeds: range, options: list[str])
     """Returns the CPU-seconds of one run, with its share of Squall's start and of the trial boot."""
     sweep = ["sweep", "calm", "--seeds", f"{seeds.start}..{seeds.stop}", "--jobs", "1", "--verify-determinism", "off"]
     with tempfile.TemporaryDirectory() as out:
-        process = subprocess.Popen([squall, *sweep, "--system", path, "--out", out, *options], stdout=subprocess.DEVNULL)
+        process = subprocess.Popen(
+            [squall, *sweep, "--system", path, "--out", out, *options], stdout=subprocess.DEVNULL
+        )
         _, status, usage = os.wait4(process.pid, 0)
     if status != 0:
         sys.exit("the simulated runs have not passed")

@@ -288,3 +288,15 @@ fn a_shrunk_capsule_keeps_the_settings_that_its_failure_does_not_need() {
     assert!(shrunk.after.events < shrunk.before.events);
     check_settings(&given.scenario, &shrunk.capsule.scenario);
 }
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the meter is for threads")]
+fn the_time_that_another_thread_has_used_before_is_not_busy_time() {
+    use squall_base::clock::{BusyMeter, ThreadHandle};
+    let mut meter = BusyMeter::default();
+    std::thread::scope(|scope| scope.spawn(|| meter.sample(&ThreadHandle::current())).join().unwrap());
+    let worker = ThreadHandle::current();
+    while worker.cpu().is_some_and(|cpu| cpu.as_millis() < 30) {}
+    meter.change_thread();
+    assert!(meter.sample(&worker).is_zero());
+}

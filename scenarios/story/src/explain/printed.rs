@@ -1,7 +1,8 @@
 //! The lines that programs have printed, sorted into kinds, so that a story can show the few that are unusual.
 //!
 //! Nothing here knows a server. A line is of the same *kind* as another if only their numbers and names differ. It is
-//! *routine* if one of its kind was printed before the first fault and the first operation, as start-up logs are.
+//! *routine* if one of its kind was printed during the start-up. For a Tokio service, that ends with the first fault or
+//! operation.
 
 use super::past::Past;
 use crate::lookup::LookupMap;
@@ -42,7 +43,9 @@ pub(crate) fn list(past: Past<'_>, is_of_servers: bool) -> Vec<Printed> {
     let timeline = past.scene.timeline;
     let first_fault = faults::list_bands(timeline).first().map(|band| band.row);
     let first_call = past.scene.operations.list.first().map(|operation| operation.call);
-    let start_up_ends = first_fault.into_iter().chain(first_call).min().unwrap_or(0);
+    // The servers of a system file start before the trace does, so their host says it by the level.
+    let start_up_ends = first_fault.into_iter().chain(first_call).min();
+    let start_up_ends = start_up_ends.filter(|_| !is_of_servers).unwrap_or(0);
     // For each pattern, the number of its kind, and whether that is routine.
     let mut kinds: LookupMap<String, (usize, bool)> = LookupMap::default();
     let mut counts: LookupMap<(usize, usize), usize> = LookupMap::default();
@@ -66,7 +69,6 @@ pub(crate) fn list(past: Past<'_>, is_of_servers: bool) -> Vec<Printed> {
                 lane,
                 kind,
                 is_warning: is_warning(&record.text),
-                // The servers of a system file start before the trace does, so their host says it by the level.
                 is_routine: is_of_start_up || record.level >= LogLevel::Debug,
                 count: 0,
                 is_first: *count == 1,

@@ -87,7 +87,11 @@ fn a_mended_failure_whose_capsule_has_no_operation_is_closed() {
         format!("{CLIENT}{}{short}", start.replace("ready = ''\n", ""))
     };
     let lab = Lab::new(&describe("[ ! -e started ] || exit 1;"));
-    assert_ends(&lab.squall("sweep crashes -j1"), 100, &["→ 0 operations"]);
+    assert_ends(
+        &lab.squall("sweep crashes -j1 --shrink first"),
+        100,
+        &["→ 0 operations"],
+    );
     lab.describe(&describe(""));
     assert_ends(&lab.squall("sweep --failed"), 0, &["the original seed"]);
 }
@@ -153,7 +157,21 @@ fn an_interrupted_run_keeps_its_trace() {
         "--trace",
         &trace,
     ];
-    let run = Running::start(&args).wait_for_work(300).stop(Signal::INT);
+    // Until the run ends, its trace is in a temporary file.
+    let has_ticked = |_| {
+        let files = std::fs::read_dir(&lab.0).unwrap().map(|entry| entry.unwrap().path());
+        let mut drafts = files.filter(|path| path.extension().is_some_and(|it| it == "tmp"));
+        drafts.any(|path| {
+            std::fs::read_to_string(path).is_ok_and(|text| text.lines().skip(1).any(|line| line.contains("tick")))
+        })
+    };
+    let run = Running::start(&args).wait_until(has_ticked).stop(Signal::INT);
     assert_eq!(run.code, Some(130), "{run:?}");
-    assert!(lab.read("trace.jsonl").contains("tick"));
+    assert!(
+        lab.read("trace.jsonl")
+            .lines()
+            .skip(1)
+            .any(|line| line.contains("tick"))
+    );
+    assert!(lab.squall("explain trace.jsonl").out.starts_with("INTERRUPTED "));
 }

@@ -27,6 +27,10 @@ enum Kind {
     RetriesWrites,
     /// `Cache`, with the wrong claim that it survives a restart.
     Forgetful,
+    /// `Forgetful`, with an election timeout that has no spread.
+    FixedTimeout,
+    /// One server that refuses all writes.
+    Locked,
 }
 
 const SLOW: Duration = Duration::from_millis(30_000);
@@ -78,13 +82,13 @@ impl Service for Kind {
     }
 
     fn is_single(&self) -> bool {
-        matches!(self, Self::Cache | Self::RetriesWrites | Self::Forgetful)
+        matches!(self, Self::Cache | Self::RetriesWrites | Self::Forgetful | Self::Locked)
     }
 
     fn shape(&self) -> SystemShape {
         let any = SystemShape::default();
         match self {
-            Self::Diskless | Self::Forgetful => any,
+            Self::Diskless | Self::Forgetful | Self::FixedTimeout | Self::Locked => any,
             Self::Cache | Self::RetriesWrites => any.volatile(),
             Self::OnThird => any.volatile().nodes(3..),
             Self::SlowGossip => any.without_clients(),
@@ -92,7 +96,11 @@ impl Service for Kind {
     }
 
     fn election_timeout(&self) -> Option<std::ops::RangeInclusive<Duration>> {
-        (*self == Self::OnThird).then(|| Duration::from_millis(600)..=Duration::from_millis(1_200))
+        match self {
+            Self::OnThird => Some(Duration::from_millis(600)..=Duration::from_millis(1_200)),
+            Self::FixedTimeout => Some(Duration::from_millis(1_500)..=Duration::from_millis(1_500)),
+            _ => None,
+        }
     }
 
     fn is_idempotent(&self, operation: &Operation) -> bool {
@@ -118,6 +126,7 @@ impl Service for Kind {
 
     async fn call(&self, server: &mut Self::Client, operation: Operation, _: Attempt) -> Result<Reply, Error> {
         let request = match &operation {
+            Operation::Write { .. } if *self == Self::Locked => return Ok(Reply::Refused),
             Operation::Write { key, value } => format!("{key}={value};\n"),
             Operation::Read { key } => format!("{key};\n"),
             _ => unreachable!(),
@@ -201,6 +210,31 @@ fn correct_systems_of_unusual_shape_pass_their_default_scenarios() {
 #[ignore = "takes minutes; `make shapes` runs it"]
 fn correct_systems_of_unusual_shape_pass_a_thousand_runs() {
     pass_default_runs(1_000);
+}
+
+fn describe_failure(kind: Kind, set: &[(&str, &str)]) -> String {
+    let report = guarded(&describe(kind, set, ""), 0, RunOptions::default());
+    report.failure.unwrap().message
+}
+
+#[test]
+fn a_timeout_without_spread_excuses_no_wrong_answer() {
+    // Each node has registers of its own.
+    let message = describe_failure(Kind::FixedTimeout, &[("cluster.nodes", "3"), ("workload.keys", "1")]);
+    assert!(
+        message.contains("no linearization") && !message.contains("assumes"),
+        "{message}"
+    );
+}
+
+#[test]
+fn a_stall_says_how_often_its_request_was_refused() {
+    let set = [
+        ("cluster.nodes", "1"),
+        ("time.chaos", "1s"),
+        ("recovery.firm", "[\"time.settle\"]"),
+    ];
+    assert_has(&describe_failure(Kind::Locked, &set), &["has been refused"]);
 }
 
 #[test]
