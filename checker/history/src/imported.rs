@@ -85,6 +85,21 @@ impl History {
         history
     }
 
+    /// Returns the history that the versions of its puts claim, if they have any.
+    #[cfg(feature = "formats")]
+    #[doc(hidden)]
+    pub fn with_versions_as_conditions(&self) -> Option<History> {
+        let mut history = History::new();
+        for operation in &self.import.evidence.versioned {
+            let op = operation.op.map(|atom| self.value(atom));
+            let id = history.invoke(operation.client, operation.call, op);
+            if let Some((returned, output)) = operation.returned.zip(operation.output) {
+                history.complete(id, returned, output.map(|atom| self.value(atom)));
+            }
+        }
+        (!history.is_empty()).then_some(history)
+    }
+
     /// Restores the reads of nil dropped from a Jepsen file, appending them as reads of null. Knossos lets nil match
     /// any value, but many tests use it to record an absent key.
     pub fn keep_nil_reads(&mut self) {

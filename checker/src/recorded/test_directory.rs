@@ -48,9 +48,16 @@ pub struct FoundHistory {
     pub levels: Vec<String>,
 }
 
-/// Looks for a test in `folder` and in its latest subdirectories. The latest test counts even if it has no files with a
-/// history, since a verdict on an older one would be taken for its own.
+/// Looks for a test in `folder` and in its latest subdirectories. Of several side by side, it returns the last.
 pub fn find_history(folder: &Path) -> Option<FoundHistory> {
+    find_histories(folder).pop()
+}
+
+/// Looks for tests in `folder` and its subdirectories. Of those that a link or their dates tell apart, only the latest
+/// counts. It does so even if it has no files with a history, since a verdict on an older one would be taken for its
+/// own.
+#[doc(hidden)]
+pub fn find_histories(folder: &Path) -> Vec<FoundHistory> {
     search(folder, 0)
 }
 
@@ -74,7 +81,7 @@ fn find(paths: &[PathBuf], name: &str) -> Vec<PathBuf> {
     paths.iter().filter(is_it).cloned().collect()
 }
 
-fn search(folder: &Path, depth: usize) -> Option<FoundHistory> {
+fn search(folder: &Path, depth: usize) -> Vec<FoundHistory> {
     let has_content = |path: &PathBuf| fs::metadata(path).is_ok_and(|file| file.len() > 0);
     let paths = list(folder);
     let folders: Vec<PathBuf> = paths.iter().filter(|path| path.is_dir()).cloned().collect();
@@ -100,7 +107,7 @@ fn search(folder: &Path, depth: usize) -> Option<FoundHistory> {
             Some("txn-list-append" | "txn-rw-register") => find_setting(folder, "consistency-models"),
             _ => Vec::new(),
         };
-        return Some(FoundHistory {
+        return vec![FoundHistory {
             files,
             others,
             levels,
@@ -108,16 +115,29 @@ fn search(folder: &Path, depth: usize) -> Option<FoundHistory> {
             recorded: field(&folder.join("results.edn"), "valid?"),
             empty,
             folder: folder.to_owned(),
-        });
+        }];
     }
     if depth == DEPTH_MAX {
-        return None;
+        return Vec::new();
     }
-    let latest = ["latest", "current"].iter().map(|name| folder.join(name));
-    let latest = latest.filter(|path| path.is_dir());
-    latest
-        .chain(folders.into_iter().rev())
-        .find_map(|path| search(&path, depth + 1))
+    let below = |path: &PathBuf| Some(search(path, depth + 1)).filter(|found| !found.is_empty());
+    if let Some(linked) = ["latest", "current"].iter().find_map(|name| below(&folder.join(name))) {
+        return linked;
+    }
+    // Jepsen names the folders in `independent` after their keys, which may be long numbers.
+    let is_dated = |path: &&PathBuf| name_of(folder) != Some("independent") && name_of(path).is_some_and(is_time);
+    let latest = folders.iter().filter(is_dated).rev().find_map(below);
+    let others = folders.iter().filter(|path| !is_dated(path)).filter_map(below);
+    others.chain(latest).flatten().collect()
+}
+
+/// Returns whether `name` starts with a date, as `20250131T120000` and `2025-01-31` do.
+fn is_time(name: &str) -> bool {
+    name.bytes()
+        .filter(|byte| *byte != b'-')
+        .take_while(u8::is_ascii_digit)
+        .count()
+        >= 8
 }
 
 fn name_of(path: &Path) -> Option<&str> {
@@ -126,7 +146,6 @@ fn name_of(path: &Path) -> Option<&str> {
 
 /// Extracts `NAME` from `store/NAME/TIME`, where `TIME` starts with the year.
 fn name_by_folder(folder: &Path) -> Option<String> {
-    let is_time = |name: &str| name.len() >= 8 && name.as_bytes()[..8].iter().all(u8::is_ascii_digit);
     let time = name_of(folder)?;
     if is_time(time) {
         name_of(folder.parent()?).map(str::to_owned)

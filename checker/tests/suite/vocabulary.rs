@@ -240,9 +240,19 @@ fn operations(calls: &[(&str, &str)]) -> String {
 
 #[test]
 fn the_operations_of_porcupine() {
-    let (put, get) = (r#"{"Op":1,"Key":"k","Value":"a"}"#, r#"{"Op":0,"Key":"k","Value":""}"#);
+    let (put, get) = (
+        r#"{"Op":"put","Key":"k","Value":"a"}"#,
+        r#"{"Op":"get","Key":"k","Value":""}"#,
+    );
     let one = |input: &str, output: &str| operations(&[(input, output)]);
+    let coded = |code: &str| one(&put.replace("\"put\"", code), "{}");
     require([
+        (
+            coded("1"),
+            r#"write "k" "a"; codes: 1 is write, as in Porcupine's own tests…"#,
+        ),
+        (coded("2"), r#"append "k" "a"; codes: 2 is append…"#),
+        (coded("0"), "refused: …the operation `0` is given a value…"),
         (one(get, r#"{"Value":"a"}"#), r#"read "k" -> "a""#),
         (one(get, r#""a""#), r#"read "k" -> "a""#),
         (one(get, r#"{"Result":"a"}"#), "refused: …`--ignore-field Result`…"),
@@ -266,7 +276,10 @@ fn the_operations_of_porcupine() {
             one(put, "{}").replace(":5,", ":9223372036854775807,"),
             r#"write "k" "a" (outcome unknown)"#,
         ),
-        (one(r#"{"Op":2,"Key":"k","Value":"b"}"#, "{}"), r#"append "k" "b""#),
+        (
+            one(r#"{"Op":"append","Key":"k","Value":"b"}"#, "{}"),
+            r#"append "k" "b""#,
+        ),
         // The register of Porcupine's README, and its events.
         (one(r#"{"Op":false,"Value":100}"#, "0"), "refused: …`Output` of a put…"),
         (

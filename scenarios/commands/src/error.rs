@@ -23,6 +23,9 @@ pub(crate) enum CliError {
     /// Any other usage error.
     #[error("{0}")]
     Usage(String),
+    /// Another error, with the options that `check` can try against it.
+    #[error("{0}")]
+    Advised(Box<CliError>, &'static [&'static str]),
     /// The queue database cannot be opened or does not hold a queue.
     #[cfg(feature = "queue")]
     #[error("{0}")]
@@ -59,10 +62,16 @@ pub(crate) enum CliError {
 }
 
 impl CliError {
+    /// Adds the options that the message names.
+    pub(crate) fn offering(self, options: &'static [&'static str]) -> Self {
+        Self::Advised(Box::new(self), options)
+    }
+
     /// Returns the process exit code for this error.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
             Self::Load(error) => error.exit_code(),
+            Self::Advised(error, _) => error.exit_code(),
             Self::UnknownSystem(_) | Self::Usage(_) | Self::Check(CheckError::Model(_)) => exit::USAGE,
             Self::Check(CheckError::Mismatch(_)) => exit::BAD_FILE,
             #[cfg(feature = "queue")]

@@ -263,7 +263,7 @@ fn an_aborted_read_is_told_with_who_wrote_it() {
     let found = check("aborted-transaction", &queue, &["--model", "transactions"]);
     let said = found.out.replace('\n', " ");
     assert!(
-        said.contains("client 1 wrote 9 to register \"x\" and was told that it failed"),
+        said.contains("read 9 at key \"x\", which was written only by a failed transaction of client 1"),
         "{found:?}"
     );
 }

@@ -56,6 +56,8 @@ mod sweep;
 mod system_files;
 mod traces;
 #[cfg(target_os = "linux")]
+mod unsaid;
+#[cfg(target_os = "linux")]
 mod unused;
 mod variants;
 mod verdicts;

@@ -27,7 +27,7 @@ pub(super) fn check_and_paste(args: &[&str]) -> Called {
 }
 
 /// Returns the commands that follow a refusal, each with the comment above it.
-fn list_offers(called: &Called) -> Vec<(&str, &str)> {
+pub(super) fn list_offers(called: &Called) -> Vec<(&str, &str)> {
     let pairs = called.err.lines().zip(called.err.lines().skip(1));
     pairs
         .filter_map(|(label, command)| Some((label.strip_prefix("  # ")?, command)))
@@ -179,11 +179,22 @@ fn transactions_that_nobody_saw_do_not_exhaust_the_search() {
 }
 
 #[test]
-fn without_guessing_other_fields_are_named_and_decide_nothing() {
+fn without_guessing_other_fields_are_named_and_never_read() {
     let text = "client,op,key,value,call,return,error\n1,write,k,1,1,2,timeout\n1,read,k,,3,4,";
     assert_ends(&check(text, ""), 0, "--assume errors=stated");
     assert_ends(&check(text, "--assume *=literal"), 100, "`error`; not read");
-    assert_ends(&check(text, "--no-guess --model register"), 100, "`error`; not read");
+    assert_ends(
+        &check(text, "--no-guess --model register"),
+        3,
+        "errors are read from `error`",
+    );
+    let seen = text.replace("read,k,,", "read,k,1,");
+    assert_ends(&check(&seen, "--no-guess --model register"), 0, "`error`; not read");
+    assert_ends(
+        &check(text, "--no-guess --model register --ignore-field error"),
+        100,
+        "2 operations",
+    );
     assert_ends(&check(text, "--no-guess"), 3, "give `--model register`");
     assert_ends(&check(text, "--field from=olde"), 0, "not used: `--field from=olde`");
     assert_ends(

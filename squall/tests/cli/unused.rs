@@ -90,7 +90,7 @@ fn an_option_that_matches_gets_no_note() {
 
 #[test]
 fn options_that_repeat_porcupines_format_leave_the_file_to_its_importer() {
-    for option in ["--op read=0", "--field key=Input.Key", "--field output=Output"] {
+    for option in ["--field key=Input.Key", "--field output=Output"] {
         let note = format!("`{option}`, since Porcupine's format says so already");
         assert_ends(&check(&PORCUPINE.replace('?', "5"), option), 0, &note);
         assert_ends(&check(&PORCUPINE.replace('?', "6"), option), 100, &note);

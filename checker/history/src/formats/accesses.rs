@@ -2,7 +2,7 @@
 
 use super::builder::Builder;
 use super::edn::Form;
-use super::records::record::Problem;
+use super::records::problem::Problem;
 use super::records::role::Role;
 use super::text::form::word;
 use super::text::grammar::parse_text;

@@ -173,7 +173,7 @@ pub(super) fn first_record(record: &Record<'_>, options: &ReadOptions) -> FirstR
 fn is_left_to_porcupine(record: &Record<'_>, options: &ReadOptions) -> bool {
     let kind = record.find_path("Input.Type").and_then(word);
     let is_of_etcd = kind.is_some_and(|kind| ETCD_TYPES.contains(&kind));
-    let is_described = !options.operations.is_empty() && !is_of_etcd
+    let is_described = !options.operations.is_empty() && !is_of_etcd && !options.has_porcupine_codes
         || options
             .rules
             .iter()

@@ -213,12 +213,63 @@ pub enum HistoryError {
         /// What is wrong, and how to fix it.
         what: String,
     },
+    /// Another error, with what the command line can try against it. No public function returns this.
+    #[doc(hidden)]
+    #[error("{error}")]
+    Advised {
+        error: Box<HistoryError>,
+        remedies: Vec<Remedy>,
+    },
+}
+
+/// What may help against an error. Options are written as on the command line of `squall check`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Remedy {
+    /// Options that may let the reader get further.
+    Options(String),
+    /// One of the meanings of a file that is otherwise understood.
+    Meaning(String),
+    /// Options to try if nothing else gives a verdict.
+    LastResort(String),
+    /// The file is damaged, so no option helps.
+    Repair,
 }
 
 impl HistoryError {
+    /// Adds a remedy.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn advising(self, remedy: Remedy) -> Self {
+        let (error, mut remedies) = match self {
+            HistoryError::Advised { error, remedies } => (error, remedies),
+            error => (Box::new(error), Vec::new()),
+        };
+        remedies.push(remedy);
+        HistoryError::Advised { error, remedies }
+    }
+
+    /// Adds options that the message names.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn offering(self, options: impl Into<String>) -> Self {
+        self.advising(Remedy::Options(options.into()))
+    }
+
+    /// Returns the error as the library's users match it.
+    pub(super) fn without_remedies(self) -> Self {
+        match self {
+            HistoryError::Advised { error, .. } => *error,
+            error => error,
+        }
+    }
+
     /// Moves the error of a syntax down by the `lines` of the files before its own.
     pub(super) fn after_lines(mut self, lines: u64) -> Self {
-        match &mut self {
+        let error = match &mut self {
+            HistoryError::Advised { error, .. } => error,
+            error => error,
+        };
+        match error {
             HistoryError::LineTooLong { line, .. } => *line += lines,
             HistoryError::UnknownFormat { place, .. }
             | HistoryError::NotText { place, .. }

@@ -7,7 +7,7 @@ use super::text::name::separate_words;
 use super::text::tone::{Tone, is_circumstance};
 use super::words::{self, Words};
 use crate::op::Output;
-use crate::operation::OperationId;
+use crate::operation::{Operation, OperationId};
 use crate::value::{Atom, SHOWN_CHARS_MAX};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,6 +18,8 @@ pub struct Evidence {
     pub signs: Vec<(OperationId, Sign)>,
     /// The words that a table has in cells which its operations do not use. They can only mean null.
     pub fillers: Vec<Atom>,
+    /// If puts name a version: the same operations on a register that holds `[version, value]`.
+    pub versioned: Vec<Operation>,
     /// The failed operations whose error is a timeout: their index among the failed ones, and their line.
     pub timeouts: Vec<(usize, u64)>,
     /// Whether the file has events in a syntax that is not Jepsen's, so that Jepsen's conventions need not hold.
@@ -147,7 +149,7 @@ impl Evidence {
     #[inline]
     pub fn bytes(&self) -> usize {
         let cells: usize = self.columns.iter().map(|column| size_of_val(&column.cells[..])).sum();
-        cells + size_of_val(&self.lines[..]) + size_of_val(&self.signs[..])
+        cells + size_of_val(&self.lines[..]) + size_of_val(&self.signs[..]) + size_of_val(&self.versioned[..])
     }
 
     pub fn list_signed(&self, sign: Sign) -> Vec<OperationId> {

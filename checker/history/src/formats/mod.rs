@@ -12,8 +12,8 @@
 //!    `edits`. A caller without them gets the simpler `doubts`.
 //!
 //! The rule of this path: a field or a value is used, or named as not read. What cannot be read at all refuses the
-//! file, with the place and the option that resolves it. The command line tries each option that such a message has
-//! between backticks.
+//! file, with the place and the option that resolves it. The error carries that option as a `Remedy` too, which the
+//! command line tries.
 
 mod accesses;
 #[doc(hidden)]
@@ -55,6 +55,7 @@ pub use value::NotAValue;
 /// What the names and the readings in `checker` need of the parsers.
 pub mod internal {
     pub use super::builder::times::Moment;
+    pub use super::error::Remedy;
     pub use super::evidence::{Column, Evidence, Sign};
     pub use super::files::Files;
     pub use super::options::RECORDS_FIELD;

@@ -108,12 +108,15 @@ pub struct ReadOptions {
     /// Whether the caller judges the evidence of the import itself.
     #[doc(hidden)]
     pub weighs_readings: bool,
-    /// Whether the options say all that the file means, so that no other field is looked at (`--no-guess`).
+    /// Whether the options say all that the file means, so that no other field gets a role (`--no-guess`).
     #[doc(hidden)]
     pub is_complete: bool,
-    /// Whether a reading is assumed, which may need the other fields all the same.
+    /// The names in the options that hit only a field of exactly that spelling. Others hit any letter case.
     #[doc(hidden)]
-    pub assumes_readings: bool,
+    pub exact_names: Vec<String>,
+    /// Whether `operations` only says what the codes in Porcupine's format mean, which its importer then follows.
+    #[doc(hidden)]
+    pub has_porcupine_codes: bool,
     /// What records mean that meet a condition (`--failed-if` and its kin).
     #[doc(hidden)]
     pub rules: Vec<Rule>,
@@ -164,7 +167,12 @@ impl ReadOptions {
 
     #[doc(hidden)]
     pub fn ignores_field(&self, name: &str) -> bool {
-        self.ignored_fields.iter().any(|ignored| is_same_name(ignored, name))
+        self.ignored_fields.iter().any(|ignored| self.hits(ignored, name))
+    }
+
+    /// Returns whether `given`, a name in the options, stands for the field `name`.
+    pub(super) fn hits(&self, given: &str, name: &str) -> bool {
+        given == name || is_same_name(given, name) && self.exact_names.iter().all(|exact| exact != given)
     }
 }
 
@@ -185,7 +193,8 @@ impl Default for ReadOptions {
             needs_durations: false,
             weighs_readings: false,
             is_complete: false,
-            assumes_readings: false,
+            exact_names: Vec::new(),
+            has_porcupine_codes: false,
             rules: Vec::new(),
             assumed: Vec::new(),
             drops_nil_reads: false,

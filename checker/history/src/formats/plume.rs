@@ -15,7 +15,7 @@ use super::error::{HistoryError, Place};
 use super::files::Files;
 use super::options::ReadOptions;
 use super::records::naming::Naming;
-use super::records::record::Problem;
+use super::records::problem::Problem;
 use super::records::role::Dialect;
 use super::syntax::plume::{Access, parse_access};
 use crate::History;
@@ -39,7 +39,7 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
         return Err(Place::START.refuse(
             "this is Plume's format, which has no real time; choose a level that needs none, such as `--consistency \
              read-atomic`, `causal` or `serializable`",
-        ));
+        ).offering("--consistency read-atomic"));
     }
     let mut importer = Importer {
         builder: Builder::new(Dialect::Events, options),

@@ -41,7 +41,7 @@ impl History {
     /// Returns the first [`HistoryError`] encountered. That includes anything in the file that is not understood and
     /// could change a verdict.
     pub fn read_as(mut reader: impl BufRead, options: &ReadOptions) -> Result<(History, Format), HistoryError> {
-        read_any(&mut reader, options)
+        read_any(&mut reader, options).map_err(HistoryError::without_remedies)
     }
 }
 
@@ -117,9 +117,11 @@ pub(super) fn read_known_events(source: &mut dyn BufRead, syntax: Syntax, keys: 
         &ReadOptions::with_keys(keys),
         None,
     )
+    .map_err(HistoryError::without_remedies)
 }
 
 /// Reads a file that is known to hold operations in `syntax`.
 pub(super) fn read_known_operations(source: &mut dyn BufRead, syntax: Syntax) -> Result<History, HistoryError> {
     operations::read(&mut Files::single(source, Some(syntax)), &ReadOptions::default(), None)
+        .map_err(HistoryError::without_remedies)
 }

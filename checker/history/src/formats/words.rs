@@ -277,7 +277,6 @@ pub const KEYED_OBJECTS: Words = words!("stack" "list" "semaphore" "topic");
 pub const SEQUENCES: Words = words!("sequence" "seq");
 pub const ENTITIES: Words = words!("order" "account" "doc" "document" "row" "record" "product" "cart" "file" "metric");
 pub const STORES: Words = words!("cache" "primary" "redis" "map");
-pub const QUEUES: Words = words!("q" "queue" "fifo" "jobs" "tasks");
 
 // --- Operations and their arguments ---
 

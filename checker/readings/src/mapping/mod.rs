@@ -15,7 +15,7 @@ pub(crate) mod transactions;
 
 use checker_core::history::{Format, History, HistoryError, ReadOptions, TimeUnit};
 use checker_core::internal::formats::{Adapter, Dialect, RECORDS_FIELD, find_format, import_files};
-pub use checker_core::internal::formats::{Condition, Files, Meaning, Rule};
+pub use checker_core::internal::formats::{Condition, Files, Meaning, Remedy, Rule};
 
 use reshape::Reshaper;
 use shape::{Reshape, Source, is_of_shape};
@@ -50,7 +50,6 @@ pub fn list_readings(assumed: &[(String, String)]) -> Vec<(String, String)> {
 pub fn import(files: &mut Files<'_>, options: &ReadOptions) -> Result<(History, Format), HistoryError> {
     let mut options = options.clone();
     options.weighs_readings = true;
-    options.assumes_readings = !list_readings(&options.assumed).is_empty();
     // The dialect is not known yet, and no field is opened differently for it.
     let unfolder = Reshaper::new(Reshape::parse(&options, Dialect::Operations));
     let format = find_format(files, &options, Some(&unfolder))?.format;

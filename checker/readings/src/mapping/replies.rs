@@ -33,10 +33,13 @@ impl Reply {
                 return Ok(());
             }
             (Reply::FoundOrFlag, "cas") => {
-                return Err(record.place.refuse(
+                let error = record.place.refuse(
                     "the `output` of this `cas` may be the value that it found, or 1 for yes and 0 for no; give \
                      `--assume swaps=found` for the first, or `--assume swaps=literal` or `--field ok=NAME` for the second",
-                ));
+                );
+                return Err(error
+                    .offering("--assume swaps=found")
+                    .offering("--assume swaps=literal"));
             }
             _ => return Ok(()),
         };

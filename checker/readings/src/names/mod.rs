@@ -15,6 +15,7 @@ mod previous;
 mod replies;
 mod sample;
 mod sources;
+mod spellings;
 mod statements;
 mod transactions;
 mod unused;
@@ -32,6 +33,7 @@ use crate::mapping::shape::{Reshape, describe_assumed, describe_field};
 use crate::verbs;
 pub use draft::{Draft, draft};
 use sample::{RECORDS_MAX, STATED_TYPE, Sample, Seen, SeenField};
+pub use spellings::list_exact_names;
 pub use unused::{UnmatchedField, Unused, drop_unused};
 
 struct Finder<'s> {
@@ -80,6 +82,13 @@ pub fn propose(files: &mut Files<'_>, options: &mut ReadOptions) -> Result<Optio
         *options = finder.into_options();
     }
     Ok(describe(&given, options))
+}
+
+/// Returns whether a field called `name` would be taken for the time of an event or an operation.
+pub fn may_be_time(name: &str) -> bool {
+    [Role::Time, Role::Call, Role::Return]
+        .iter()
+        .any(|role| role.rank_name(name).is_some())
 }
 
 /// Returns the fields that hold a variant, and into which a path of the user's leads. `op.key` opens `{"Put": {…}}` as

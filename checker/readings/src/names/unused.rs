@@ -30,7 +30,10 @@ const PORCUPINE_FIELDS: [(&str, &str); 9] = [
     ("output", "Output.Value"),
 ];
 
-/// The values of `Input.Op` that it takes for the same operation.
+/// The operations for which it takes any code that the user names.
+const STORE_OPERATIONS: [&str; 4] = ["read", "write", "append", "delete"];
+
+/// The values of `Input.Op` that it takes for the same operation unless told otherwise.
 const PORCUPINE_OPERATIONS: [&[&str]; 3] = [&["0", "get", "read"], &["1", "put", "write"], &["2", "append"]];
 
 /// What [`drop_unused`] has found.
@@ -41,8 +44,11 @@ pub struct Unused {
     pub notes: Vec<Note>,
     /// Each `--field` that matches no record, whether it was dropped or not.
     pub fields: Vec<UnmatchedField>,
-    /// Whether an option was dropped only because Porcupine's importer reads the file in that way by itself.
+    /// Whether options that would describe the file as any driver's were left to Porcupine's importer, or dropped
+    /// because it reads the file in that way by itself.
     pub has_repetitions: bool,
+    /// See [`ReadOptions::has_porcupine_codes`].
+    pub has_porcupine_codes: bool,
 }
 
 /// A `--field OURS=THEIRS` that matches no record.
@@ -85,11 +91,12 @@ pub fn drop_unused(
         for_porcupine.drop_fields(&mut plain, &missing, &|_| true);
         for_porcupine.drop_operations(&mut plain, &missing);
         if drops_repetitions {
-            for_porcupine.drop_repetitions(&mut plain);
+            for_porcupine.drop_repetitions(&mut plain, &missing);
         }
         if find_format(files, &plain, None)?.format == Format::Porcupine {
             options.fields = plain.fields;
             options.operations = plain.operations;
+            options.has_porcupine_codes = plain.has_porcupine_codes;
             return Ok(for_porcupine);
         }
     }
@@ -122,22 +129,20 @@ impl Unused {
         }
     }
 
-    fn drop_repetitions(&mut self, options: &mut ReadOptions) {
-        let mut dropped = Vec::new();
+    fn drop_repetitions(&mut self, options: &mut ReadOptions, missing: &Missing<'_>) {
         for (ours, theirs) in options.fields.extract_if(.., |own| is_porcupine_field(&own.0, &own.1)) {
-            dropped.push(format!("--field {ours}={theirs}"));
-        }
-        for (ours, theirs) in options
-            .operations
-            .extract_if(.., |own| is_porcupine_operation(&own.0, &own.1))
-        {
-            dropped.push(format!("--op {ours}={theirs}"));
-        }
-        for option in dropped {
             self.has_repetitions = true;
-            let text = format!("`{option}`, since Porcupine's format says so already");
+            let text = format!("`--field {ours}={theirs}`, since Porcupine's format says so already");
             self.notes.push(Note::unused(text));
         }
+        // Whoever names both the fields and codes of their own describes another format.
+        let is_followed = |(ours, theirs): &(String, String)| {
+            is_porcupine_operation(ours, theirs) || !self.has_repetitions && STORE_OPERATIONS.contains(&&**ours)
+        };
+        self.has_porcupine_codes =
+            missing.has_codes && !options.operations.is_empty() && options.operations.iter().all(is_followed);
+        self.has_repetitions |= self.has_porcupine_codes;
+        options.has_porcupine_codes = self.has_porcupine_codes;
     }
 }
 
@@ -162,6 +167,8 @@ struct Missing<'o> {
     operations: Vec<&'o str>,
     /// Whether a record has an operation where Porcupine's have it.
     has_requests: bool,
+    /// Whether that is where a key-value store has it, and not etcd.
+    has_codes: bool,
     /// The paths that the records do have.
     names: Vec<String>,
 }
@@ -176,6 +183,7 @@ impl<'o> Missing<'o> {
             paths: paths.filter(|path| *path != FILE_FIELD).collect(),
             operations: options.operations.iter().map(|(_, theirs)| theirs.as_str()).collect(),
             has_requests: false,
+            has_codes: false,
             names: Vec::new(),
         };
         if missing.is_empty() {
@@ -220,6 +228,7 @@ impl<'o> Missing<'o> {
         match record.find_porcupine_operation() {
             Some(operation) => {
                 self.has_requests = true;
+                self.has_codes |= record.find_path("Input.Op").is_some();
                 self.operations.retain(|name| !is_same_name(name, &operation));
             }
             None => self.operations.clear(),

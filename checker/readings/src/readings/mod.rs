@@ -86,10 +86,10 @@ pub struct Context {
     pub is_eventual: bool,
     /// Whether reads of nil are known to match any value.
     pub drops_nil_reads: bool,
-    /// Whether the user has said all that the file means, so that no other reading is open.
+    /// Whether the user has said all that the file means, so that no reading is adopted unasked.
     pub is_complete: bool,
     /// The history before the first guess that may hide a violation, and the refusal for the case that it does.
-    before_guess: Option<Box<(History, Context, String)>>,
+    before_guess: Option<Box<(History, Context, Doubt)>>,
     /// Whether such guesses are left open.
     is_cautious: bool,
 }
@@ -110,6 +110,16 @@ pub enum Outcome {
     Fails,
     /// It reaches a limit.
     Undecided,
+}
+
+/// Why a verdict does not stand.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Doubt {
+    /// Where the doubt is, and its meanings.
+    pub what: String,
+    /// The options that choose each meaning.
+    pub choices: Vec<String>,
 }
 
 /// How a reading changes the question that is asked of its history.
@@ -232,7 +242,7 @@ impl Reading {
     }
 }
 
-fn describe(readings: &[&Reading], outcomes: [Outcome; 2]) -> String {
+fn describe(readings: &[&Reading], outcomes: [Outcome; 2]) -> Doubt {
     let [literal, other] = [0, 1].map(|side| {
         let clauses: Vec<&str> = readings.iter().map(|reading| &*reading.clauses[side]).collect();
         let verb = match outcomes[side] {
@@ -258,5 +268,10 @@ fn describe(readings: &[&Reading], outcomes: [Outcome; 2]) -> String {
     let place = readings[0]
         .line
         .map_or_else(String::new, |line| format!("at line {line}: "));
-    format!("{place}the history {literal}, but {other}; give `{first}` for the first, or `{second}` for the second")
+    Doubt {
+        what: format!(
+            "{place}the history {literal}, but {other}; give `{first}` for the first, or `{second}` for the second"
+        ),
+        choices: vec![first, second],
+    }
 }

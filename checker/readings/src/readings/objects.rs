@@ -1,7 +1,5 @@
 //! Readings of what the object is, where operations of different objects have the same names.
 
-use checker_core::internal::formats::{separate_words, words};
-
 use super::edits::Edits;
 use super::survey::{INTEGER, Map, NULL, Survey};
 use super::{Outcome, Reading};
@@ -16,8 +14,7 @@ pub(super) fn list_collections(survey: &Survey<'_>) -> Vec<Reading> {
         return Vec::new();
     }
     let is_chosen = survey.context.model.as_deref() == Some("queue");
-    let is_named = history.keys().iter().all(|&key| names_queue(history.value(key)));
-    let is_open = survey.context.model.is_none() && (is_named || survey.has_failed());
+    let is_open = survey.context.model.is_none() && survey.has_failed();
     if !is_chosen && !is_open
         || history
             .operations()
@@ -26,7 +23,7 @@ pub(super) fn list_collections(survey: &Survey<'_>) -> Vec<Reading> {
         return Vec::new();
     }
     // One stale read of a register is what a queue would answer too.
-    let is_shown = is_chosen || is_named || has_pushes || survey.flows().reads.len() > history.keys().len();
+    let is_shown = is_chosen || has_pushes || survey.flows().reads.len() > history.keys().len();
     let Some(first) = history.id(0).filter(|_| is_shown) else {
         return Vec::new();
     };
@@ -43,14 +40,6 @@ pub(super) fn list_collections(survey: &Survey<'_>) -> Vec<Reading> {
     };
     reading.is_last = !has_pushes;
     vec![reading.at(history, first).certain_if(is_chosen)]
-}
-
-fn names_queue(key: Value<'_>) -> bool {
-    let Value::Text(key) = key else { return false };
-    let words = separate_words(key);
-    words
-        .split(|letter: char| !letter.is_ascii_alphabetic())
-        .any(|word| words::QUEUES.contains(word))
 }
 
 fn as_of_queue(op: Op<Atom>) -> Op<Atom> {

@@ -3,9 +3,9 @@
 use checker_core::history::{History, Note};
 
 use super::settling::settle;
-use super::sources::{IMPLIED, OTHERS, SETTLING, list_open};
+use super::sources::{IMPLIED, OF_FIELDS, OTHERS, SETTLING, list_open};
 use super::survey::{Shapes, Survey};
-use super::{Context, Outcome, Reading, Variation, describe};
+use super::{Context, Doubt, LITERAL, Outcome, Reading, Variation, describe};
 
 /// The most readings that are checked for one verdict.
 pub const READINGS_MAX: usize = 32;
@@ -18,8 +18,8 @@ pub enum Weighed {
     Stands(usize),
     /// It holds, but only by a convention of the file's format. This says what [`Weighed::Depends`] would.
     Warns(String),
-    /// It does not hold. This says where the doubt is, its two meanings, and the options that decide.
-    Depends(String),
+    /// It does not hold.
+    Depends(Doubt),
     /// It overlooked something that the file records. This history has that, and is to be checked instead.
     Replaced(Box<History>, Note),
 }
@@ -43,14 +43,8 @@ pub fn weigh(
         }
     }
     let survey = Survey::new(history, context, Shapes::of(history), Some(outcome));
-    let sources = if context.is_complete {
-        IMPLIED.to_vec()
-    } else {
-        [&OTHERS[..], &SETTLING].concat()
-    };
-    let (warning, mut open): (Vec<Reading>, Vec<Reading>) = list_open(&survey, &sources)
+    let (warning, mut open): (Vec<Reading>, Vec<Reading>) = list_readings(&survey)
         .into_iter()
-        .filter(|reading| reading.is_certain || !context.is_complete)
         .partition(|reading| reading.only_warns);
     drop(survey);
     // What the file means comes before what it may mean, and an exact meaning before an unknown one.
@@ -60,9 +54,12 @@ pub fn weigh(
     for (count, trial) in list_trials(&open, outcome).iter().enumerate() {
         if count == READINGS_MAX {
             let [clause, option] = [&trial[0].clauses[0], &trial[0].options[0]];
-            return Weighed::Depends(format!(
-                "the file has more than {READINGS_MAX} readings; rule some out, as with `{option}` if {clause}"
-            ));
+            return Weighed::Depends(Doubt {
+                what: format!(
+                    "the file has more than {READINGS_MAX} readings; rule some out, as with `{option}` if {clause}"
+                ),
+                choices: vec![option.clone()],
+            });
         }
         if outcome == Outcome::Passes && trial[0].is_partial {
             return Weighed::Depends(describe(trial, [outcome, Outcome::Undecided]));
@@ -101,10 +98,27 @@ pub fn weigh(
         let mut other = history.clone();
         (reading.edit)(&mut other);
         if let Some(found) = check(&other, reading.variation.clone()).filter(|found| *found != outcome) {
-            return Weighed::Warns(describe(&[reading], [outcome, found]));
+            return Weighed::Warns(describe(&[reading], [outcome, found]).what);
         }
     }
     Weighed::Stands(open.len() + warning.len())
+}
+
+fn list_readings(survey: &Survey<'_>) -> Vec<Reading> {
+    if !survey.context.is_complete {
+        return list_open(survey, &[&OTHERS[..], &SETTLING].concat());
+    }
+    let mut readings = list_open(survey, &IMPLIED);
+    readings.retain(|reading| reading.is_certain);
+    // A command that was written for a calm run says nothing of a field that only a failed operation fills. Such a
+    // field is never read unasked, but no verdict may rest on leaving it out.
+    if !survey.context.assumes("*", LITERAL) {
+        for mut reading in list_open(survey, &OF_FIELDS) {
+            reading.is_certain = false;
+            readings.push(reading);
+        }
+    }
+    readings
 }
 
 /// Lists the readings to check, alone and then in combinations, each in the order of its edits.

@@ -145,7 +145,7 @@ fn judge(text: &str, model: &str) -> Result<bool, String> {
         is_linearizable(other, model).ok().map(outcome)
     }) {
         Weighed::Stands(_) => Ok(passes),
-        Weighed::Depends(what) => Err(what),
+        Weighed::Depends(doubt) => Err(doubt.what),
         Weighed::Replaced(other, _) => is_linearizable(&other, model),
         other => panic!("{other:?}"),
     }

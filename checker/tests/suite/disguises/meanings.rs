@@ -49,7 +49,7 @@ fn judge(text: &str, assumed: Option<(&str, &str)>) -> Result<Outcome, String> {
     let outcome = decide(&history).expect("a model fits");
     match readings::weigh(&history, &mut context, outcome, &|other, _| decide(other)) {
         Weighed::Stands(_) => Ok(outcome),
-        Weighed::Depends(what) => Err(what),
+        Weighed::Depends(doubt) => Err(doubt.what),
         Weighed::Replaced(other, _) => Ok(decide(&other).expect("a model fits")),
         other => panic!("{other:?}"),
     }

@@ -10,6 +10,7 @@ use checker::linearizability::{
     verify_history,
 };
 use checker::models::{Model, ModelError, Transactions};
+use checker::recorded::blanks::has_only_blanks;
 use checker::recorded::unseen;
 use checker::transactions::{Isolation, IsolationFindings, IsolationVerdict, check_isolation};
 use checker::{eventual, findings, kafka};
@@ -49,11 +50,12 @@ impl Question<'_> {
                 Answer::Sequential(outcome.map_err(CheckError::from)?.map_err(CheckError::from)?)
             }
             Consistency::Isolation(level) if model != "transactions" => {
-                return Err(CliError::Usage(format!(
+                let error = CliError::Usage(format!(
                     "--consistency {level} is an isolation level, which applies to the model transactions but not to \
                      {model}; write each operation as a `txn` for `--model transactions`, or choose linearizable, \
                      sequential, stale:BOUND or eventual"
-                )));
+                ));
+                return Err(error.offering(&["--model transactions"]));
             }
             Consistency::Isolation(level) => Answer::Isolation(self.decide_isolation(history, level, memory_max)?),
             Consistency::Linearizable | Consistency::Stale(_) | Consistency::Eventual => {
@@ -124,6 +126,9 @@ impl Answer {
                 "no read was left to check; if nil means that there was no value, give `--keep-nil-reads`"
             }
             Conclusion::Holds if history.has_lost_all_reads() => "no read was left to check: none has a known result",
+            Conclusion::Holds if has_only_blanks(history) => {
+                "every value that was written or read is empty, so no read could be wrong; record the values"
+            }
             Conclusion::Holds if history.import().evidence.is_partial => {
                 "the assumed reading lets only a part be checked, and that part has no violation"
             }

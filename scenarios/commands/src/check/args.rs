@@ -2,6 +2,7 @@
 
 use checker::history::{EventOrder, History, Keys, OwnedValue, ReadOptions, TimeUnit};
 use checker::linearizability::Options;
+use checker::recorded::test_directory::FoundHistory;
 use checker::transactions::Isolation;
 use checker_readings::mapping::{self, Condition, Meaning, Rule};
 use checker_readings::names::Unused;
@@ -62,7 +63,7 @@ pub(crate) struct CheckArgs {
     /// input. gzip and zstd are decompressed
     #[arg(required = true, value_name = "HISTORY")]
     pub(super) paths: Vec<String>,
-    /// Guess nothing: read only what the options name, and need `--model`. Other fields are listed, and decide nothing
+    /// Guess nothing: read only what the options name, and need `--model`. Stop if another field changes the verdict
     #[arg(long)]
     pub(super) no_guess: bool,
     /// The model to check against (`squall list models`), `kafka`, or `auto` for the first one that fits all operations
@@ -124,6 +125,12 @@ pub(crate) struct CheckArgs {
     /// What has become of the options that had nothing to act on when the history was read.
     #[arg(skip)]
     pub(super) unused: Unused,
+    /// The names in the options that the file also has in another spelling.
+    #[arg(skip)]
+    pub(super) exact_names: Vec<String>,
+    /// The test to read, if the path is a directory.
+    #[arg(skip)]
+    pub(super) test: Option<FoundHistory>,
 
     /// The unit of the file's times. It decides how they are shown, and what a bound such as `stale:5ms` means
     #[arg(long, value_enum, value_name = "UNIT", default_value_t = HistoryTimeUnit::Auto)]
@@ -231,6 +238,8 @@ impl CheckArgs {
         options.rules = self.rules();
         options.assumed.clone_from(&self.assume);
         options.is_complete = self.no_guess;
+        options.exact_names.clone_from(&self.exact_names);
+        options.has_porcupine_codes = self.unused.has_porcupine_codes;
         // Otherwise `--keep-nil-reads` puts them last, where stored witnesses expect them.
         options.keeps_nil_reads =
             self.has_null_reads || self.no_guess && self.keep_nil_reads && self.model != "versioned-register";

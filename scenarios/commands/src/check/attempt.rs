@@ -8,11 +8,13 @@ use crate::check::question::{self, Question, Subject};
 use crate::check::reading::{self, Source};
 use crate::check::start::{self, Part, Started};
 use crate::error::CliError;
-use checker::history::{History, Note, Output};
+use checker::history::{History, HistoryError, Note, Output};
+use checker_readings::mapping::Remedy;
 use checker_readings::names::Unused;
 use checker_readings::readings::{self, Weighed};
 use squall_base::file_error::FileError;
 use squall_report::check::Conclusion;
+use squall_search::error::LoadError;
 use std::path::Path;
 
 /// What all attempts of one command share.
@@ -36,11 +38,28 @@ pub(super) struct Decided<'a> {
 /// Why an attempt has no verdict.
 pub(super) struct Refused {
     pub(super) error: CliError,
+    pub(super) remedies: Vec<Remedy>,
     /// The arguments, with what had been guessed until then.
     pub(super) stated: CheckArgs,
     pub(super) was_read: bool,
-    /// Whether the history was checked too, and only its meaning is in doubt.
-    pub(super) is_doubt: bool,
+}
+
+impl Refused {
+    /// Returns whether the file was understood, and only a choice among its meanings is open.
+    pub(super) fn is_doubt(&self) -> bool {
+        matches!(self.remedies.first(), Some(Remedy::Meaning(_)))
+    }
+
+    /// Returns the reader's error, if it is one.
+    pub(super) fn cause(&self) -> Option<&HistoryError> {
+        let CliError::Load(LoadError::History { error, .. }) = &self.error else {
+            return None;
+        };
+        match &**error {
+            HistoryError::Advised { error, .. } => Some(error),
+            error => Some(error),
+        }
+    }
 }
 
 impl Session<'_> {
@@ -87,7 +106,7 @@ impl Session<'_> {
                     "guessing is off, and this would be a guess: {guess}; give `{}` if it is right",
                     guess.options
                 );
-                return Err(doubt(what, &args, &notes));
+                return Err(doubt(what, vec![guess.options.clone()], &args, &notes));
             }
             let mut conclusion = started.answer.conclude(history);
             let may_have_skipped_reads = !args.skip_if.is_empty() || args.no_guess && !args.ignore_op.is_empty();
@@ -99,6 +118,11 @@ impl Session<'_> {
             {
                 conclusion =
                     Conclusion::Unknown("no read was left to check, and the options leave out records".to_owned());
+            }
+            if conclusion == Conclusion::Holds
+                && let Some(reason) = doubts::judge_versions(&args, &source, self.should_stop)
+            {
+                conclusion = Conclusion::Unknown(reason.to_owned());
             }
             let is_start_open = started.part == Part::HidesFailure && !history.import().evidence.is_of_jepsen();
             let mut weighed = Weighed::Stands(0);
@@ -123,16 +147,20 @@ impl Session<'_> {
                     source.notes.push(note);
                     continue;
                 }
-                (Weighed::Depends(mut what), _) => {
+                (Weighed::Depends(mut open), _) => {
                     if is_start_open {
-                        what += ", which also needs a start that is not empty";
+                        open.what += ", which also needs a start that is not empty";
                     }
                     if matches!(started.part, Part::Excuses | Part::MayExcuse) {
-                        what += ". It also passes with `--initial unknown`";
+                        open.what += ". It also passes with `--initial unknown`";
+                        open.choices.push("--initial unknown".to_owned());
                     }
-                    return Err(doubt(what, &args, &notes));
+                    return Err(doubt(open.what, open.choices, &args, &notes));
                 }
-                (_, Some(excuse)) => return Err(doubt(excuse.text.clone(), &args, &notes)),
+                (_, Some(excuse)) => {
+                    let choices = vec!["--initial unknown".to_owned(), "--initial empty".to_owned()];
+                    return Err(doubt(excuse.text.clone(), choices, &args, &notes));
+                }
                 (Weighed::Warns(what), _) => warning = Some(what),
                 (Weighed::Stands(count @ 1..), _) if self.is_verbose => {
                     notes.push(Note::new("other readings", format!("{count}, with the same verdict")));
@@ -140,9 +168,9 @@ impl Session<'_> {
                 _ => {}
             }
             if conclusion == Conclusion::Holds
-                && let Some(what) = self.find_failing_correction(given, &args.unused)
+                && let Some((what, correction)) = self.find_failing_correction(given, &args.unused)
             {
-                return Err(doubt(what, &args, &notes));
+                return Err(doubt(what, vec![correction], &args, &notes));
             }
             return Ok(finish(Decided {
                 question: &question,
@@ -157,8 +185,8 @@ impl Session<'_> {
     }
 
     /// Says so if a `--field` seems to be misspelt, and the history fails with the name that was probably meant. A
-    /// script sees only the exit code, so a note beside the pass would not be enough.
-    fn find_failing_correction(&self, given: &CheckArgs, unused: &Unused) -> Option<String> {
+    /// script sees only the exit code, so a note beside the pass would not be enough. Also returns the correction.
+    fn find_failing_correction(&self, given: &CheckArgs, unused: &Unused) -> Option<(String, String)> {
         let mut corrected = given.clone();
         let mut slips = Vec::new();
         let mut corrections = Vec::new();
@@ -176,31 +204,40 @@ impl Session<'_> {
         }
         let fails = self.attempt(&corrected, |decided| decided.conclusion == Conclusion::Fails);
         matches!(fails, Ok(true)).then(|| {
-            format!(
-                "no record has {}. The history passes as it is, but fails with `{}`; give that if you meant it, or \
-                 else leave the option out",
-                slips.join(" or "),
-                corrections.join(" ")
-            )
+            let correction = corrections.join(" ");
+            let what = format!(
+                "no record has {}. The history passes as it is, but fails with `{correction}`; give that if you meant \
+                 it, or else leave the option out",
+                slips.join(" or ")
+            );
+            (what, correction)
         })
     }
 }
 
 fn refuse(error: CliError, args: &CheckArgs) -> Box<Refused> {
+    let remedies = match &error {
+        CliError::Advised(_, options) => options.iter().map(|it| Remedy::Options((*it).to_owned())).collect(),
+        CliError::Load(LoadError::History { error, .. }) => match &**error {
+            HistoryError::Advised { remedies, .. } => remedies.clone(),
+            _ => Vec::new(),
+        },
+        _ => Vec::new(),
+    };
     Box::new(Refused {
         error,
+        remedies,
         stated: args.stating(&[]),
         was_read: true,
-        is_doubt: false,
     })
 }
 
-fn doubt(what: String, args: &CheckArgs, notes: &[Note]) -> Box<Refused> {
+fn doubt(what: String, choices: Vec<String>, args: &CheckArgs, notes: &[Note]) -> Box<Refused> {
     Box::new(Refused {
         error: FileError::bad(Path::new(&args.name()), what).into(),
+        remedies: choices.into_iter().map(Remedy::Meaning).collect(),
         stated: args.stating(notes),
         was_read: true,
-        is_doubt: true,
     })
 }
 

@@ -4,7 +4,7 @@ use crate::check::args::{AUTO, CheckArgs, Consistency, Initial};
 use crate::check::question::{self, Subject};
 use crate::check::reading::Source;
 use crate::check::start;
-use checker::history::History;
+use checker::history::{History, Value};
 use checker_readings::readings::{Outcome, Variation};
 
 /// Decides `reading`, another history of the file of `source`. Returns `None` if it fits no model.
@@ -40,4 +40,29 @@ pub(super) fn decide(
         return Some(answer.outcome());
     }
     Some(question.decide(&subject.history, held).ok()?.outcome())
+}
+
+/// Returns why a pass of the values is not enough, if the file's puts also name versions.
+pub(super) fn judge_versions(
+    args: &CheckArgs,
+    source: &Source,
+    should_stop: &dyn Fn() -> bool,
+) -> Option<&'static str> {
+    let versioned = source.history.with_versions_as_conditions()?;
+    let mut args = args.clone();
+    "cas-register".clone_into(&mut args.model);
+    // A key that starts with a value starts with some version too.
+    let is_empty = match &args.initial {
+        Some(Initial::Value { value, .. }) => matches!(value.as_value(), Value::Null | Value::Text("")),
+        initial => *initial != Some(Initial::Unknown),
+    };
+    args.initial = Some(if is_empty { Initial::Empty } else { Initial::Unknown });
+    match decide(&args, source, &versioned, Variation::default(), should_stop) {
+        Some(Outcome::Passes) => None,
+        Some(Outcome::Fails) => Some(
+            "the values have an order, but the versions have none: two puts have won the same version, or `Version` \
+             means something else in this file",
+        ),
+        _ => Some("the values have an order, but the versions could not be checked"),
+    }
 }

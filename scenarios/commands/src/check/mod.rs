@@ -1,14 +1,16 @@
 //! `squall check`: checks a recorded history against a model.
 //!
-//! An `attempt` has `reading` get the history from its `inputs`, `question` settle what is asked of it, and `start` and
-//! `answer` decide. `doubts` decides again where the file has a second reading. This module prints the verdict with its
-//! `statement`, and `files` then writes the rest. After a refusal, `remedies` looks for commands that give a verdict.
+//! `folder` chooses among the histories of a directory. An `attempt` has `reading` get the history from its `inputs`,
+//! `question` settle what is asked of it, and `start` and `answer` decide. `doubts` decides again where the file has a
+//! second reading. This module prints the verdict with its `statement`, and `files` then writes the rest. After a
+//! refusal, `remedies` looks for commands that give a verdict.
 
 mod answer;
 mod args;
 mod attempt;
 mod doubts;
 mod files;
+mod folder;
 mod inputs;
 mod question;
 mod reading;
@@ -21,6 +23,7 @@ pub(crate) use args::CheckArgs;
 use crate::check::answer::Answer;
 use crate::check::args::{Consistency, Initial};
 use crate::check::attempt::{Decided, Session};
+use crate::check::folder::Others;
 use crate::check::inputs::Inputs;
 use crate::check::question::Question;
 use crate::check::reading::Source;
@@ -49,14 +52,22 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
         should_stop: &should_stop,
         is_verbose: global.verbose,
     };
-    let refused = match session.attempt(args, |decided| report(global, &session.inputs, decided)) {
+    let mut args = args.clone();
+    session.inputs.is_trial = true;
+    let others = folder::choose_test(&session, &mut args)?;
+    session.inputs.is_trial = false;
+    let finish = |decided: Decided<'_>| report(global, &session.inputs, decided, others.as_ref());
+    let refused = match session.attempt(&args, finish) {
         Ok(exit_code) => return Ok(exit_code),
         Err(refused) => refused,
     };
     // The error comes first, since the search for commands takes a while.
     output::print_error(&CliError::Usage(session.inputs.locate(&refused.error.to_string())));
     session.inputs.is_trial = true;
-    if let Some(text) = remedies::find(&session, args, &refused) {
+    // A command would be tried on this history alone, but would check the whole directory.
+    if let Some(others) = others {
+        output::print_aside(&plain::line(&others.note.to_string()));
+    } else if let Some(text) = remedies::find(&session, &args, &refused) {
         // A damaged file gets neither these notes nor commands. The names may be in the part that was not read.
         for note in &refused.stated.unused.notes {
             output::print_aside(&plain::line(&note.to_string()));
@@ -67,7 +78,7 @@ pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
 }
 
 /// Returns the notes of a verdict, with the commands that state its guesses.
-fn complete_notes(global: &Global, inputs: &Inputs<'_>, decided: &Decided<'_>) -> Vec<Note> {
+fn complete_notes(global: &Global, inputs: &Inputs<'_>, decided: &Decided<'_>, others: Option<&Others>) -> Vec<Note> {
     let args = decided.question.args;
     let mut notes = decided.notes.clone();
     // A program that reads the document does not see standard error.
@@ -78,6 +89,10 @@ fn complete_notes(global: &Global, inputs: &Inputs<'_>, decided: &Decided<'_>) -
     }
     for note in &mut notes {
         note.text = inputs.locate(&note.text);
+    }
+    notes.extend(others.map(|others| others.note.clone()));
+    if others.is_some_and(|others| !others.share_command) {
+        return notes;
     }
     let mut stated = args.stating(&notes);
     if !args.no_guess && notes.iter().any(|note| note.is_guess) {
@@ -91,7 +106,7 @@ fn complete_notes(global: &Global, inputs: &Inputs<'_>, decided: &Decided<'_>) -
 }
 
 /// Prints the verdict, writes the files, and returns the exit code.
-fn report(global: &Global, inputs: &Inputs<'_>, decided: Decided<'_>) -> u8 {
+fn report(global: &Global, inputs: &Inputs<'_>, decided: Decided<'_>, others: Option<&Others>) -> u8 {
     let Decided { question, source, .. } = decided;
     let args = question.args;
     let answer = &decided.started.answer;
@@ -102,7 +117,7 @@ fn report(global: &Global, inputs: &Inputs<'_>, decided: Decided<'_>) -> u8 {
             Answer::Findings(report) => report.model,
             _ => question.model.unwrap_or_default(),
         },
-        notes: &complete_notes(global, inputs, &decided),
+        notes: &complete_notes(global, inputs, &decided, others),
         conclusion: decided.conclusion,
     };
     // The anomalies that a failure lists must be from the same start as the failure.
@@ -195,7 +210,10 @@ fn print_linearizability(
         .refusal()
         .map_or_else(String::new, |refusal| refusal.text(layout().width) + "\n");
     // For one database, linearizability is strict serializability, whose anomalies have names.
-    if report.refusal().is_some() && report.model == "transactions" && report.keys == 1 {
+    if let Some(refusal) = report
+        .refusal()
+        .filter(|_| report.model == "transactions" && report.keys == 1)
+    {
         let mut strict = args.clone();
         strict.consistency = Consistency::Isolation(Isolation::StrictSerializable);
         strict.initial.get_or_insert(Initial::Empty);
@@ -207,7 +225,13 @@ fn print_linearizability(
             start::answer(&strict, history, history.bytes()).map(|started| started.answer)
         {
             (document.anomalies, document.anomaly_counts) = (list_anomalies(&findings), count_anomalies(&findings));
-            details += &render_anomalies(&findings);
+            // An anomaly says more in fewer words than the refusal, which shows the whole database.
+            if !document.anomalies.is_empty() {
+                details = render_anomalies(&findings);
+                if refusal.is_first {
+                    details += &format!("first operation that cannot be placed:\n  {}\n", refusal.stuck);
+                }
+            }
         }
     }
     if report.refusal().is_some() && metered.is_out_of_memory {

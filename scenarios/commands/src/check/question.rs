@@ -92,7 +92,7 @@ pub(super) fn settle<'a>(
     restore_reads(args, question.model, subject);
     settle_initial(&mut question, subject)?;
     if let Consistency::Stale(bound) = &args.consistency {
-        let bound = measure(bound, subject).map_err(|what| FileError::bad(Path::new(&args.name()), what))?;
+        let bound = measure(args, bound, subject)?;
         subject.history = Cow::Owned(with_stale_reads(&subject.history, bound));
     }
     Ok(question)
@@ -297,7 +297,8 @@ fn settle_initial(question: &mut Question<'_>, subject: &mut Subject<'_>) -> Res
                         "{}: the first read shows an account below zero, which the model bank forbids but \
                          bank-overdraft allows; give `--model bank-overdraft`, or the starting balances with --initial",
                         args.name()
-                    )));
+                    ))
+                    .offering(&["--model bank-overdraft"]));
                 }
                 // The model will ask for them.
                 None => return Ok(()),
@@ -334,12 +335,17 @@ fn fill_registers(history: &History, value: &OwnedValue) -> OwnedValue {
 }
 
 /// Returns `bound` in the unit of the history's times, or why that cannot be known.
-fn measure(bound: &Bound, subject: &mut Subject<'_>) -> Result<u64, String> {
+fn measure(args: &CheckArgs, bound: &Bound, subject: &mut Subject<'_>) -> Result<u64, CliError> {
     const BILLION: u128 = 1_000_000_000;
+    let refuse = |what: String| CliError::from(FileError::bad(Path::new(&args.name()), what));
     let (import, text) = (subject.history.import(), &bound.text);
     let has_times = subject.format.has_operations() || subject.history.has_event_times();
     let (ticks, shown) = match (bound.has_unit, import.known_clock(), import.ticks_per_unit()) {
-        (true, ..) if !has_times => return Err(format!("these events have no `time` to measure {text} on; record it")),
+        (true, ..) if !has_times => {
+            return Err(refuse(format!(
+                "these events have no `time` to measure {text} on; record it"
+            )));
+        }
         (false, ..) if !has_times => (
             bound.billionths / BILLION,
             format!("{text} events, as these have no times"),
@@ -348,15 +354,16 @@ fn measure(bound: &Bound, subject: &mut Subject<'_>) -> Result<u64, String> {
         (true, Some(Clock::Microseconds), _) => (bound.billionths / 1_000, text.clone()),
         (true, Some(Clock::Milliseconds), _) => (bound.billionths / 1_000_000, text.clone()),
         (true, ..) => {
-            return Err(format!(
+            let error = refuse(format!(
                 "the file does not say in which unit its times are, so {text} cannot be measured on them; give `--unit` \
                  as one of `--unit ns`, `--unit us`, `--unit ms` and `--unit s`"
             ));
+            return Err(error.offering(&["--unit ns", "--unit us", "--unit ms", "--unit s"]));
         }
         (false, _, None) => {
-            return Err(format!(
+            return Err(refuse(format!(
                 "the times are dates, so the bound needs a unit, as in `--consistency stale:{text}ms`"
-            ));
+            )));
         }
         (false, clock, Some(per_unit)) => {
             let ticks = bound.billionths.saturating_mul(per_unit.into()) / BILLION;

@@ -5,11 +5,11 @@ use crate::check::inputs::Inputs;
 use crate::error::CliError;
 use checker::history::{Format, History, Note};
 use checker::kafka;
-use checker::recorded::test_directory::{self, FoundHistory, HISTORIES};
+use checker::recorded::test_directory::FoundHistory;
 use checker_readings::{mapping, names};
 use squall_report::check::TestDirectory;
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// A history and where it came from.
 pub(super) struct Source {
@@ -33,9 +33,9 @@ pub(super) fn read(args: &mut CheckArgs, inputs: &Inputs<'_>) -> Result<Source, 
             twice.display()
         )));
     }
-    let source = match &paths[..] {
-        [folder] if folder.is_dir() && folder != Path::new("-") => read_test(folder, args, inputs)?,
-        _ => read_files(&paths, args, inputs)?,
+    let source = match args.test.clone() {
+        Some(found) => read_test(found, args, inputs)?,
+        None => read_files(&paths, args, inputs)?,
     };
     for (option, is_given) in [
         ("--keys", args.keys != KeysIn::Auto),
@@ -72,6 +72,7 @@ fn import(
 ) -> Result<Source, CliError> {
     args.unused = names::Unused::default();
     inputs.read(paths, |files| {
+        args.exact_names = names::list_exact_names(files, &args.read_options())?;
         let mut options = args.read_options();
         args.unused = names::drop_unused(files, &mut options, drops_repetitions)?;
         args.field.clone_from(&options.fields);
@@ -93,8 +94,7 @@ fn import(
     })
 }
 
-fn read_test(folder: &Path, args: &mut CheckArgs, inputs: &Inputs<'_>) -> Result<Source, CliError> {
-    let found = find_test(folder)?;
+fn read_test(found: FoundHistory, args: &mut CheckArgs, inputs: &Inputs<'_>) -> Result<Source, CliError> {
     let mut notes = Vec::new();
     if let Some(empty) = found.empty.first() {
         notes.push(Note::new("skipped", format!("{}, which is empty", empty.display())));
@@ -144,24 +144,5 @@ fn follow_workload(args: &mut CheckArgs, test: &FoundHistory) -> Result<Option<N
     Ok(Some(Note::new(
         "consistency",
         format!("{name}, as the test's workload has it (`--consistency` overrides)"),
-    )))
-}
-
-/// Looks for a test with a history in `folder`.
-fn find_test(folder: &Path) -> Result<FoundHistory, CliError> {
-    let found = test_directory::find_history(folder);
-    let folder = found.as_ref().map_or(folder, |found| &found.folder).display();
-    let what = match &found {
-        Some(found) if !found.files.is_empty() => return Ok(found.clone()),
-        Some(FoundHistory { empty, .. }) if !empty.is_empty() => {
-            format!("{} is empty; check that the test ran to its end", empty[0].display())
-        }
-        _ => format!(
-            "neither {} nor client-*/operations.json is in it, or in its latest subdirectory; name the file or files",
-            HISTORIES.join(", ")
-        ),
-    };
-    Err(CliError::Usage(format!(
-        "{folder}: this directory holds no history: {what}"
     )))
 }

@@ -1,16 +1,15 @@
 //! Finds whole commands for a history that was refused.
 //!
-//! It does what the user would: follows the advice of the error, tries again, and follows the next. A command is
+//! It does what the user would: follows the remedies of the error, tries again, and follows the next. A command is
 //! offered with its verdict only after it has been run as it is printed.
 
 use crate::check::args::{AUTO, CheckArgs};
 use crate::check::attempt::{Refused, Session};
-use crate::error::CliError;
 use checker::history::{HistoryError, Output};
+use checker_readings::mapping::Remedy;
 use checker_readings::names::{self, Draft};
 use squall_base::plain;
 use squall_report::check::Conclusion;
-use squall_search::error::LoadError;
 use std::path::PathBuf;
 
 /// The search ends after so many attempts, or once it has read so many bytes.
@@ -25,6 +24,8 @@ struct Offer {
     /// The options that were added on the way.
     added: String,
     verdict: &'static str,
+    /// Whether it drops times that the user's own command would have checked.
+    is_weaker: bool,
     command: String,
 }
 
@@ -32,6 +33,8 @@ struct Search<'s> {
     session: &'s Session<'s>,
     /// Whether the file could not be read as the user asked, so that fields may still be missing.
     is_drafting: bool,
+    /// The arguments that the user gave.
+    given: &'s CheckArgs,
     tried: Vec<String>,
     offers: Vec<Offer>,
     /// The first attempt from which no way led on, and its error.
@@ -45,7 +48,8 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
     }
     let mut search = Search {
         session,
-        is_drafting: !refused.is_doubt || args.assume.iter().any(|(subject, _)| subject == "header"),
+        is_drafting: !refused.is_doubt() || args.assume.iter().any(|(subject, _)| subject == "header"),
+        given: args,
         tried: vec![args.command_line()],
         offers: Vec::new(),
         dead_end: None,
@@ -67,11 +71,16 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
         lines.push(format!("The file has {}.", draft.fields.join(", ")));
     }
     if search.offers.is_empty() {
-        lines.push("No command with a verdict was found. Complete or correct this one:".to_owned());
         let (stated, error) = search.dead_end.unzip();
         let mut stated = stated.unwrap_or_else(|| refused.stated.clone());
-        stated.no_guess = stated.model != AUTO;
-        lines.push(format!("  {}", stated.command_line()));
+        stated.no_guess = args.no_guess;
+        if stated.command_line() == args.command_line() {
+            lines.push("No command with a verdict was found. Do as the error says.".to_owned());
+        } else {
+            stated.no_guess = stated.model != AUTO;
+            lines.push("No command with a verdict was found. Complete or correct this one:".to_owned());
+            lines.push(format!("  {}", stated.command_line()));
+        }
         lines.extend(error.map(|error| format!("It stops at: {error}")));
     } else {
         lines.push("Run the command that says what the file means, or correct it:".to_owned());
@@ -79,6 +88,7 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
     for Offer {
         added,
         verdict,
+        is_weaker,
         command,
     } in &search.offers
     {
@@ -87,24 +97,22 @@ pub(super) fn find(session: &Session<'_>, args: &CheckArgs, refused: &Refused) -
         } else {
             format!(" with{added}")
         };
-        lines.push(format!("  # {verdict}{with}"));
+        let caveat = if *is_weaker {
+            ", but is weaker: it drops the times, and so checks less"
+        } else {
+            ""
+        };
+        lines.push(format!("  # {verdict}{with}{caveat}"));
         lines.push(format!("  {command}"));
     }
     let lines: Vec<_> = lines.iter().map(|line| plain::line(line)).collect();
     Some(lines.join("\n"))
 }
 
-fn find_history_error(refused: &Refused) -> Option<&HistoryError> {
-    match &refused.error {
-        CliError::Load(LoadError::History { error, .. }) => Some(error),
-        _ => None,
-    }
-}
-
 /// No option helps with a file that is missing, damaged or past a limit.
 fn may_be_mended(refused: &Refused) -> bool {
-    match find_history_error(refused) {
-        Some(HistoryError::Syntax { what, .. }) => !what.starts_with("this is not JSON"),
+    match refused.cause() {
+        Some(HistoryError::Syntax { .. }) => !refused.remedies.contains(&Remedy::Repair),
         Some(error) => matches!(
             error,
             HistoryError::UnknownFormat { .. }
@@ -116,18 +124,19 @@ fn may_be_mended(refused: &Refused) -> bool {
     }
 }
 
-/// Returns the options that the error has between backticks.
-fn list_advice(refused: &Refused) -> Vec<String> {
-    let message = refused.error.to_string();
-    let spans = message.split("`--").skip(1).filter_map(|rest| rest.split_once('`'));
-    spans.map(|(options, _)| format!("--{options}")).collect()
+/// Returns the options that the error names.
+fn list_advice(refused: &Refused) -> impl Iterator<Item = &str> {
+    refused.remedies.iter().filter_map(|remedy| match remedy {
+        Remedy::Options(options) | Remedy::Meaning(options) => Some(options.as_str()),
+        Remedy::LastResort(_) | Remedy::Repair => None,
+    })
 }
 
 /// Returns the options to try if neither the draft nor the error's own advice leads to a verdict.
 fn list_last_resorts(refused: &Refused) -> Vec<String> {
     let args = &refused.stated;
     let mut resorts = Vec::new();
-    let error = find_history_error(refused);
+    let error = refused.cause();
     if args.paths.len() > 1 && matches!(error, Some(HistoryError::Overlap { .. } | HistoryError::Pairing { .. })) {
         // Each file may number its own clients.
         let named = args
@@ -144,17 +153,16 @@ fn list_last_resorts(refused: &Refused) -> Vec<String> {
             named.map_or(own, |(_, theirs)| theirs)
         ));
     }
-    // Operations without times can still be held to each client's order.
-    if refused.error.to_string().contains("`call`, `return` are missing") {
-        resorts.push("--consistency sequential".to_owned());
+    for remedy in &refused.remedies {
+        if let Remedy::LastResort(options) = remedy {
+            resorts.push(options.clone());
+        }
     }
     resorts.push(
         match error {
             Some(HistoryError::Overlap { .. }) => "--assume clients=none",
-            // A row may begin with a bracket, and so pass for EDN.
-            Some(HistoryError::Syntax { what, .. }) if what.starts_with("an event is a map") => "--assume header=none",
             Some(HistoryError::UnknownFormat { found, .. }) if found.is_alphanumeric() => "--assume header=none",
-            None if !refused.is_doubt => "--model auto",
+            None if !refused.is_doubt() => "--model auto",
             _ => "--no-guess",
         }
         .to_owned(),
@@ -203,14 +211,14 @@ impl Search<'_> {
         if self.follow_draft(args, draft, added, offers_max) {
             return;
         }
-        for choice in &list_advice(refused) {
+        for choice in list_advice(refused) {
             let added = format!("{added} {choice}");
             let room = offers_max.min(self.offers.len() + EACH_MAX);
             if self.may_go_on() {
                 if let Some(next) = args.with(choice) {
                     self.follow(&next, &added, &message, room);
                 }
-            } else if refused.is_doubt
+            } else if refused.is_doubt()
                 && self.offers.len() < room
                 && let Some(next) = refused.stated.with(choice)
             {
@@ -288,6 +296,14 @@ impl Search<'_> {
 
     fn offer(&mut self, added: &str, verdict: &'static str, args: &CheckArgs) {
         let command = args.command_line();
+        let had_times = self.given.read_options().needs_real_time;
+        // Events whose time is ignored are taken in the order of the file.
+        let mut newly_ignored = args
+            .ignore_field
+            .iter()
+            .filter(|name| !self.given.ignore_field.contains(name));
+        let is_weaker =
+            had_times && (!args.read_options().needs_real_time || newly_ignored.any(|name| names::may_be_time(name)));
         // Two ways may find the same options in another order.
         let words = checker::sort::distinct(command.split(" --"));
         if self
@@ -298,6 +314,7 @@ impl Search<'_> {
             self.offers.push(Offer {
                 added: added.to_owned(),
                 verdict,
+                is_weaker,
                 command,
             });
         }

@@ -44,7 +44,7 @@ pub(super) fn answer(question: &Question<'_>, history: &History, held: u64) -> R
                 "{}: an unknown start cannot be checked for the model {} at this level; give its value, or `--initial empty`",
                 args.name(),
                 question.model.unwrap_or("set or counter")
-            )));
+            )).offering(&["--initial empty"]));
         };
         let note = (!values.is_empty())
             .then(|| Note::new("initial values", format!("it passes if {}", describe(history, &values))));

@@ -51,9 +51,6 @@ impl CheckArgs {
         let mut args = self.clone();
         for option in options.strip_prefix("--")?.split(" --") {
             let (name, value) = option.split_once(' ').unwrap_or((option, ""));
-            if value.ends_with("=NAME") || value.starts_with("OPERATION=") {
-                return None;
-            }
             let unquoted = value.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
             args.set(name, unquoted.unwrap_or(value))?;
         }

@@ -16,6 +16,9 @@ const PLACES: i32 = 18;
 const ONE: i128 = 10i128.pow(PLACES as u32);
 const BILLION: u64 = 1_000_000_000;
 
+pub(crate) const NOT_A_TIME: &str = "this is not a time: expected a number up to 2^64 - 1, such as 1500 or 1.5, or a \
+                                     date of ISO 8601, such as 2025-01-31T12:00:00.5Z";
+
 /// The years 2014 to 2036, in seconds since 1970.
 const THESE_YEARS: std::ops::Range<u64> = 1_400_000_000..2_100_000_000;
 
@@ -188,10 +191,7 @@ impl Times {
                 "a spreadsheet has rounded this time, which hides the order; export all of its digits".to_owned(),
             );
         }
-        let (moment, kind) = parse(form).ok_or(
-            "this is not a time: expected a number up to 2^64 - 1, such as 1500 or 1.5, or a date of ISO 8601, such as \
-             2025-01-31T12:00:00.5Z",
-        )?;
+        let (moment, kind) = parse(form).ok_or(NOT_A_TIME)?;
         let first = *self.kind.get_or_insert(kind);
         if first != kind {
             let (this, first) = (kind.name(), first.name());

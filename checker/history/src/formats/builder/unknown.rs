@@ -8,7 +8,8 @@ use crate::formats::edn::Form;
 use crate::formats::error::{HistoryError, Place};
 use crate::formats::evidence::{Cell, Column};
 use crate::formats::options::ReadOptions;
-use crate::formats::records::record::{Problem, Record};
+use crate::formats::records::problem::Problem;
+use crate::formats::records::record::Record;
 use crate::formats::records::role::{Dialect, Role};
 use crate::formats::rules::Meaning;
 use crate::formats::text::form::word;
@@ -168,21 +169,14 @@ impl Unknown {
 
     /// Watches the other fields of a client's record.
     pub(super) fn watch(&mut self, record: &Record<'_>, usage: Usage, options: &ReadOptions) -> Result<(), Problem> {
-        if !keeps_columns(options) {
-            for other in &record.fields.others {
-                // The names are only for the note, so a file may have any number of them.
-                if self.fields.len() < NAMES_MAX / 2 {
-                    self.find(&other.name, true)?;
-                }
-            }
-            return Ok(());
-        }
         for other in &record.fields.others {
             let (name, value) = (&*other.name, &other.value);
             self.null_errors += usize::from(
                 *value == Form::Nil && words::ERROR_MESSAGES.contains(name) && record.given(Role::Return).is_some(),
             );
-            if *value == Form::Nil || options.ignores_field(name) {
+            // Where the options say all, a file may have any number of other fields.
+            let has_room = !options.is_complete || self.fields.len() < NAMES_MAX / 2 || self.position(name).is_some();
+            if *value == Form::Nil || options.ignores_field(name) || !has_room {
                 continue;
             }
             let place = self.find(name, true)?;
@@ -367,10 +361,13 @@ impl Unknown {
         let (role, field, place) =
             found.min_by_key(|(role, field, _)| !role.is_suggested_by(&field.column.name, self.dialect))?;
         let (ours, theirs) = (self.dialect.name(role), &field.column.name);
-        Some(place.refuse(format!(
+        let naming = format!("--field {ours}={theirs}");
+        let ignoring = format!("--ignore-field {theirs}");
+        let error = place.refuse(format!(
             "there is no `{ours}` here, but an unknown field `{theirs}`, which may stand for it and would change the \
-             verdict; give `--field {ours}={theirs}` if it does, or `--ignore-field {theirs}` if not"
-        )))
+             verdict; give `{naming}` if it does, or `{ignoring}` if not"
+        ));
+        Some(error.offering(naming).offering(ignoring))
     }
 
     fn may_stand_for(&self, field: &Watched, role: Role, options: &ReadOptions) -> bool {
@@ -407,7 +404,7 @@ impl Unknown {
                 && options
                     .fields
                     .iter()
-                    .all(|(_, theirs)| !is_same_name(theirs, &field.column.name))
+                    .all(|(_, theirs)| !options.hits(theirs, &field.column.name))
         });
         let mut names: Vec<String> = fields.map(|field| format!("`{}`", field.column.name)).collect();
         if names.len() > SHOWN_MAX {
@@ -416,11 +413,6 @@ impl Unknown {
         }
         (!names.is_empty()).then(|| Note::new("unknown fields", format!("{}; not read", names.join(", "))))
     }
-}
-
-/// Returns whether a reading may need the values of the fields without a role.
-fn keeps_columns(options: &ReadOptions) -> bool {
-    !options.is_complete || options.assumes_readings
 }
 
 /// Returns whether a rule on outcomes tests the field `name`, or a `--field` joins it to another.

@@ -2,7 +2,8 @@
 
 use crate::formats::builder::clients::Client;
 use crate::formats::edn::Form;
-use crate::formats::records::record::{Problem, Record, Spelling};
+use crate::formats::records::problem::Problem;
+use crate::formats::records::record::{Record, Spelling};
 use crate::formats::records::role::{Dialect, Role};
 use crate::formats::text::form::word;
 use crate::formats::text::name::is_same_name;

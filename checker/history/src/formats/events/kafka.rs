@@ -4,7 +4,7 @@ use super::event::{Event, Type};
 use crate::formats::accesses::{Accesses, pair};
 use crate::formats::builder::Builder;
 use crate::formats::edn::Form;
-use crate::formats::records::record::Problem;
+use crate::formats::records::problem::Problem;
 use crate::formats::records::role::Role;
 use crate::formats::text::form::word;
 use crate::value::{Atom, Value};
@@ -25,7 +25,7 @@ pub(super) fn is_transaction(value: &Form<'_>) -> bool {
 /// Reads the value of an event of the operation `name`.
 pub(super) fn read(builder: &mut Builder<'_>, name: &str, event: &Event<'_>) -> Result<Accesses, Problem> {
     let mut accesses = Accesses::default();
-    let wrong = || Problem::in_field(Role::Value, WHAT);
+    let wrong = || Problem::in_field(Role::Value, WHAT).offering("--op enqueue=send --op dequeue=poll");
     match (name, event.value) {
         ("crash", _) => {
             let parts = [builder.intern_value(Value::Text(name))?];

@@ -119,7 +119,7 @@ impl<'o> LayoutDetector<'o> {
             return Err(place.refuse(
                 "this pair may be [key value] or a value, and no read is invoked as [key nil] or as nil to tell; give \
                  `--keys in-value` or `--keys none`",
-            ));
+            ).offering("--keys in-value").offering("--keys none"));
         }
         let found = self.settled.unwrap_or(Layout {
             has_keys: self.has_likely_keys,

@@ -30,7 +30,8 @@ use super::files::Files;
 use super::options::{ReadOptions, TimeUnit};
 use super::records::mapper::Adapter;
 use super::records::naming::Function;
-use super::records::record::{Problem, Record};
+use super::records::problem::Problem;
+use super::records::record::Record;
 use super::records::role::{Dialect, Role};
 use super::syntax::Syntax;
 use super::text::name::shorten;
@@ -179,10 +180,7 @@ impl Importer<'_> {
             }
             // A nemesis neither succeeds nor fails.
             (false, _) if matches!(event.kind, Type::Ok | Type::Fail) || self.signs.nemeses.len() == NEMESES_MAX => {
-                return Err(Problem::in_field(
-                    Role::Op,
-                    self.builder.naming.describe_unknown(event.name.unwrap_or("nil")),
-                ));
+                return Err(Problem::unknown_operation(event.name.unwrap_or("nil"), Dialect::Events));
             }
             (false, false) => self.signs.nemeses.push(name),
             _ => {}
@@ -208,10 +206,12 @@ impl Importer<'_> {
         let pending = self.pending.get(&client).map(|pending| pending.function);
         if pending.is_none() && !self.drains.contains_key(&client) && !self.signs.has_invocations {
             if self.builder.options.needs_real_time {
-                return Err(Problem::pairing(client, NOT_INVOKED).adding(
-                    ". A file of completions alone has no real time: choose a level that needs none, such as \
+                return Err(Problem::pairing(client, NOT_INVOKED)
+                    .adding(
+                        ". A file of completions alone has no real time: choose a level that needs none, such as \
                      `--consistency serializable` or `sequential`",
-                ));
+                    )
+                    .offering("--consistency serializable"));
             }
             self.signs.uninvoked.get_or_insert((event.record.place, client));
             self.invoke(client, function, event)?;
@@ -237,7 +237,7 @@ impl Importer<'_> {
             Some(Ok(function)) => Some(function),
             // A transaction that failed may have its reason for a value.
             Some(Err(_)) if matches!(event.kind, Type::Fail | Type::Info) && self.signs.has_invocations => None,
-            Some(Err(what)) => return Err(Problem::in_field(Role::Op, what)),
+            Some(Err(name)) => return Err(Problem::unknown_operation(&name, Dialect::Events)),
             None => None,
         })
     }
@@ -356,7 +356,8 @@ impl Importer<'_> {
                 client,
                 "invokes an operation while another of its own is in flight; complete that one first (as :info if its \
                  outcome is unknown), or give `--assume returns=lost`",
-            ));
+            )
+            .offering("--assume returns=lost"));
         }
         if let Some(drain) = drain {
             drain.has_dequeues = true;
@@ -483,11 +484,13 @@ impl Importer<'_> {
         self.finish_skips();
         self.builder.settle_unknown()?;
         if let Some(place) = self.signs.unordered_read.filter(|_| self.signs.has_appends) {
-            return Err(place.refuse(
-                "this read returns a set or a map, which has no order, but the file appends to lists, and sets in \
+            return Err(place
+                .refuse(
+                    "this read returns a set or a map, which has no order, but the file appends to lists, and sets in \
                  transactions are not supported; record the items as a vector in their order, or, outside \
                  transactions, check a set with `--op add=append`",
-            ));
+                )
+                .offering("--op add=append"));
         }
         // What a drain without an end took matters only to what others did meanwhile.
         let is_disturbed = |drain: &&Drain| drain.call < self.builder.history.latest();

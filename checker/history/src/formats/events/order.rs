@@ -18,7 +18,8 @@ use crate::formats::builder::times::Moment;
 use crate::formats::edn::Form;
 use crate::formats::error::{HistoryError, PackedPlace, Place};
 use crate::formats::options::{EventOrder, TimeUnit};
-use crate::formats::records::record::{Problem, Record};
+use crate::formats::records::problem::Problem;
+use crate::formats::records::record::Record;
 use crate::formats::records::role::Role;
 use crate::import::Note;
 use crate::sort;
@@ -89,7 +90,7 @@ impl Order {
             Some(Form::Integer(index)) => Some(*index),
             Some(_) if client.is_some() => {
                 let what = "`:index` is the number of the event, an integer; give `--ignore-field index` if it is not";
-                return Err(Problem::in_field(Role::Index, what));
+                return Err(Problem::in_field(Role::Index, what).offering("--ignore-field index"));
             }
             _ => None,
         };
@@ -98,10 +99,10 @@ impl Order {
             .map(|time| builder.times.read(time, record.place))
         {
             Some(Err(what)) if client.is_some() => {
-                return Err(Problem::in_field(
-                    Role::Time,
-                    what + "; `--ignore-field time` leaves the file's order",
-                ));
+                return Err(
+                    Problem::in_field(Role::Time, what + "; `--ignore-field time` leaves the file's order")
+                        .offering("--ignore-field time"),
+                );
             }
             time => time.and_then(Result::ok),
         };
@@ -147,7 +148,7 @@ impl Order {
                         "this client's `time` runs backwards from line {}; give `--field client=@file+{name}` if each \
                          file numbers its own clients, or else name the files in their order",
                         before.place().line
-                    )));
+                    )).offering(format!("--field client=@file+{name}")));
                 }
                 true
             }
@@ -156,8 +157,11 @@ impl Order {
                     && options.needs_real_time
                     && !self.counting().all(|stamp| stamp.has_index)
                 {
-                    return Err(place.refuse("without a `time`, nothing orders the events of several files; name it with `--field time=NAME`, or \
-                         give `--consistency sequential`, or `--order file` if each file follows the one before"));
+                    let error = place.refuse(
+                        "without a `time`, nothing orders the events of several files; name it with `--field time=NAME`, \
+                         or give `--consistency sequential`, or `--order file` if each file follows the one before",
+                    );
+                    return Err(error.offering("--consistency sequential").offering("--order file"));
                 }
                 self.follow_index(builder, untimed.is_none())?;
                 self.compare_with_times(builder, untimed.is_none())?
@@ -214,7 +218,7 @@ impl Order {
                 "this event has :index {} but comes after :index {}; sort the events by :index, or give `--order file` \
                  if the file's order is the true one",
                 stamp.index, before.index
-            ))
+            )).offering("--order file")
         };
         if let Some(descent) = Order::find_descent(indexed(), true, |stamp| stamp.index) {
             return Err(refuse(descent));
@@ -272,13 +276,13 @@ impl Order {
                  file has them the other way round; give `--order time` if all times are from one clock, or `--order \
                  file` if events were written as they happened",
                 earlier.place().line
-            )));
+            )).offering("--order time").offering("--order file"));
         }
         if !has_times {
             return Err(stamp.place().refuse(format!(
                 "{descent}, and some events have no time; give all a time, or `--order file` if events were written as \
                  they happened"
-            )));
+            )).offering("--order file"));
         }
         // A bound on staleness is measured on the times, so they must ascend.
         if options.needs_durations {

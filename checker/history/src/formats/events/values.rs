@@ -10,7 +10,7 @@ use crate::formats::error::Place;
 use crate::formats::evidence::Sign;
 use crate::formats::options::Keys;
 use crate::formats::records::naming::Function;
-use crate::formats::records::record::Problem;
+use crate::formats::records::problem::Problem;
 use crate::formats::records::role::Role;
 use crate::formats::text::form::{is_zero, word};
 use crate::formats::text::grammar::parse_flag;
@@ -47,7 +47,9 @@ impl Importer<'_> {
             Form::Sequence(parts) if *own != Form::Nil && parts.len() == 2 && parts[0] != *own => Err(wrong(
                 "this event has one key as `:key` and another in its value; join them into one, or give `--keys none` \
                  or `--ignore-field key`",
-            )),
+            )
+            .offering("--keys none")
+            .offering("--ignore-field key")),
             Form::Sequence(parts) if parts.len() == 2 => Ok((&parts[0], &parts[1])),
             // A compare-and-set as [key from to].
             Form::Sequence(parts) if parts.len() == 3 && matches!(name, Some("cas" | "transition")) => {
@@ -58,7 +60,8 @@ impl Importer<'_> {
             _ => Err(wrong(
                 "the keys of this file are in its values, so `:value` is a vector [key value]; `--keys none` takes \
                  values as they stand",
-            )),
+            )
+            .offering("--keys none")),
         }
     }
 
@@ -170,7 +173,8 @@ impl Importer<'_> {
                  if these are no keys",
                 history.value(own),
                 history.value(key)
-            )));
+            ))
+            .offering("--keys none"));
         }
         let version = match pair(self.split_key_only(event)?.1).filter(|_| self.layout.has_versions) {
             None | Some((Form::Nil, _)) => None,
@@ -385,5 +389,5 @@ fn describe_needless(name: &str) -> Problem {
     wrong(format!(
         "this :{name} is invoked with a value, although it takes none; if that names its object, write it as `:key`, or \
          as [key nil]; `--keys none` ignores it"
-    ))
+    )).offering("--keys none")
 }

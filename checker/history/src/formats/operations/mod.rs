@@ -1,5 +1,6 @@
 //! Imports records that each hold a whole operation, as [`jsonl`](super::jsonl) describes them.
 
+mod missing;
 mod response;
 
 use std::ops::ControlFlow;
@@ -19,7 +20,8 @@ use super::files::Files;
 use super::options::ReadOptions;
 use super::records::mapper::Adapter;
 use super::records::naming::Function;
-use super::records::record::{Problem, Record};
+use super::records::problem::Problem;
+use super::records::record::Record;
 use super::records::role::{Dialect, Role};
 use super::rules::Meaning;
 use super::syntax::Syntax;
@@ -28,6 +30,7 @@ use crate::op::{ARGUMENTS_MAX, Op, OpInfo, Output};
 use crate::operation::OperationId;
 use crate::value::Atom;
 use crate::{History, sort};
+use missing::describe_missing;
 use response::{is_answer, is_unset, refuse_answer};
 
 pub(super) fn read(
@@ -111,8 +114,9 @@ impl Importer<'_> {
     /// Adds the operation of `record`, unless it returns before its call: then returns those two times.
     #[inline]
     fn add(&mut self, record: &Record<'_>) -> Result<Option<(Moment, Moment)>, Problem> {
+        let options = self.builder.options;
         // What is left out needs neither a client nor times.
-        if !self.builder.options.ignored_operations.is_empty()
+        if !options.ignored_operations.is_empty()
             && record
                 .given(Role::Op)
                 .and_then(word)
@@ -126,21 +130,23 @@ impl Importer<'_> {
             record.given(Role::Op),
             record.given(Role::Call),
         ) else {
-            return Err(describe_missing(record));
+            return Err(describe_missing(record, options));
         };
         let lacks_answer = record.stated.lacks_answer();
         if record.field(Role::Return).is_none() && !lacks_answer {
-            self.omit(RETURN, record, || describe_missing(record))?;
+            self.omit(RETURN, record, || describe_missing(record, options))?;
         }
         let client =
             Client::parse(client).ok_or_else(|| Problem::in_field(Role::Client, "a client is a number or a name"));
         let client = self.builder.clients.number(client?);
         let name = word(name).ok_or_else(|| Problem::in_field(Role::Op, "`op` is the name of an operation"))?;
         let function = match self.builder.naming.function(name) {
-            Ok(Function::Drain | Function::Kafka(_)) => Err(self.builder.naming.describe_unknown(name)),
-            function => function,
+            Ok(Function::Drain | Function::Kafka(_)) => {
+                return Err(Problem::unknown_operation(name, Dialect::Operations));
+            }
+            Ok(function) => function,
+            Err(name) => return Err(Problem::unknown_operation(&name, Dialect::Operations)),
         };
-        let function = function.map_err(|what| Problem::in_field(Role::Op, what))?;
         if function == Function::Ignored {
             self.builder.history.import.other_requests += 1;
             return Ok(None);
@@ -305,11 +311,13 @@ impl Importer<'_> {
         let key = intern(Role::Key, record.field(Role::Key).unwrap_or(&Form::Nil))?;
         let missing = |role| {
             let problem = record.describe_missing(&[role], Dialect::Operations);
-            problem.adding(if role == Role::From {
-                "; write null for no value, or give `--assume expected=omitted`"
-            } else {
-                "; write null for no value"
-            })
+            let problem = problem.adding("; write null for no value");
+            if role != Role::From {
+                return problem;
+            }
+            problem
+                .adding(", or give `--assume expected=omitted`")
+                .offering("--assume expected=omitted")
         };
         let require = |role| record.field(role).ok_or_else(|| missing(role));
         let mut arguments = [Atom::Null; ARGUMENTS_MAX];
@@ -445,17 +453,6 @@ fn is_canonical(accesses: &Form<'_>) -> bool {
         },
         _ => !matches!(access, Form::Map(_)),
     })
-}
-
-fn describe_missing(record: &Record<'_>) -> Problem {
-    let mut roles = vec![Role::Client, Role::Op, Role::Call];
-    roles.retain(|&role| record.given(role).is_none());
-    roles.extend(record.field(Role::Return).is_none().then_some(Role::Return));
-    let example = r#"{"client":1,"op":"write","key":"r","value":1,"call":4,"return":8}"#;
-    let problem = record.describe_missing(&roles, Dialect::Operations);
-    problem.adding(&format!(
-        "; an operation looks like {example}, with `return` null for an unknown outcome"
-    ))
 }
 
 /// Describes a field that the operation does not take.

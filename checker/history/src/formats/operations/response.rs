@@ -4,7 +4,8 @@ use super::{Importer, OK, OUTPUT, describe_unexpected};
 use crate::formats::edn::Form;
 use crate::formats::evidence::Sign;
 use crate::formats::options::ReadOptions;
-use crate::formats::records::record::{Problem, Record};
+use crate::formats::records::problem::Problem;
+use crate::formats::records::record::Record;
 use crate::formats::records::role::{Dialect, Role};
 use crate::formats::rules::Meaning;
 use crate::formats::text::form::{is_zero, spell, word};
@@ -201,27 +202,31 @@ pub(super) fn is_answer(output: &Form<'_>) -> bool {
 /// Fails if a record whose outcome is unknown has one all the same.
 pub(super) fn refuse_answer(record: &Record<'_>, options: &ReadOptions) -> Result<(), Problem> {
     if record.given(Role::Output).is_some_and(is_answer) || record.given(Role::Ok).and_then(parse_flag) == Some(true) {
-        return Err(Problem::whole(format!(
-            "the outcome is unknown (`return` is null), so there can be no `output` and no `ok`; remove it, give the \
-             return, or give `--unknown-if {}={}`",
+        let rule = format!(
+            "--unknown-if {}={}",
             options.find_field("return").unwrap_or("return"),
             record.field(Role::Return).and_then(spell).unwrap_or("null".into())
-        )));
+        );
+        let what = format!(
+            "the outcome is unknown (`return` is null), so there can be no `output` and no `ok`; remove it, give the \
+             return, or give `{rule}`"
+        );
+        return Err(Problem::whole(what).offering(rule));
     }
     Ok(())
 }
 
 fn describe_unanswered(record: &Record<'_>, role: Role, info: &OpInfo) -> Problem {
     let problem = record.describe_missing(&[role], Dialect::Operations);
-    let remedy = if role == Role::Ok {
-        format!(
-            "`--assume {}=succeeds` takes it for yes, unless `--refused-if` says no",
-            info.name
+    let (option, meaning) = if role == Role::Ok {
+        (
+            format!("--assume {}=succeeds", info.name),
+            "yes, unless `--refused-if` says no",
         )
     } else {
-        "`--assume reads=omitted` takes it for null".to_owned()
+        ("--assume reads=omitted".to_owned(), "null")
     };
-    problem.adding(&format!(
-        "; an operation that has returned has an answer, which may be null; {remedy}"
-    ))
+    let remedy =
+        format!("; an operation that has returned has an answer, which may be null; `{option}` takes it for {meaning}");
+    problem.adding(&remedy).offering(option)
 }

@@ -2,12 +2,16 @@
 //! concatenated.
 //!
 //! What `Input` and `Output` hold is up to the recorder. Two kinds are understood: the gets, puts and appends of a
-//! key-value store, here, and the requests that etcd's robustness tests write to `operations.json`, which `etcd` reads
-//! and `translate` turns into operations. `object` refuses any field in them that is neither known nor zero.
+//! key-value store, which `store` reads with `codes` and `versions`, and the requests that etcd's robustness tests
+//! write to `operations.json`, which `etcd` reads and `translate` turns into operations. `object` refuses any field in
+//! them that is neither known nor zero.
 
+mod codes;
 mod etcd;
 mod object;
+mod store;
 mod translate;
+mod versions;
 
 use std::ops::ControlFlow;
 
@@ -23,13 +27,11 @@ use super::records::naming::Naming;
 use super::records::record::Record;
 use super::records::role::Dialect;
 use super::rules::Meaning;
-use super::text::name::{is_same_name, plain_name};
+use super::text::name::is_same_name;
 use super::text::tone::Tone;
 use crate::History;
-use crate::import::Note;
-use crate::op::{Op, Output};
 use crate::operation::OperationId;
-use crate::value::{Atom, Value};
+use codes::Codes;
 use object::{FieldError, Object};
 
 /// One operation of the file.
@@ -43,8 +45,7 @@ struct Call {
 }
 
 enum Request {
-    /// An operation of a key-value store, and its answer if it has one.
-    Store(Op<Atom>, Output<Atom>),
+    Store(store::Request),
     Etcd(etcd::Request),
 }
 
@@ -60,6 +61,7 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
     let mut calls = Vec::new();
     let mut bytes = 0;
     let mut has_clients = false;
+    let mut codes = Codes::default();
     let notes = files.import(Naming::new(None, options), None, &mut |record| {
         let is_ignored = is_ignored(record, options);
         let fields = record.fields.others.drain(..);
@@ -69,7 +71,7 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
         let call = if is_ignored || record.stated.has(Meaning::Failed) && !is_unknown {
             Ok(None)
         } else {
-            read_call(&mut builder, &form, record.place, is_unknown)
+            read_call(&mut builder, &mut codes, &form, record.place, is_unknown)
         };
         let call = call.map_err(|error| error.locate(record.text, record.place))?;
         // An operation that is left out takes time too.
@@ -91,9 +93,11 @@ pub(super) fn read(files: &mut Files<'_>, options: &ReadOptions) -> Result<Histo
     if bytes == 0 {
         return Err(HistoryError::Empty);
     }
+    builder.history.import.notes.extend(codes.settle(options)?);
     let has_etcd = calls.iter().any(|call| matches!(call.request, Request::Etcd(_)));
     let scale = builder.settle_times(has_etcd.then_some(TimeUnit::Nanoseconds))?;
     let places = translate::translate(&mut builder, &calls, scale, bytes)?;
+    versions::keep(&mut builder, &calls, scale).map_err(|problem| Place::START.refuse(problem.what))?;
     builder.settle_unknown()?;
     let overlap = find_overlap(&mut builder.history);
     let evidence = &mut builder.history.import.evidence;
@@ -146,6 +150,7 @@ fn keep_others(builder: &mut Builder<'_>, form: &Form<'_>, index: usize, call: &
 /// Reads an operation. Returns `None` if it neither reads nor writes the current state.
 fn read_call(
     builder: &mut Builder<'_>,
+    codes: &mut Codes,
     form: &Form<'_>,
     place: Place,
     is_unknown: bool,
@@ -189,7 +194,8 @@ fn read_call(
     }
     let output = record.get("Output").filter(|_| !is_endless);
     let request = if Object::of(input).get("Op").is_some() {
-        read_store(builder, input, output, is_endless)?
+        let (request, outcome) = store::read(builder, codes, place, input, output, is_endless)?;
+        Some((Request::Store(request), outcome))
     } else {
         let request = etcd::read(builder, input, output, is_endless)?;
         request.map(|(request, outcome)| (Request::Etcd(request), outcome))
@@ -201,72 +207,4 @@ fn read_call(
         returned: returned.filter(|_| outcome == Outcome::Known),
         request,
     }))
-}
-
-/// Reads an operation of the key-value stores of Porcupine's own tests and of MIT's course 6.5840.
-fn read_store(
-    builder: &mut Builder<'_>,
-    input: &Form<'_>,
-    output: Option<&Form<'_>>,
-    is_endless: bool,
-) -> Result<Option<(Request, Outcome)>, FieldError> {
-    let asked = Object::open(builder, Some(input), "Op Key Value Version")?;
-    let is_bare = output.is_some_and(|output| !matches!(output, Form::Map(_)));
-    let answer = Object::open(builder, output.filter(|_| !is_bare), "Value Version Err Error")?;
-    let mut intern = |form, name| {
-        let text = object::text(form, name)?;
-        Ok::<_, FieldError>(builder.intern_value(Value::Text(&text))?)
-    };
-    let (key, value) = (intern(asked.get("Key"), "Key")?, intern(asked.get("Value"), "Value")?);
-    let name = object::text(asked.get("Op"), "Op").unwrap_or_default();
-    let (op, answered) = match &*plain_name(&name) {
-        "0" | "get" | "read" if output.is_none() && !is_endless => {
-            return Err(FieldError::new("Output", "the `Output` of a get is not null"));
-        }
-        "0" | "get" | "read" => {
-            let found = intern(if is_bare { output } else { answer.get("Value") }, "Value")?;
-            (Op::Read { key }, Output::Value(found))
-        }
-        _ if is_bare && !matches!(output, Some(Form::Boolean(true))) && !output.is_some_and(object::is_ok) => {
-            return Err(FieldError::new(
-                "Output",
-                "the `Output` of a put or an append is an object, or null",
-            ));
-        }
-        "1" | "put" | "write" => (Op::Write { key, value }, Output::Ok),
-        "2" | "append" => (Op::Append { key, value }, Output::Ok),
-        _ => {
-            return Err(FieldError::new(
-                "Op",
-                "the `Op` of a key-value store is 0 or get, 1 or put, 2 or append",
-            ));
-        }
-    };
-    let is_read = matches!(op, Op::Read { .. });
-    let unread = [
-        (
-            asked.number("Version")? != 0 || answer.number("Version")? != 0,
-            "versions",
-        ),
-        (
-            !is_read && !object::text(answer.get("Value"), "Value")?.is_empty(),
-            "the values that puts and appends return",
-        ),
-    ];
-    for (_, what) in unread.into_iter().filter(|(is_there, _)| *is_there) {
-        builder.note(Note::new("not checked", what));
-    }
-    let error = answer
-        .get("Err")
-        .into_iter()
-        .chain(answer.get("Error"))
-        .find(|error| !object::is_ok(error));
-    let outcome = match error {
-        None if !is_endless => Outcome::Known,
-        Some(Form::Text(error)) if error == "ErrNoKey" && is_read => Outcome::Known,
-        // The store has refused the put.
-        Some(Form::Text(error)) if error == "ErrNoKey" || error == "ErrVersion" => return Ok(None),
-        _ => Outcome::Unknown,
-    };
-    Ok(Some((Request::Store(op, answered), outcome)))
 }

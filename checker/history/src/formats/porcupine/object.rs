@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use crate::formats::builder::Builder;
 use crate::formats::edn::Form;
 use crate::formats::error::{HistoryError, Place};
-use crate::formats::records::record::Problem;
+use crate::formats::records::problem::Problem;
 use crate::formats::text::form::{is_zero, word};
 use crate::formats::text::name::shorten;
 
@@ -13,6 +13,8 @@ use crate::formats::text::name::shorten;
 pub(super) struct FieldError {
     name: String,
     what: String,
+    /// The option that the message names, if any.
+    option: Option<String>,
 }
 
 impl FieldError {
@@ -20,6 +22,7 @@ impl FieldError {
         FieldError {
             name: name.to_owned(),
             what: what.into(),
+            option: None,
         }
     }
 
@@ -29,7 +32,10 @@ impl FieldError {
             "the field `{shown}` is not known, and may change what the operation means; give `--ignore-field {shown}` \
              if it does not, or write the history as JSON Lines (`squall schema history`)"
         );
-        FieldError::new(name, what)
+        FieldError {
+            option: Some(format!("--ignore-field {shown}")),
+            ..FieldError::new(name, what)
+        }
     }
 
     /// Points at the value of the first field of this name in the operation `text`, which begins at `place`.
@@ -42,9 +48,10 @@ impl FieldError {
         let value = after.map_or(text, |rest| {
             rest.trim_start_matches(|c: char| c == ':' || c.is_whitespace())
         });
-        place
-            .after(&text.as_bytes()[..text.len() - value.len()])
-            .refuse(self.what)
+        let place = place.after(&text.as_bytes()[..text.len() - value.len()]);
+        self.option
+            .into_iter()
+            .fold(place.refuse(self.what), HistoryError::offering)
     }
 }
 

@@ -14,7 +14,7 @@ use crate::History;
 use crate::formats::builder::Builder;
 use crate::formats::builder::times::Scale;
 use crate::formats::error::{HistoryError, Place};
-use crate::formats::records::record::Problem;
+use crate::formats::records::problem::Problem;
 use crate::import::Note;
 use crate::op::{Op, Output};
 use crate::value::{Atom, Value};
@@ -37,7 +37,11 @@ pub(super) fn translate(
     };
     for call in calls {
         let added = match &call.request {
-            Request::Store(op, output) => translator.add(call, *op, Some(*output)),
+            Request::Store(request) if request.refusal.is_some() => {
+                translator.builder.history.import.other_requests += 1;
+                Ok(())
+            }
+            Request::Store(request) => translator.add(call, request.op, Some(request.output)),
             Request::Etcd(request) => translator.translate(call, request),
         };
         added.map_err(|problem| call.place.refuse(problem.what))?;

@@ -4,6 +4,7 @@
 
 pub(super) mod mapper;
 pub(super) mod naming;
+pub(super) mod problem;
 pub(super) mod record;
 pub(super) mod role;
 mod unmet;

@@ -3,8 +3,7 @@
 use super::role::{Dialect, Role};
 use crate::formats::options::ReadOptions;
 use crate::formats::rules::Meaning;
-use crate::formats::text::name::{is_same_name, plain_name, shorten};
-use crate::formats::text::nearest::nearest;
+use crate::formats::text::name::{is_same_name, plain_name};
 use crate::formats::words;
 use crate::op::{OPERATIONS, OpInfo};
 
@@ -134,11 +133,11 @@ impl<'o> Naming<'o> {
         let pairs = options
             .fields
             .iter()
-            .filter(move |(_, theirs)| is_same_name(theirs, name) && !options.ignores_field(name));
+            .filter(move |(_, theirs)| options.hits(theirs, name) && !options.ignores_field(name));
         pairs.map(|(ours, _)| &**ours)
     }
 
-    /// Returns what the operation `name` means, or the words for an error.
+    /// Returns what the operation `name` means, or else the name that is not known.
     #[inline]
     pub fn function(&self, name: &str) -> Result<Function, String> {
         let options = self.options;
@@ -152,32 +151,6 @@ impl<'o> Naming<'o> {
         let renamed = options.operations.iter().find(|(_, theirs)| is_same_name(theirs, name));
         let name = renamed.map_or(name, |(ours, _)| ours);
         let function = OpInfo::find(name).map(Function::Row).or_else(|| Function::find(name));
-        function.ok_or_else(|| self.describe_unknown(name))
-    }
-
-    pub fn describe_unknown(&self, name: &str) -> String {
-        let near = nearest(name, OPERATIONS.iter().map(|info| info.name));
-        let (name, ours) = (shorten(name), near.unwrap_or("OPERATION"));
-        let what = if self.dialect == Some(Dialect::Events) {
-            let near = near.map_or_else(String::new, |near| format!("; did you mean :{near}?"));
-            format!(
-                "`:{name}` is not an operation that can be imported: :read, :write, :cas, :append, :add, :enqueue, \
-                 :dequeue, :txn and so on (`squall list operations`){near}"
-            )
-        } else {
-            let names: Vec<&str> = OPERATIONS.iter().map(|info| info.name).collect();
-            let near = near.map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
-            format!("no operation is called `{name}`; there are {}{near}", names.join(", "))
-        };
-        // Without these, the statements between them would be judged one by one.
-        if words::TRANSACTION_BOUNDS.contains(&plain_name(&name)) {
-            return format!(
-                r#"{what}. Write one record for each transaction, with accesses as [["r","x",1],["w","x",2]]"#
-            );
-        }
-        let end = if near.is_some() { "" } else { "." };
-        format!(
-            "{what}{end} Give `--op {ours}={name}` if it is one of them, or `--ignore-op {name}` if it changes nothing"
-        )
+        function.ok_or_else(|| name.to_owned())
     }
 }

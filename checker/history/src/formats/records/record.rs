@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::naming::Naming;
+use super::problem::Problem;
 use super::role::{Dialect, Role};
 use crate::formats::edn::{Form, Reader};
 use crate::formats::error::{HistoryError, Place};
@@ -125,6 +126,7 @@ impl<'t> Record<'t> {
                 role,
                 format!("`{name}` is true or false; write it so, or as 1 or 0, or give `--field unused={name}`"),
             )
+            .offering(format!("--field unused={name}"))
         })
     }
 
@@ -168,12 +170,11 @@ impl<'t> Record<'t> {
         self.fields.others.push(OtherField { name, value });
     }
 
-    /// Returns the value at `path`, such as `reply.error`, among the fields without a role.
+    /// Returns the value at `path`, such as `reply.error`, among the fields without a role. Of `key` and `Key`, it
+    /// takes the one that is spelt as in `path`.
     pub fn find_path(&self, path: &str) -> Option<&Form<'t>> {
-        self.fields
-            .others
-            .iter()
-            .find_map(|field| follow_path(&field.name, &field.value, path))
+        let fields = self.fields.others.iter();
+        choose_spelling(fields.map(|field| (Cow::Borrowed(&*field.name), &field.value)), path)
     }
 
     /// Returns whether `name` is the path of a field without a role, or the name of a part of one, however deep.
@@ -238,7 +239,10 @@ impl<'t> Record<'t> {
             }
             Some(old) if bit != self.fields.renamed & (1 << role as u16) => bit != 0 || *old == Form::Nil,
             Some(_) => {
-                let what = format!("`{}` is given twice, with different values; remove one", shorten(&name));
+                let what = format!(
+                    "`{}` is given twice, with different values; remove one, or name its spelling with `--ignore-field`",
+                    shorten(&name)
+                );
                 return Err(self.place.refuse(what));
             }
         };
@@ -262,14 +266,15 @@ impl<'t> Record<'t> {
         let find_item = |offset, &item| self.find_item(offset, item).unwrap_or(offset);
         let offset = offset.map_or(0, |offset| problem.path.iter().fold(offset, find_item));
         let place = self.place.after(&self.text.as_bytes()[..offset]);
-        match problem.unpaired {
+        let error = match problem.unpaired {
             Some(process) => HistoryError::Pairing {
                 place,
                 process,
                 what: problem.what,
             },
             None => place.refuse(problem.what),
-        }
+        };
+        problem.remedies.into_iter().fold(error, HistoryError::advising)
     }
 
     /// Returns the offset of the value of the field that has `role`.
@@ -323,7 +328,8 @@ impl<'t> Record<'t> {
                 found.push(format!("`{theirs}`"));
             }
         }
-        if options.len() < roles.len() {
+        let has_all = options.len() == roles.len();
+        if !has_all {
             found.extend(others.iter().take(8).map(|name| format!("`{}`", shorten(name))));
             options.push("--field FIELD=NAME".to_owned());
         }
@@ -332,7 +338,7 @@ impl<'t> Record<'t> {
             names.join(", "),
             if roles.len() == 1 { "is" } else { "are" }
         );
-        Problem::whole(match found.len() {
+        let problem = Problem::whole(match found.len() {
             0 => what,
             count => format!(
                 "{what}; found unknown field{} {}: to read a field under another name, give `{}`",
@@ -340,57 +346,12 @@ impl<'t> Record<'t> {
                 found.join(", "),
                 options.join(" ")
             ),
-        })
-    }
-}
-
-/// An error in a record, with its location inside the record.
-#[derive(Debug)]
-pub(crate) struct Problem {
-    pub(crate) what: String,
-    /// The field, or `None` for the record as a whole.
-    field: Option<Role>,
-    /// The indices of nested items within the field's value, outermost first.
-    path: Vec<usize>,
-    /// The process, if this is a pairing error.
-    unpaired: Option<i64>,
-}
-
-impl Problem {
-    pub(crate) fn whole(what: impl Into<String>) -> Self {
-        Problem {
-            what: what.into(),
-            field: None,
-            path: Vec::new(),
-            unpaired: None,
+        });
+        if has_all {
+            problem.offering(options.join(" "))
+        } else {
+            problem
         }
-    }
-
-    pub(crate) fn in_field(role: Role, what: impl Into<String>) -> Self {
-        Problem::whole(what).at(role)
-    }
-
-    pub(crate) fn pairing(process: u32, what: impl Into<String>) -> Self {
-        Problem {
-            unpaired: Some(process.into()),
-            ..Problem::whole(what)
-        }
-    }
-
-    pub(crate) fn at(mut self, role: Role) -> Self {
-        self.field = Some(role);
-        self
-    }
-
-    /// Nests the location inside the item at index `item`.
-    pub(crate) fn inside(mut self, item: usize) -> Self {
-        self.path.insert(0, item);
-        self
-    }
-
-    pub(crate) fn adding(mut self, words: &str) -> Self {
-        self.what += words;
-        self
     }
 }
 
@@ -404,6 +365,21 @@ fn has_part(value: &Form<'_>, name: &str) -> bool {
     }
 }
 
+/// Follows `path` into the first of `fields` that it fits, unless another is spelt as in `path`.
+fn choose_spelling<'f, 't>(
+    fields: impl Iterator<Item = (Cow<'f, str>, &'f Form<'t>)>,
+    path: &str,
+) -> Option<&'f Form<'t>> {
+    let mut first = None;
+    for (name, value) in fields {
+        match follow_path(&name, value, path) {
+            Some(found) if path.starts_with(&*name) => return Some(found),
+            found => first = first.or(found),
+        }
+    }
+    first
+}
+
 /// Returns the part of `value`, which is that of the field `name`, to which `path` leads.
 fn follow_path<'f, 't>(name: &str, value: &'f Form<'t>, path: &str) -> Option<&'f Form<'t>> {
     if is_same_name(name, path) {
@@ -412,9 +388,10 @@ fn follow_path<'f, 't>(name: &str, value: &'f Form<'t>, path: &str) -> Option<&'
     match value {
         Form::Map(entries) => {
             let rest = path_below(path, name)?;
-            entries
-                .iter()
-                .find_map(|(inner, part)| follow_path(&spell(inner)?, part, rest))
+            choose_spelling(
+                entries.iter().filter_map(|(inner, part)| Some((spell(inner)?, part))),
+                rest,
+            )
         }
         Form::Sequence(items) => {
             let rest = path_below(path, name)?;

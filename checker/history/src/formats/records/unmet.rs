@@ -55,7 +55,7 @@ impl<'o> Unmet<'o> {
     pub(super) fn list_notes(&self, options: &ReadOptions) -> Vec<Note> {
         let mut texts = Vec::new();
         for (ours, theirs) in &options.operations {
-            if self.is_of_fixed_format {
+            if self.is_of_fixed_format && !options.has_porcupine_codes {
                 texts.push(format!(
                     "`--op {ours}={theirs}`, since this format has fixed operations"
                 ));

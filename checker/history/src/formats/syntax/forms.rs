@@ -7,7 +7,7 @@ use std::io::{BufRead, Read};
 
 use super::{Filler, Visit, skip_filler};
 use crate::formats::edn::{FORM_BYTES_MAX, Form, Reader};
-use crate::formats::error::{HistoryError, Place};
+use crate::formats::error::{HistoryError, Place, Remedy};
 use crate::formats::records::record::{Record, Spelling};
 
 /// The minimum size of a read, in bytes.
@@ -134,7 +134,10 @@ fn record<'t>(form: Form<'t>, text: &'t str, place: Place) -> Result<Record<'t>,
             record.push_in_order(parts);
             Ok(record)
         }
-        _ => Err(place.refuse("an event is a map {:process …, :type …, :f …, :value …}")),
+        // A row of a table may begin with a bracket, and so pass for EDN.
+        _ => Err(place
+            .refuse("an event is a map {:process …, :type …, :f …, :value …}")
+            .advising(Remedy::LastResort("--assume header=none".to_owned()))),
     }
 }
 

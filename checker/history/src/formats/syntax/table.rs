@@ -332,7 +332,7 @@ fn record<'t>(
             "this row has {} cells, but the header has {named}; give every row all cells, and quote a cell that holds \
              the delimiter, or give `--assume rows=ragged` if rows differ in length",
             row.cells
-        )));
+        )).offering("--assume rows=ragged"));
     }
     let mut record = Record::new("", place, Spelling::Table);
     record.fields.others.reserve(names.len());

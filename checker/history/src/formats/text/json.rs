@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use super::form::number;
 use crate::formats::edn::Form;
-use crate::formats::error::{HistoryError, Place};
+use crate::formats::error::{HistoryError, Place, Remedy};
 
 /// The deepest nesting, which is that of `serde_json`.
 const NESTING_MAX: usize = 127;
@@ -92,7 +92,9 @@ pub(crate) fn explain(text: &str, place: Place) -> HistoryError {
     let said = error.to_string();
     let what = said.rfind(" at line ").map_or(said.as_str(), |end| &said[..end]);
     let example = r#"{"client":1,"op":"write","key":"r","value":1,"call":4,"return":8}"#;
-    place.refuse(format!("this is not JSON: {what}; a line looks like {example}"))
+    place
+        .refuse(format!("this is not JSON: {what}; a line looks like {example}"))
+        .advising(Remedy::Repair)
 }
 
 struct Cursor<'t> {
