@@ -108,6 +108,8 @@ pub use clap;
 pub use simulator;
 #[doc(inline)]
 pub use squall_base::TOOL;
+#[doc(hidden)]
+pub use squall_base::program::built_from;
 #[cfg(feature = "cli")]
 #[doc(inline)]
 pub use squall_commands::command;

@@ -1,4 +1,4 @@
-//! Exit codes that are not verdicts. Those are in `FailureKind::exit_code`.
+//! Exit codes, and the headline of each. Those of violations are in `FailureKind::exit_code`.
 
 /// Everything passed.
 pub const PASSED: u8 = 0;
@@ -18,5 +18,22 @@ pub const NOTHING: u8 = 4;
 /// An expected failure was not reproduced.
 pub const NOT_REPRODUCED: u8 = 97;
 
+/// Nothing failed, but that proves too little.
+pub const INCONCLUSIVE: u8 = 98;
+
 /// Ctrl-C; other signals have codes of their own.
 pub const INTERRUPTED: u8 = 130;
+
+/// The name under which the footer of a trace has the exit code of its run. The footer cannot grow a field, so this
+/// is among its counts.
+pub const IN_TRACE: &str = "exit-code";
+
+/// Returns the word that heads a verdict with this exit code.
+pub fn headline(code: u8) -> &'static str {
+    match code {
+        PASSED => "PASS",
+        INCONCLUSIVE => "INCONCLUSIVE",
+        128.. => "INTERRUPTED",
+        _ => "FAIL",
+    }
+}

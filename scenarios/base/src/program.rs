@@ -1,4 +1,4 @@
-//! The program's name, as used in replay commands, hints and help.
+//! The program's name, as used in replay commands, hints and help, and the commit of Squall that it was built from.
 //!
 //! A custom program provides the complete command line (`squall::main`) under its own name.
 
@@ -11,6 +11,20 @@ use std::sync::OnceLock;
 const OURS: &str = "squall";
 
 static NAME: OnceLock<String> = OnceLock::new();
+
+static COMMIT: OnceLock<&'static str> = OnceLock::new();
+
+/// Sets the commit of Squall. Only Squall's own binary knows it: another program has it in its `Cargo.lock`.
+#[doc(hidden)]
+pub fn built_from(commit: &'static str) {
+    let _ = COMMIT.set(commit);
+}
+
+/// Returns the commit of Squall, if it is known.
+#[doc(hidden)]
+pub fn commit() -> Option<&'static str> {
+    COMMIT.get().copied()
+}
 
 /// Sets the name from the path used to start the program. The first name set wins.
 #[doc(hidden)]

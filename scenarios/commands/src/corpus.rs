@@ -23,6 +23,7 @@ use squall_engine::run::RunOptions;
 use squall_report::ci::{Case, Suite};
 use squall_report::expected::{self, ExpectedOutcome, Miss};
 use squall_report::headline::headline;
+use squall_search::code::Code;
 use squall_search::corpus::{CorpusEntry, Removed, add, read_entries, remove_needless};
 use squall_search::findings::retry::{Patience, write_hit};
 use squall_search::subject::format_command;
@@ -341,6 +342,7 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
         name: program::named("squall corpus verify"),
         verdict: format!("{} {capsules}", judgement.headline()),
         of: "capsule",
+        code: Code::here(None),
         cases,
     };
     publish(global, drafts, &lines, &suite, || {

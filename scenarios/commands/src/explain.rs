@@ -104,6 +104,7 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
     let (explanation, reported) = told.map_err(|error| refuse_event("--at", &error))?;
     let document = ExplainResult {
         explanation: &explanation,
+        headline: chronicle.headline(),
         reported: &reported,
         stale: chronicle.stale.as_deref(),
     };
@@ -111,7 +112,7 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
         if args.columns {
             render_columns(&explanation.columns, args.legend, layout())
         } else {
-            render_story(&explanation, &reported, &chronicle.header, layout())
+            render_story(&explanation, &reported, &chronicle, layout())
                 + &render_end(&explanation, &reported, args.legend, layout())
         }
     })?;
@@ -192,6 +193,8 @@ fn refuse_event(option: &str, error: &NoSuchEvent) -> CliError {
 struct ExplainResult<'e> {
     #[serde(flatten)]
     explanation: &'e Explanation,
+    /// The word that heads the run's result. Unlike `verdict`, it takes in what the scenario expects.
+    headline: &'static str,
     #[serde(flatten)]
     reported: &'e Reported,
     /// A warning that the run is not the one that the capsule recorded.

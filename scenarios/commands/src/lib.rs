@@ -70,10 +70,12 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use squall_base::atomic_file::fault;
 use squall_base::{atomic_file, program};
 use squall_engine::system::{self, Info};
+use squall_search::commit;
 #[cfg(feature = "bugs")]
 use std::io::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
+use std::sync::OnceLock;
 
 /// The widest that help text gets, in columns.
 const HELP_WIDTH: usize = 100;
@@ -141,7 +143,7 @@ enum CliCommand {
     /// Find where two traces or two digest files diverge
     Diff(DiffArgs),
     /// Check a recorded history against a model
-    Check(CheckArgs),
+    Check(Box<CheckArgs>),
     /// Search for deep bugs by branching from rare moments
     Explore(ExploreArgs),
     /// Measure how long it takes to find the planted bugs
@@ -172,6 +174,14 @@ fn command_of_width(system: &Info, width: usize) -> clap::Command {
         None => command::add_custom(Cli::command(), std::convert::identity),
         Some(_) => command::add_custom(help::adapt(Cli::command(), system), help::adapt_custom),
     };
+    let command = match program::commit() {
+        Some(commit) => {
+            static VERSION: OnceLock<String> = OnceLock::new();
+            let describe = || format!("{} (commit {})", env!("CARGO_PKG_VERSION"), commit::short(commit));
+            command.version(VERSION.get_or_init(describe).as_str())
+        }
+        None => command,
+    };
     let command = default_limits::apply(system_options::add(command));
     let command = help::fit_examples(command, program::name(), width);
     short_help::shorten(groups::group_commands(command, width))
@@ -192,11 +202,33 @@ fn refuse_two_folders(matches: &clap::ArgMatches) {
     }
 }
 
+/// Searches count `--runs`, but a sweep counts seeds. For that slip, clap would suggest `--run-time`.
+fn advise_seeds(error: clap::Error) -> clap::Error {
+    use clap::error::{ContextKind, ContextValue, ErrorKind};
+    let has = |kind, option: &str| error.get(kind) == Some(&ContextValue::String(option.to_owned()));
+    if !has(ContextKind::InvalidArg, "--runs") || !has(ContextKind::SuggestedArg, "--run-time") {
+        return error;
+    }
+    let arguments: Vec<String> = std::env::args_os()
+        .map(|it| it.to_string_lossy().into_owned())
+        .collect();
+    let mut words = arguments.iter().flat_map(|argument| argument.split('='));
+    let count = words
+        .find(|word| *word == "--runs")
+        .and_then(|_| words.next()?.parse::<u64>().ok());
+    let text = format!(
+        "unexpected argument '--runs' found\n\n  tip: a sweep runs each scenario once for each seed: give '--seeds 0..{}'\n",
+        count.unwrap_or(100)
+    );
+    clap::Error::raw(ErrorKind::UnknownArgument, text)
+}
+
 /// Parses the command line, runs the command and returns the exit code. The program's systems must already be
 /// registered.
 pub fn main() -> ExitCode {
     program::started_as(std::env::args_os().next().as_deref());
-    let matches = command(system::default()).get_matches();
+    let parsed = command(system::default()).try_get_matches();
+    let matches = parsed.unwrap_or_else(|error| advise_seeds(error).exit());
     refuse_two_folders(&matches);
     system_options::take(&matches);
     if let Some((own, arguments)) = command::called(&matches) {

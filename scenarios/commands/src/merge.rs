@@ -65,7 +65,7 @@ pub(crate) fn merge(args: &MergeArgs, global: &Global) -> Done {
     let ended = EndedSweep {
         subjects: &subjects,
         report: &report,
-        circumstances: Circumstances::of_parts(shards.len(), missing, header.other_writer()),
+        circumstances: Circumstances::of_parts(shards.len(), missing, header, &subjects),
         shrink: args.shrink.options(header.shrinks, processors()),
         out: &args.out,
         drafts,

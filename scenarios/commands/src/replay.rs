@@ -23,6 +23,7 @@ use squall_engine::system;
 use squall_report::ci::Suite;
 use squall_report::expected::{self, ExpectedOutcome};
 use squall_report::run::{ReplayComparison, RunResult};
+use squall_search::code::Code;
 use squall_search::findings::{Findings, StoredFinding};
 use squall_search::store::files;
 use squall_search::store::rerun::{find_difference, open_run, read_embedded_capsule, read_subject};
@@ -254,6 +255,7 @@ fn replay_capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Glo
         name: program::named("squall replay"),
         verdict: format!("{word} {file}  {}: the capsule says {was}", comparison.outcome),
         of: "capsule",
+        code: Code::here(Some(&capsule.scenario)),
         cases: vec![expected::case(capsule, file, &now, missed.as_ref(), &result.replay)],
     };
     publish(global, drafts, &replayed, &suite, || {

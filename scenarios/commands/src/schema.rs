@@ -47,7 +47,7 @@ enum SchemaKind {
 #[schemars(untagged)]
 #[expect(dead_code, reason = "only its schema is used")]
 enum JournalLine {
-    Header(Header),
+    Header(Box<Header>),
     Record(Record),
 }
 

@@ -7,7 +7,9 @@
 use crate::account::{self, Omission};
 use crate::expectation;
 use crate::tally::Tally;
+use simulator::trace::format::TraceFooter;
 use squall_base::exit;
+use squall_run::run::RunReport;
 use squall_run::verdict::FailureKind;
 use squall_scenario::scenario::Scenario;
 
@@ -103,12 +105,7 @@ pub enum Doubt {
 impl Judgement {
     /// Returns the word that heads the result.
     pub fn headline(self) -> &'static str {
-        match self {
-            Self::Passed => "PASS",
-            Self::Failed(_) | Self::NotReproduced => "FAIL",
-            Self::Inconclusive(_) => "INCONCLUSIVE",
-            Self::Interrupted(_) => "INTERRUPTED",
-        }
+        exit::headline(self.exit_code())
     }
 
     /// Returns the value of `verdict` in JSON.
@@ -140,6 +137,24 @@ impl Judgement {
         };
         judge(&evidence, Policy::Particular)
     }
+}
+
+/// Returns the footer for the trace of a run of `scenario`, with the verdict that its story and its page then show.
+#[doc(hidden)]
+pub fn judge_trace(scenario: &Scenario, report: &RunReport) -> TraceFooter {
+    let failure = expectation::judged(scenario, report.failure.clone());
+    write_footer(
+        report,
+        Judgement::of_run(failure.map(|failure| failure.kind)).exit_code(),
+    )
+}
+
+/// Like [`judge_trace`], for a run that has been judged already.
+#[doc(hidden)]
+pub fn write_footer(report: &RunReport, exit_code: u8) -> TraceFooter {
+    let mut footer = report.trace_footer();
+    footer.counts.insert(exit::IN_TRACE.to_owned(), exit_code.into());
+    footer
 }
 
 /// Decides what the evidence amounts to. The first rule that applies wins.

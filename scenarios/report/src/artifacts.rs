@@ -17,6 +17,7 @@ use squall_base::text::style::strip_str;
 use squall_base::text::{grouped, plural, wrapped};
 use squall_base::{atomic_file, program};
 use squall_engine::capsule::{Capsule, Outcome, compare};
+use squall_engine::judge::write_footer;
 use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_engine::scenario::{Setting, SettingValue};
 use squall_search::error::LoadError;
@@ -149,7 +150,7 @@ pub fn write_failure(
     attempt(notices, || {
         history::write_history(draft("history.jsonl")?, &report.history)
     });
-    let footer = report.trace_footer();
+    let footer = write_footer(&report, result.judge().exit_code());
     let failed_at = report.failure.as_ref().and_then(|failure| failure.event);
     let trace = recording.and_then(|recording| attempt(notices, || recording.finish(&footer)));
     if trace.is_some() {

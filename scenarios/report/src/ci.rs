@@ -7,6 +7,7 @@ use squall_base::plain;
 use squall_base::text::style::strip_str;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::{expectation, scenario};
+use squall_search::code::LazyCode;
 use squall_search::store::failures::STORY;
 use squall_search::subject::read_scenario;
 use std::borrow::Cow;
@@ -53,6 +54,8 @@ pub struct Suite {
     pub verdict: String,
     /// The noun for a passing case, such as `capsule`.
     pub of: &'static str,
+    /// The code that made the runs.
+    pub code: LazyCode,
     /// The scenarios and failures.
     pub cases: Vec<Case>,
 }
@@ -109,6 +112,7 @@ impl Suite {
         let mut report = Report::new(&*self.name);
         let mut suite = TestSuite::new(&*self.name);
         suite.set_system_out(format!("{}\n", plain::block(&self.verdict)));
+        suite.add_property(("code", &*self.code.to_string()));
         suite.add_test_cases(self.cases.iter().map(Case::junit));
         if let Some(time) = self
             .cases
@@ -154,7 +158,7 @@ impl Suite {
             let message = fit_annotation(|bytes| cut(&list, bytes));
             let _ = writeln!(text, "::warning title={}::{message}", self.name);
         }
-        let verdict = fit_annotation(|bytes| cut(&self.verdict, bytes));
+        let verdict = fit_annotation(|bytes| cut(&format!("{}\ncode: {}", self.verdict, *self.code), bytes));
         let _ = writeln!(text, "::notice title={}::{verdict}", self.name);
         text
     }
@@ -175,6 +179,7 @@ impl Suite {
             1 => format!("\n1 {} passed.\n\n", self.of),
             passed => format!("\n{passed} {}s passed.\n\n", self.of),
         };
+        let ending = format!("{ending}Code: {}\n\n", cell(&self.code.to_string()));
         let limit = bytes.saturating_sub(LEFT_OUT.len() + ending.len());
         if text.len() > limit {
             return String::new();

@@ -12,6 +12,7 @@ use squall_base::{TOOL, plain};
 use squall_engine::judge::{CutOff, Evidence, Judgement, Policy, judge};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog::Position;
+use squall_search::code::Code;
 use squall_search::subject::Subject;
 use squall_search::sweep::UnfinishedRun;
 use std::borrow::Cow;
@@ -79,6 +80,7 @@ impl CutRunResult {
             name,
             verdict: format!("{word} {}  {}  {}", self.seed, self.scenario, self.failure),
             of: "scenario",
+            code: Code::here(None),
             cases: vec![Case {
                 scenario: self.scenario.clone(),
                 extent: format!("seed {}", self.seed),

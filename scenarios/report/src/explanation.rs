@@ -31,15 +31,15 @@ pub fn plain_text(trace: &Trace, files: Option<&str>, layout: Layout) -> String 
     let (explanation, reported) = chronicle
         .explain_within(question, explain::LINES)
         .expect("no event was asked for");
-    let whole = head(&explanation, &trace.header, files, layout)
+    let whole = head(&explanation, &chronicle, files, layout)
         + &body(&explanation, &reported, layout)
         + &render_end(&explanation, &reported, true, layout);
     strip_str(&whole).to_string()
 }
 
 /// Renders an explanation up to the heading of its columns.
-pub fn render_story(explanation: &Explanation, reported: &Reported, header: &TraceHeader, layout: Layout) -> String {
-    head(explanation, header, None, layout) + &body(explanation, reported, layout)
+pub fn render_story(explanation: &Explanation, reported: &Reported, chronicle: &Chronicle, layout: Layout) -> String {
+    head(explanation, chronicle, None, layout) + &body(explanation, reported, layout)
 }
 
 /// Renders what follows [`render_story`]: the last lines of real servers, or else the columns.
@@ -100,28 +100,30 @@ fn body(explanation: &Explanation, reported: &Reported, layout: Layout) -> Strin
 }
 
 /// Renders the heading, which names the run and the violation.
-fn head(explanation: &Explanation, header: &TraceHeader, files: Option<&str>, layout: Layout) -> String {
+fn head(explanation: &Explanation, chronicle: &Chronicle, files: Option<&str>, layout: Layout) -> String {
     let mut text = String::new();
     let run = format!("{}  {}", explanation.seed, explanation.scenario);
-    let cut_short = explanation.cut_short.as_deref().map_or_else(String::new, |cut_short| {
-        indented(&wrapped(cut_short, layout.width - 5).join("\n"), 5)
-    });
+    let caveats = explanation
+        .cut_short
+        .clone()
+        .into_iter()
+        .chain(chronicle.describe_expectation());
+    let caveats: String = caveats
+        .map(|caveat| indented(&wrapped(&caveat, layout.width - 5).join("\n"), 5))
+        .collect();
+    let mark = chronicle.headline();
+    let style = if mark == "PASS" { GOOD } else { BAD };
     let Some(property) = &explanation.property else {
-        let mark = match cut_short.is_empty() {
-            true => format!("{GOOD}PASS{GOOD:#}"),
-            false => format!("{BAD}CUT SHORT{BAD:#}"),
-        };
-        return format!("{mark} {run}\n{cut_short}");
-    };
-    let mark = if explain::is_inconclusive(&explanation.verdict) {
-        "INCONCLUSIVE"
-    } else {
-        "FAIL"
+        return format!("{style}{mark}{style:#} {run}\n{caveats}");
     };
     let fits = mark.len() + 1 + run.len() + 2 + explanation.verdict.len() <= layout.width;
     let gap = if fits { "  " } else { "\n     " };
-    let _ = writeln!(text, "{BAD}{mark}{BAD:#} {run}{gap}{BAD}{}{BAD:#}", explanation.verdict);
-    text += &cut_short;
+    let _ = writeln!(
+        text,
+        "{style}{mark}{style:#} {run}{gap}{BAD}{}{BAD:#}",
+        explanation.verdict
+    );
+    text += &caveats;
     if let Some(message) = &explanation.message {
         text += &indented(&paragraphs(message, layout.width - 5), 5);
     }
@@ -137,7 +139,7 @@ fn head(explanation: &Explanation, header: &TraceHeader, files: Option<&str>, la
     if let Some(bug) = &explanation.bug {
         text += &labelled("planted", bug);
     }
-    if let Some(shrunk) = describe_shrinking(header) {
+    if let Some(shrunk) = describe_shrinking(&chronicle.header) {
         text += &labelled(SHRUNK, &shrunk);
     }
     if let Some(files) = files {

@@ -22,6 +22,7 @@ use squall_engine::setup::Parameters;
 use squall_engine::system::own_workload::Figures;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::{expectation, swarm, system};
+use squall_search::code::Code;
 use squall_search::subject::Subject;
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -276,6 +277,7 @@ impl RunResult {
         Suite {
             name,
             of: "scenario",
+            code: Code::here(Some(&subject.scenario)),
             verdict: format!(
                 "{word} {}  {}{verdict}{}",
                 self.seed,

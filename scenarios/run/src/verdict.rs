@@ -40,7 +40,7 @@ impl FailureKind {
     /// The exit code of the process.
     pub fn exit_code(self) -> u8 {
         match self {
-            Self::Inconclusive => 98,
+            Self::Inconclusive => squall_base::exit::INCONCLUSIVE,
             Self::Harness => OUR_PANIC,
             Self::Safety => 100,
             Self::Panic => 101,

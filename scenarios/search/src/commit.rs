@@ -31,7 +31,12 @@ fn text(bytes: &[u8]) -> String {
 pub fn here() -> Option<String> {
     let folder = Path::new(".");
     let commit = git(folder, &["rev-parse", "HEAD"]).ok()?;
-    let changed = git(folder, &["status", "--porcelain", "--untracked-files=no"]).ok()?;
+    // Git would otherwise rewrite its index, and could get in the way of the user's own commands.
+    let changed = git(
+        folder,
+        &["--no-optional-locks", "status", "--porcelain", "--untracked-files=no"],
+    )
+    .ok()?;
     Some(if changed.is_empty() { commit } else { commit + "+" })
 }
 

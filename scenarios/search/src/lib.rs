@@ -20,6 +20,7 @@
 //! | `subject` | scenarios by name or path |
 //! | `shard`, `shard_folders` | how seeds are split, and how the shards' folders are merged |
 //! | `night`, `commit` | a campaign's night, its retries and bisection; what Git says of the code under test |
+//! | `code` | how a report names the code that made its runs |
 //! | `corpus` | a directory of capsules that guard against old bugs |
 //! | `findings` | the failures that are open in an output directory, and their retries |
 //! | `forks` | the search for the moment at which a failure became certain |
@@ -35,6 +36,8 @@ pub mod host;
 mod stuck;
 pub mod sweep;
 
+#[cfg(feature = "cli")]
+pub mod code;
 #[cfg(feature = "cli")]
 pub mod commit;
 #[cfg(feature = "cli")]

@@ -432,7 +432,11 @@ pub fn json_schema() -> Value {
                     "digest": described(text(), "The digest of all that happened, in hexadecimal."),
                     "events": described(number(), "How many event lines there are."),
                     "end": described(number(), "The true time at the end."),
-                    "counts": { "type": "object", "additionalProperties": number() },
+                    "counts": {
+                        "type": "object",
+                        "description": "How often each fault and situation occurred, and the run's `exit-code`.",
+                        "additionalProperties": number(),
+                    },
                 },
             },
             "event": {

@@ -1,6 +1,6 @@
 //! Tests of the CI reports of `squall run`, `sweep` and `replay`.
 
-use super::{command, folder, squall, squall_unsaved};
+use super::{Called, command, folder, squall, squall_unsaved, start};
 use quick_junit::{Report, TestCaseStatus};
 
 const BUG: [&str; 6] = ["leader-isolation", "--bug", "L2", "--seeds", "0..3", "-q"];
@@ -142,9 +142,9 @@ fn a_command_without_such_a_format_says_so() {
         assert_eq!(refused.code, Some(2));
         assert!(refused.err.contains("use --format human or json"), "{}", refused.err);
     }
-    let passed = squall(&["run", "calm", "--seed", "1", "--junit", "/no/such/folder/x.xml"]);
+    let passed = squall(&["run", "calm", "--seed", "1", "--junit", "/dev/null/x.xml"]);
     assert!(
-        passed.code == Some(0) && passed.err.contains("/no/such/folder/x.xml: cannot be created"),
+        passed.code == Some(0) && passed.err.contains("/dev/null/x.xml: cannot be created"),
         "{passed:?}"
     );
 }
@@ -185,4 +185,71 @@ fn every_scenario_has_a_case_and_none_that_failed_counts_as_passed() {
         annotations.contains(&format!("twin.toml,line={line},")),
         "{annotations}"
     );
+}
+
+#[test]
+fn every_report_names_the_code_and_gets_its_folder() {
+    let at = folder("ci-code");
+    let git = |line: &str| {
+        let mut git = start("git");
+        git.current_dir(&at)
+            .args(["-c", "user.name=a", "-c", "user.email=a@example.invalid"]);
+        Called::from(git.args(line.split(' ')).output().unwrap()).out
+    };
+    let call = |line: &str| {
+        let reports = "--junit new/junit/j.xml --markdown new/m.md --step-summary step/s.md";
+        let _ = std::fs::remove_dir_all(at.join("new"));
+        let mut squall = command();
+        squall.current_dir(&at).args(line.split(' ')).args(reports.split(' '));
+        let called = Called::from(squall.output().unwrap());
+        assert!(called.code == Some(0) && !called.err.contains("warning"), "{called:?}");
+    };
+    let read = |name: &str| std::fs::read_to_string(at.join(name)).unwrap();
+    git("init -q");
+    git("commit -q --allow-empty -m first");
+    let commit = git("rev-parse HEAD");
+    let named = format!("commit {}, build ", &commit[..10]);
+    call("run calm --seed 0");
+    for name in ["new/junit/j.xml", "new/m.md", "step/s.md"] {
+        assert!(read(name).contains(&named), "{name}");
+    }
+    call("sweep calm --seeds 0..1 --out swept");
+    // A merge names the commit of the runs, and not its own.
+    git("commit -q --allow-empty -m second");
+    call("merge swept --out merged");
+    for name in ["new/junit/j.xml", "new/m.md", "swept/report.html", "merged/report.html"] {
+        assert!(read(name).contains(&named), "{name}");
+    }
+    let results: serde_json::Value = serde_json::from_str(&read("merged/results.json")).unwrap();
+    assert_eq!(results["code"]["commit"], commit.trim());
+    assert_eq!(
+        results["code"]["tool_commit"].as_str(),
+        option_env!("SQUALL_BUILT_FROM")
+    );
+}
+
+#[test]
+fn the_version_has_the_commit_of_the_checkout() {
+    let mut git = start("git");
+    git.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
+        .args(["rev-parse", "HEAD"]);
+    let head = Called::from(git.output().unwrap()).out;
+    // An archive of the sources has no history.
+    let stamp = include_str!("../../COMMIT");
+    let commit = if stamp.starts_with('$') { head.as_str() } else { stamp };
+    let known = commit.get(..10).map(|digits| format!(" (commit {digits})"));
+    let version = format!("squall {}{}\n", env!("CARGO_PKG_VERSION"), known.unwrap_or_default());
+    assert_eq!(squall(&["--version"]).out, version);
+}
+
+#[test]
+fn a_sweep_that_is_given_a_number_of_runs_suggests_seeds() {
+    for runs in [&["--runs", "5"][..], &["--runs=5"]] {
+        let refused = squall(&[&["sweep", "storm"], runs].concat());
+        assert_eq!(refused.code, Some(2));
+        assert!(
+            refused.err.contains("--seeds 0..5") && !refused.err.contains("--run-time"),
+            "{refused:?}"
+        );
+    }
 }

@@ -191,6 +191,71 @@ fn every_command_judges_the_same_evidence_alike() {
     }
 }
 
+/// Checks the headline of the story and of the page of a trace or a capsule.
+#[track_caller]
+fn expect_shown(at: &Path, run: &str, verdict: Verdict) {
+    let story = call(at, &format!("explain {run}"));
+    assert_eq!(
+        story.out.split(' ').next(),
+        Some(verdict.headline),
+        "{run} in {at:?}: {story:?}"
+    );
+    let json = call(at, &format!("explain {run} --format json")).json();
+    assert_eq!(json["headline"], verdict.headline, "{run} in {at:?}");
+    let page = call(at, &format!("view {run} -o -")).out;
+    assert!(
+        page.contains(&format!("<title>{} ", verdict.headline)),
+        "{run} in {at:?}"
+    );
+}
+
+#[test]
+fn stories_and_pages_have_the_verdict_of_their_run() {
+    let expecting = |name, scenario, bug, of_one| Evidence {
+        name,
+        scenario,
+        bug,
+        of_many: of_one,
+        of_one,
+    };
+    let safety = "[expect]\nverdict = 'safety-violation'";
+    let more = [
+        expecting("expected-violation", safety, Some("E4"), PASS),
+        expecting("violation-that-never-comes", safety, None, INCONCLUSIVE),
+        expecting(
+            "another-violation",
+            "[expect]\nverdict = 'liveness-violation'",
+            Some("E4"),
+            FAIL,
+        ),
+        expecting(
+            "expected-limit",
+            "max_events = 100\n[expect]\nverdict = 'inconclusive'",
+            None,
+            PASS,
+        ),
+    ];
+    for evidence in TABLE[..3].iter().chain(&more) {
+        let (at, subject) = prepare("verdicts-shown", evidence);
+        let run = call(
+            &at,
+            &format!("run {subject} --seed 0 --trace new.jsonl --capsule capsule.json"),
+        );
+        assert_eq!(run.code, Some(evidence.of_one.code), "{run:?}");
+        // A trace of an earlier release has no exit code.
+        let trace = fs::read_to_string(at.join("new.jsonl")).unwrap();
+        let code = format!(r#""exit-code":{},"#, evidence.of_one.code);
+        assert!(trace.contains(&code), "{at:?}");
+        fs::write(at.join("old.jsonl"), trace.replace(&code, "")).unwrap();
+        for run in ["new.jsonl", "old.jsonl", "capsule.json"] {
+            expect_shown(&at, run, evidence.of_one);
+        }
+        // The trace decides, whatever the signature suggests.
+        fs::write(at.join("judged.jsonl"), trace.replace(&code, r#""exit-code":98,"#)).unwrap();
+        expect_shown(&at, "judged.jsonl", INCONCLUSIVE);
+    }
+}
+
 #[test]
 #[cfg(feature = "queue")]
 fn the_queue_judges_the_same_evidence_alike() {

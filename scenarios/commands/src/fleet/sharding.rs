@@ -122,7 +122,7 @@ impl ShardingArgs {
             },
         );
         header.sample_conformance(&subjects, self.conformance)?;
-        let id = short_hash(&(line_of(&header) + &arguments));
+        let id = short_hash(&(line_of(&header.without_commits()) + &arguments));
         Ok(FleetSweep {
             subjects,
             header,

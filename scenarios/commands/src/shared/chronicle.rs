@@ -4,6 +4,7 @@ use simulator::{EventLine, TraceEvent, TraceSink};
 use squall_base::file_error::FileError;
 use squall_base::notices::Notices;
 use squall_base::program;
+use squall_engine::judge::judge_trace;
 use squall_engine::run::RunOptions;
 use squall_search::error::LoadError;
 use squall_search::input::Input;
@@ -38,7 +39,7 @@ fn run_capsule(input: Input, path: &Path, notices: &dyn Notices) -> Result<Chron
     let report = capsule.run_recorded(RunOptions::default(), Some(Box::new(Sink(Arc::clone(&shared)))));
     let bounded = std::mem::take(&mut *shared.lock().unwrap_or_else(PoisonError::into_inner));
     let header = rerun::capsule_header(&capsule, &path.display().to_string());
-    let footer = report.trace_footer();
+    let footer = judge_trace(&capsule.scenario, &report);
     let stale = rerun::warn_if_stale(path, &capsule, &footer, notices);
     let mut chronicle = bounded.into_builder(path)?.finish(header, footer);
     chronicle.stale = stale;

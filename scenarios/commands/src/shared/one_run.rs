@@ -14,6 +14,7 @@ use squall_base::seed::{format_seed, parse_seed};
 use squall_base::text::style::{BAD, GOOD};
 use squall_engine::capsule::{Capsule, Comparison, Outcome, compare_recorded};
 use squall_engine::divergence;
+use squall_engine::judge::write_footer;
 use squall_engine::run::{RunOptions, RunReport, guarded, guarded_with_deviations};
 use squall_engine::scenario::Verdict;
 use squall_engine::setup::Parameters;
@@ -105,9 +106,10 @@ fn name_run<'a>(subject: &Subject, seed: u64, outputs: &'a Outputs) -> WatchedRu
 }
 
 /// Keeps the trace of a run without an end. If that is stuck, its last event is the one that never ended.
-fn keep_cut_trace(global: &Global, trace: Option<Recording>, cut: &Cut, subject: &Subject, seed: u64) {
+fn keep_cut_trace(global: &Global, trace: Option<Recording>, cut: &Cut, subject: &Subject, seed: u64, exit_code: u8) {
     let report = RunReport::without_events(seed, Parameters::new(&subject.scenario, seed), to_failure(cut));
-    if let Some(path) = try_write(global, trace, |recording| recording.finish(&report.trace_footer())) {
+    let footer = write_footer(&report, exit_code);
+    if let Some(path) = try_write(global, trace, |recording| recording.finish(&footer)) {
         notice(global, &format_args!("trace       {}", path.display()));
     }
 }
@@ -139,7 +141,7 @@ pub(crate) fn run_and_record(
         Ok(ended) => ended,
         Err(cut) => {
             let error = run.report(global, &cut);
-            keep_cut_trace(global, trace, &cut, subject, seed);
+            keep_cut_trace(global, trace, &cut, subject, seed, error.exit_code());
             return Err(error);
         }
     };
@@ -161,7 +163,8 @@ pub(crate) fn run_and_record(
     }
     let is_recorded = trace.is_some() || history.is_some() || capsule.is_some();
     print_verdict(global, &result, is_recorded);
-    result.trace = try_write(global, trace, |recording| recording.finish(&report.trace_footer()));
+    let footer = write_footer(&report, result.judge().exit_code());
+    result.trace = try_write(global, trace, |recording| recording.finish(&footer));
     result.history = try_write(global, history, |draft| history::write_history(draft, &report.history));
     try_write(global, capsule, |draft| {
         let subject = subject.clone();
@@ -222,7 +225,7 @@ pub(crate) fn replay_and_record(
         Ok(replayed) => replayed,
         Err(cut) => {
             let error = run.report(global, &cut);
-            keep_cut_trace(global, trace, &cut, &subject, 0);
+            keep_cut_trace(global, trace, &cut, &subject, 0, error.exit_code());
             return Err(error);
         }
     };
@@ -234,7 +237,8 @@ pub(crate) fn replay_and_record(
         output::ahead(&headline(&comparison));
     }
     print_verdict(global, &result, trace.is_some() || history.is_some() || copy.is_some());
-    result.trace = try_write(global, trace, |recording| recording.finish(&report.trace_footer()));
+    let footer = write_footer(&report, result.judge().exit_code());
+    result.trace = try_write(global, trace, |recording| recording.finish(&footer));
     result.history = try_write(global, history, |draft| history::write_history(draft, &report.history));
     try_write(global, copy, |draft| draft.write_capsule(capsule));
     Ok((comparison, result))

@@ -12,7 +12,7 @@ use squall_base::notices::attempt;
 use squall_base::{exit, plain};
 use squall_report::bugs::catalogue::{list_bugs, render_catalogue};
 use squall_report::ci::{SUMMARY_MAX, Suite};
-use squall_search::store::draft::Draft;
+use squall_search::store::draft::{Draft, create_parent};
 use squall_search::subject::Subject;
 use squall_search::sweep::Group;
 use std::path::PathBuf;
@@ -86,7 +86,8 @@ pub(crate) fn publish(
             output::notice(global, &text);
         }
         attempt(global, || {
-            let added = AppendFile::open(&path).and_then(|mut file| file.add(summary.as_bytes()));
+            let opened = create_parent(&path).and_then(|()| AppendFile::open(&path));
+            let added = opened.and_then(|mut file| file.add(summary.as_bytes()));
             added.map_err(|error| FileError::not_added(&path, error))
         });
     }

@@ -183,6 +183,8 @@ pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
     }
     let is_shard = header.whole.as_ref().is_some_and(|whole| *whole != header.seeds);
     let circumstances = Circumstances {
+        // Without a journal, the header names no code.
+        code: journal.is_some().then(|| header.code(&subjects)),
         unfinished,
         signal: report.interrupted.then(signals::exit_code),
         ..Circumstances::new(if is_shard { Policy::Shard } else { Policy::Sweep }, args.jobs())

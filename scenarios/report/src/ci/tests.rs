@@ -27,6 +27,7 @@ fn suite() -> Suite {
         name: "squall sweep".into(),
         verdict: "FAIL 1 of 10 runs failed".to_owned(),
         of: "scenario",
+        code: squall_search::code::Code::here(None),
         cases: vec![case("calm", None), case("storm", Some(failed))],
     }
 }
@@ -71,7 +72,7 @@ fn an_annotation_is_one_line_whose_parts_can_be_told_apart() {
         message.contains("100%25 of it") && !message.contains('\u{1b}'),
         "{message}"
     );
-    assert_eq!(lines[1], "::notice title=squall sweep::FAIL 1 of 10 runs failed");
+    assert!(lines[1].starts_with("::notice title=squall sweep::FAIL 1 of 10 runs failed%0Acode: "));
 }
 
 #[test]

@@ -3,7 +3,10 @@
 use crate::cut::UnfinishedRow;
 use squall_engine::judge::{Evidence, Policy};
 use squall_engine::scenario::Scenario;
+use squall_search::code::Code;
 use squall_search::findings::retry::RetryResult;
+use squall_search::store::header::Header;
+use squall_search::subject::Subject;
 use squall_search::sweep::SweepReport;
 
 /// How a sweep was made, and how it has ended.
@@ -17,6 +20,8 @@ pub struct Circumstances {
     pub is_merged: bool,
     /// The build that made the runs, if it is not this one.
     pub run_by: Option<String>,
+    /// The code that made the runs. Without it, a report names the code that is here now.
+    pub code: Option<Code>,
     /// The runs that were cut off.
     pub unfinished: Vec<UnfinishedRow>,
     /// A line for each part that should have run and did not.
@@ -35,6 +40,7 @@ impl Circumstances {
             jobs,
             is_merged: false,
             run_by: None,
+            code: None,
             unfinished: Vec::new(),
             missing: Vec::new(),
             retried: Vec::new(),
@@ -42,12 +48,13 @@ impl Circumstances {
         }
     }
 
-    /// Describes a sweep that was merged from `parts` parts, whose runs `run_by` made if this build did not.
-    pub fn of_parts(parts: usize, missing: Vec<String>, run_by: Option<String>) -> Self {
+    /// Describes a sweep that was merged from `parts` parts, the first of which has `header`.
+    pub fn of_parts(parts: usize, missing: Vec<String>, header: &Header, subjects: &[Subject]) -> Self {
         Self {
             is_merged: true,
             missing,
-            run_by,
+            run_by: header.other_writer(),
+            code: Some(header.code(subjects)),
             ..Self::new(Policy::Sweep, parts)
         }
     }

@@ -21,6 +21,7 @@ use squall_engine::tally::Recoveries;
 use squall_engine::tally::Tally;
 use squall_engine::verdict::Failure;
 use squall_search::campaign::KnownFailure;
+use squall_search::code::Code;
 use squall_search::findings::record::ReplaySpec;
 use squall_search::findings::retry::RetryResult;
 use squall_search::subject::Subject;
@@ -37,6 +38,9 @@ pub struct SweepResult {
     schema: &'static str,
     /// The name and version of the tool that wrote this.
     pub(super) tool: &'static str,
+    /// The code that made the runs. A seed repeats only with the same.
+    #[schemars(with = "Option<Code>")]
+    pub(super) code: Code,
     /// In a merged sweep, the build that made the runs, if it is not the one that wrote this.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
@@ -281,6 +285,7 @@ impl SweepResult {
         Self {
             schema: "squall-sweep/1",
             tool: TOOL,
+            code: circumstances.code.unwrap_or_else(|| Code::here(swept.first()).clone()),
             run_by: circumstances.run_by,
             conformance_every: None,
             is_conformance_mixed: false,

@@ -50,7 +50,7 @@ impl SweepResult {
              <title>{verdict} · Squall</title>\n<style>{STYLE}</style>\n\
              <h1 class=\"{mood}\">{verdict}</h1>\n<p class=\"soft\">{}</p>\n",
             hash_of(STYLE),
-            escape(self.tool)
+            escape(&self.code.to_string())
         );
         page.extend(
             self.missing

@@ -82,6 +82,7 @@ impl SweepResult {
         cases.extend(self.describe_rest());
         Suite {
             of: "scenario",
+            code: self.code.clone().into_lazy(),
             name: program::named("squall sweep"),
             verdict: strip_str(self.verdict_line().trim_end()).to_string(),
             cases,

@@ -152,12 +152,20 @@ where
     bounded(node.mark, path, value, bounds, |value| quantity::format(family, *value))
 }
 
-/// Returns the ratio that a bare fraction stands for: `5%` for `0.05`.
+/// Returns the ratio that a bare number stands for: `5%` for `0.05`, and for `5`, which is too much for a fraction.
 fn meant_ratio(family: &Family, node: &TomlNode) -> Option<String> {
-    match &node.value {
-        TomlValue::Unsupported(_, number) if *family == RATIO => quantity::parse_fraction(number).map(quantity::ratio),
-        _ => None,
-    }
+    let number = match &node.value {
+        _ if *family != RATIO => return None,
+        TomlValue::Integer(number) => number.to_string(),
+        TomlValue::Unsupported(_, number) => match quantity::parse_fraction(number) {
+            Some(fraction) => return Some(quantity::ratio(fraction)),
+            None => number.to_string(),
+        },
+        _ => return None,
+    };
+    let percent = format!("{number}%");
+    let is_ratio = quantity::parse(&RATIO, &percent).is_ok_and(|ppm| (0..=1_000_000).contains(&ppm));
+    is_ratio.then_some(percent)
 }
 
 /// Converts `value` to `T` if it is within `bounds`.

@@ -1,8 +1,9 @@
 //! The record of a finding: all that is needed to make its run again, on other code and on another day.
 
+use crate::code::PROGRAM_HASH;
 use crate::error::LoadError;
 use crate::store::failures::folder_name;
-use crate::store::header::{PROGRAM_HASH, hash, identify_code};
+use crate::store::header::{hash, identify_code};
 use crate::subject::{self, Loader, Subject};
 use crate::sweep::isolate::{GivenLimits, Limits, PROCESS};
 use schemars::JsonSchema;

@@ -3,7 +3,7 @@
 //! Open a path that the user has named with [`Draft::named`] or [`Draft::beside`], which protect the command's inputs.
 //! [`Draft::create`] is for the files that Squall names itself and rewrites by design.
 
-use squall_base::atomic_file::AtomicFile;
+use squall_base::atomic_file::{self, AtomicFile};
 use squall_base::file_error::FileError;
 use squall_base::notices::{Notices, attempt};
 use squall_base::originals;
@@ -14,6 +14,17 @@ use std::path::{Path, PathBuf};
 
 fn is_compressed(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "zst")
+}
+
+/// Creates the folder of the file `path`, if it is missing.
+///
+/// # Errors
+/// Fails if the folder cannot be created.
+pub fn create_parent(path: &Path) -> io::Result<()> {
+    let parent = path
+        .parent()
+        .filter(|parent| !parent.as_os_str().is_empty() && !parent.exists());
+    parent.map_or(Ok(()), atomic_file::create_folder)
 }
 
 /// A file that is yet to be written. Creating it early reveals a bad path before anything runs, and an existing file
@@ -38,11 +49,13 @@ impl Draft {
         Ok(Self { file, is_named: false })
     }
 
-    /// Creates the draft of a file that the user has named. If it replaces an input, [`originals`] keeps a copy.
+    /// Creates the draft of a file that the user has named, and its folder. If the file replaces an input,
+    /// [`originals`] keeps a copy.
     ///
     /// # Errors
     /// Fails if no file can be created there.
     pub fn named(path: &Path) -> Result<Self, FileError> {
+        create_parent(path).map_err(|error| FileError::not_creatable(path, error))?;
         let file = Self::create(path)?.file;
         Ok(Self { file, is_named: true })
     }

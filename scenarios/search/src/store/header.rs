@@ -6,6 +6,10 @@
 //! *Conformance checks* are properties that notice a change of behaviour even if it does no harm. They cost time, so a
 //! long sweep makes them on a sample of its seeds.
 
+pub use crate::code::build;
+
+use crate::code::{Code, PROGRAM_HASH, find_program};
+use crate::commit;
 use crate::error::LoadError;
 use crate::subject::{self, Subject, format_limits};
 use crate::sweep::isolate::Limits;
@@ -19,10 +23,7 @@ use squall_base::{TOOL, plain, program};
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::system::binding::Origin;
 use squall_engine::system::{self, Info};
-use std::fs::File;
-use std::io::{self, Read as _};
-use std::sync::OnceLock;
-use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
+use xxhash_rust::xxh3::xxh3_64;
 
 /// The schema of the first line.
 const SCHEMA: &str = "squall-journal/1";
@@ -36,6 +37,12 @@ pub struct Header {
     tool: String,
     /// The hash of the binary. A different build may run the same seeds differently.
     build: String,
+    /// Git's commit in the directory in which the sweep began. This is not part of the sweep's identity.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    commit: Option<String>,
+    /// The commit of Squall.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tool_commit: Option<String>,
     /// The scenarios being swept.
     pub(super) scenarios: Vec<JournalScenario>,
     /// The seeds to run for each scenario.
@@ -104,17 +111,6 @@ pub(crate) fn hash(bytes: &[u8]) -> String {
     format!("{:016x}", xxh3_64(bytes))
 }
 
-/// Returns the hash of this binary, or `unknown` if it cannot be read.
-pub fn build() -> String {
-    static BUILD: OnceLock<String> = OnceLock::new();
-    BUILD
-        .get_or_init(|| hash_this_binary().unwrap_or_else(|_| "unknown".to_owned()))
-        .clone()
-}
-
-/// The setting in which a system whose code lies outside this binary records the hash of that code.
-pub(crate) const PROGRAM_HASH: &str = "sha256";
-
 /// Returns a hash of the code that runs these scenarios: this binary, and any program that an option names.
 pub fn identify_code<'a>(scenarios: impl IntoIterator<Item = &'a Scenario>) -> String {
     let mut programs = Vec::new();
@@ -133,24 +129,13 @@ pub fn identify_code<'a>(scenarios: impl IntoIterator<Item = &'a Scenario>) -> S
     }
 }
 
-/// Hashes the running executable in chunks, since it may be large.
-fn hash_this_binary() -> io::Result<String> {
-    let mut binary = File::open(std::env::current_exe()?)?;
-    let mut hasher = Xxh3Default::new();
-    let mut chunk = vec![0; 1 << 16];
-    loop {
-        match binary.read(&mut chunk)? {
-            0 => return Ok(format!("{:016x}", hasher.digest())),
-            length => hasher.update(&chunk[..length]),
-        }
-    }
-}
-
 impl Header {
     /// Creates the header of a new sweep.
     pub fn new(subjects: &[Subject], seeds: &Seeds, rules: SweepRules) -> Self {
         Self {
             build: build(),
+            commit: commit::here(),
+            tool_commit: program::commit().map(str::to_owned),
             ..Self::transient(subjects, seeds, rules)
         }
     }
@@ -167,6 +152,8 @@ impl Header {
             schema: SCHEMA.to_owned(),
             tool: TOOL.to_owned(),
             build: String::new(),
+            commit: None,
+            tool_commit: None,
             scenarios: subjects.iter().map(JournalScenario::of).collect(),
             seeds: seeds.clone(),
             whole: None,
@@ -363,6 +350,27 @@ impl Header {
             ));
         }
         self.difference(&same_seeds)
+    }
+
+    /// Returns the header without what only its reports need.
+    #[must_use]
+    pub fn without_commits(&self) -> Self {
+        Self {
+            commit: None,
+            tool_commit: None,
+            ..self.clone()
+        }
+    }
+
+    /// Names the code that ran the sweep of `subjects`.
+    pub fn code(&self, subjects: &[Subject]) -> Code {
+        Code {
+            commit: self.commit.clone(),
+            program: subjects.iter().find_map(|subject| find_program(&subject.scenario)),
+            build: self.build.clone(),
+            tool: self.tool.clone(),
+            tool_commit: self.tool_commit.clone(),
+        }
     }
 
     /// Names the binary that ran the sweep.

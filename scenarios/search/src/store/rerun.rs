@@ -21,6 +21,7 @@ use squall_base::program;
 use squall_base::seed::format_seed;
 use squall_engine::capsule::{Capsule, Expectation, is_same_digest};
 use squall_engine::divergence;
+use squall_engine::judge::judge_trace;
 use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::setup::Parameters;
@@ -141,7 +142,7 @@ pub(super) fn record_capsule(capsule: &Capsule, path: &Path) -> Result<(TraceRea
     let trace = Draft::create(&folder.path().join("trace.jsonl"))?;
     let recording = Recording::begin(trace, &capsule_header(capsule, &path.display().to_string()));
     let report = capsule.run_recorded(RunOptions::default(), Some(recording.sink()));
-    let footer = report.trace_footer();
+    let footer = judge_trace(&capsule.scenario, &report);
     let reader = TraceReader::open(&recording.finish(&footer)?)?;
     Ok((reader, footer))
 }
@@ -160,7 +161,7 @@ fn run_capsule(capsule: &Capsule, path: &Path, limit: Length) -> Result<Trace, L
     let buffer = std::mem::take(&mut *buffer.lock().unwrap_or_else(PoisonError::into_inner));
     Ok(Trace {
         header: capsule_header(capsule, &path.display().to_string()),
-        footer: report.trace_footer(),
+        footer: judge_trace(&capsule.scenario, &report),
         events: buffer.events(path)?,
     })
 }

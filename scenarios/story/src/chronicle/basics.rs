@@ -26,21 +26,6 @@ pub fn cut_short(footer: &TraceFooter, last: Option<u64>) -> Option<String> {
     })
 }
 
-/// Returns whether a run that ended with this signature has neither passed nor failed. A trace has only the signature.
-#[doc(hidden)]
-pub fn is_inconclusive(signature: &str) -> bool {
-    const PROPERTIES: [&str; 3] = ["commands", "run", squall_base::names::UNSUPPORTED];
-    const SIGNATURES: [&str; 5] = [
-        "linearizable/budget",
-        "recovers/unanswered",
-        "recovers/unexplained",
-        "runs-on/disk-full",
-        "runs-on/queue-full",
-    ];
-    let property = signature.split('/').next().unwrap_or_default();
-    PROPERTIES.contains(&property) || SIGNATURES.contains(&signature)
-}
-
 /// Formats a timestamp in nanoseconds as seconds with nine decimals.
 pub fn seconds(t: u64) -> String {
     format!("{}.{:09} s", t / 1_000_000_000, t % 1_000_000_000)

@@ -12,6 +12,7 @@ mod first_schema;
 #[cfg(test)]
 mod tests;
 mod texts;
+pub(crate) mod verdict;
 
 pub(crate) use event::Event;
 

@@ -47,7 +47,6 @@ mod telling;
 mod trails;
 mod witnesses;
 
-pub use crate::chronicle::basics::is_inconclusive;
 pub use changes::Change;
 pub use columns::{Columns, Line};
 pub use folded::fold_repeats;
@@ -60,6 +59,7 @@ pub use table::IngredientColumn;
 pub use witnesses::Witness;
 
 use crate::chronicle::Chronicle;
+use crate::chronicle::verdict::is_liveness;
 use crate::timeline::operations::{self, Operations, RefusalRole};
 use crate::timeline::state::life::Life;
 use crate::timeline::state::{self, NodeState, ReportedState};
@@ -354,11 +354,6 @@ impl Chronicle {
 fn is_of_servers(header: &TraceHeader) -> bool {
     let scenario = header.run.as_ref().and_then(|run| run.get("toml")?.as_str());
     scenario.is_some_and(|scenario| scenario.contains(names::SYSTEM_FILE_SCHEMA))
-}
-
-fn is_liveness(signature: &str) -> bool {
-    let name = signature.split('/').next().unwrap_or(signature);
-    [names::RECOVERS, names::PROGRESS, names::CATCH_UP, "runs-on"].contains(&name)
 }
 
 fn property(signature: &str) -> PropertyDescription {

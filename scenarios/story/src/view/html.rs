@@ -1,7 +1,6 @@
 //! Assembles the page's HTML: the content security policy, a no-script summary, the data, the style and the scripts.
 
 use super::contents::{Contents, shortened};
-use crate::chronicle::basics::is_inconclusive;
 use crate::explain::{Question, Sentence};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -62,27 +61,36 @@ impl Frame {
         let footer = &contents.timeline.footer;
         let short = |text: &str| shortened(text.to_owned(), LINE_MAX);
         let cut_short = contents.timeline.cut_short();
-        let verdict = match (contents.timeline.passed(), &cut_short) {
-            (true, _) => "PASS",
-            (false, Some(_)) => "CUT SHORT",
-            (false, None) if is_inconclusive(&footer.verdict) => "INCONCLUSIVE",
-            (false, None) => "FAIL",
+        let verdict = if cut_short.is_some() {
+            "CUT SHORT"
+        } else {
+            contents.timeline.headline()
         };
+        let expectation = contents.timeline.describe_expectation();
         let run = header.run.as_ref();
         let run_field = |name: &str| run.and_then(|run| run.get(name)).and_then(Value::as_str);
         let counts: Vec<_> = footer
             .counts
             .iter()
+            .filter(|(name, _)| *name != squall_base::exit::IN_TRACE)
             .take(COUNTS_MAX)
             .map(|(name, count)| json!([short(name), count]))
             .collect();
-        let message = match (&contents.timeline.stale, contents.message()) {
-            (Some(stale), Some(message)) => Some(format!("{stale} {message}")),
-            (stale, message) => message.or_else(|| stale.clone()),
+        let expectation = expectation.map(|text| format!("Note that {text}."));
+        let parts = [contents.timeline.stale.clone(), expectation, contents.message()];
+        let message = parts
+            .into_iter()
+            .flatten()
+            .reduce(|before, part| format!("{before} {part}"));
+        // `pass` beside another headline would be a second verdict.
+        let ending = if contents.timeline.passed() && verdict != "PASS" {
+            &header.scenario
+        } else {
+            &footer.verdict
         };
         let head = json!({
             "verdict": verdict,
-            "signature": short(cut_short.as_ref().unwrap_or(&footer.verdict)),
+            "signature": short(cut_short.as_ref().unwrap_or(ending)),
             "message": message.map(|text| shortened(text, TEXT_MAX)),
             "scenario": short(&header.scenario),
             "seed": short(&header.seed),
@@ -271,10 +279,20 @@ impl Contents<'_> {
     fn summary(&self) -> String {
         let header = &self.timeline.header;
         let footer = &self.timeline.footer;
+        let expected = || {
+            Some(format!(
+                "{}: {}",
+                self.timeline.headline(),
+                self.timeline.describe_expectation()?
+            ))
+        };
         let mut lines = vec![
             format!(
                 "verdict   {}",
-                self.timeline.cut_short().unwrap_or_else(|| footer.verdict.clone())
+                self.timeline
+                    .cut_short()
+                    .or_else(expected)
+                    .unwrap_or_else(|| footer.verdict.clone())
             ),
             format!("scenario  {}", header.scenario),
             format!("seed      {}", header.seed),

@@ -60,7 +60,7 @@ pub(crate) fn report(args: &ReportArgs, global: &Global) -> Done {
     let ended = EndedSweep {
         subjects: &subjects,
         report: &report,
-        circumstances: Circumstances::of_parts(parts, missing, header.other_writer()),
+        circumstances: Circumstances::of_parts(parts, missing, &header, &subjects),
         shrink: args.shrink.options(true, processors()),
         out: &args.out,
         drafts: args.reports.drafts(global),

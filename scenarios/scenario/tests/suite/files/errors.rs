@@ -481,12 +481,14 @@ fn a_key_without_its_section_is_answered_with_its_path() {
 }
 
 #[test]
-fn a_bare_fraction_is_suggested_as_the_same_ratio() {
+fn a_bare_number_is_suggested_as_the_same_ratio() {
     for (number, suggested) in [
         ("0.05", "5%"),
         ("0.00005", "50ppm"),
         ("1.0", "100%"),
-        ("2.5", "0.5%"),
+        ("2.5", "2.5%"),
+        ("5", "5%"),
+        ("500", "0.5%"),
         ("nan", "0.5%"),
     ] {
         let text = format!("{HEAD}[network]\nloss = {number}\n");

@@ -48,7 +48,7 @@ fn tell(plan: &Plan, path: &Path) -> Result<String, Box<dyn Error>> {
     let waits = stuck.map(|failure| rename(plan, &failure.details)).unwrap_or_default();
     let trace = Trace {
         header: report.trace_header(&capsule.scenario.name),
-        footer: report.trace_footer(),
+        footer: squall_engine::judge::judge_trace(&capsule.scenario, &report),
         events: report.trace,
     };
     // Explain the failure itself, without a list of each node's last events.
