@@ -1,4 +1,4 @@
-//! Finds a history whose recorder has left out every value. Any order explains it, so its pass would show nothing.
+//! Finds a history whose recorder has left out every value. Its pass would show little or nothing.
 
 use crate::history::{Atom, History, Op, Operation, Output, Value};
 use checker_core::internal::{Access, accesses};
@@ -23,6 +23,20 @@ pub fn has_only_blanks(history: &History) -> bool {
             };
             is_answer_blank && list_stored(history, &operation).iter().all(|value| *value == first)
         })
+}
+
+/// Returns whether some key is overwritten, but only writes change anything, and all have the same value.
+pub fn has_one_written_value(history: &History) -> bool {
+    let mut written = None;
+    let mut writes = 0;
+    for operation in history.operations() {
+        match operation.op {
+            Op::Read { .. } => {}
+            Op::Write { value, .. } if *written.get_or_insert(value) == value => writes += 1,
+            _ => return false,
+        }
+    }
+    writes > history.keys().len()
 }
 
 fn list_stored(history: &History, operation: &Operation) -> Vec<Atom> {

@@ -8,6 +8,7 @@ use crate::history::{OwnedValue, jepsen};
 use crate::sort;
 use std::fs;
 use std::io::Read as _;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 /// Files that hold the whole history, in order of preference. Each may be compressed.
@@ -82,6 +83,9 @@ fn find(paths: &[PathBuf], name: &str) -> Vec<PathBuf> {
 }
 
 fn search(folder: &Path, depth: usize) -> Vec<FoundHistory> {
+    if depth > DEPTH_MAX {
+        return Vec::new();
+    }
     let has_content = |path: &PathBuf| fs::metadata(path).is_ok_and(|file| file.len() > 0);
     let paths = list(folder);
     let folders: Vec<PathBuf> = paths.iter().filter(|path| path.is_dir()).cloned().collect();
@@ -98,6 +102,7 @@ fn search(folder: &Path, depth: usize) -> Vec<FoundHistory> {
             if has_content(&file) { &mut files } else { &mut empty }.push(file);
         }
     }
+    let below = |path: &PathBuf| Some(search(path, depth + 1)).filter(|found| !found.is_empty());
     if !files.is_empty() || !empty.is_empty() || OF_A_TEST.iter().any(|name| folder.join(name).is_file()) {
         let real = fs::canonicalize(folder).unwrap_or_else(|_| folder.to_owned());
         let name = find_setting(folder, "name").pop().or_else(|| name_by_folder(&real));
@@ -107,7 +112,10 @@ fn search(folder: &Path, depth: usize) -> Vec<FoundHistory> {
             Some("txn-list-append" | "txn-rw-register") => find_setting(folder, "consistency-models"),
             _ => Vec::new(),
         };
-        return vec![FoundHistory {
+        // What Jepsen has in `independent` is a part of the test's own history.
+        let inner = folders.iter().filter(|path| name_of(path) != Some("independent"));
+        let mut found: Vec<FoundHistory> = inner.filter_map(below).flatten().collect();
+        found.push(FoundHistory {
             files,
             others,
             levels,
@@ -115,12 +123,9 @@ fn search(folder: &Path, depth: usize) -> Vec<FoundHistory> {
             recorded: field(&folder.join("results.edn"), "valid?"),
             empty,
             folder: folder.to_owned(),
-        }];
+        });
+        return found;
     }
-    if depth == DEPTH_MAX {
-        return Vec::new();
-    }
-    let below = |path: &PathBuf| Some(search(path, depth + 1)).filter(|found| !found.is_empty());
     if let Some(linked) = ["latest", "current"].iter().find_map(|name| below(&folder.join(name))) {
         return linked;
     }
@@ -131,13 +136,17 @@ fn search(folder: &Path, depth: usize) -> Vec<FoundHistory> {
     others.chain(latest).flatten().collect()
 }
 
-/// Returns whether `name` starts with a date, as `20250131T120000` and `2025-01-31` do.
+/// Returns whether `name` is a date with nothing but a time after it, as `20250131T120000.5Z` and `2025-01-31` are.
 fn is_time(name: &str) -> bool {
-    name.bytes()
-        .filter(|byte| *byte != b'-')
-        .take_while(u8::is_ascii_digit)
-        .count()
-        >= 8
+    let digits: String = name.chars().filter(|letter| !"-_:.+ TZ".contains(*letter)).collect();
+    let is_within = |at: usize, range: RangeInclusive<u8>| {
+        let number = digits.get(at..at + 2).and_then(|pair| pair.parse().ok());
+        number.is_some_and(|number| range.contains(&number))
+    };
+    digits.bytes().all(|digit| digit.is_ascii_digit())
+        && is_within(0, 19..=20)
+        && is_within(4, 1..=12)
+        && is_within(6, 1..=31)
 }
 
 fn name_of(path: &Path) -> Option<&str> {
@@ -147,7 +156,7 @@ fn name_of(path: &Path) -> Option<&str> {
 /// Extracts `NAME` from `store/NAME/TIME`, where `TIME` starts with the year.
 fn name_by_folder(folder: &Path) -> Option<String> {
     let time = name_of(folder)?;
-    if is_time(time) {
+    if time.bytes().take_while(u8::is_ascii_digit).count() >= 8 {
         name_of(folder.parent()?).map(str::to_owned)
     } else {
         None

@@ -263,10 +263,7 @@ fn the_operations_of_porcupine() {
         (one(get, r#"{"Value":"","Err":"ErrNoKey"}"#), r#"read "k" -> """#),
         (one(put, "null"), r#"write "k" "a""#),
         (one(put, "false"), "refused: …the `Output` of a put…"),
-        (
-            one(put, r#"{"Err":"ErrVersion"}"#),
-            "left out: 1 request not about the current state",
-        ),
+        (one(put, r#"{"Err":"ErrVersion"}"#), "left out: 1 failed operation"),
         (one(put, r#"{"Err":"ErrMaybe"}"#), r#"write "k" "a" (outcome unknown)"#),
         (
             one(put, r#"{"Version":2,"Err":"OK"}"#),

@@ -127,17 +127,24 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     let digest = DigestAlgorithm::of_recorded(&footer.digest);
     let (report, mut result) = one_run::run_and_record(&subject, seed, digest, &args.prepare_outputs(), global)?;
     let same = is_same_digest(&result.digest, &footer.digest);
-    result.comparison = Some(ReplayComparison {
-        same,
-        recorded_digest: footer.digest,
-        recorded_verdict: footer.verdict,
-        recorded_by: header.tool,
-        first_difference: if same {
-            None
-        } else {
-            find_difference(path, &subject, report.seed)?
-        },
-    });
+    if footer.verdict == "run/unfinished" {
+        notice(
+            global,
+            &"the recorded run was cut off, so it has no digest to compare with",
+        );
+    } else {
+        result.comparison = Some(ReplayComparison {
+            same,
+            recorded_digest: footer.digest,
+            recorded_verdict: footer.verdict,
+            recorded_by: header.tool,
+            first_difference: if same {
+                None
+            } else {
+                find_difference(path, &subject, report.seed)?
+            },
+        });
+    }
     let suite = result.suite(program::named("squall replay"), &subject);
     publish(global, drafts, &result, &suite, || {
         result.rest(global.verbose, layout())

@@ -360,3 +360,20 @@ fn a_trace_that_was_cut_short_is_read_however_cut() {
     let less = file("cut-short-header", "less.jsonl", &header[..header.len() / 2]);
     assert_eq!(squall(&["explain", &less]).code, Some(3));
 }
+
+#[test]
+fn the_trace_of_an_interrupted_run_replays_without_a_comparison() {
+    let path = file("trace-interrupted", "trace.jsonl", "");
+    squall(&["run", "calm", "--seed", "1", "--trace", &path]);
+    let trace = std::fs::read_to_string(&path).unwrap();
+    let (events, footer) = trace.trim_end().rsplit_once('\n').unwrap();
+    let mut footer: serde_json::Value = serde_json::from_str(footer).unwrap();
+    footer["verdict"] = "run/unfinished".into();
+    footer["digest"] = "0".repeat(32).into();
+    std::fs::write(&path, format!("{events}\n{footer}\n")).unwrap();
+    let replayed = squall(&["replay", &path]);
+    assert!(
+        replayed.code == Some(0) && replayed.err.contains("was cut off"),
+        "{replayed:?}"
+    );
+}

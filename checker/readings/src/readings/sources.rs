@@ -71,10 +71,8 @@ pub(super) const IMPLIED: [Source; 4] = [
     order::list,
 ];
 
-/// The sources that look at the fields without a role.
-pub(super) const OF_FIELDS: [Source; 2] = [errors::list_stated, list_fields];
-
-fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
+/// Lists the meanings of the fields without a role.
+pub(super) fn list_fields(survey: &Survey<'_>) -> Vec<Reading> {
     let mut readings = Vec::new();
     for column in &survey.history.import().evidence.columns {
         // A remark for people calls a pass into question only by its words.

@@ -3,9 +3,9 @@
 use checker_core::history::{History, Note};
 
 use super::settling::settle;
-use super::sources::{IMPLIED, OF_FIELDS, OTHERS, SETTLING, list_open};
+use super::sources::{IMPLIED, OTHERS, SETTLING, Source, list_fields, list_open};
 use super::survey::{Shapes, Survey};
-use super::{Context, Doubt, LITERAL, Outcome, Reading, Variation, describe};
+use super::{Context, Doubt, LITERAL, Outcome, Reading, Variation, describe, errors};
 
 /// The most readings that are checked for one verdict.
 pub const READINGS_MAX: usize = 32;
@@ -24,14 +24,11 @@ pub enum Weighed {
     Replaced(Box<History>, Note),
 }
 
-/// Holds `outcome`, that of the settled `history`, against each open reading. `check` returns `None` for a history
-/// that fits no model, which rules its reading out.
-pub fn weigh(
-    history: &History,
-    context: &mut Context,
-    outcome: Outcome,
-    check: &dyn Fn(&History, Variation) -> Option<Outcome>,
-) -> Weighed {
+/// Checks the history of a reading. It returns `None` for one that fits no model, which rules that reading out.
+type Check<'c> = dyn Fn(&History, Variation) -> Option<Outcome> + 'c;
+
+/// Holds `outcome`, that of the settled `history`, against each open reading.
+pub fn weigh(history: &History, context: &mut Context, outcome: Outcome, check: &Check<'_>) -> Weighed {
     if outcome == Outcome::Passes
         && let Some(before) = context.before_guess.take()
     {
@@ -43,10 +40,28 @@ pub fn weigh(
         }
     }
     let survey = Survey::new(history, context, Shapes::of(history), Some(outcome));
-    let (warning, mut open): (Vec<Reading>, Vec<Reading>) = list_readings(&survey)
-        .into_iter()
-        .partition(|reading| reading.only_warns);
+    let readings = if context.is_complete {
+        list_implied(&survey)
+    } else {
+        list_open(&survey, &[&OTHERS[..], &SETTLING].concat())
+    };
     drop(survey);
+    let weighed = try_readings(history, context, readings, outcome, check);
+    let has_unread = context.is_complete && !context.assumes("*", LITERAL);
+    if has_unread && matches!(weighed, Weighed::Stands(_) | Weighed::Warns(_)) {
+        return doubt_unread(history, context, outcome, check).map_or(weighed, Weighed::Depends);
+    }
+    weighed
+}
+
+fn try_readings(
+    history: &History,
+    context: &mut Context,
+    readings: Vec<Reading>,
+    outcome: Outcome,
+    check: &Check<'_>,
+) -> Weighed {
+    let (warning, mut open): (Vec<Reading>, Vec<Reading>) = readings.into_iter().partition(|it| it.only_warns);
     // What the file means comes before what it may mean, and an exact meaning before an unknown one.
     checker_core::sort::by_key(&mut open, |reading| {
         u64::from(!reading.is_certain) + u64::from(reading.is_partial)
@@ -104,21 +119,43 @@ pub fn weigh(
     Weighed::Stands(open.len() + warning.len())
 }
 
-fn list_readings(survey: &Survey<'_>) -> Vec<Reading> {
-    if !survey.context.is_complete {
-        return list_open(survey, &[&OTHERS[..], &SETTLING].concat());
-    }
+/// Lists the readings that are left if the user has said all that the file means.
+fn list_implied(survey: &Survey<'_>) -> Vec<Reading> {
     let mut readings = list_open(survey, &IMPLIED);
     readings.retain(|reading| reading.is_certain);
-    // A command that was written for a calm run says nothing of a field that only a failed operation fills. Such a
-    // field is never read unasked, but no verdict may rest on leaving it out.
-    if !survey.context.assumes("*", LITERAL) {
-        for mut reading in list_open(survey, &OF_FIELDS) {
-            reading.is_certain = false;
-            readings.push(reading);
-        }
-    }
     readings
+}
+
+/// Holds a verdict against the fields that the user's options leave unread. A command that was written for a calm run
+/// says nothing of a field that only a failed operation fills. It is never read unasked, but no verdict may rest on
+/// leaving it out.
+fn doubt_unread(history: &History, context: &Context, outcome: Outcome, check: &Check<'_>) -> Option<Doubt> {
+    let survey = Survey::new(history, context, Shapes::of(history), Some(outcome));
+    let Some(stated) = list_open(&survey, &[errors::list_stated]).pop() else {
+        return find_doubt(&survey, &[list_fields], outcome, check);
+    };
+    // An error that is stated in words rules out the other meanings of its field, but may leave its effect open.
+    let mut other = history.clone();
+    let mut context = context.clone();
+    stated.adopt(&mut other, &mut context);
+    if let Some(found) = check(&other, Variation::default()).filter(|found| *found != outcome) {
+        return Some(describe(&[&stated], [outcome, found]));
+    }
+    let survey = Survey::new(&other, &context, Shapes::of(&other), Some(outcome));
+    find_doubt(&survey, &[errors::list_effects, list_fields], outcome, check)
+}
+
+/// Tries the readings of `sources` without adopting any.
+fn find_doubt(survey: &Survey<'_>, sources: &[Source], outcome: Outcome, check: &Check<'_>) -> Option<Doubt> {
+    let mut open = list_open(survey, sources);
+    open.retain(|reading| !reading.only_warns);
+    for reading in &mut open {
+        reading.is_certain = false;
+    }
+    match try_readings(survey.history, &mut survey.context.clone(), open, outcome, check) {
+        Weighed::Depends(doubt) => Some(doubt),
+        _ => None,
+    }
 }
 
 /// Lists the readings to check, alone and then in combinations, each in the order of its edits.

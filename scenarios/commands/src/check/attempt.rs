@@ -9,6 +9,7 @@ use crate::check::reading::{self, Source};
 use crate::check::start::{self, Part, Started};
 use crate::error::CliError;
 use checker::history::{History, HistoryError, Note, Output};
+use checker::recorded::blanks::has_one_written_value;
 use checker_readings::mapping::Remedy;
 use checker_readings::names::Unused;
 use checker_readings::readings::{self, Weighed};
@@ -110,6 +111,9 @@ impl Session<'_> {
             }
             let mut conclusion = started.answer.conclude(history);
             let may_have_skipped_reads = !args.skip_if.is_empty() || args.no_guess && !args.ignore_op.is_empty();
+            // A code that is wrongly called a put loses its answers.
+            let may_have_skipped_reads = may_have_skipped_reads
+                || args.unused.has_porcupine_codes && notes.iter().any(|note| note.subject == "not checked");
             if conclusion == Conclusion::Holds
                 && may_have_skipped_reads
                 && history
@@ -251,6 +255,12 @@ fn list_notes(source: &Source, subject: &Subject<'_>, question: &Question<'_>, s
     if let Answer::Findings(report) = &started.answer {
         notes.extend(question.model.is_none().then(|| question::note_model(report.model)));
         notes.extend(report.notes.iter().map(|note| Note::new("assumed", note)));
+    }
+    if has_one_written_value(&subject.history) {
+        notes.push(Note::new(
+            "not checked",
+            "stale reads, since all writes have the same value",
+        ));
     }
     if started.part == Part::HidesFailure {
         notes.retain(|note| note.subject != "initial value");

@@ -60,8 +60,8 @@ pub(super) fn judge_versions(
     match decide(&args, source, &versioned, Variation::default(), should_stop) {
         Some(Outcome::Passes) => None,
         Some(Outcome::Fails) => Some(
-            "the values have an order, but the versions have none: two puts have won the same version, or `Version` \
-             means something else in this file",
+            "the values have an order, but the versions have none: a put has won or lost against its version, a get \
+             has found a wrong one, or `Version` means something else in this file",
         ),
         _ => Some("the values have an order, but the versions could not be checked"),
     }

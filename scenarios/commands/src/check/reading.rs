@@ -57,7 +57,8 @@ fn read_files(paths: &[PathBuf], args: &mut CheckArgs, inputs: &Inputs<'_>) -> R
     let source = import(paths, args, inputs, true);
     // Options that only repeat Porcupine's format leave the file to its importer. If that knows too little of the
     // file, they describe it as any other driver's.
-    if source.is_err() && args.unused.has_repetitions && inputs.can_repeat() {
+    let may_describe = !given.no_guess || !given.field.is_empty();
+    if source.is_err() && args.unused.has_repetitions && may_describe && inputs.can_repeat() {
         *args = given;
         return import(paths, args, inputs, false);
     }

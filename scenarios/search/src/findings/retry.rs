@@ -138,7 +138,9 @@ struct Loaded {
 
 impl Loaded {
     fn is_unchanged(&self, record: &Record) -> bool {
-        !self.has_scenario_changed && record.code == Some(identify_code([&self.subject.scenario]))
+        // No hash covers the servers of a system file.
+        let is_all_hashed = squall_engine::system::binding::find_system_file().is_none();
+        is_all_hashed && !self.has_scenario_changed && record.code == Some(identify_code([&self.subject.scenario]))
     }
 }
 

@@ -97,6 +97,18 @@ fn a_mended_failure_whose_capsule_has_no_operation_is_closed() {
 }
 
 #[test]
+fn the_mend_of_a_script_is_not_taken_for_chance() {
+    let lab = Lab::new(&format!(
+        "[[process]]\nname = 'server'\ncommand = '/bin/sh {{here}}/serve'\nready = ''\n{TEST}"
+    ));
+    lab.write("serve", "sleep 1; exit 1");
+    assert_ends(&lab.squall("sweep calm --seeds 0..1"), 100, &["keeps-running"]);
+    lab.write("serve", "exec sleep 1000");
+    let retried = lab.squall("sweep --failed");
+    assert!(retried.code == Some(0) && !(retried.out + &retried.err).contains("as they were"));
+}
+
+#[test]
 fn explore_prints_commands_with_the_file() {
     let lab = Lab::new(&format!("{CLIENT}{}", SERVER.replace("sync", "nosync")));
     let found = lab.squall("explore crashes --set workload.operations=10 -j1");

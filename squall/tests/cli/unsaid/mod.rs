@@ -85,6 +85,45 @@ fn codes_that_the_file_contradicts_give_no_verdict() {
 }
 
 #[test]
+fn each_meaning_that_the_values_allow_is_offered_for_other_codes() {
+    let text = porcupine(&[
+        ("'Op':2,'Value':'a'", ""),
+        ("'Op':2,'Value':'b'", ""),
+        ("'Op':1", "'Value':'b'"),
+    ]);
+    let refused = check(&text, "");
+    let labels: Vec<&str> = list_offers(&refused).iter().map(|(label, _)| *label).collect();
+    assert_eq!(
+        labels,
+        [
+            "passes with --op read=1 --op write=2",
+            "fails with --op read=1 --op append=2"
+        ]
+    );
+    assert_ends(&check(&text, "--op write=1 --op append=2"), 98, "no read was left");
+    let options = "--no-guess --model kv --op read=1 --op write=2";
+    let newer = text.clone() + &porcupine(&[("'Op':3", "")]);
+    assert_ends(&check(&newer, options), 3, "at line 4");
+}
+
+#[test]
+fn the_errors_of_porcupines_operations_are_read_as_a_drivers_are() {
+    let put = |error| ("'Op':1,'Value':'a'", error);
+    for (calls, code) in [
+        ([put(""), ("'Op':0", "'Err':'key not found'")], 100),
+        ([put("'Err':'connection refused'"), ("'Op':0", "'Value':'a'")], 100),
+        ([put("'Err':'Success'"), ("'Op':0", "'Value':''")], 100),
+        ([put("'Err':'ErrWrongLeader'"), ("'Op':0", "'Value':'a'")], 0),
+    ] {
+        assert_ends(
+            &check(&porcupine(&calls), ""),
+            code,
+            "errors: the outcome is unknown, unless",
+        );
+    }
+}
+
+#[test]
 fn a_pass_needs_the_versions_of_puts_to_have_an_order_too() {
     let first = ("'Op':1,'Value':'a','Version':0", "'Err':'OK'");
     for (version, error, read, code) in [
@@ -137,6 +176,24 @@ fn the_command_of_a_calm_run_stops_where_an_unread_field_decides() {
 }
 
 #[test]
+fn a_failure_stands_without_guessing_if_no_reading_of_the_errors_excuses_it() {
+    let text = "client,op,value,call,return,error\n1,put,a,1,2,\n1,put,b,3,4,\n2,get,a,5,6,\n\
+                1,put,c,7,8,connection refused\n1,put,d,9,10,connection refused";
+    assert_ends(
+        &check(text, "--no-guess --model register"),
+        100,
+        "was never written again",
+    );
+}
+
+#[test]
+fn without_guessing_a_return_under_another_name_is_no_unknown_outcome() {
+    let text = "{'client':1,'op':'write','value':1,'call':1,'done_at':2}
+        {'client':2,'op':'read','output':null,'call':3,'return':4}";
+    assert_ends(&check(text, "--no-guess --model register"), 3, "# fails");
+}
+
+#[test]
 fn a_directory_is_checked_whole() {
     let write = |read: u8| {
         let event = |kind, f, value| format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}\n");
@@ -155,6 +212,14 @@ fn a_directory_is_checked_whole() {
         (["a/20250102T0000", "b/20250101T0000"], 0, 100, "a/20250102T0000"),
         (["one", "two"], 1, 100, "1 of its 2 histories pass"),
         (["one", "two"], 2, 0, "2 of its 2 histories pass"),
+        (
+            ["2025-01-01-partition", "2025-01-01-pause"],
+            0,
+            100,
+            "1 of its 2 histories pass",
+        ),
+        (["10000001", "20000002"], 0, 100, "1 of its 2 histories pass"),
+        (["retry", "."], 0, 100, "1 of its 2 histories pass"),
         // Of one test's runs, only the latest counts.
         (["a/20250101T0000", "a/20250102T0000"], 0, 0, "a/20250102T0000"),
     ] {
@@ -186,6 +251,7 @@ fn an_option_hits_only_the_spelling_that_it_names() {
         ("--field key=key", 100),
         ("--ignore-field key", 0),
         ("--field key=Key", 0),
+        ("--field key=Key --ignore-field key", 0),
     ] {
         assert_ends(&check(text, options), code, "2 keys");
     }
@@ -210,6 +276,8 @@ fn a_history_without_values_is_no_pass() {
     }
     let one = "client,op,key,value,call,return\n1,put,a,7,1,2\n1,put,a,,3,4\n2,get,a,,5,6";
     assert_ends(&check(one, ""), 0, "3 operations");
+    let same = "client,op,value,call,return\n1,put,x,1,2\n1,put,x,3,4\n2,get,x,5,6";
+    assert_ends(&check(same, ""), 0, "not checked: stale reads");
 }
 
 #[test]

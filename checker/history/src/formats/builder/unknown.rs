@@ -346,9 +346,6 @@ impl Unknown {
     /// Returns the refusal for a field that may be one of ours under another name, going by the records so far.
     /// What only the whole file shows, a key or a time, counts if `is_at_end`.
     pub(super) fn find_stand_in(&self, options: &ReadOptions, is_at_end: bool) -> Option<HistoryError> {
-        if options.is_complete {
-            return None;
-        }
         let roles = OPTIONAL.into_iter().enumerate();
         let roles = roles.filter(|(_, role)| is_at_end || !matches!(role, Role::Key | Role::Time));
         let found = roles.flat_map(|(index, role)| {
@@ -376,6 +373,8 @@ impl Unknown {
         let time = &field.as_time;
         let is_circumstance = field.column.is_circumstance;
         match role {
+            // Any other role is missed with an error of its own, but a missing return only makes the outcome unknown.
+            _ if options.is_complete => role == Role::Return && is_apart && is_suggested,
             // In a file without keys, that is a reading.
             Role::Key => self.has_keys && is_apart && !is_circumstance,
             Role::Return => {

@@ -71,16 +71,6 @@ impl Code {
         }
     }
 
-    /// Returns the kind that its values suggest. `has_reads` says whether those of any code are a get's.
-    fn suggest(&self, has_reads: bool) -> Kind {
-        match (self.given, self.answered) {
-            (None, None) if has_reads => Kind::Delete,
-            (None, _) => Kind::Read,
-            (Some(_), _) if self.find_contradiction().is_none() => self.kind,
-            (Some(_), _) => Kind::Write,
-        }
-    }
-
     fn state(&self, kind: Kind) -> String {
         format!("--op {}={}", kind.name(), self.number)
     }
@@ -110,6 +100,26 @@ impl Codes {
         code.answered = code.answered.or(has_answered.then_some(place));
     }
 
+    /// Returns the options for each meaning that the values allow. They do not tell a put from an append.
+    fn suggest(&self, has_reads: bool, stated: &[Code]) -> [String; 2] {
+        let mut orders = [[Kind::Write, Kind::Append], [Kind::Append, Kind::Write]];
+        if stated.iter().any(|code| code.kind == Kind::Write) {
+            orders.reverse();
+        }
+        orders.map(|order| {
+            let mut storing = order.into_iter();
+            let options = self.0.iter().map(|code| {
+                code.state(match (code.given, code.answered) {
+                    (None, None) if has_reads => Kind::Delete,
+                    (None, _) => Kind::Read,
+                    (Some(_), Some(_)) if !has_reads && code.kind == Kind::Read => Kind::Read,
+                    (Some(_), _) => storing.next().unwrap_or(Kind::Write),
+                })
+            });
+            options.collect::<Vec<_>>().join(" ")
+        })
+    }
+
     /// Returns the note on the codes that were guessed, or the refusal if the file contradicts one.
     pub(super) fn settle(mut self, options: &ReadOptions) -> Result<Option<Note>, HistoryError> {
         let has_reads = self
@@ -131,17 +141,18 @@ impl Codes {
             let Some((place, how)) = code.find_contradiction().or(rival) else {
                 continue;
             };
-            let suggested: Vec<String> = self.0.iter().map(|it| it.state(it.suggest(has_reads))).collect();
-            let suggested = suggested.join(" ");
+            let suggested = self.suggest(has_reads, &stated);
             let error = place.refuse(format!(
                 "the operation `{}` {how}, so it may not be the `{}` of Porcupine's own tests; say what each code \
-                 means, as with `{suggested}`",
+                 means, as with `{}`",
                 code.number,
-                code.kind.name()
+                code.kind.name(),
+                suggested[0]
             ));
-            return Err(error
-                .advising(Remedy::Meaning(suggested))
-                .advising(Remedy::Meaning(guessed)));
+            return Err(suggested
+                .into_iter()
+                .map(Remedy::Meaning)
+                .fold(error, HistoryError::advising));
         }
         let meanings: Vec<String> = self
             .0

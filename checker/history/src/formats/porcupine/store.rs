@@ -6,6 +6,7 @@ use super::object::{self, FieldError, Object};
 use crate::formats::builder::Builder;
 use crate::formats::edn::Form;
 use crate::formats::error::Place;
+use crate::formats::text::tone::Tone;
 use crate::import::Note;
 use crate::op::{Op, Output};
 use crate::value::{Atom, Value};
@@ -20,11 +21,13 @@ pub(super) struct Request {
     pub(super) refusal: Option<Refusal>,
 }
 
-/// Why the store has refused a put, which then had no effect.
+/// Why the store has refused a request, which then had no effect.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Refusal {
     NoKey,
     OtherVersion,
+    /// The request was turned away before anybody looked at the key.
+    NotTried,
 }
 
 pub(super) fn read(
@@ -48,7 +51,8 @@ pub(super) fn read(
         let what = "the `Output` of a put or an append is an object, or null";
         return Err(FieldError::new("Output", what));
     }
-    let what = "the `Op` of a key-value store is 0 or get, 1 or put, 2 or append";
+    let what = "the `Op` of a key-value store is 0 or get, 1 or put, 2 or append; give `--op OPERATION=CODE` for \
+                another";
     let kind = kind.ok_or_else(|| FieldError::new("Op", what))?;
     let given = asked.text("Value")?;
     let found = object::text(bare.filter(|_| is_read).or(answer.get("Value")), "Value")?;
@@ -74,7 +78,9 @@ pub(super) fn read(
         None if !is_endless => (Outcome::Known, None),
         Some(Form::Text(error)) if error == "ErrNoKey" => (Outcome::Known, (!is_read).then_some(Refusal::NoKey)),
         Some(Form::Text(error)) if error == "ErrVersion" => (Outcome::Known, Some(Refusal::OtherVersion)),
-        _ => (Outcome::Unknown, None),
+        Some(Form::Text(error)) if error == "ErrMaybe" => (Outcome::Unknown, None),
+        Some(error) => read_error(builder, error, is_read),
+        None => (Outcome::Unknown, None),
     };
     let request = Request {
         op,
@@ -84,6 +90,19 @@ pub(super) fn read(
         refusal,
     };
     Ok((request, outcome))
+}
+
+/// Reads an error that is not one of the course's, as it is read in any driver's file.
+fn read_error(builder: &mut Builder<'_>, error: &Form<'_>, is_read: bool) -> (Outcome, Option<Refusal>) {
+    let text = "the outcome is unknown, unless `Err` rules out an effect, or says that a get found nothing \
+                (`--unknown-if` and `--failed-if` override)";
+    builder.note(Note::new("errors", text));
+    match Tone::of_value(error).0 {
+        Tone::Success => (Outcome::Known, None),
+        Tone::Denial if is_read => (Outcome::Known, None),
+        Tone::Void => (Outcome::Known, Some(Refusal::NotTried)),
+        _ => (Outcome::Unknown, None),
+    }
 }
 
 fn read_version(builder: &Builder<'_>, object: Object<'_>) -> Result<Option<i64>, FieldError> {

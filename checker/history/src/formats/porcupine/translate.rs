@@ -17,6 +17,7 @@ use crate::formats::error::{HistoryError, Place};
 use crate::formats::records::problem::Problem;
 use crate::import::Note;
 use crate::op::{Op, Output};
+use crate::operation::Operation;
 use crate::value::{Atom, Value};
 
 /// Adds the operations of `calls`, which hold `bytes` of memory. Returns the place of each operation.
@@ -38,7 +39,13 @@ pub(super) fn translate(
     for call in calls {
         let added = match &call.request {
             Request::Store(request) if request.refusal.is_some() => {
-                translator.builder.history.import.other_requests += 1;
+                translator.builder.history.import.failed.push(Operation {
+                    client: call.client,
+                    call: scale.apply(call.call),
+                    returned: call.returned.map(|returned| scale.apply(returned)),
+                    op: request.op,
+                    output: None,
+                });
                 Ok(())
             }
             Request::Store(request) => translator.add(call, request.op, Some(request.output)),

@@ -84,7 +84,7 @@ type Step = (Op<Atom>, Output<Atom>);
 
 fn translate(builder: &mut Builder<'_>, values: &Values, request: &store::Request) -> Result<Option<Step>, Problem> {
     let key = request.op.key();
-    let Some((version, value)) = find_version(request) else {
+    let Some((version, value)) = find_version(request).filter(|_| request.refusal != Some(Refusal::NotTried)) else {
         return Ok(None);
     };
     // If nobody has seen the value of a version, all puts that may have made it must lead to the same state.
@@ -100,7 +100,7 @@ fn translate(builder: &mut Builder<'_>, values: &Values, request: &store::Reques
             .is_none()
             .then_some((Op::Read { key }, Output::Value(state))));
     }
-    let expected = version - 1;
+    let expected = version.saturating_sub(1);
     let from = intern_state(
         builder,
         expected,

@@ -90,7 +90,9 @@ impl<'o> Naming<'o> {
 
     /// Returns the role that `ours` stands for in `--field OURS=NAME`.
     pub fn parse_role(&self, ours: &str) -> Option<Role> {
-        let dialect = self.dialect.filter(|_| !self.options.ignores_field(ours))?;
+        // Beside `Output`, to ignore `output` is to ignore only the field, and not its role.
+        let is_exact = self.options.exact_names.iter().any(|name| name == ours);
+        let dialect = self.dialect.filter(|_| is_exact || !self.options.ignores_field(ours))?;
         // Both dialects' names for the client and the operation will do.
         match ours {
             "client" | "process" => Some(Role::Client),
