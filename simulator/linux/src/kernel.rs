@@ -14,7 +14,7 @@ use crate::scheduler::Threads;
 use crate::signal::Actions;
 use crate::timer::Timers;
 use crate::world::{End, World, disturb};
-use simulator::delays::{Delay, Delays, Drawn, draw_is_for_thread};
+use simulator::delays::{Delays, Drawn, draw_is_for_thread};
 use simulator::{Endpoint, LocalTime, Stream, SyncToken};
 use squall_base::text::span;
 use squall_files::{FileError, Volume};
@@ -188,11 +188,6 @@ impl Kernel {
     /// Changes the source of the bytes that its programs take for random from now on.
     pub fn reseed(&mut self, random: Stream) {
         self.random = random;
-    }
-
-    /// Holds up whichever thread this delay hits, in place of one that the kernel has drawn itself.
-    pub fn delay_thread(&mut self, delay: Delay) {
-        self.threads.next_delay = Some(delay);
     }
 
     /// Returns whether a thread waits for a sync.

@@ -11,7 +11,7 @@
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
-//! | `scheduling` | starved threads, and the order in which a node reads after a pause |
+//! | `backlog` | the order in which a node reads after a pause |
 //! | `boots`, `warm_up` | copies of booted clusters, and the boot before a run's first event |
 //! | `run`, `dump`, `sandbox` | all machines of a run, writing them out, and the thread that they belong to |
 //! | `binding` | the checks of a scenario before its first run |
@@ -40,7 +40,7 @@ cfg_select! {
         mod run;
         mod sandbox;
         mod scenarios;
-        mod scheduling;
+        mod backlog;
         mod servers;
         mod settings;
         mod setup;

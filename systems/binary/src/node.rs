@@ -1,11 +1,11 @@
 //! A node as the simulator's process. It passes each event on to the node's machine.
 
+use crate::backlog::Backlog;
 use crate::dump;
 use crate::machine::{Port, Start};
 use crate::run::Run;
-use crate::scheduling::{Backlog, draw_starvation};
 use crate::servers::Servers;
-use crate::settings::{STARVATION, has_first_boot_faults};
+use crate::settings::has_first_boot_faults;
 use send_wrapper::SendWrapper;
 use serde_json::Value;
 use simulator::Endpoint;
@@ -28,8 +28,6 @@ pub(crate) struct Node {
     pub run: Rc<Run>,
     id: NodeId,
     backlog: Backlog,
-    /// `system.starvation`, in nanoseconds.
-    starvation: u64,
 }
 
 type Ctx<'a> = Context<'a, Node>;
@@ -48,7 +46,6 @@ impl Process for Node {
             run: Rc::clone(run),
             id: ctx.id(),
             backlog: Backlog::default(),
-            starvation: run.setup.cluster_at(ctx.id().into()).number(STARVATION.name),
         };
         let volume = &run.volumes[node.id.index()];
         // The first power cut may come before the node's first use of the simulator's disk.
@@ -138,13 +135,6 @@ impl Node {
                 ctx,
                 clients: self.run.clients.len(),
             };
-            // A node knows only its own clock. One that is wrong makes threads starve a little longer or shorter.
-            if self.starvation > 0
-                && now.0 < scenario.time.chaos_ns
-                && let Some(delay) = draw_starvation(self.starvation, port)
-            {
-                servers.machine.kernel.delay_thread(delay);
-            }
             // That is no fault, so it must stay well below the servers' timeouts.
             let longest = LATE_READ_MAX.min(scenario.cluster.election.min_ns / 8);
             let packet = self.backlog.admit(packet, longest, port);

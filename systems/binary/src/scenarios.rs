@@ -26,7 +26,6 @@ const EVENTS_MAX: i64 = 5_000_000;
 
 const LEADER_PAUSES: (&str, &str) = ("leader-pauses", include_str!("../scenarios/leader-pauses.toml"));
 const SITUATIONS: (&str, &str) = ("situations", include_str!("../scenarios/situations.toml"));
-const STARVED_THREADS: (&str, &str) = ("starved-threads", include_str!("../scenarios/starved-threads.toml"));
 const FIRST_BOOT: (&str, &str) = ("first-boot", include_str!("../scenarios/first-boot.toml"));
 
 /// They need an operator's commands, or a promise that a system file cannot make.
@@ -95,7 +94,6 @@ pub(crate) fn fit(file: &File) -> Catalogue {
     let situations = file.list_situations();
     given.extend((file.nodes > 1).then_some(LEADER_PAUSES));
     given.extend((!situations.is_empty()).then_some(SITUATIONS));
-    given.push(STARVED_THREADS);
     given.extend((file.find_default("system.first_boot_faults") != Some(&false.into())).then_some(FIRST_BOOT));
     let is_durable = file.find_default("system.durable") == Some(&Value::Boolean(true));
     for (name, text) in given {
@@ -154,12 +152,6 @@ fn adapt(scenario: &mut Table, file: &File) {
         for fault in faults.iter_mut().filter_map(Value::as_table_mut) {
             stretch(fault, election, chaos);
         }
-    }
-    if let Some(starvation) = scenario
-        .get_mut("system")
-        .and_then(|system| system.get_mut("starvation"))
-    {
-        *starvation = write_duration(find_election(file)).into();
     }
     if scenario.contains_key("swarm") {
         // Only this edition leaves restarts out for a system that is not durable.

@@ -25,16 +25,6 @@ const TIMER_SLACK: Setting = settings::TIMER_SLACK.drawn_at_boot(&[
     Number(4_000_000),
 ]);
 
-pub(crate) const STARVATION: Setting = Setting::duration(
-    "starvation",
-    0,
-    (0, 600_000_000_000),
-    "while the faults last, a thread is now and then kept from running for up to this long",
-)
-.cluster_wide()
-.noise()
-.added_later();
-
 pub(crate) const FIRST_BOOT_FAULTS: Setting = Setting::flag(
     "first_boot_faults",
     false,
@@ -43,7 +33,7 @@ pub(crate) const FIRST_BOOT_FAULTS: Setting = Setting::flag(
 .fixed()
 .added_later();
 
-const OF_MACHINES: [Setting; 13] = [
+const OF_MACHINES: [Setting; 12] = [
     FILE,
     Setting::CHOICES,
     Setting::BOOT,
@@ -52,7 +42,6 @@ const OF_MACHINES: [Setting; 13] = [
     RESETS,
     ACCEPT_ERRORS,
     TASK_DELAYS,
-    STARVATION,
     machine::DATE,
     CORES,
     TIMER_SLACK,

@@ -8,7 +8,7 @@ use squall_engine::run::find_sandbox;
 use squall_search::subject::Subject;
 
 /// `calm` finds little, but what it finds has the simplest story. Those that are not listed follow in their own order.
-const FIRST: [&str; 16] = [
+const FIRST: [&str; 15] = [
     "calm",
     "crash-in-a-write",
     "broken-connections",
@@ -20,7 +20,6 @@ const FIRST: [&str; 16] = [
     "pauses",
     "swarm",
     "impaired-links",
-    "starved-threads",
     "kills-and-power-cuts",
     "storm",
     "unsynced-names",

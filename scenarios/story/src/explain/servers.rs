@@ -210,7 +210,7 @@ impl Teller<'_> {
         });
         self.add_by_distance(WITNESS, 0, first);
         self.add_by_distance(FAULT, 3, later);
-        // A thread that starves for long is a fault like a pause.
+        // A thread that is held up for long is a fault like a pause.
         let is_long = |fact: &Fact| past.event(fact.row).fields.number("nanoseconds") > Some(50_000_000);
         let (long, short): (Vec<_>, Vec<_>) = delays.into_iter().partition(is_long);
         self.add_by_distance(WARNING, 6, long);

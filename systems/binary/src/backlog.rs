@@ -1,30 +1,14 @@
-//! Two ways in which a real machine treats a server's threads unfairly. Each is made of decisions whose neutral value
-//! is no delay, so shrinking removes those that do not matter.
+//! The order in which a server reads its connections after a pause. It is made of decisions whose neutral value is no
+//! delay, so shrinking removes those that do not matter.
 
 use crate::machine::Port;
-use simulator::delays::{Delay, Moment};
-use simulator::{Endpoint, LocalTime, Ratio, Topic};
+use simulator::{Endpoint, LocalTime, Topic};
 use squall_base::text::span;
 use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 
-/// The share of a node's events that starve a thread. A busy server has hundreds in a second.
-const STARVING: Ratio = Ratio::from_ppm(4_000);
-/// The length is the longest, halved up to this many times.
-const HALVINGS_MAX: u64 = 4;
 /// A node whose timer is this many nanoseconds overdue has been paused.
 const OVERDUE: u64 = 1_000_000;
-
-/// Draws whether a thread is kept from running, for up to `longest` nanoseconds.
-pub(crate) fn draw_starvation(longest: u64, port: &mut dyn Port) -> Option<Delay> {
-    port.stream().on(Topic::Process, |stream| {
-        stream.chance(STARVING).then(|| Delay {
-            moment: [Moment::Wake, Moment::Operation][stream.below(2) as usize],
-            steps: stream.below(4),
-            length: longest >> stream.range(0, HALVINGS_MAX),
-        })
-    })
-}
 
 /// The packets that have piled up while a node was paused.
 ///
