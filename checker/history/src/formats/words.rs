@@ -188,6 +188,10 @@ pub const TIMEOUTS: Words = words!(
 );
 /// What a sentence must mention for one of [`WEAK_DENIALS`] to be a denial.
 pub const OBJECTS: Words = words!("key" "value" "queue" "stack" "list" "deque" "lock");
+/// What a request may fail to find on its way to the key. "Node" is not one, since ZooKeeper calls its keys so.
+pub const ROUTES: Words = words!(
+    "leader" "master" "primary" "coordinator" "host" "replica" "peer" "broker" "session" "connection" "route" "endpoint"
+);
 pub const WEAK_DENIALS: Words = words!("nil" "missing" "empty" "busy");
 
 /// Returns whether two words in a row say that there was no error.

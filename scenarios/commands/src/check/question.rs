@@ -5,7 +5,7 @@ use crate::check::args::{AUTO, Bound, CheckArgs, Consistency, HistoryTimeUnit, I
 use crate::check::reading::Source;
 use crate::error::CliError;
 use checker::consistency::with_stale_reads;
-use checker::history::{Atom, Clock, Format, History, Note, OwnedValue};
+use checker::history::{Atom, Clock, Format, History, Note, Output, OwnedValue, Value};
 use checker::linearizability::{Options, check_history};
 use checker::recorded::balances;
 use checker::{kafka, models};
@@ -283,6 +283,18 @@ fn settle_initial(question: &mut Question<'_>, subject: &mut Subject<'_>) -> Res
     {
         question.options.initial = None;
     }
+    // A calm run may never get a key before its first put, so its command names a register for all later runs.
+    if subject.format == Format::Porcupine
+        && question.model == Some("register")
+        && args.initial.is_none()
+        && has_read(history, Value::Text(""))
+        && !has_read(history, Value::Null)
+    {
+        question.options.initial = Some(OwnedValue::Text(String::new()));
+        let text = "\"\", as in Porcupine's own tests (`--initial` overrides)";
+        subject.notes.push(Note::new("initial value", text));
+        return Ok(());
+    }
     let text = match question.model.filter(|_| args.initial_value().is_none()) {
         Some("register" | "cas-register" | "orders" | "transactions") if args.initial.is_none() && !args.no_guess => {
             "null".to_owned()
@@ -314,6 +326,11 @@ fn settle_initial(question: &mut Question<'_>, subject: &mut Subject<'_>) -> Res
         (None, None) => note.guessed(),
     });
     Ok(())
+}
+
+fn has_read(history: &History, value: Value<'_>) -> bool {
+    let mut outputs = history.operations().filter_map(|operation| operation.output);
+    (history.atom(value)).is_some_and(|atom| outputs.any(|output| output == Output::Value(atom)))
 }
 
 /// Returns a database in which each register that the transactions of `history` touch holds `value`.

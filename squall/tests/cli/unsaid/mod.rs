@@ -113,6 +113,9 @@ fn the_errors_of_porcupines_operations_are_read_as_a_drivers_are() {
         ([put(""), ("'Op':0", "'Err':'key not found'")], 100),
         ([put("'Err':'connection refused'"), ("'Op':0", "'Value':'a'")], 100),
         ([put("'Err':'Success'"), ("'Op':0", "'Value':''")], 100),
+        ([put(""), ("'Op':0", "'Err':404")], 100),
+        ([put("'Err':429"), ("'Op':0", "'Value':'a'")], 100),
+        ([put("'Err':0"), ("'Op':0", "'Value':'a','Err':200")], 0),
         ([put("'Err':'ErrWrongLeader'"), ("'Op':0", "'Value':'a'")], 0),
     ] {
         assert_ends(
@@ -120,6 +123,30 @@ fn the_errors_of_porcupines_operations_are_read_as_a_drivers_are() {
             code,
             "errors: the outcome is unknown, unless",
         );
+    }
+}
+
+#[test]
+fn the_command_of_a_calm_run_takes_a_get_before_the_first_put() {
+    let (put, get) = (("'Op':1,'Value':'a'", ""), ("'Op':0", "'Value':'a'"));
+    let calm = check(&porcupine(&[put, get]), "");
+    let miss = ("'Op':0", "'Value':''");
+    for (calls, code) in [([miss, put, get], 0), ([put, get, miss], 100)] {
+        let later = check(&porcupine(&calls), printed_options(&calm));
+        assert_ends(&later, code, "as in Porcupine's own tests");
+    }
+}
+
+#[test]
+fn only_an_error_about_the_key_says_that_it_was_absent() {
+    let text = "client,op,key,value,error,call,return\n1,put,a,x,,1,2\n2,get,a,,?,3,4\n2,get,a,x,,5,6";
+    for (error, code) in [
+        ("leader not found", 0),
+        ("no such session", 0),
+        ("key not found", 100),
+        ("not found", 100),
+    ] {
+        assert_ends(&check(&text.replace('?', error), ""), code, "linearizable");
     }
 }
 

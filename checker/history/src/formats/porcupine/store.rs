@@ -97,8 +97,12 @@ fn read_error(builder: &mut Builder<'_>, error: &Form<'_>, is_read: bool) -> (Ou
     let text = "the outcome is unknown, unless `Err` rules out an effect, or says that a get found nothing \
                 (`--unknown-if` and `--failed-if` override)";
     builder.note(Note::new("errors", text));
-    match Tone::of_value(error).0 {
-        Tone::Success => (Outcome::Known, None),
+    let tone = match Tone::of_value(error) {
+        (Tone::Number, number) => Tone::of_status(number).unwrap_or(Tone::Failure),
+        (tone, _) => tone,
+    };
+    match tone {
+        Tone::Success | Tone::Zero | Tone::False => (Outcome::Known, None),
         Tone::Denial if is_read => (Outcome::Known, None),
         Tone::Void => (Outcome::Known, Some(Refusal::NotTried)),
         _ => (Outcome::Unknown, None),

@@ -125,6 +125,8 @@ impl Tone {
                 ("such", "host") => return Tone::Void,
                 // In "Empty reply from server" or "the node is busy", these are not about the key.
                 _ if words::WEAK_DENIALS.contains(word) && is_sentence && !names_object(&words) => Tone::Failure,
+                // "Leader not found" is not about the key either.
+                pair if words::is_denial_pair(pair) && names_route(&words) && !names_object(&words) => Tone::Failure,
                 pair if words::is_denial_pair(pair) => Tone::Denial,
                 pair if words::is_timeout_pair(pair) => Tone::Timeout,
                 pair if words::is_void_pair(pair) => Tone::Void,
@@ -172,6 +174,10 @@ impl Tone {
 
 fn names_object(words: &str) -> bool {
     words.split(' ').any(|word| words::OBJECTS.contains(word))
+}
+
+fn names_route(words: &str) -> bool {
+    words.split(' ').any(|word| words::ROUTES.contains(word))
 }
 
 /// Returns whether `name` says where an operation was served, how often it was tried or how long it took.
