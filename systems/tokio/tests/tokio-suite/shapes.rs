@@ -212,15 +212,18 @@ fn correct_systems_of_unusual_shape_pass_a_thousand_runs() {
     pass_default_runs(1_000);
 }
 
-fn describe_failure(kind: Kind, set: &[(&str, &str)]) -> String {
-    let report = guarded(&describe(kind, set, ""), 0, RunOptions::default());
-    report.failure.unwrap().message
+fn describe_failure(kind: Kind, set: &[(&str, &str)], faults: &str) -> String {
+    let scenario = describe(kind, set, faults);
+    let mut failures = (0..10).filter_map(|seed| guarded(&scenario, seed, RunOptions::default()).failure);
+    failures.next().unwrap().message
 }
 
 #[test]
 fn a_timeout_without_spread_excuses_no_wrong_answer() {
-    // Each node has registers of its own.
-    let message = describe_failure(Kind::FixedTimeout, &[("cluster.nodes", "3"), ("workload.keys", "1")]);
+    // A client stays with one node, so only a crash shows it that its writes are in that node's memory alone.
+    let crashes = [0, 1, 2].map(|node| fault("crash", "3s", &format!("target = \"n{node}\"\nfor = \"100ms\"")));
+    let set = [("cluster.nodes", "3"), ("time.chaos", "6s")];
+    let message = describe_failure(Kind::FixedTimeout, &set, &crashes.concat());
     assert!(
         message.contains("no linearization") && !message.contains("assumes"),
         "{message}"
@@ -234,7 +237,7 @@ fn a_stall_says_how_often_its_request_was_refused() {
         ("time.chaos", "1s"),
         ("recovery.firm", "[\"time.settle\"]"),
     ];
-    assert_has(&describe_failure(Kind::Locked, &set), &["has been refused"]);
+    assert_has(&describe_failure(Kind::Locked, &set, ""), &["has been refused"]);
 }
 
 #[test]
