@@ -145,6 +145,7 @@ fn only_an_error_about_the_key_says_that_it_was_absent() {
         ("no such session", 0),
         ("key not found", 100),
         ("not found", 100),
+        ("not found on replica", 100),
     ] {
         assert_ends(&check(&text.replace('?', error), ""), code, "linearizable");
     }

@@ -176,8 +176,10 @@ fn names_object(words: &str) -> bool {
     words.split(' ').any(|word| words::OBJECTS.contains(word))
 }
 
+/// Returns whether what is missing is on the way to the key. In "not found on replica", it is the key itself.
 fn names_route(words: &str) -> bool {
-    words.split(' ').any(|word| words::ROUTES.contains(word))
+    let mut pairs = words.split_whitespace().zip(words.split_whitespace().skip(1));
+    pairs.any(|pair| matches!(pair, (noun, "not") | ("such", noun) if words::ROUTES.contains(noun)))
 }
 
 /// Returns whether `name` says where an operation was served, how often it was tried or how long it took.
