@@ -44,7 +44,7 @@ test: ## all tests but the slow ones, and those of the queue, programs and Tokio
 	@echo "cargo test $(or $(ARGS),without .ci/slow-tests)"
 	@$(TEST) $(or $(ARGS),-- $(addprefix --skip ,$(SLOW)))
 
-test-slow: ## the tests in .ci/slow-tests, but those that `make test-programs` runs
+test-slow: ## the tests in .ci/slow-tests
 	$(TEST) --tests -- $(SLOW)
 
 test-queue: ## the tests of the queue and its commands, which compile SQLite and a client of PostgreSQL
