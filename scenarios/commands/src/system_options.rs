@@ -155,6 +155,10 @@ pub(crate) fn choose_system(given: &str) -> Result<(), CliError> {
         return Ok(());
     };
     if !given.contains('/') && path.extension().is_none_or(|it| !it.eq_ignore_ascii_case("toml")) && !path.is_file() {
+        let file = format!("{given}.toml");
+        if Path::new(&file).is_file() {
+            return Err(CliError::Usage(format!("{unknown}. Did you mean the file {file}?")));
+        }
         return Err(unknown.into());
     }
     let read = binding::SYSTEM_FILE_READER.get().ok_or_else(|| {

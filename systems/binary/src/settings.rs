@@ -28,7 +28,8 @@ const TIMER_SLACK: Setting = settings::TIMER_SLACK.drawn_at_boot(&[
 pub(crate) const FIRST_BOOT_FAULTS: Setting = Setting::flag(
     "first_boot_faults",
     false,
-    "whether the run and its faults begin with the very first start of the servers, and not once they are ready",
+    "whether the run and its faults begin with the very first start of the servers, as in `first-boot`. \
+     A system file that says false is swept without that scenario",
 )
 .fixed()
 .added_later();

@@ -29,6 +29,11 @@ fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
         (with_command("true {nod}"), 5, "did you mean {node}?"),
         (with_command("true 'open"), 5, "quot"),
         (format!("{}{SERVER}", CLIENT.replace("g-set", "g-sets")), 4, "g-set"),
+        (
+            format!("{}{SERVER}", CLIENT.replace("workload", "worklaod")),
+            4,
+            "did you mean `workload`?",
+        ),
     ] {
         lab.describe(&text);
         let refused = lab.run_calm();
@@ -61,6 +66,12 @@ fn a_system_file_and_a_scenario_are_told_apart() {
     assert_ends(&lab.call("run system.toml"), 3, &["--system"]);
     lab.write("system.toml", "schema = \"squall-scenario/1\"\nname = \"x\"\n");
     assert_ends(&lab.run_calm(), 3, &["this is a scenario"]);
+}
+
+#[test]
+fn a_file_that_is_named_without_its_extension_is_suggested() {
+    let lab = Lab::new(SERVER);
+    assert_ends(&lab.call("run calm --system system"), 2, &["the file system.toml?"]);
 }
 
 #[test]

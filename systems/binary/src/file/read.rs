@@ -5,7 +5,7 @@ use super::section::{Mistake, Result, Section, shown};
 use super::{File, Phase, Process, Readiness, Test};
 use simulator::NodeId;
 use squall_base::names::intern;
-use squall_engine::scenario::{MAX_NODES, SCHEMA as OF_SCENARIO, ScenarioError};
+use squall_engine::scenario::{MAX_NODES, SCHEMA as OF_SCENARIO, ScenarioError, nearest};
 use squall_engine::situations::{Situation, Sometimes};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -312,6 +312,11 @@ fn read_test(section: &Section<'_>, file: &File) -> Result<Test> {
 fn check_workload(top: &Section<'_>, file: &File) -> Result<()> {
     match (&file.client, file.find_default("system.workload")) {
         (Some(_), None) => {
+            // The reader of scenarios, which names misspelt keys, only comes later.
+            if let Some(key) = find_misspelt_workload(file) {
+                let what = format!("[system] has no key `{}`", shown(key));
+                return top.refuse(&format!("system.{key}"), what, "did you mean `workload`?");
+            }
             let remedy = "say what it is asked, as with workload = \"lin-kv\" under [system]";
             top.refuse(
                 "client",
@@ -329,4 +334,9 @@ fn check_workload(top: &Section<'_>, file: &File) -> Result<()> {
         }
         _ => Ok(()),
     }
+}
+
+fn find_misspelt_workload(file: &File) -> Option<&str> {
+    let mut keys = file.defaults.iter().filter_map(|(path, _)| path.strip_prefix("system."));
+    keys.find(|key| nearest(key, &["workload"]).is_some())
 }
