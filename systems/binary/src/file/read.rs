@@ -337,6 +337,9 @@ fn check_workload(top: &Section<'_>, file: &File) -> Result<()> {
 }
 
 fn find_misspelt_workload(file: &File) -> Option<&str> {
-    let mut keys = file.defaults.iter().filter_map(|(path, _)| path.strip_prefix("system."));
+    let mut keys = file
+        .defaults
+        .iter()
+        .filter_map(|(path, _)| path.strip_prefix("system."));
     keys.find(|key| nearest(key, &["workload"]).is_some())
 }
