@@ -123,11 +123,10 @@ fn read_of_go_handler(lines: &[&str]) -> Option<Panic> {
 
 /// Returns the first frame of a stack that has not only raised the panic.
 fn locate_in_go<'a>(lines: &[&'a str]) -> Option<&'a str> {
-    // A frame is a line with the function, and one with a tab, the file and the line.
-    let frames = lines.windows(2).filter_map(|pair| {
-        let place = pair[1].strip_prefix('\t')?.split(' ').next()?;
-        place.contains(".go:").then_some((pair[0].to_lowercase(), place))
-    });
+    // A frame is a line with the function, and one with its place.
+    let frames = lines
+        .windows(2)
+        .filter_map(|pair| Some((pair[0].to_lowercase(), read_place_in_go(pair[1])?)));
     let all: Vec<(String, &str)> = frames.take(12).collect();
     // Loggers panic for their callers, in functions that say so. What those have called is theirs too.
     let raised = all.iter().rposition(|(function, _)| function.contains("panic"));
@@ -137,6 +136,16 @@ fn locate_in_go<'a>(lines: &[&'a str]) -> Option<&'a str> {
     // The folders above the package's own differ between machines.
     let start = place.rmatch_indices('/').nth(1).map_or(0, |(slash, _)| slash + 1);
     Some(&place[start..])
+}
+
+/// Reads a tab and `FILE.go:LINE`, which addresses such as ` +0x6c` may follow. The file's path may have spaces too.
+fn read_place_in_go(line: &str) -> Option<&str> {
+    let place = line.strip_prefix('\t')?;
+    let extension = place.rfind(".go:")?;
+    let end = place[extension..]
+        .find(' ')
+        .map_or(place.len(), |space| extension + space);
+    Some(&place[..end])
 }
 
 /// Reads `Exception in thread "NAME" CLASS: MESSAGE`, with frames such as `at pkg.Store.put(Store.java:12)`.

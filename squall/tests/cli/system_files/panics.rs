@@ -58,6 +58,17 @@ fn an_assertion_of_c_has_its_place() {
 }
 
 #[test]
+fn a_panic_of_go_has_its_place_though_the_path_has_spaces() {
+    let lab = Lab::new("");
+    describe(&lab, "sh -c 'sleep 1; cat \"$0\" >&2; exit 2' {here}/printed");
+    for addresses in ["", " +0x6c", " +0x6c fp=0xc0 sp=0xa0 pc=0x46"] {
+        let frame = format!("main.put(...)\n\t/my code/store/app.go:3{addresses}\n");
+        lab.write("printed", &format!("panic: no key\n\ngoroutine 1 [running]:\n{frame}"));
+        assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3 n0", "no key"]);
+    }
+}
+
+#[test]
 #[ignore = "needs python3"]
 fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
     let lab = Lab::new("");
@@ -99,8 +110,8 @@ fn slowly_go_java_and_cpp_have_their_messages_and_places() {
     let source = "#include <unistd.h>\n#include <vector>\nint main() { return std::vector<int>().at(sleep(1)); }";
     compile(&lab, "g++ -o of-cpp app.cpp", source);
     for (command, parts) in [
-        ("{here}/of-go", ["app.go:3", "assignment to entry in nil map"]),
-        ("{here}/of-go fatal", ["app.go:3", "assignment to entry in nil map"]),
+        ("{here}/of-go", ["app.go:3 n0", "assignment to entry in nil map"]),
+        ("{here}/of-go fatal", ["app.go:3 n0", "assignment to entry in nil map"]),
         ("java -cp {here} App", ["panic/App.java:2", "IndexOutOfBoundsException"]),
         ("{here}/of-cpp", ["panic/std::out_of_range", "_M_range_check"]),
     ] {
