@@ -1,7 +1,6 @@
-//! The command line of a build with the feature `programs`.
+//! The options of programs, which a build has with or without the feature `programs`.
 //!
-//! `make test-programs` leaves such a binary. This test is given its path, so that the tests need not be compiled
-//! again.
+//! This test is given the path of a binary, so that it can check either build without being compiled again.
 
 use super::{calls, help, require_of};
 use std::path::Path;
@@ -10,9 +9,9 @@ use std::path::Path;
 const RELEASES: [&str; 3] = ["1f7a410", "ea309e0", "99978be"];
 
 #[test]
-#[ignore = "needs python3, and SQUALL_BINARY to name a binary with the feature `programs`"]
+#[ignore = "needs python3, and SQUALL_BINARY to name a binary of Squall"]
 fn the_released_options_of_programs_are_there() {
-    let binary = std::env::var_os("SQUALL_BINARY").expect("SQUALL_BINARY names a binary with the feature `programs`");
+    let binary = std::env::var_os("SQUALL_BINARY").expect("SQUALL_BINARY names a binary of Squall");
     require_of(Path::new(&binary), &RELEASES, "programs.txt", |binary| {
         let mut facts = help::observe(binary, &[]);
         facts.0.extend(calls::observe(binary, "program-calls.txt").0);
