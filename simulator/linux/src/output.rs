@@ -14,7 +14,11 @@ pub(crate) struct Output {
     latest: Vec<u8>,
     /// Where in `latest` the bytes begin that have not been searched for a panic.
     searched: usize,
+    /// How many bytes before that are searched again, because a thread may be held up in the middle of a traceback.
+    unfinished: usize,
     panic: Option<Panic>,
+    /// The last panic of Go before bytes were dropped. Its stacks may be longer than what is kept.
+    earlier_of_go: Option<Panic>,
     knows_exceptions: bool,
 }
 
@@ -23,7 +27,9 @@ impl Output {
         Self {
             latest: Vec::new(),
             searched: 0,
+            unfinished: 0,
             panic: None,
+            earlier_of_go: None,
             knows_exceptions: !rules.is_second_edition,
         }
     }
@@ -32,6 +38,8 @@ impl Output {
         self.latest.extend(bytes);
         if self.latest.len() > 2 * KEPT_BYTES {
             self.search();
+            let of_go = panics::find_of_go(&String::from_utf8_lossy(&self.latest));
+            self.earlier_of_go = of_go.or(self.earlier_of_go.take());
             let dropped = self.latest.drain(..self.latest.len() - KEPT_BYTES).len();
             self.searched = self.searched.saturating_sub(dropped);
         }
@@ -42,11 +50,17 @@ impl Output {
         let new = &self.latest[self.searched..];
         let whole = new.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
         if self.panic.is_none() && whole > 0 {
-            let text = String::from_utf8_lossy(&new[..whole]);
+            let bytes = &self.latest[self.searched.saturating_sub(self.unfinished)..self.searched + whole];
+            let text = String::from_utf8_lossy(bytes);
             self.panic = panics::find_of_rust(&text);
             if self.panic.is_none() && self.knows_exceptions {
                 self.panic = panics::find_survived(&text);
             }
+            // What was found must not be found again.
+            self.unfinished = match self.panic {
+                Some(_) => 0,
+                None => panics::measure_unfinished(bytes),
+            };
         }
         self.searched += whole;
     }
@@ -59,8 +73,15 @@ impl Output {
     /// Returns the panic or the exception for which the process has ended, if it has.
     pub(crate) fn find_fatal_panic(&self, end: &End) -> Option<Panic> {
         let text = String::from_utf8_lossy(&self.latest);
-        let exception = || panics::find_fatal_exception(&text, end).filter(|_| self.knows_exceptions);
-        panics::find_of_go(&text, end).or_else(exception)
+        if *end == panics::END_OF_GO {
+            let earlier = || {
+                self.earlier_of_go
+                    .clone()
+                    .filter(|_| panics::ends_in_stack_of_go(&text))
+            };
+            return panics::find_of_go(&text).or_else(earlier);
+        }
+        panics::find_fatal_exception(&text, end).filter(|_| self.knows_exceptions)
     }
 
     pub(crate) fn tail(&self) -> String {

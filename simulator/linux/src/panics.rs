@@ -7,6 +7,9 @@
 use crate::world::End;
 use squall_base::names::portable_path;
 
+/// How Go's runtime ends a process.
+pub(crate) const END_OF_GO: End = End::Exited(2);
+
 const PANICKED: &str = " panicked at ";
 const TRACEBACK: &str = "Traceback (most recent call last):";
 /// What Python prints before the traceback of a thread, and `asyncio` before that of a task.
@@ -25,6 +28,19 @@ const BROKEN_CONNECTIONS: [&str; 4] = [
 ];
 /// How many of the last lines are searched for what has aborted a process.
 const LAST_LINES: usize = 5;
+/// How many lines Python may need to finish a traceback.
+const TRACEBACK_LINES_MAX: usize = 200;
+/// How the fatal errors begin whose stack Go leaves out under `GOTRACEBACK=none`. They are listed because programs in
+/// other languages print `fatal error: ` too.
+const FATAL_IN_GO: [&str; 5] = [
+    "all goroutines are asleep",
+    "concurrent map ",
+    "go of nil func",
+    "no goroutines ",
+    "sync: ",
+];
+/// Stands for a place that was not printed, or cannot be read. That is no reason to let the run pass.
+const UNKNOWN_PLACE: &str = "unknown";
 
 /// A panic or an uncaught exception of any thread. The program may have survived it, as one with Tokio does.
 #[derive(Clone, Debug)]
@@ -52,12 +68,38 @@ impl Panic {
 pub(crate) fn find_of_rust(text: &str) -> Option<Panic> {
     let mut lines = text.lines();
     let first = lines.find(|line| line.starts_with("thread '") && line.contains(PANICKED))?;
-    let (_, place) = first.rsplit_once(PANICKED)?;
-    let (place, _column) = place.strip_suffix(':')?.rsplit_once(':')?;
-    let message = lines.take_while(|line| !["note: ", "stack backtrace:"].iter().any(|end| line.starts_with(end)));
+    let (_thread, rest) = first.split_once(PANICKED)?;
+    let further = lines.take_while(|line| !["note: ", "stack backtrace:"].iter().any(|end| line.starts_with(end)));
     // Only the first panic of a process ends in a note, so other lines may follow directly.
-    let message: Vec<&str> = message.take_while(|line| !line.is_empty()).take(5).collect();
-    Some(Panic::new(message.join("\n"), place))
+    let further: Vec<&str> = further.take_while(|line| !line.is_empty()).take(5).collect();
+    if let Some(start) = rest.strip_prefix('\'') {
+        return Some(read_of_old_rust(start, &further));
+    }
+    Some(match rest.strip_suffix(':').and_then(remove_column) {
+        Some(place) => Panic::new(further.join("\n"), place),
+        None => Panic::new(rest.to_owned(), UNKNOWN_PLACE),
+    })
+}
+
+/// Before 1.73, Rust printed `panicked at 'MESSAGE', src/main.rs:3:5`. The message may go on in `further` lines.
+fn read_of_old_rust(start: &str, further: &[&str]) -> Panic {
+    let mut message = Vec::new();
+    for line in [start].iter().chain(further) {
+        if let Some((end, place)) = line
+            .rsplit_once("', ")
+            .and_then(|(end, it)| Some((end, remove_column(it)?)))
+        {
+            message.push(end);
+            return Panic::new(message.join("\n"), place);
+        }
+        message.push(line);
+    }
+    Panic::new(message.join("\n"), UNKNOWN_PLACE)
+}
+
+fn remove_column(place: &str) -> Option<&str> {
+    let (place, column) = place.rsplit_once(':')?;
+    column.parse::<u32>().is_ok().then_some(place)
 }
 
 /// Finds the first of Go, Java or Python that has ended only a thread or a task.
@@ -71,17 +113,52 @@ pub(crate) fn find_survived(text: &str) -> Option<Panic> {
     })
 }
 
-/// Finds the panic of Go, if that has ended a process which has printed `text`.
-pub(crate) fn find_of_go(text: &str, end: &End) -> Option<Panic> {
-    // That is the code with which Go's runtime exits.
-    if *end != End::Exited(2) {
-        return None;
+/// Returns how many of the last bytes may be an exception of Python whose other lines are still to come.
+pub(crate) fn measure_unfinished(bytes: &[u8]) -> usize {
+    let mut length = 0;
+    for line in bytes
+        .split_inclusive(|byte| *byte == b'\n')
+        .rev()
+        .take(TRACEBACK_LINES_MAX)
+    {
+        length += line.len();
+        if is_uncaught_in_python(&String::from_utf8_lossy(line)) {
+            return length;
+        }
     }
+    0
+}
+
+/// Finds the last panic or fatal error of Go. It counts only if the process has ended with [`END_OF_GO`].
+pub(crate) fn find_of_go(text: &str) -> Option<Panic> {
     let lines: Vec<&str> = text.lines().collect();
-    lines.iter().enumerate().rev().find_map(|(start, line)| {
-        let message = line.strip_prefix("panic: ").or(line.strip_prefix("fatal error: "))?;
-        Some(locate_in_go(&lines[start..]).map(|place| Panic::new(message.to_owned(), place)))
-    })?
+    let (start, message) = lines.iter().enumerate().rev().find_map(|(start, line)| {
+        Some((
+            start,
+            line.strip_prefix("panic: ").or(line.strip_prefix("fatal error: "))?,
+        ))
+    })?;
+    let lines = &lines[start..];
+    let place = locate_in_go(lines).or(is_of_go_without_stack(lines).then_some(UNKNOWN_PLACE))?;
+    Some(Panic::new(message.to_owned(), place))
+}
+
+/// Under `GOTRACEBACK=none` the message comes last. A program that has only logged such a line goes on.
+fn is_of_go_without_stack(lines: &[&str]) -> bool {
+    let has_words_of_go = match lines[0].strip_prefix("fatal error: ") {
+        Some(message) => FATAL_IN_GO.iter().any(|words| message.starts_with(words)),
+        None => true,
+    };
+    let belongs_to_message = |line: &&str| line.is_empty() || line.starts_with('\t') || line.starts_with("[signal ");
+    has_words_of_go && lines[1..].iter().all(belongs_to_message)
+}
+
+/// Whether the last thing printed is a stack of Go.
+pub(crate) fn ends_in_stack_of_go(text: &str) -> bool {
+    text.lines()
+        .rev()
+        .take(LAST_LINES)
+        .any(|line| read_place_in_go(line).is_some())
 }
 
 /// Cuts `text` after the message of its last panic of Go, if it has one.
@@ -118,7 +195,16 @@ pub(crate) fn find_fatal_exception(text: &str, end: &End) -> Option<Panic> {
 fn read_of_go_handler(lines: &[&str]) -> Option<Panic> {
     let (_, rest) = lines[0].split_once(": panic serving ")?;
     let (_address, message) = rest.split_once(": ")?;
-    Some(Panic::new(message.to_owned(), locate_in_go(lines)?))
+    // A logger of JSON puts the stack into the same line.
+    if let Some((message, stack)) = message.split_once("\\ngoroutine ") {
+        let stack = stack.replace("\\t", "\t");
+        let place = locate_in_go(&stack.split("\\n").collect::<Vec<&str>>());
+        return Some(Panic::new(message.to_owned(), place.unwrap_or(UNKNOWN_PLACE)));
+    }
+    Some(Panic::new(
+        message.to_owned(),
+        locate_in_go(lines).unwrap_or(UNKNOWN_PLACE),
+    ))
 }
 
 /// Returns the first frame of a stack that has not only raised the panic.
@@ -169,11 +255,30 @@ fn read_of_java(lines: &[&str]) -> Option<Panic> {
     Some(Panic::new(message.to_owned(), place))
 }
 
-fn read_of_python_thread(lines: &[&str]) -> Option<Panic> {
+fn is_uncaught_in_python(line: &str) -> bool {
     // `asyncio` uses a logger, which may put the time and the level first.
-    UNCAUGHT_IN_PYTHON.iter().find(|words| lines[0].contains(*words))?;
-    let start = lines.iter().take(4).position(|line| *line == TRACEBACK)?;
-    let (panic, _) = read_traceback(&lines[start..])?;
+    UNCAUGHT_IN_PYTHON.iter().any(|words| line.contains(words))
+}
+
+fn read_of_python_thread(lines: &[&str]) -> Option<Panic> {
+    if !is_uncaught_in_python(lines[0]) {
+        return None;
+    }
+    let start = lines.iter().take(4).position(|line| line.ends_with(TRACEBACK))?;
+    if lines[start] == TRACEBACK {
+        return read_unless_of_connection(&lines[start..]);
+    }
+    // A group of exceptions, as from a `TaskGroup`, draws a frame around the traceback of each.
+    let framed = lines[start..]
+        .iter()
+        .map_while(|line| line.trim_start().strip_prefix(['|', '+']));
+    let lines: Vec<&str> = framed.map(|line| line.strip_prefix(' ').unwrap_or(line)).collect();
+    let mut starts = (0..lines.len()).filter(|start| lines[*start] == TRACEBACK);
+    starts.find_map(|start| read_unless_of_connection(&lines[start..]))
+}
+
+fn read_unless_of_connection(traceback: &[&str]) -> Option<Panic> {
+    let (panic, _) = read_traceback(traceback)?;
     let is_of_connection = BROKEN_CONNECTIONS.iter().any(|class| panic.message.starts_with(class));
     (!is_of_connection).then_some(panic)
 }

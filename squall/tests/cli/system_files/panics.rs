@@ -9,6 +9,11 @@ def put(): return {}["k"]
 async def put_later(): put()
 async def start(): asyncio.create_task(put_later()); await asyncio.sleep(999)
 def hang_up(): raise ConnectionResetError()
+async def call(function): function()
+async def call_all(*functions):
+    async with asyncio.TaskGroup() as group:
+        for function in functions: group.create_task(call(function))
+def in_group(*functions): threading.Thread(target=lambda: asyncio.run(call_all(*functions))).start()
 def log():
     try: put()
     except KeyError: logging.exception("cannot put")
@@ -69,6 +74,71 @@ fn a_panic_of_go_has_its_place_though_the_path_has_spaces() {
 }
 
 #[test]
+fn a_panic_of_go_needs_no_stack_but_other_exits_are_excused() {
+    let lab = Lab::new("");
+    describe(&lab, "sh -c 'sleep 1; cat \"$0\" >&2; exit 2' {here}/printed");
+    for printed in [
+        "panic: no key\n",
+        "panic: no key [recovered]\n\tpanic: again\n[signal SIGSEGV: segmentation violation]\n",
+        "fatal error: sync: no key\n",
+    ] {
+        lab.write("printed", printed);
+        assert_ends(&lab.run_calm(), 101, &["panic/unknown n0", "no key"]);
+    }
+    for printed in ["fatal error: no peer yet\n", "panic: dealt with\nno peer yet\n"] {
+        lab.write("printed", printed);
+        assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    }
+}
+
+#[test]
+fn a_panic_of_go_is_found_behind_a_megabyte_of_stacks() {
+    let lab = Lab::new("");
+    describe(&lab, "sh -c 'sleep 1; cat \"$0\" >&2; exit 2' {here}/printed");
+    let stacks = "\ngoroutine 1 [running]:\nmain.put(...)\n\t/store/app.go:3 +0x6c\n".repeat(20_000);
+    lab.write("printed", &format!("fatal error: concurrent map writes\n{stacks}"));
+    assert_ends(
+        &lab.run_calm(),
+        101,
+        &["panic/store/app.go:3 n0", "concurrent map writes"],
+    );
+}
+
+#[test]
+fn a_panic_that_the_process_survives_is_found_in_each_of_its_forms() {
+    let lab = Lab::new("");
+    describe(&lab, "sh -c 'sleep 1; cat \"$0\" >&2; sleep 999' {here}/printed");
+    let of_handler = "http: panic serving 10.0.0.9:4000: no key";
+    let in_json = format!(r#"{{"msg":"{of_handler}\ngoroutine 7 [running]:\nmain.put()\n\t/store/app.go:3 +0x6c\n"}}"#);
+    for (printed, place) in [
+        ("thread 'a' panicked at src/app.rs:3:5:\nno key", "src/app.rs:3"),
+        ("thread 'a' panicked at 'no key', src/app.rs:3:5", "src/app.rs:3"),
+        (
+            "thread 'a' panicked at 'no key: 'a', 'b'\n left: 1', src/app.rs:3:5",
+            "src/app.rs:3",
+        ),
+        ("thread 'a' panicked at 'no key\n\nat all', src/app.rs:3:5", "unknown"),
+        (in_json.as_str(), "store/app.go:3"),
+        (of_handler, "unknown"),
+    ] {
+        lab.write("printed", &format!("{printed}\n"));
+        assert_ends(&lab.run_calm(), 101, &[&format!("panic/{place} n0"), "no key"]);
+    }
+}
+
+#[test]
+fn an_exception_of_python_is_found_though_its_thread_is_held_up() {
+    let lab = Lab::new("");
+    lab.write(
+        "printed",
+        "Exception in thread A:\nTraceback (most recent call last):\n  File \"app.py\", line 2, in put\nKeyError: 'k'\n",
+    );
+    let slowly = "while IFS= read -r line; do echo \"$line\"; sleep 0.1; done <\"$0\"";
+    describe(&lab, &format!("sh -c 'sleep 1; {slowly}; sleep 999' {{here}}/printed"));
+    assert_ends(&lab.run_calm(), 101, &["panic/app.py:2 n0", "KeyError: 'k'"]);
+}
+
+#[test]
 #[ignore = "needs python3"]
 fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
     let lab = Lab::new("");
@@ -77,13 +147,18 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
         describe(&lab, &format!("/usr/bin/python3 {{here}}/app.py '{code}' "));
         lab.run_calm()
     };
-    for code in ["threading.Thread(target=put).start()", "asyncio.run(start())"] {
+    for code in [
+        "threading.Thread(target=put).start()",
+        "asyncio.run(start())",
+        "in_group(hang_up, put)",
+    ] {
         assert_ends(&run(code), 101, &["panic/app.py:2", "KeyError: 'k'"]);
     }
     for code in [
         "log()",
         "log(); exit(1)",
         "threading.Thread(target=hang_up).start()",
+        "in_group(hang_up)",
         "put()",
     ] {
         assert_ends(&run(code), 0, &["PASS"]);
@@ -112,6 +187,10 @@ fn slowly_go_java_and_cpp_have_their_messages_and_places() {
     for (command, parts) in [
         ("{here}/of-go", ["app.go:3 n0", "assignment to entry in nil map"]),
         ("{here}/of-go fatal", ["app.go:3 n0", "assignment to entry in nil map"]),
+        (
+            "env GOTRACEBACK=none {here}/of-go fatal",
+            ["panic/unknown n0", "assignment to entry in nil map"],
+        ),
         ("java -cp {here} App", ["panic/App.java:2", "IndexOutOfBoundsException"]),
         ("{here}/of-cpp", ["panic/std::out_of_range", "_M_range_check"]),
     ] {
