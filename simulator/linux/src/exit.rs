@@ -46,7 +46,12 @@ impl Kernel {
         match self.processes[pid].job {
             None if pid == self.processes.first => return Err(end),
             Some(job) if self.jobs[&job].leader == pid => self.end_job(job, end, world),
-            _ => self.remove_process(pid, exit, world),
+            Some(job) => {
+                let job = self.jobs.get_mut(&job).expect("a job outlives its processes");
+                job.output.note_end_of_child(end);
+                self.remove_process(pid, exit, world);
+            }
+            None => self.remove_process(pid, exit, world),
         }
         Ok(())
     }

@@ -71,7 +71,8 @@ pub(crate) struct Job {
     /// Until the first process has asked for it.
     command: Option<Command>,
     input: Option<PipeEnd>,
-    output: Output,
+    pub output: Output,
+    last_channel: Channel,
 }
 
 impl Job {
@@ -81,6 +82,7 @@ impl Job {
             command: self.command.clone(),
             input: self.input.as_ref().map(|input| input.copy(copier)),
             output: self.output.clone(),
+            last_channel: self.last_channel,
         }
     }
 }
@@ -137,6 +139,7 @@ impl Kernel {
             command: Some(command),
             input,
             output: Output::new(self.rules),
+            last_channel: Channel::Output,
         };
         self.jobs.insert(id, job);
         Ok(())
@@ -193,6 +196,10 @@ impl Kernel {
         // Another job may have been sent the descriptor, and outlive this one.
         let Some(job) = self.jobs.get_mut(&id) else { return };
         if channel == Channel::Errors || channel == Channel::Output && job.input.is_none() {
+            // A panic is known by how its line begins, so what is left on the other channel must not lead it.
+            if std::mem::replace(&mut job.last_channel, channel) != channel {
+                job.output.end_line();
+            }
             job.output.add(bytes);
             self.has_printed = true;
         }

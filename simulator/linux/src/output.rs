@@ -19,6 +19,8 @@ pub(crate) struct Output {
     panic: Option<Panic>,
     /// The last panic of Go before bytes were dropped. Its stacks may be longer than what is kept.
     earlier_of_go: Option<Panic>,
+    /// The end of a process whose last lines may still be on their way, as through `tee`.
+    unexplained: Option<End>,
     knows_exceptions: bool,
 }
 
@@ -30,6 +32,7 @@ impl Output {
             unfinished: 0,
             panic: None,
             earlier_of_go: None,
+            unexplained: None,
             knows_exceptions: !rules.is_second_edition,
         }
     }
@@ -45,6 +48,30 @@ impl Output {
         }
     }
 
+    pub(crate) fn end_line(&mut self) {
+        if self.latest.last().is_some_and(|last| *last != b'\n') {
+            self.add(b"\n");
+        }
+    }
+
+    /// Takes note of the end of a process other than the first. A script or a parent may go on after its panic.
+    pub(crate) fn note_end_of_child(&mut self, end: End) {
+        if panics::may_be_of_panic(&end) {
+            self.search();
+            if self.panic.is_none() {
+                self.panic = self.find_of_child(&end);
+                self.unexplained = self.panic.is_none().then_some(end);
+            }
+        }
+    }
+
+    fn find_of_child(&self, end: &End) -> Option<Panic> {
+        // Many tools exit with 2, so a panic that the server logged long ago must not count.
+        let is_recent =
+            matches!(end, End::Killed(_)) || panics::ends_as_go_does(&String::from_utf8_lossy(&self.latest));
+        self.find_fatal_panic(end).filter(|_| is_recent)
+    }
+
     fn search(&mut self) {
         // A thread may be held up in the middle of a line.
         let new = &self.latest[self.searched..];
@@ -55,6 +82,9 @@ impl Output {
             self.panic = panics::find_of_rust(&text);
             if self.panic.is_none() && self.knows_exceptions {
                 self.panic = panics::find_survived(&text);
+            }
+            if let Some(end) = self.unexplained.take().filter(|_| self.panic.is_none()) {
+                self.panic = self.find_of_child(&end);
             }
             // What was found must not be found again.
             self.unfinished = match self.panic {
@@ -73,15 +103,12 @@ impl Output {
     /// Returns the panic or the exception for which the process has ended, if it has.
     pub(crate) fn find_fatal_panic(&self, end: &End) -> Option<Panic> {
         let text = String::from_utf8_lossy(&self.latest);
-        if *end == panics::END_OF_GO {
-            let earlier = || {
-                self.earlier_of_go
-                    .clone()
-                    .filter(|_| panics::ends_in_stack_of_go(&text))
-            };
-            return panics::find_of_go(&text).or_else(earlier);
+        let exception = panics::find_fatal_exception(&text, end).filter(|_| self.knows_exceptions);
+        if exception.is_some() || !panics::may_be_of_panic(end) {
+            return exception;
         }
-        panics::find_fatal_exception(&text, end).filter(|_| self.knows_exceptions)
+        let earlier = || self.earlier_of_go.clone().filter(|_| panics::ends_as_go_does(&text));
+        panics::find_of_go(&text).or_else(earlier)
     }
 
     pub(crate) fn tail(&self) -> String {

@@ -7,14 +7,12 @@
 use crate::world::End;
 use squall_base::names::portable_path;
 
-/// How Go's runtime ends a process.
-pub(crate) const END_OF_GO: End = End::Exited(2);
-
 const PANICKED: &str = " panicked at ";
 const TRACEBACK: &str = "Traceback (most recent call last):";
+const IN_THREAD: &str = "Exception in thread ";
 /// What Python prints before the traceback of a thread, and `asyncio` before that of a task.
 const UNCAUGHT_IN_PYTHON: [&str; 4] = [
-    "Exception in thread ",
+    IN_THREAD,
     "Task exception was never retrieved",
     "Unhandled exception in client_connected_cb",
     "Exception in callback ",
@@ -129,15 +127,16 @@ pub(crate) fn measure_unfinished(bytes: &[u8]) -> usize {
     0
 }
 
-/// Finds the last panic or fatal error of Go. It counts only if the process has ended with [`END_OF_GO`].
+/// Whether a panic of Go ends a process so. It aborts under `GOTRACEBACK=crash`, as C and C++ always do.
+pub(crate) fn may_be_of_panic(end: &End) -> bool {
+    matches!(end, End::Exited(2) | End::Killed(libc::SIGABRT))
+}
+
+/// Finds the last panic or fatal error of Go. It counts only if the process has ended as [`may_be_of_panic`] says.
 pub(crate) fn find_of_go(text: &str) -> Option<Panic> {
     let lines: Vec<&str> = text.lines().collect();
-    let (start, message) = lines.iter().enumerate().rev().find_map(|(start, line)| {
-        Some((
-            start,
-            line.strip_prefix("panic: ").or(line.strip_prefix("fatal error: "))?,
-        ))
-    })?;
+    let mut starts = (0..lines.len()).rev();
+    let (start, message) = starts.find_map(|start| Some((start, strip_words_of_go(lines[start])?)))?;
     let lines = &lines[start..];
     let place = locate_in_go(lines).or(is_of_go_without_stack(lines).then_some(UNKNOWN_PLACE))?;
     Some(Panic::new(message.to_owned(), place))
@@ -153,12 +152,15 @@ fn is_of_go_without_stack(lines: &[&str]) -> bool {
     has_words_of_go && lines[1..].iter().all(belongs_to_message)
 }
 
-/// Whether the last thing printed is a stack of Go.
-pub(crate) fn ends_in_stack_of_go(text: &str) -> bool {
-    text.lines()
-        .rev()
-        .take(LAST_LINES)
-        .any(|line| read_place_in_go(line).is_some())
+/// Whether the last thing printed is a stack of Go, or a panic without one.
+pub(crate) fn ends_as_go_does(text: &str) -> bool {
+    let last: Vec<&str> = text.lines().rev().take(LAST_LINES).collect();
+    last.iter()
+        .any(|line| read_place_in_go(line).is_some() || strip_words_of_go(line).is_some())
+}
+
+fn strip_words_of_go(line: &str) -> Option<&str> {
+    line.strip_prefix("panic: ").or(line.strip_prefix("fatal error: "))
 }
 
 /// Cuts `text` after the message of its last panic of Go, if it has one.
@@ -216,7 +218,11 @@ fn locate_in_go<'a>(lines: &[&'a str]) -> Option<&'a str> {
     let all: Vec<(String, &str)> = frames.take(12).collect();
     // Loggers panic for their callers, in functions that say so. What those have called is theirs too.
     let raised = all.iter().rposition(|(function, _)| function.contains("panic"));
-    let is_runtimes = |function: &str| function.starts_with("runtime.") || function.starts_with("internal/");
+    let is_runtimes = |function: &str| {
+        ["runtime.", "internal/", "sync."]
+            .iter()
+            .any(|it| function.starts_with(it))
+    };
     let mut callers = all[raised.map_or(0, |last| last + 1)..].iter();
     let (_, place) = callers.find(|(function, _)| !is_runtimes(function)).or(all.first())?;
     // The folders above the package's own differ between machines.
@@ -265,16 +271,31 @@ fn read_of_python_thread(lines: &[&str]) -> Option<Panic> {
         return None;
     }
     let start = lines.iter().take(4).position(|line| line.ends_with(TRACEBACK))?;
-    if lines[start] == TRACEBACK {
-        return read_unless_of_connection(&lines[start..]);
+    // A program may log these words for an error that it has caught. Its traceback then lacks the thread's first frame.
+    if lines[0].contains(IN_THREAD) && !lines.iter().any(|line| line.ends_with("_bootstrap_inner")) {
+        return None;
     }
-    // A group of exceptions, as from a `TaskGroup`, draws a frame around the traceback of each.
-    let framed = lines[start..]
+    if lines[start] == TRACEBACK {
+        read_unless_of_connection(&lines[start..])
+    } else {
+        read_group(&lines[start..])
+    }
+}
+
+/// Reads a group of exceptions, as from a `TaskGroup`. Python draws a border around its traceback and its members.
+fn read_group(lines: &[&str]) -> Option<Panic> {
+    let inside = lines
         .iter()
         .map_while(|line| line.trim_start().strip_prefix(['|', '+']));
-    let lines: Vec<&str> = framed.map(|line| line.strip_prefix(' ').unwrap_or(line)).collect();
-    let mut starts = (0..lines.len()).filter(|start| lines[*start] == TRACEBACK);
-    starts.find_map(|start| read_unless_of_connection(&lines[start..]))
+    let lines: Vec<&str> = inside.map(|line| line.strip_prefix(' ').unwrap_or(line)).collect();
+    let starts: Vec<usize> = (0..lines.len()).filter(|start| lines[*start] == TRACEBACK).collect();
+    // Members that were never raised have no traceback. That is known once the border is closed.
+    if starts.is_empty() && lines.last()?.starts_with("-----") {
+        return read_unless_of_connection(&lines);
+    }
+    starts
+        .iter()
+        .find_map(|start| read_unless_of_connection(&lines[*start..]))
 }
 
 fn read_unless_of_connection(traceback: &[&str]) -> Option<Panic> {

@@ -70,7 +70,7 @@ pub enum Heard {
 }
 
 /// Why a node cannot go on. Its other processes end with the first.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum End {
     /// Its first process has exited with this code.
     Exited(i32),

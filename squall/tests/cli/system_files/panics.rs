@@ -14,9 +14,10 @@ async def call_all(*functions):
     async with asyncio.TaskGroup() as group:
         for function in functions: group.create_task(call(function))
 def in_group(*functions): threading.Thread(target=lambda: asyncio.run(call_all(*functions))).start()
-def log():
+def log(words="cannot put"):
     try: put()
-    except KeyError: logging.exception("cannot put")
+    except KeyError: logging.exception(words)
+def refuse(): raise ExceptionGroup("all", [KeyError("k")])
 time.sleep(1)
 exec(sys.argv[1])
 time.sleep(999)
@@ -60,6 +61,10 @@ fn an_assertion_of_c_has_its_place() {
     compile(&lab, "cc -o app app.c", source);
     describe(&lab, "{here}/app");
     assert_ends(&lab.run_calm(), 101, &["panic/app.c:3", "sleep(1) == 7"]);
+    for script in ["\"$0\"; sleep 999", "\"$0\" 2>&1 | cat"] {
+        describe(&lab, &format!("sh -c '{script}' {{here}}/app"));
+        assert_ends(&lab.run_calm(), 101, &["panic/app.c:3", "sleep(1) == 7"]);
+    }
 }
 
 #[test]
@@ -71,6 +76,29 @@ fn a_panic_of_go_has_its_place_though_the_path_has_spaces() {
         lab.write("printed", &format!("panic: no key\n\ngoroutine 1 [running]:\n{frame}"));
         assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3 n0", "no key"]);
     }
+}
+
+#[test]
+fn a_panic_of_go_is_found_whatever_its_entry_script_does() {
+    let lab = Lab::new("");
+    lab.write(
+        "printed",
+        "panic: no key\n\ngoroutine 1 [running]:\nmain.put(...)\n\t/store/app.go:3\n",
+    );
+    let run = |script: &str| {
+        describe(&lab, &format!("sh -c 'sleep 1; {script}' {{here}}/printed"));
+        lab.run_calm()
+    };
+    for script in [
+        "(cat \"$0\"; exit 2); sleep 999",
+        "(cat \"$0\"; exit 2) | (sleep 0.1; cat); sleep 999",
+        "printf loading; cat \"$0\" >&2; exit 2",
+        "cat \"$0\"; kill -ABRT $$",
+    ] {
+        assert_ends(&run(script), 101, &["panic/store/app.go:3 n0", "no key"]);
+    }
+    // A server has logged a panic that it recovered from, and later some tool fails.
+    assert_ends(&run("cat \"$0\"; seq 9; (exit 2); sleep 999"), 0, &["PASS"]);
 }
 
 #[test]
@@ -129,10 +157,14 @@ fn a_panic_that_the_process_survives_is_found_in_each_of_its_forms() {
 #[test]
 fn an_exception_of_python_is_found_though_its_thread_is_held_up() {
     let lab = Lab::new("");
-    lab.write(
-        "printed",
-        "Exception in thread A:\nTraceback (most recent call last):\n  File \"app.py\", line 2, in put\nKeyError: 'k'\n",
-    );
+    let lines = [
+        "Exception in thread A:",
+        "Traceback (most recent call last):",
+        "  File \"/usr/lib/python3.11/threading.py\", line 1038, in _bootstrap_inner",
+        "  File \"app.py\", line 2, in put",
+        "KeyError: 'k'\n",
+    ];
+    lab.write("printed", &lines.join("\n"));
     let slowly = "while IFS= read -r line; do echo \"$line\"; sleep 0.1; done <\"$0\"";
     describe(&lab, &format!("sh -c 'sleep 1; {slowly}; sleep 999' {{here}}/printed"));
     assert_ends(&lab.run_calm(), 101, &["panic/app.py:2 n0", "KeyError: 'k'"]);
@@ -154,11 +186,14 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
     ] {
         assert_ends(&run(code), 101, &["panic/app.py:2", "KeyError: 'k'"]);
     }
+    let refuses = run("threading.Thread(target=refuse).start()");
+    assert_ends(&refuses, 101, &["panic/app.py:14", "ExceptionGroup: all"]);
     for code in [
         "log()",
         "log(); exit(1)",
         "threading.Thread(target=hang_up).start()",
         "in_group(hang_up)",
+        "threading.Thread(target=log, args=[\"Exception in thread A:\"]).start()",
         "put()",
     ] {
         assert_ends(&run(code), 0, &["PASS"]);
@@ -190,6 +225,10 @@ fn slowly_go_java_and_cpp_have_their_messages_and_places() {
         (
             "env GOTRACEBACK=none {here}/of-go fatal",
             ["panic/unknown n0", "assignment to entry in nil map"],
+        ),
+        (
+            "env GOTRACEBACK=crash {here}/of-go fatal",
+            ["app.go:3 n0", "assignment to entry in nil map"],
         ),
         ("java -cp {here} App", ["panic/App.java:2", "IndexOutOfBoundsException"]),
         ("{here}/of-cpp", ["panic/std::out_of_range", "_M_range_check"]),
