@@ -48,7 +48,8 @@ impl Kernel {
             Some(job) if self.jobs[&job].leader == pid => self.end_job(job, end, world),
             Some(job) => {
                 let job = self.jobs.get_mut(&job).expect("a job outlives its processes");
-                job.output.note_end_of_child(end);
+                job.output
+                    .note_end_of_child(end, self.processes[pid].actions.may_be_of_go());
                 self.remove_process(pid, exit, world);
             }
             None => self.remove_process(pid, exit, world),

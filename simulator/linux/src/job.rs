@@ -169,9 +169,11 @@ impl Kernel {
         self.jobs.get(&id).map(|job| job.output.tail()).unwrap_or_default()
     }
 
-    /// Returns the first panic or uncaught exception that a running job has printed since the last call.
-    pub fn take_job_panic(&mut self, id: JobId) -> Option<Panic> {
-        self.jobs.get_mut(&id)?.output.take_panic()
+    /// Returns the first panic or uncaught exception that a running job has printed since the last call, and the last
+    /// lines that go with it.
+    pub fn take_job_panic(&mut self, id: JobId) -> Option<(Panic, String)> {
+        let output = &mut self.jobs.get_mut(&id)?.output;
+        Some((output.take_panic()?, output.tail_before_stacks()))
     }
 
     fn list_processes_of(&self, id: JobId) -> Vec<Pid> {
@@ -210,15 +212,17 @@ impl Kernel {
         let mut pids = self.list_processes_of(id);
         let job = self.jobs.get_mut(&id).expect("a job ends once");
         pids.retain(|pid| *pid != job.leader);
-        let fatal_panic = job.output.find_fatal_panic(&end);
+        let may_be_go = self.processes[job.leader].actions.may_be_of_go();
+        let fatal_panic = job.output.find_fatal_panic(&end, may_be_go);
+        let panic = job.output.take_panic().or(fatal_panic);
         let ended = JobEnd {
             end,
-            last_words: if fatal_panic.is_some() {
+            last_words: if panic.is_some() {
                 job.output.tail_before_stacks()
             } else {
                 job.output.tail()
             },
-            panic: job.output.take_panic().or(fatal_panic),
+            panic,
             gap: self.gaps.find_recent().cloned(),
             left_running: pids.iter().map(|pid| self.processes[*pid].name()).collect(),
         };

@@ -19,8 +19,8 @@ pub(crate) struct Output {
     panic: Option<Panic>,
     /// The last panic of Go before bytes were dropped. Its stacks may be longer than what is kept.
     earlier_of_go: Option<Panic>,
-    /// The end of a process whose last lines may still be on their way, as through `tee`.
-    unexplained: Option<End>,
+    /// The end of a process whose last lines may still be on their way, as through `tee`, and whether it may be of Go.
+    unexplained: Option<(End, bool)>,
     knows_exceptions: bool,
 }
 
@@ -55,21 +55,20 @@ impl Output {
     }
 
     /// Takes note of the end of a process other than the first. A script or a parent may go on after its panic.
-    pub(crate) fn note_end_of_child(&mut self, end: End) {
+    pub(crate) fn note_end_of_child(&mut self, end: End, may_be_go: bool) {
         if panics::may_be_of_panic(&end) {
             self.search();
             if self.panic.is_none() {
-                self.panic = self.find_of_child(&end);
-                self.unexplained = self.panic.is_none().then_some(end);
+                self.panic = self.find_of_child(&end, may_be_go);
+                self.unexplained = self.panic.is_none().then_some((end, may_be_go));
             }
         }
     }
 
-    fn find_of_child(&self, end: &End) -> Option<Panic> {
-        // Many tools exit with 2, so a panic that the server logged long ago must not count.
-        let is_recent =
-            matches!(end, End::Killed(_)) || panics::ends_as_go_does(&String::from_utf8_lossy(&self.latest));
-        self.find_fatal_panic(end).filter(|_| is_recent)
+    fn find_of_child(&self, end: &End, may_be_go: bool) -> Option<Panic> {
+        // Go's tools exit with 2 for a wrong flag, so a panic that was printed long ago must not count.
+        let is_of_go = may_be_go && panics::ends_as_go_does(&String::from_utf8_lossy(&self.latest));
+        self.find_fatal_panic(end, is_of_go)
     }
 
     fn search(&mut self) {
@@ -83,8 +82,8 @@ impl Output {
             if self.panic.is_none() && self.knows_exceptions {
                 self.panic = panics::find_survived(&text);
             }
-            if let Some(end) = self.unexplained.take().filter(|_| self.panic.is_none()) {
-                self.panic = self.find_of_child(&end);
+            if let Some((end, may_be_go)) = self.unexplained.take().filter(|_| self.panic.is_none()) {
+                self.panic = self.find_of_child(&end, may_be_go);
             }
             // What was found must not be found again.
             self.unfinished = match self.panic {
@@ -101,10 +100,10 @@ impl Output {
     }
 
     /// Returns the panic or the exception for which the process has ended, if it has.
-    pub(crate) fn find_fatal_panic(&self, end: &End) -> Option<Panic> {
+    pub(crate) fn find_fatal_panic(&self, end: &End, may_be_go: bool) -> Option<Panic> {
         let text = String::from_utf8_lossy(&self.latest);
         let exception = panics::find_fatal_exception(&text, end).filter(|_| self.knows_exceptions);
-        if exception.is_some() || !panics::may_be_of_panic(end) {
+        if exception.is_some() || !may_be_go || !panics::may_be_of_panic(end) {
             return exception;
         }
         let earlier = || self.earlier_of_go.clone().filter(|_| panics::ends_as_go_does(&text));

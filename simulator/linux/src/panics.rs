@@ -138,8 +138,21 @@ pub(crate) fn find_of_go(text: &str) -> Option<Panic> {
     let mut starts = (0..lines.len()).rev();
     let (start, message) = starts.find_map(|start| Some((start, strip_words_of_go(lines[start])?)))?;
     let lines = &lines[start..];
+    if is_logged_in_go(lines) {
+        return None;
+    }
     let place = locate_in_go(lines).or(is_of_go_without_stack(lines).then_some(UNKNOWN_PLACE))?;
     Some(Panic::new(message.to_owned(), place))
+}
+
+/// Whether the only stack is one that the program has asked for, after it has recovered.
+fn is_logged_in_go(lines: &[&str]) -> bool {
+    // A program may also panic again, with such a stack in its message. The runtime's stack follows then.
+    let mut starts = lines
+        .windows(2)
+        .filter(|pair| pair[0].starts_with("goroutine "))
+        .peekable();
+    starts.peek().is_some() && starts.all(|pair| pair[1].starts_with("runtime/debug.Stack("))
 }
 
 /// Under `GOTRACEBACK=none` the message comes last. A program that has only logged such a line goes on.
@@ -219,7 +232,7 @@ fn locate_in_go<'a>(lines: &[&'a str]) -> Option<&'a str> {
     // Loggers panic for their callers, in functions that say so. What those have called is theirs too.
     let raised = all.iter().rposition(|(function, _)| function.contains("panic"));
     let is_runtimes = |function: &str| {
-        ["runtime.", "internal/", "sync."]
+        ["runtime.", "runtime/", "internal/", "sync."]
             .iter()
             .any(|it| function.starts_with(it))
     };

@@ -39,7 +39,9 @@ impl Kernel {
 
     /// Returns the panic or the uncaught exception for which the node has ended in this way, if it has.
     pub fn find_fatal_panic(&self, end: &End) -> Option<Panic> {
-        self.output.find_fatal_panic(end)
+        // The first process may be a script that passes on how its child has ended.
+        let may_be_go = true;
+        self.output.find_fatal_panic(end, may_be_go)
     }
 
     /// Returns the last lines that the node has printed.

@@ -104,16 +104,14 @@ impl Servers {
         let follows_disk_error = is_recent(self.machine.kernel.disk_failed_at(), port.read_clock().local);
         for slot in &self.slots {
             // A runtime such as Tokio swallows the panic of a task, and its server goes on.
-            if let Some(panic) = self
+            if let Some((panic, last_words)) = self
                 .machine
                 .kernel
                 .take_job_panic(slot.job)
                 .filter(|_| !follows_disk_error)
             {
-                let kernel = &self.machine.kernel;
-                let last_words = kernel.job_tail(slot.job);
                 let who = format!("{} on {}", slot.process.name, self.node);
-                let failure = match kernel.find_recent_gap() {
+                let failure = match self.machine.kernel.find_recent_gap() {
                     Some(gap) => blame_gap(gap, &who, "panicked", &last_words),
                     None => describe_own_panic(&panic, self.node, &last_words),
                 };

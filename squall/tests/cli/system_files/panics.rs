@@ -40,6 +40,9 @@ const JAVA: &str = "public class App {
     public static void main(String[] none) throws Exception { new Thread(App::get).start(); Thread.sleep(999000); }
 }";
 
+/// Prints a file and ends as Go does after a panic. Squall knows Go by its handler of `SIGURG`.
+const LIKE_GO: &str = "sh -c 'trap : URG; sleep 1; cat \"$0\" >&2; exit 2' {here}/printed";
+
 fn describe(lab: &Lab, command: &str) {
     lab.describe(&format!(
         "time.chaos = '2s'\n[[process]]\nname = 'app'\nready = ''\nsupervised = true\ncommand = '''{command}'''\n{TEST}"
@@ -70,7 +73,7 @@ fn an_assertion_of_c_has_its_place() {
 #[test]
 fn a_panic_of_go_has_its_place_though_the_path_has_spaces() {
     let lab = Lab::new("");
-    describe(&lab, "sh -c 'sleep 1; cat \"$0\" >&2; exit 2' {here}/printed");
+    describe(&lab, LIKE_GO);
     for addresses in ["", " +0x6c", " +0x6c fp=0xc0 sp=0xa0 pc=0x46"] {
         let frame = format!("main.put(...)\n\t/my code/store/app.go:3{addresses}\n");
         lab.write("printed", &format!("panic: no key\n\ngoroutine 1 [running]:\n{frame}"));
@@ -90,21 +93,39 @@ fn a_panic_of_go_is_found_whatever_its_entry_script_does() {
         lab.run_calm()
     };
     for script in [
-        "(cat \"$0\"; exit 2); sleep 999",
-        "(cat \"$0\"; exit 2) | (sleep 0.1; cat); sleep 999",
-        "printf loading; cat \"$0\" >&2; exit 2",
-        "cat \"$0\"; kill -ABRT $$",
+        "(trap : URG; cat \"$0\"; exit 2); sleep 999",
+        "(trap : URG; cat \"$0\"; exit 2) | (sleep 0.1; cat); sleep 999",
+        "trap : URG; printf loading; cat \"$0\" >&2; exit 2",
+        "trap : URG; cat \"$0\"; kill -ABRT $$",
     ] {
         assert_ends(&run(script), 101, &["panic/store/app.go:3 n0", "no key"]);
     }
-    // A server has logged a panic that it recovered from, and later some tool fails.
-    assert_ends(&run("cat \"$0\"; seq 9; (exit 2); sleep 999"), 0, &["PASS"]);
+    // A script shows an old log, and then it or one of its tools fails.
+    for script in [
+        "cat \"$0\"; exit 2",
+        "cat \"$0\"; ls /none; sleep 999",
+        "cat \"$0\"; seq 9; (trap : URG; exit 2); sleep 999",
+    ] {
+        assert_ends(&run(script), 0, &["PASS"]);
+    }
+}
+
+#[test]
+fn a_panic_that_go_has_recovered_from_fails_only_if_it_is_raised_again() {
+    let lab = Lab::new("");
+    describe(&lab, LIKE_GO);
+    let (start, frame) = ("\ngoroutine 1 [running]:\n", "main.put(...)\n\t/store/app.go:3\n");
+    let logged = format!("panic: no key\n{start}runtime/debug.Stack()\n\t/go/debug/stack.go:24\n{frame}");
+    lab.write("printed", &logged);
+    assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    lab.write("printed", &format!("{logged}{start}{frame}"));
+    assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3 n0", "no key"]);
 }
 
 #[test]
 fn a_panic_of_go_needs_no_stack_but_other_exits_are_excused() {
     let lab = Lab::new("");
-    describe(&lab, "sh -c 'sleep 1; cat \"$0\" >&2; exit 2' {here}/printed");
+    describe(&lab, LIKE_GO);
     for printed in [
         "panic: no key\n",
         "panic: no key [recovered]\n\tpanic: again\n[signal SIGSEGV: segmentation violation]\n",
@@ -122,7 +143,7 @@ fn a_panic_of_go_needs_no_stack_but_other_exits_are_excused() {
 #[test]
 fn a_panic_of_go_is_found_behind_a_megabyte_of_stacks() {
     let lab = Lab::new("");
-    describe(&lab, "sh -c 'sleep 1; cat \"$0\" >&2; exit 2' {here}/printed");
+    describe(&lab, LIKE_GO);
     let stacks = "\ngoroutine 1 [running]:\nmain.put(...)\n\t/store/app.go:3 +0x6c\n".repeat(20_000);
     lab.write("printed", &format!("fatal error: concurrent map writes\n{stacks}"));
     assert_ends(
@@ -228,6 +249,10 @@ fn slowly_go_java_and_cpp_have_their_messages_and_places() {
         ),
         (
             "env GOTRACEBACK=crash {here}/of-go fatal",
+            ["app.go:3 n0", "assignment to entry in nil map"],
+        ),
+        (
+            "sh -c '\"$0\" fatal 2>&1 | cat' {here}/of-go",
             ["app.go:3 n0", "assignment to entry in nil map"],
         ),
         ("java -cp {here} App", ["panic/App.java:2", "IndexOutOfBoundsException"]),
