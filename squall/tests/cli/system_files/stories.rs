@@ -46,8 +46,9 @@ fn a_story_has_the_rare_warning_and_the_last_lines_and_not_those_of_the_start() 
 #[test]
 fn a_story_has_what_a_node_did_at_its_crash_and_no_stack() {
     let stack = r"printf 'panic: lost\n\ngoroutine 1 [running]:\nmain.load()\n\t/src/app/load.go:7 +0x1\n'";
+    // Squall knows Go by its handler of `SIGURG`.
     let lines = format!(
-        "[ ! -e started ] || {{ {stack}; exit 2; }}; touch started; sync; sleep 1; \
+        "[ ! -e started ] || {{ trap : URG; {stack}; exit 2; }}; touch started; sync; sleep 1; \
          for n in $(seq 99999); do echo compacts $n; echo WARN $(echo $n | tr 0-9 g-p); sleep 0.04; done"
     );
     let lab = Lab::new(&format!("{}{TEST}", script(&lines)));
