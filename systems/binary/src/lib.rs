@@ -14,7 +14,7 @@
 //! | `backlog` | the order in which a node reads after a pause |
 //! | `boots`, `warm_up` | copies of booted clusters, and the boot before a run's first event |
 //! | `run`, `dump`, `sandbox` | all machines of a run, writing them out, and the thread that they belong to |
-//! | `binding` | the checks of a scenario before its first run |
+//! | `trial_boot`, `binding` | the checks of a scenario before its first run |
 //! | `node`, `client`, `system` | all that, as the engine sees it |
 //!
 //! On other targets than Linux with glibc on x86-64, it accepts no file.
@@ -46,6 +46,7 @@ cfg_select! {
         mod setup;
         mod system;
         mod test_programs;
+        mod trial_boot;
         mod warm_up;
     }
     _ => {}
