@@ -29,6 +29,11 @@ jobs:
           rustup default stable
           sudo apt-get update
           sudo apt-get install --yes protobuf-compiler jq shellcheck nodejs npm
+      # `.ci/run --all` installs Debian 12's postgresql-15, which Ubuntu lacks.
+      - name: PostgreSQL's own packages
+        run: |
+          sudo apt-get install --yes postgresql-common
+          sudo /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y
       # systems/foreign/go/test demands the defects of Debian 12's versions. Ubuntu's are newer, and lack some.
       - name: Go, and two Raft libraries from Debian 12
         run: |
