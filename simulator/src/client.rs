@@ -4,6 +4,7 @@
 //! its operation is *unknown*. The client must record this itself, because the world has no notion of operations.
 
 use crate::decision::Topic;
+use crate::exposure::Exposure;
 use crate::id::{ClientId, Endpoint, NodeId, NodeIds};
 use crate::kernel::Kernel;
 use crate::process::{Never, Payload, Polled, Process};
@@ -52,6 +53,7 @@ impl<P: Process, C: Client<Request = P::Request, Response = P::Response>> Client
 pub(crate) trait ClientHost<Request> {
     fn now(&self) -> Time;
     fn nodes(&self) -> NodeIds;
+    fn exposure(&self) -> &Exposure;
     fn send(&mut self, from: ClientId, to: NodeId, request: Request, stall: Duration);
     fn set_timer(&mut self, client: ClientId, at: Option<Time>);
     fn stream(&mut self, client: ClientId) -> &mut Stream;
@@ -67,6 +69,10 @@ impl<M: Payload, Q: Payload, R: Payload> ClientHost<Q> for Kernel<M, Q, R> {
 
     fn nodes(&self) -> NodeIds {
         self.node_ids()
+    }
+
+    fn exposure(&self) -> &Exposure {
+        &self.exposure
     }
 
     fn send(&mut self, from: ClientId, to: NodeId, request: Q, stall: Duration) {
@@ -118,6 +124,12 @@ impl<'a, C: Client> ClientContext<'a, C> {
     /// Returns the true time.
     pub fn now(&self) -> Time {
         self.host.now()
+    }
+
+    /// Returns the faults that have fired so far. That is for a host's reports, and must decide nothing in the run.
+    #[doc(hidden)]
+    pub fn exposure(&self) -> &Exposure {
+        self.host.exposure()
     }
 
     /// Sends a request to a node.

@@ -171,6 +171,12 @@ impl<'a, P: Process> Context<'a, P> {
         self.node
     }
 
+    /// Returns the true time. That is for a host's verdicts: the code under test must see only its node's clock.
+    #[doc(hidden)]
+    pub fn true_time(&self) -> crate::Time {
+        self.kernel.now
+    }
+
     /// Returns the number of boots on this node, including this one. Like a supervisor's count, it survives disk loss.
     #[inline]
     pub fn boots(&self) -> u32 {

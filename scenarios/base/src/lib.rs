@@ -13,6 +13,7 @@
 //! | `quantity` | the grammar of durations and sizes |
 //! | `regular_file` | opens a path that cannot be trusted |
 //! | `reaper` | the end of child processes when Squall ends |
+//! | `signatures` | the parts of a failure's signature, and its families |
 //! | `json_log` | the file format that journals, trials and ledgers share |
 //! | `zstd` | compressed streams |
 //!
@@ -34,6 +35,7 @@ pub mod quantity;
 pub mod ranges;
 pub mod regular_file;
 pub mod seed;
+pub mod signatures;
 pub mod threads;
 
 #[cfg(feature = "cli")]

@@ -43,6 +43,30 @@ pub fn is_warning(line: &str) -> bool {
         || MARKS.iter().any(|mark| head.contains(mark))
 }
 
+/// Returns whether Rust itself raises a panic with this message, for a mistake such as an index out of range.
+pub fn is_runtime_error_of_rust(message: &str) -> bool {
+    const STARTS: [&str; 17] = [
+        "already borrowed",
+        "already mutably borrowed",
+        "attempt to ",
+        "begin <= end",
+        "byte index ",
+        "called `Option::unwrap()` on a `None` value",
+        "capacity overflow",
+        "copy_from_slice: ",
+        "index out of bounds",
+        "misaligned pointer dereference",
+        "no entry found for key",
+        "null pointer dereference",
+        "range end index ",
+        "range start index ",
+        "RefCell already ",
+        "slice index starts at ",
+        "source slice length ",
+    ];
+    STARTS.iter().any(|start| message.starts_with(start))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

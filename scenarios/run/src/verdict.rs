@@ -4,7 +4,8 @@ use checker::properties::Violation;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 use simulator::{Halt, Time};
-use squall_base::names;
+use squall_base::{names, signatures};
+use squall_scenario::scenario::Scenario;
 use std::fmt;
 
 pub use squall_base::names::{LINE_PROTOCOL, LINEARIZABLE, RECOVERS};
@@ -113,6 +114,17 @@ impl Failure {
     /// differently than it did, which need not be wrong. In JSON, such a failure has `"conformance": true`.
     pub fn is_conformance(&self) -> bool {
         self.kind == FailureKind::Safety && names::is_conformance(&self.property)
+    }
+
+    /// Returns whether `expect.known` accepts the failure. Only a bug of the code under test can be known: a run
+    /// without a verdict has not shown that there is no other.
+    #[doc(hidden)]
+    pub fn is_known(&self, scenario: &Scenario) -> bool {
+        let mut known = scenario.known_failures().iter();
+        matches!(
+            self.kind,
+            FailureKind::Safety | FailureKind::Panic | FailureKind::Liveness
+        ) && known.any(|family| signatures::covers(family, &self.signature))
     }
 
     /// Returns whether the run was stopped at a limit of its scenario or of the simulator, with nothing found wrong.

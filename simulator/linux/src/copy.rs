@@ -104,6 +104,7 @@ impl Kernel {
             open_files: std::mem::take(&mut copier.open_files),
             random: self.random.clone(),
             output: self.output.clone(),
+            crashes: self.crashes.clone(),
             gaps: self.gaps.clone(),
             delays: self.delays,
             rules: self.rules,

@@ -43,21 +43,17 @@ impl Kernel {
             Exit::Code(code) => End::Exited(code & 0xff),
             Exit::Signal(signal) => End::Killed(signal),
         };
+        self.examine_end(pid, &end);
         match self.processes[pid].job {
             None if pid == self.processes.first => return Err(end),
             Some(job) if self.jobs[&job].leader == pid => self.end_job(job, end, world),
-            Some(job) => {
-                let job = self.jobs.get_mut(&job).expect("a job outlives its processes");
-                job.output
-                    .note_end_of_child(end, self.processes[pid].actions.may_be_of_go());
-                self.remove_process(pid, exit, world);
-            }
-            None => self.remove_process(pid, exit, world),
+            _ => self.remove_process(pid, exit, world),
         }
         Ok(())
     }
 
     pub(crate) fn remove_process(&mut self, pid: Pid, exit: Exit, world: &mut dyn World) {
+        self.end_watch(pid);
         let threads: Vec<ThreadId> = self.threads.list_of(pid).map(|(id, _)| id).collect();
         for id in threads {
             self.release_futexes(id);

@@ -1,54 +1,158 @@
 //! What the programs of a node have asked for and the simulation lacks. A report names these, so that a gap of ours is
 //! not taken for their bug.
 
+use crate::process::Pid;
+use crate::thread::ThreadId;
 use squall_base::plain;
 use std::fmt;
 use std::path::Path;
 
-/// A program that ends within this many calls after a gap has probably ended because of it. Printing does not count.
+/// A process that ends within this many calls after a gap has probably ended because of it. Printing does not count.
 const CALLS_AFTER_MAX: u64 = 32;
-/// How many paths of each sort are remembered.
+/// The same for a missing file that its last lines do not name. Runtimes look for many such files, and do without.
+const CALLS_AFTER_FILE_MAX: u64 = 6;
+/// It must also exit or crash within this many nanoseconds. An orderly exit may first wait for other threads.
+const EXIT_WITHIN: u64 = 1_000_000_000;
+const CRASH_WITHIN: u64 = 100_000_000;
+/// How many failed calls are remembered, and how many paths of each sort.
+const FAILED_CALLS_MAX: usize = 16;
 const PATHS_MAX: usize = 4;
 
 /// A call that has failed, or has had no effect, only because the simulation lacks something.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
     /// The name of the system call.
     pub call: &'static str,
     /// What is lacking, with a remedy if there is one.
     pub why: &'static str,
-    /// How many calls the node had made when this one last failed. It is `None` if it has succeeded without effect.
-    failed_at: Option<u64>,
+    /// The file of `/proc`, `/sys` or `/dev` that is lacking, if that is the gap.
+    path: Option<String>,
+    has_failed: bool,
 }
 
 impl fmt::Display for Gap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let what = if self.failed_at.is_some() { "failed" } else { "ignored" };
-        write!(f, "Squall {what} its call of `{}`: {}", self.call, self.why)
+        let what = if self.has_failed { "failed" } else { "ignored" };
+        write!(f, "Squall {what} its call of `{}`", self.call)?;
+        if let Some(path) = &self.path {
+            write!(f, " for {}", plain::line(path))?;
+        }
+        write!(f, ": {}", self.why)
     }
+}
+
+/// What a process has done, for which a gap may be the reason.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Suspicion {
+    Exit,
+    /// A panic or an abort that the program has chosen.
+    Panic,
+    /// An invalid address, or an error of its runtime.
+    Mistake,
+}
+
+/// Who makes a call, and when.
+#[derive(Clone, Copy)]
+pub(crate) struct Occasion {
+    pub pid: Pid,
+    pub thread: ThreadId,
+    pub now: u64,
+}
+
+/// A call that has failed for a gap, and what its process has done since.
+#[derive(Clone)]
+struct FailedCall {
+    gap: Gap,
+    occasion: Occasion,
+    calls_after: u64,
+    /// Whether its thread has since slept, or waited for input.
+    has_gone_on: bool,
+    /// Whether the process has gone on after an earlier failure of the same call.
+    is_repeated: bool,
 }
 
 #[derive(Clone, Default)]
 pub(crate) struct Gaps {
-    /// The latest is the last.
+    /// The latest is the last, in both.
     met: Vec<Gap>,
-    pub calls: u64,
+    failed_calls: Vec<FailedCall>,
     /// The real folders, and the files of `/proc`, `/sys` and `/dev`, at which a program has looked in vain.
     hidden: Vec<String>,
     missing: Vec<String>,
+    /// The file that the current call has found missing.
+    just_missed: Option<String>,
 }
 
 impl Gaps {
     /// Notes a gap, and returns it if it is new.
-    pub(crate) fn note(&mut self, call: &'static str, why: &'static str, has_failed: bool) -> Option<&Gap> {
-        let before = self.met.len();
-        self.met.retain(|gap| gap.call != call || gap.why != why);
-        self.met.push(Gap {
+    pub(crate) fn note(
+        &mut self,
+        call: &'static str,
+        why: &'static str,
+        has_failed: bool,
+        by: Occasion,
+    ) -> Option<&Gap> {
+        let gap = Gap {
             call,
             why,
-            failed_at: has_failed.then_some(self.calls),
-        });
+            path: None,
+            has_failed,
+        };
+        if has_failed {
+            self.add_failed_call(gap.clone(), by);
+        }
+        let before = self.met.len();
+        self.met.retain(|gap| gap.call != call || gap.why != why);
+        self.met.push(gap);
         self.met.get(before)
+    }
+
+    fn add_failed_call(&mut self, gap: Gap, occasion: Occasion) {
+        let calls = &mut self.failed_calls;
+        let earlier = calls
+            .iter()
+            .position(|it| it.gap == gap && it.occasion.pid == occasion.pid);
+        let earlier = earlier.map(|place| calls.remove(place));
+        if calls.len() == FAILED_CALLS_MAX {
+            calls.remove(0);
+        }
+        calls.push(FailedCall {
+            gap,
+            occasion,
+            calls_after: 0,
+            has_gone_on: false,
+            is_repeated: earlier.is_some_and(|it| it.is_repeated || it.has_gone_on),
+        });
+    }
+
+    /// Ends a call of any kind. One that `is_counted` takes its process further from its gaps.
+    pub(crate) fn end_call(&mut self, call: &'static str, is_counted: bool, by: Occasion) {
+        for failed in self.failed_calls.iter_mut().filter(|it| it.occasion.pid == by.pid) {
+            failed.calls_after += u64::from(is_counted);
+        }
+        if let Some(path) = self.just_missed.take() {
+            let gap = Gap {
+                call,
+                why: "that file is not simulated. Turn off what reads it, if the program has an option for that",
+                path: Some(path),
+                has_failed: true,
+            };
+            self.add_failed_call(gap, by);
+        }
+    }
+
+    /// Notes that a thread has slept or waited for input, and goes on. So it has survived its gaps.
+    pub(crate) fn note_woken(&mut self, thread: ThreadId) {
+        for failed in &mut self.failed_calls {
+            failed.has_gone_on |= failed.occasion.thread == thread;
+        }
+    }
+
+    /// Hands the failed calls of a child that has failed to its parent, which may now end for the same reason.
+    pub(crate) fn pass_on(&mut self, child: Pid, parent: Pid) {
+        for failed in self.failed_calls.iter_mut().filter(|it| it.occasion.pid == child) {
+            failed.occasion.pid = parent;
+        }
     }
 
     pub(crate) fn note_hidden(&mut self, path: &str) {
@@ -62,16 +166,15 @@ impl Gaps {
         // Runtimes look for the limits of a container there, and a node rightly has none.
         if !path.contains("/cgroup") {
             remember(&mut self.missing, path);
+            self.just_missed = Some(path.to_owned());
         }
     }
 
-    /// Returns the call that has just failed, if there is one.
-    pub(crate) fn find_recent(&self) -> Option<&Gap> {
-        let mut latest_first = self.met.iter().rev();
-        latest_first.find(|gap| {
-            gap.failed_at
-                .is_some_and(|at| self.calls.saturating_sub(at) <= CALLS_AFTER_MAX)
-        })
+    /// Returns the call that has just failed in a process, unless the process has survived that.
+    pub(crate) fn find_recent(&self, pid: Pid, suspicion: Suspicion, now: u64, last_words: &str) -> Option<&Gap> {
+        let mut latest_first = self.failed_calls.iter().rev().filter(|it| it.occasion.pid == pid);
+        let found = latest_first.find(|it| it.may_explain(suspicion, now, last_words))?;
+        Some(&found.gap)
     }
 
     pub(crate) fn describe(&self) -> Vec<String> {
@@ -79,17 +182,35 @@ impl Gaps {
         if !self.hidden.is_empty() {
             let folders = plain::line(&self.hidden.join(", ")).to_string();
             lines.push(format!(
-                "Squall hid real folders from it: {folders}. If it needs one, declare that as readable, or link \
-                 to it beside the system file. What it writes there goes to its simulated disk"
+                "Squall hid real folders from it: {folders}. If it needs one, link to that beside the system \
+                 file, or name it in `reading` in a Tokio test. What it writes there goes to its simulated disk"
             ));
         }
         if !self.missing.is_empty() {
             let files = plain::line(&self.missing.join(", ")).to_string();
             lines.push(format!(
-                "Squall lacks most of /proc, /sys and /dev. It last looked in vain for {files}"
+                "Squall lacks parts of /proc, /sys and /dev. It last looked in vain for {files}"
             ));
         }
         lines
+    }
+}
+
+impl FailedCall {
+    fn may_explain(&self, suspicion: Suspicion, now: u64, last_words: &str) -> bool {
+        let is_near = match &self.gap.path {
+            Some(path) => last_words.contains(path) || self.calls_after <= CALLS_AFTER_FILE_MAX && !self.has_gone_on,
+            None => self.calls_after <= CALLS_AFTER_MAX,
+        };
+        let age = now - self.occasion.now;
+        let is_at_once = age <= CRASH_WITHIN && !self.has_gone_on;
+        is_near
+            && match suspicion {
+                Suspicion::Exit => age <= EXIT_WITHIN,
+                // A program may try a call several times before it gives up.
+                Suspicion::Panic => is_at_once,
+                Suspicion::Mistake => is_at_once && !self.is_repeated,
+            }
     }
 }
 

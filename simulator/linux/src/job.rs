@@ -9,7 +9,7 @@ use crate::fd::File;
 use crate::fd::pipe::{Pipe, PipeEnd};
 use crate::fd::table::Fd;
 use crate::fs::device::Device;
-use crate::gaps::Gap;
+use crate::gaps::{Gap, Suspicion};
 use crate::kernel::Kernel;
 use crate::launcher::Launcher;
 use crate::output::Output;
@@ -58,8 +58,10 @@ pub struct JobEnd {
     pub end: End,
     /// The last lines that it has printed.
     pub last_words: String,
-    /// The panic or the uncaught exception among those.
-    pub panic: Option<Panic>,
+    /// The line among those that says why it has stopped, if one seems to.
+    pub explanation: Option<String>,
+    /// The exception of Python with which they end. Unless that is a [crash](crate::Crash) too, it was caught.
+    pub logged: Option<Panic>,
     /// The call that has just failed for lack of support, if one has.
     pub gap: Option<Gap>,
     /// The names of its other processes, which have ended with it.
@@ -138,7 +140,7 @@ impl Kernel {
             leader,
             command: Some(command),
             input,
-            output: Output::new(self.rules),
+            output: Output::default(),
             last_channel: Channel::Output,
         };
         self.jobs.insert(id, job);
@@ -169,13 +171,6 @@ impl Kernel {
         self.jobs.get(&id).map(|job| job.output.tail()).unwrap_or_default()
     }
 
-    /// Returns the first panic or uncaught exception that a running job has printed since the last call, and the last
-    /// lines that go with it.
-    pub fn take_job_panic(&mut self, id: JobId) -> Option<(Panic, String)> {
-        let output = &mut self.jobs.get_mut(&id)?.output;
-        Some((output.take_panic()?, output.tail_before_stacks()))
-    }
-
     fn list_processes_of(&self, id: JobId) -> Vec<Pid> {
         let of_job = self.processes.list().filter(|process| process.job == Some(id));
         of_job.map(|process| process.pid).collect()
@@ -194,15 +189,27 @@ impl Kernel {
         }
     }
 
-    pub(crate) fn write_for_job(&mut self, id: JobId, channel: Channel, bytes: &[u8], world: &mut dyn World) {
+    pub(crate) fn write_for_job(
+        &mut self,
+        id: JobId,
+        channel: Channel,
+        bytes: &[u8],
+        writer: Pid,
+        world: &mut dyn World,
+    ) {
         // Another job may have been sent the descriptor, and outlive this one.
         let Some(job) = self.jobs.get_mut(&id) else { return };
         if channel == Channel::Errors || channel == Channel::Output && job.input.is_none() {
             // A panic is known by how its line begins, so what is left on the other channel must not lead it.
-            if std::mem::replace(&mut job.last_channel, channel) != channel {
+            let has_switched = std::mem::replace(&mut job.last_channel, channel) != channel;
+            if has_switched {
                 job.output.end_line();
             }
-            job.output.add(bytes);
+            job.output.add(bytes, self.clock.now());
+            if has_switched {
+                self.end_watched_line(writer);
+            }
+            self.watch_output(writer, bytes);
             self.has_printed = true;
         }
         self.is_event_over |= world.take_output(id, channel, bytes);
@@ -210,20 +217,19 @@ impl Kernel {
 
     pub(crate) fn end_job(&mut self, id: JobId, end: End, world: &mut dyn World) {
         let mut pids = self.list_processes_of(id);
-        let job = self.jobs.get_mut(&id).expect("a job ends once");
+        let job = &self.jobs[&id];
         pids.retain(|pid| *pid != job.leader);
-        let may_be_go = self.processes[job.leader].actions.may_be_of_go();
-        let fatal_panic = job.output.find_fatal_panic(&end, may_be_go);
-        let panic = job.output.take_panic().or(fatal_panic);
+        let now = self.clock.now();
+        let last_words = job.output.last_words(now);
         let ended = JobEnd {
+            logged: job.output.find_logged_exception(&end),
             end,
-            last_words: if panic.is_some() {
-                job.output.tail_before_stacks()
-            } else {
-                job.output.tail()
-            },
-            panic,
-            gap: self.gaps.find_recent().cloned(),
+            explanation: job.output.find_likely_cause(now),
+            gap: self
+                .gaps
+                .find_recent(job.leader, Suspicion::Exit, now, &last_words)
+                .cloned(),
+            last_words,
             left_running: pids.iter().map(|pid| self.processes[*pid].name()).collect(),
         };
         self.kill_job(id, world);

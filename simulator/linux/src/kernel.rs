@@ -1,6 +1,7 @@
 //! One boot of a node: all that its processes have in common, and what happens at each event of the simulator.
 
 use crate::clock::{Clock, Reading, Timeline};
+use crate::crash::Crashes;
 use crate::fd::socket::Network;
 use crate::fd::table::Descriptors;
 use crate::fd::{ClosedFile, File, OpenFiles};
@@ -54,7 +55,7 @@ pub struct Rules {
     /// The nanoseconds that a sleep lasts at least. Go's runtime sleeps for microseconds all the time, and each of
     /// those sleeps would be an event.
     pub timer_slack: u64,
-    /// As in release 99978be: printing counts like any other call, and only panics of Rust and Go are known.
+    /// As in release 99978be: printing counts like any other call.
     pub is_second_edition: bool,
 }
 
@@ -95,6 +96,7 @@ pub struct Kernel {
     pub(crate) files: FileSystem,
     pub(crate) random: Stream,
     pub(crate) output: Output,
+    pub(crate) crashes: Crashes,
     pub(crate) gaps: Gaps,
     pub(crate) delays: Delays,
     pub(crate) rules: Rules,
@@ -132,7 +134,8 @@ impl Kernel {
             files: FileSystem::new(boot.volume, Arc::clone(&shared), boot.node),
             identity: boot.identity,
             random: boot.random,
-            output: Output::new(boot.rules),
+            output: Output::default(),
+            crashes: Crashes::default(),
             gaps: Gaps::default(),
             delays: boot.delays,
             rules: boot.rules,
@@ -366,6 +369,7 @@ impl Kernel {
 
     /// Does what Linux does for programs that end by themselves: their stores and their last bytes are not lost.
     pub fn shut_down(&mut self, world: &mut dyn World) {
+        self.finish_reports();
         self.write_back_mappings(world);
         self.flush_sockets(world);
     }

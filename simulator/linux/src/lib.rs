@@ -22,7 +22,8 @@
 //! | `fs` | paths, and what they lead to: the simulated disk, real files, `/proc`, mappings and locks |
 //! | `syscall`, `abi` | the table of calls and their handlers, and the structures that they exchange |
 //! | `copy` | copying a kernel with its processes |
-//! | `output`, `panics`, `gaps`, `report` | what a node has printed, what it has found missing, and what it waits for |
+//! | `crash`, `panics` | the crashes of all processes, and the forms in which runtimes print them |
+//! | `output`, `gaps`, `report` | what a node has printed, what it has found missing, and what it waits for |
 //! | `core_file` | a process as a file for a debugger |
 //!
 //! On other targets than Linux with glibc on x86-64, the crate is empty.
@@ -34,6 +35,7 @@ mod abi;
 mod clock;
 mod copy;
 mod core_file;
+mod crash;
 mod exit;
 mod fd;
 mod fs;
@@ -56,12 +58,14 @@ mod turn;
 mod world;
 
 pub use clock::Reading;
+pub use crash::{Cause, Crash, FatalSignal};
 pub use fs::real::is_in_system_folder;
 pub use gaps::Gap;
 pub use job::{Channel, Command, JobEnd, JobId, SDK_FOLDER};
 pub use kernel::{Boot, Identity, Kernel, MEMORY_BYTES, Rules};
 pub use launcher::{Launcher, SavedMemory};
-pub use panics::Panic;
+pub use panics::sanitizer::SanitizerReport;
+pub use panics::{Origin, Panic};
 pub use report::WaitingThread;
 pub use squall_tracer::{Memory, exchange, hides_processor, make_probe};
 pub use syscall::reference::write_reference;

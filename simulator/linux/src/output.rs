@@ -1,129 +1,159 @@
-//! The tail of what a node prints, which is searched for [`panics`] as it grows.
+//! The latest bytes that a process, a job or a node has printed.
 
-use crate::kernel::Rules;
-use crate::panics::{self, Panic};
+use crate::panics::{Panic, go, python};
 use crate::world::End;
+use squall_base::log_lines;
 
 /// How many of the latest bytes are kept, at least. Go prints the stacks of all goroutines after its message.
 const KEPT_BYTES: usize = 128 << 10;
-/// How much of them is shown when the node ends.
+/// How much of them is shown when a process ends.
 const LAST_BYTES_MAX: usize = 1_000;
+/// Output that follows a pause of this many nanoseconds begins a new burst. A report of a crash is one burst.
+const PAUSE_MIN: u64 = 100_000_000;
+/// A program stops within this many nanoseconds after it has said why.
+const STOP_WITHIN: u64 = 1_000_000_000;
+/// The phrases with which programs say why they stop, the most telling first.
+const CAUSES: [&str; 14] = [
+    "is not true",
+    "guru meditation",
+    "assertion",
+    "assert failed",
+    "check failed",
+    "invariant failure",
+    "overflowed its stack",
+    "stack smashing",
+    "buffer overflow",
+    "unrecoverable",
+    "fatal",
+    "panic",
+    "corrupted",
+    "corruption",
+];
 
-#[derive(Clone)]
+/// An offset counts all bytes that were ever added.
+#[derive(Clone, Default)]
 pub(crate) struct Output {
     latest: Vec<u8>,
-    /// Where in `latest` the bytes begin that have not been searched for a panic.
-    searched: usize,
-    /// How many bytes before that are searched again, because a thread may be held up in the middle of a traceback.
-    unfinished: usize,
-    panic: Option<Panic>,
+    /// The offset of `latest`.
+    start: usize,
+    /// The offset of the latest burst, and the time of its last bytes.
+    burst: usize,
+    added_at: u64,
     /// The last panic of Go before bytes were dropped. Its stacks may be longer than what is kept.
     earlier_of_go: Option<Panic>,
-    /// The end of a process whose last lines may still be on their way, as through `tee`, and whether it may be of Go.
-    unexplained: Option<(End, bool)>,
-    knows_exceptions: bool,
 }
 
 impl Output {
-    pub(crate) fn new(rules: Rules) -> Self {
-        Self {
-            latest: Vec::new(),
-            searched: 0,
-            unfinished: 0,
-            panic: None,
-            earlier_of_go: None,
-            unexplained: None,
-            knows_exceptions: !rules.is_second_edition,
+    pub(crate) fn add(&mut self, bytes: &[u8], now: u64) {
+        if self.is_full() {
+            self.earlier_of_go = go::find(&self.text()).or(self.earlier_of_go.take());
+            self.start += self.latest.drain(..self.latest.len() - KEPT_BYTES).len();
         }
+        if now >= self.added_at + PAUSE_MIN {
+            self.burst = self.end();
+        }
+        self.added_at = now;
+        self.latest.extend(bytes);
     }
 
-    pub(crate) fn add(&mut self, bytes: &[u8]) {
-        self.latest.extend(bytes);
-        if self.latest.len() > 2 * KEPT_BYTES {
-            self.search();
-            let of_go = panics::find_of_go(&String::from_utf8_lossy(&self.latest));
-            self.earlier_of_go = of_go.or(self.earlier_of_go.take());
-            let dropped = self.latest.drain(..self.latest.len() - KEPT_BYTES).len();
-            self.searched = self.searched.saturating_sub(dropped);
-        }
+    /// Returns whether the next bytes will push out the oldest.
+    pub(crate) fn is_full(&self) -> bool {
+        self.latest.len() > 2 * KEPT_BYTES
     }
 
     pub(crate) fn end_line(&mut self) {
         if self.latest.last().is_some_and(|last| *last != b'\n') {
-            self.add(b"\n");
+            self.latest.push(b'\n');
         }
     }
 
-    /// Takes note of the end of a process other than the first. A script or a parent may go on after its panic.
-    pub(crate) fn note_end_of_child(&mut self, end: End, may_be_go: bool) {
-        if panics::may_be_of_panic(&end) {
-            self.search();
-            if self.panic.is_none() {
-                self.panic = self.find_of_child(&end, may_be_go);
-                self.unexplained = self.panic.is_none().then_some((end, may_be_go));
-            }
+    pub(crate) fn end(&self) -> usize {
+        self.start + self.latest.len()
+    }
+
+    /// Returns what is left of the bytes from an offset on.
+    pub(crate) fn bytes_from(&self, offset: usize) -> &[u8] {
+        &self.latest[offset.saturating_sub(self.start)..]
+    }
+
+    pub(crate) fn is_in_last_burst(&self, offset: usize) -> bool {
+        offset >= self.burst
+    }
+
+    pub(crate) fn text(&self) -> String {
+        to_plain_text(&self.latest)
+    }
+
+    /// Finds the panic of Go with which the output ends.
+    pub(crate) fn find_panic_of_go(&self) -> Option<Panic> {
+        let text = self.text();
+        go::find(&text).or_else(|| self.earlier_of_go.clone().filter(|_| go::ends_as_go_does(&text)))
+    }
+
+    /// Finds the exception of Python with which the output ends, if a process that ends so may have ended for it.
+    pub(crate) fn find_logged_exception(&self, end: &End) -> Option<Panic> {
+        let text = (*end == End::Exited(1)).then(|| self.text())?;
+        python::find_last(&text.lines().collect::<Vec<&str>>())
+    }
+
+    /// Returns the line that says why the program stops `now`, if one of its last burst seems to.
+    pub(crate) fn find_cause(&self, now: u64) -> Option<String> {
+        if now > self.added_at + STOP_WITHIN {
+            return None;
         }
+        let text = to_plain_text(self.bytes_from(self.burst));
+        let lowercase = text.to_ascii_lowercase();
+        let at = CAUSES.iter().find_map(|phrase| find_phrase(&lowercase, phrase))?;
+        let start = text[..at].rfind('\n').map_or(0, |end| end + 1);
+        let line = text[start..].lines().next()?;
+        Some(line[..line.floor_char_boundary(LAST_BYTES_MAX)].to_owned())
     }
 
-    fn find_of_child(&self, end: &End, may_be_go: bool) -> Option<Panic> {
-        // Go's tools exit with 2 for a wrong flag, so a panic that was printed long ago must not count.
-        let is_of_go = may_be_go && panics::ends_as_go_does(&String::from_utf8_lossy(&self.latest));
-        self.find_fatal_panic(end, is_of_go)
-    }
-
-    fn search(&mut self) {
-        // A thread may be held up in the middle of a line.
-        let new = &self.latest[self.searched..];
-        let whole = new.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
-        if self.panic.is_none() && whole > 0 {
-            let bytes = &self.latest[self.searched.saturating_sub(self.unfinished)..self.searched + whole];
-            let text = String::from_utf8_lossy(bytes);
-            self.panic = panics::find_of_rust(&text);
-            if self.panic.is_none() && self.knows_exceptions {
-                self.panic = panics::find_survived(&text);
-            }
-            if let Some((end, may_be_go)) = self.unexplained.take().filter(|_| self.panic.is_none()) {
-                self.panic = self.find_of_child(&end, may_be_go);
-            }
-            // What was found must not be found again.
-            self.unfinished = match self.panic {
-                Some(_) => 0,
-                None => panics::measure_unfinished(bytes),
-            };
+    /// Like [`Self::find_cause`], but settles for the last warning or the last line that the program has just printed.
+    pub(crate) fn find_likely_cause(&self, now: u64) -> Option<String> {
+        const LAST_LINES: usize = 5;
+        if now > self.added_at + STOP_WITHIN {
+            return None;
         }
-        self.searched += whole;
-    }
-
-    pub(crate) fn take_panic(&mut self) -> Option<Panic> {
-        self.search();
-        self.panic.take()
-    }
-
-    /// Returns the panic or the exception for which the process has ended, if it has.
-    pub(crate) fn find_fatal_panic(&self, end: &End, may_be_go: bool) -> Option<Panic> {
-        let text = String::from_utf8_lossy(&self.latest);
-        let exception = panics::find_fatal_exception(&text, end).filter(|_| self.knows_exceptions);
-        if exception.is_some() || !may_be_go || !panics::may_be_of_panic(end) {
-            return exception;
-        }
-        let earlier = || self.earlier_of_go.clone().filter(|_| panics::ends_as_go_does(&text));
-        panics::find_of_go(&text).or_else(earlier)
+        let burst = take_tail(&to_plain_text(self.bytes_from(self.burst)));
+        let last: Vec<&str> = burst.lines().rev().take(LAST_LINES).collect();
+        let line = last.iter().find(|line| log_lines::is_warning(line)).or(last.first());
+        self.find_cause(now).or(line.map(|line| (*line).to_owned()))
     }
 
     pub(crate) fn tail(&self) -> String {
-        take_tail(&String::from_utf8_lossy(&self.latest))
+        take_tail(&self.text())
     }
 
-    /// The same after a panic. Go's stacks end in `main`, and would push out what has led to it.
-    pub(crate) fn tail_before_stacks(&self) -> String {
-        let text = String::from_utf8_lossy(&self.latest);
-        take_tail(panics::remove_stacks_of_go(&text))
+    /// Returns the tail of a program that has stopped. A long report may have pushed out its cause, so that is added.
+    pub(crate) fn last_words(&self, now: u64) -> String {
+        let text = self.text();
+        // Go's stacks end in `main`, and say less than the lines before them.
+        let tail = take_tail(if go::ends_as_go_does(&text) {
+            go::remove_stacks(&text)
+        } else {
+            &text
+        });
+        match self.find_cause(now) {
+            Some(cause) if !tail.contains(&cause) => format!("{cause}\n[…]\n{tail}"),
+            _ => tail,
+        }
     }
 }
 
+/// Loggers colour their lines even if they go to a file.
+pub(crate) fn to_plain_text(bytes: &[u8]) -> String {
+    anstream::adapter::strip_str(&String::from_utf8_lossy(bytes)).to_string()
+}
+
+/// Finds a phrase that is no part of a name, such as that of a function in a stack or of a setting.
+fn find_phrase(text: &str, phrase: &str) -> Option<usize> {
+    let is_of_name = |it: char| it.is_alphanumeric() || "_-+(/".contains(it);
+    let mut places = text.match_indices(phrase).map(|(at, _)| at);
+    places.find(|at| !text[..*at].ends_with(is_of_name) && !text[at + phrase.len()..].starts_with(is_of_name))
+}
+
 fn take_tail(text: &str) -> String {
-    // Loggers colour their lines even if they go to a file.
-    let text = anstream::adapter::strip_str(text).to_string();
     let start = text.ceil_char_boundary(text.len().saturating_sub(LAST_BYTES_MAX));
     // Begin with a whole line, if there is one.
     let line = text[start..].trim_end().find('\n').filter(|_| start > 0);

@@ -3,7 +3,7 @@
 
 use crate::fd::{File, OUT, OpenFile};
 use crate::futex::FutexKey;
-use crate::gaps::Gap;
+use crate::gaps::{Gap, Suspicion};
 use crate::kernel::Kernel;
 use crate::panics::Panic;
 use crate::thread::{Resumption, State, Thread, ThreadId, Wait};
@@ -32,26 +32,22 @@ fn is_pipe(open: &OpenFile) -> bool {
 }
 
 impl Kernel {
-    /// Returns the first panic that a Rust program has printed since the last call.
-    pub fn take_panic(&mut self) -> Option<Panic> {
-        self.output.take_panic()
-    }
-
-    /// Returns the panic or the uncaught exception for which the node has ended in this way, if it has.
-    pub fn find_fatal_panic(&self, end: &End) -> Option<Panic> {
-        // The first process may be a script that passes on how its child has ended.
-        let may_be_go = true;
-        self.output.find_fatal_panic(end, may_be_go)
+    /// Returns the exception of Python with which the output of a node ends, after that node has ended in this way.
+    pub fn find_logged_exception(&self, end: &End) -> Option<Panic> {
+        self.output.find_logged_exception(end)
     }
 
     /// Returns the last lines that the node has printed.
     pub fn output_tail(&self) -> String {
-        self.output.tail()
+        self.output.last_words(self.clock.now())
     }
 
-    /// Returns the call that has just failed for lack of support, if one has. If the node ends now, that may be why.
+    /// Returns the call of the first process that has just failed for lack of support. If the node ends now, that may
+    /// be why.
     pub fn find_recent_gap(&self) -> Option<&Gap> {
-        self.gaps.find_recent()
+        let first = self.processes.first;
+        self.gaps
+            .find_recent(first, Suspicion::Exit, self.clock.now(), &self.output.tail())
     }
 
     /// Returns a line for each thing that the node has asked for and the simulation lacks, the latest first.

@@ -2,6 +2,7 @@
 
 use crate::clock::Deadline;
 use crate::copy::Copier;
+use crate::crash::ending::Mistake;
 use crate::fd::OpenFile;
 use crate::fd::table::Fd;
 use crate::fs::locks::Lock;
@@ -107,6 +108,8 @@ pub(crate) struct Thread {
     pub pending: Pending,
     /// Whether it was chosen to take the signals of its process.
     pub is_signalled: bool,
+    /// The signal of a crash whose handler it may be in.
+    pub mistake: Option<Mistake>,
 
     /// The address of the word that is cleared when it ends, or 0. `join` waits there.
     pub exit_word: u64,
@@ -144,6 +147,7 @@ impl Thread {
             saved_mask: None,
             pending: Pending::default(),
             is_signalled: false,
+            mistake: None,
             exit_word: 0,
             robust_list: 0,
             cpu_time: 0,

@@ -36,6 +36,9 @@ const IDLE_DOUBLINGS_MAX: u32 = 7;
 /// The memory is measured at every so many stops, and whenever a thread has computed for a while.
 const STOPS_PER_MEASUREMENT: u64 = 4_096;
 
+const KILLED_FROM_OUTSIDE: &str = "the real machine has killed one of its processes, as it does when it runs out of \
+                                   memory or at `ulimit -t`. Give Squall more memory, or fewer --jobs";
+
 /// What becomes of a thread after a stop.
 #[derive(PartialEq, Eq)]
 pub(crate) enum Next {
@@ -93,6 +96,9 @@ impl Kernel {
                 // Only the real machine ends a thread unasked, as it does when it runs out of memory.
                 Stop::Ended(status) => {
                     let signal = status.signal().unwrap_or(libc::SIGKILL);
+                    if signal == libc::SIGKILL {
+                        return Err(End::Refused("limit", KILLED_FROM_OUTSIDE.to_owned()));
+                    }
                     self.exit_process(self.threads[id].pid, Exit::Signal(signal), world)?;
                     Next::GivesWay
                 }
@@ -285,6 +291,9 @@ impl Kernel {
                 }
                 _ => continue,
             };
+            if matches!(thread.state, State::Waiting(Wait::Time | Wait::Events(_))) {
+                self.gaps.note_woken(id);
+            }
             woken.push((id, resumption));
         }
         for (id, resumption) in woken {

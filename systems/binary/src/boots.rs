@@ -41,6 +41,9 @@ pub(crate) struct Key {
     has_ordered_listings: bool,
     patience: u64,
     offsets: Vec<LocalTime>,
+    /// These decide what fails in a warm-up.
+    known: Vec<String>,
+    never: Vec<String>,
 }
 
 /// Its processes never run.
@@ -84,6 +87,8 @@ impl Key {
             has_ordered_listings: scenario.disk_model().ordered_listings,
             patience: scenario.time.settle_ns,
             offsets: offsets.to_vec(),
+            known: scenario.known_failures().to_vec(),
+            never: scenario.expect.never.iter().filter(|_| scenario.expect.never_from_ns == 0).cloned().collect(),
         }
     }
 }

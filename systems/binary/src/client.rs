@@ -1,5 +1,6 @@
 //! A client as the engine sees it. It passes each operation and each event on to the client's machine.
 
+use crate::basis;
 use crate::client_machine::{ClientMachine, read_clock};
 use crate::dump;
 use crate::machine::Port;
@@ -128,6 +129,14 @@ struct ClientPort<'a, 'c, C: simulator::Client> {
 impl<C: ClientOf<Node>> Port for ClientPort<'_, '_, C> {
     fn read_clock(&mut self) -> Reading {
         read_clock(self.ctx.now())
+    }
+
+    fn true_time(&self) -> Option<Time> {
+        Some(self.ctx.now())
+    }
+
+    fn has_fault_struck(&self) -> bool {
+        basis::has_fault_struck(self.ctx.exposure())
     }
 
     fn send(&mut self, to: Endpoint, packet: Packet) {

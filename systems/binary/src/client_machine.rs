@@ -9,7 +9,7 @@ use simulator::{ClientId, Endpoint, LocalTime, Time};
 use squall_engine::verdict::Failure;
 use squall_files::Volume;
 use squall_linux::Reading;
-use squall_net::packet::Packet;
+use squall_net::packet::{Body, Packet, Signal};
 use squall_net::sockets::LinkCopies;
 use std::io;
 use std::rc::Rc;
@@ -25,6 +25,15 @@ pub(crate) fn read_clock(now: Time) -> Reading {
     Reading {
         local: LocalTime(now.0),
         stepped: 0,
+    }
+}
+
+/// Returns whether a packet shows that a program on a node has a socket where a client has sent to.
+fn is_of_server(packet: &Packet) -> bool {
+    match &packet.body {
+        Body::Tcp { signal, .. } => matches!(signal, Signal::Accept | Signal::Data(_)),
+        Body::Udp { .. } => true,
+        Body::Unreachable { .. } => false,
     }
 }
 
@@ -67,11 +76,16 @@ impl ClientMachine {
 
     /// Runs its jobs for one event, with those that become due in it.
     pub(crate) fn advance(&mut self, mut packet: Option<(Endpoint, Packet)>, stage: Stage, port: &mut dyn Port) {
+        if packet.as_ref().is_some_and(|(_, packet)| is_of_server(packet)) {
+            self.note_contact();
+        }
         self.start_due(stage, port);
         loop {
             for notice in self.machine.advance(packet.take(), port) {
                 match (notice, &mut self.driven) {
                     (Notice::Reply(line), Some(driven)) => driven.take_reply(&self.machine, &line, port),
+                    (Notice::Crashed(driven::JOB, crash), Some(driven)) => driven.take_crash(&self.machine, &crash),
+                    (Notice::Crashed(job, crash), _) => self.tests.take_crash(&self.machine, job, &crash),
                     (Notice::Ended(driven::JOB, ended), Some(driven)) => driven.take_end(&self.machine, &ended, port),
                     (Notice::Ended(job, ended), _) => self.tests.take_end(&self.machine, job, &ended, stage, port),
                     (Notice::Reply(_), None) => unreachable!("only a driven client replies"),
@@ -81,6 +95,12 @@ impl ClientMachine {
                 return;
             }
         }
+    }
+
+    fn note_contact(&self) {
+        let coverage = &mut self.machine.setup.record().coverage;
+        coverage.is_client_in_contact |= self.machine.is_running(driven::JOB);
+        coverage.tests_in_contact.extend(self.tests.list_running());
     }
 
     /// Returns whether any job has got something to do.

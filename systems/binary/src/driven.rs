@@ -1,8 +1,9 @@
 //! The process of `[client]`, which gets one request at a time as a line, and answers with one.
 //!
-//! No mistake of this program is a finding about the servers. If it exits or hangs, the outcome of its request is
-//! unknown, and it is started again. If its reply is malformed, the run is inconclusive.
+//! If it exits or hangs, the outcome of its request is unknown, and it is started again. If its reply is malformed, the
+//! run is inconclusive. If it crashes, the run fails: the library that it calls is under test too.
 
+use crate::endings;
 use crate::file::Command;
 use crate::machine::{Machine, Port};
 use crate::replies;
@@ -14,8 +15,10 @@ use squall_engine::account::NOT_EXERCISED;
 use squall_engine::system::binding;
 use squall_engine::system::own_client::Outcome;
 use squall_engine::verdict::{Failure, FailureKind};
+use squall_hosting::crashes::find_excuse;
+use squall_hosting::incidents::Excuse;
 use squall_hosting::linux::describe_exit;
-use squall_linux::{JobEnd, JobId};
+use squall_linux::{Crash, JobEnd, JobId};
 use squall_program::driven::{is_result, to_answer};
 
 pub(crate) const JOB: JobId = 0;
@@ -43,6 +46,8 @@ pub(crate) struct Driven {
     exits: u32,
     /// How often it has exited since the faults ended, and since its last result.
     late_exits: u32,
+    /// Whether its process has had a crash, which then explains its end.
+    has_crashed: bool,
 }
 
 #[derive(Clone)]
@@ -65,6 +70,7 @@ impl Driven {
             last_error: String::new(),
             exits: 0,
             late_exits: 0,
+            has_crashed: false,
         }
     }
 
@@ -105,6 +111,7 @@ impl Driven {
                 &last_words,
             );
             port.tell("client-restarts", "is silent, so its process is restarted");
+            machine.setup.record().incidents.excuse(NAME, Excuse::ClientSilent);
             machine.kill(JOB, port);
             self.busy = None;
         }
@@ -133,7 +140,7 @@ impl Driven {
             // A library may log JSON to standard output.
             return port.log(LogLevel::Info, NAME, line);
         }
-        let sequence = self.busy.take().map(|(awaited, _)| awaited);
+        let (sequence, since) = self.busy.take().unzip();
         if let Some(mistake) = replies::find_mistake(&message, sequence) {
             let line: String = plain::line(line).chars().take(ERROR_CHARS_MAX).collect();
             return machine
@@ -145,7 +152,17 @@ impl Driven {
         if is_result(&body) {
             self.errors = 0;
             self.late_exits = 0;
-            machine.setup.record().has_served = true;
+            let now = port.true_time().unwrap_or(Time::ZERO);
+            // A request may have waited for the process, while the engine's clock for it ran.
+            let is_awaited = self.call.as_ref().filter(|call| Some(call.sequence) == sequence);
+            let began = is_awaited.map(|call| call.began).or(since).unwrap_or(now);
+            let took = now.0 - began.0;
+            let mut record = machine.setup.record();
+            if is_awaited.is_some() && took <= machine.setup.scenario.workload.timeout_ns {
+                record.has_served = true;
+            } else {
+                record.late_result = Some((now.0, took));
+            }
         } else {
             let what = match body["text"].as_str() {
                 Some(text) => format!("error {}: {text}", body["code"]),
@@ -159,6 +176,20 @@ impl Driven {
         }
     }
 
+    pub(crate) fn take_crash(&mut self, machine: &Machine, crash: &Crash) {
+        let follows_disk_error = false;
+        if let Some(excuse) = find_excuse(crash, follows_disk_error) {
+            return machine.setup.record().incidents.excuse(NAME, excuse);
+        }
+        let mut failure = endings::describe_crash(crash, NAME, machine.me, &machine.kernel.describe_gaps());
+        // A client that has never got as far as the network is not finished, and has tested no library.
+        if machine.sent == 0 && !machine.setup.record().has_served && failure.kind != FailureKind::Inconclusive {
+            failure = describe_unserved(&format!("{}\n{}", failure.message, failure.details));
+        }
+        self.has_crashed = true;
+        machine.setup.fail(failure);
+    }
+
     pub(crate) fn take_end(&mut self, machine: &Machine, ended: &JobEnd, port: &mut dyn Port) {
         let mut how = format!("its process has {}", describe_exit(&ended.end));
         if let Some(gap) = &ended.gap {
@@ -168,12 +199,16 @@ impl Driven {
         self.note_error(machine, &how, &ended.last_words);
         // The call is left to time out. If it ended now, a program that always exits would be started without a pause.
         self.busy = None;
+        if std::mem::take(&mut self.has_crashed) {
+            return;
+        }
         self.exits += 1;
         let is_late =
             !machine.setup.is_warming_up() && port.read_clock().local.0 > machine.setup.scenario.time.chaos_ns;
         self.late_exits += u32::from(is_late);
         let mut record = machine.setup.record();
-        if self.exits >= FALSE_STARTS_MAX && !machine.has_sent && !record.has_served {
+        record.incidents.excuse(NAME, Excuse::ClientExit);
+        if self.exits >= FALSE_STARTS_MAX && machine.sent == 0 && !record.has_served {
             let failure = describe_unserved(&record.client_error);
             record.halt(failure);
         } else if self.late_exits >= LATE_EXITS_MAX {
@@ -182,7 +217,7 @@ impl Driven {
                 record.client_error.clone(),
             );
             record.halt(failure);
-        } else if machine.has_sent {
+        } else if machine.sent > 0 {
             binding::warn_once(EXITS);
         }
     }
@@ -222,4 +257,13 @@ pub(crate) fn describe_unserved(error: &str) -> Failure {
             .unwrap_or_default(),
         ..Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "client", message.to_owned())
     }
+}
+
+/// Returns the end of a run whose clients are not served only because the results come after `timeout`.
+pub(crate) fn describe_slow(took: Duration, timeout: Duration) -> Failure {
+    let message = format!(
+        "the servers do answer, but after `workload.timeout` ({timeout}), when the outcome already counts as unknown. \
+         The last result took {took}. Raise `workload.timeout`, or lower `workload.clients`"
+    );
+    Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "slow-answers", message)
 }

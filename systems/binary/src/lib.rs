@@ -7,7 +7,8 @@
 //! |---|---|
 //! | `file` | what a system file says, and its mistakes |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
-//! | `assertions`, `record` | the lines of Antithesis's SDKs, and all else that a run notes beside its trace |
+//! | `assertions`, `basis`, `endings` | the lines of Antithesis's SDKs, what a pass rests on, and the failures of programs |
+//! | `record` | all that a run notes beside its trace |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
@@ -24,6 +25,7 @@
 cfg_select! {
     all(target_os = "linux", target_env = "gnu", target_arch = "x86_64") => {
         mod assertions;
+        mod basis;
         mod binding;
         mod boots;
         mod client;
@@ -31,6 +33,7 @@ cfg_select! {
         mod disk;
         mod driven;
         mod dump;
+        mod endings;
         mod file;
         mod machine;
         mod node;

@@ -167,6 +167,10 @@ impl Port for NodePort<'_, '_> {
         linux::read_clock(self.ctx)
     }
 
+    fn true_time(&self) -> Option<Time> {
+        Some(self.ctx.true_time())
+    }
+
     fn send(&mut self, to: Endpoint, packet: Packet) {
         if !network::is_absent_client(to, self.clients) {
             network::send(to, packet, self.ctx);

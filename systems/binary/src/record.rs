@@ -1,16 +1,20 @@
 //! What a run notes beside its trace, and what outlives a crash: verdicts, assertions and logs.
 
 use crate::assertions::{Assertion, Outcome};
-use simulator::{Endpoint, Exposure};
-use squall_base::names::intern;
-use squall_engine::prelude::Broken;
+use crate::basis::Coverage;
+use crate::endings::{TEST, place_on};
+use simulator::{Endpoint, Exposure, NodeId};
 use squall_engine::run::activity::Counter;
+use squall_engine::scenario::Scenario;
 use squall_engine::verdict::{Failure, FailureKind};
+use squall_hosting::crashes::KEEPS_RUNNING;
+use squall_hosting::incidents::Incidents;
+use squall_linux::JobId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-pub(crate) const KEEPS_RUNNING: &str = "keeps-running";
-pub(crate) const TEST: &str = "test";
 pub(crate) const ASSERTION: &str = "assertion";
+/// The properties that a scenario can leave out.
+const PROPERTIES: [&str; 3] = [KEEPS_RUNNING, ASSERTION, TEST];
 
 /// A program may put a counter into the message of an assertion, and each would stay in a sweep's memory.
 const ASSERTIONS_MAX: usize = 2_000;
@@ -19,20 +23,35 @@ const LOG_BYTES_MAX: usize = 8 << 20;
 
 #[derive(Clone, Default)]
 pub(crate) struct Record {
-    /// The first violation of each property.
-    pub broken: BTreeMap<&'static str, Broken>,
-    /// What ends the run although no property is violated: a panic, or something that cannot be simulated.
+    /// The first violation of each of the [`PROPERTIES`].
+    pub broken: BTreeMap<&'static str, Failure>,
+    /// What ends the run although none of those is violated: a panic, or something that cannot be simulated.
     pub halt: Option<Failure>,
+    /// What makes the run inconclusive, unless it fails.
+    pub doubt: Option<Failure>,
+    /// Whether a server has failed the run with an invalid address or the like, or with the report of a sanitizer.
+    pub has_undefined_behaviour: bool,
+    pub incidents: Incidents,
+    /// The processes that a known failure has ended and that are not ready again, each with that failure.
+    pub known_outages: BTreeMap<(NodeId, JobId), Failure>,
+    /// How many of those there have been.
+    pub known_endings: u64,
+    pub coverage: Coverage,
     /// Whether all processes have ever been ready at once, and whether the tests of `setup` have passed.
     pub was_ready: bool,
     pub is_set_up: bool,
-    /// Whether a driven client has had a result.
+    /// Whether the cluster has recovered, and its processes were looked at for the last time.
+    pub is_at_rest: bool,
+    /// Whether a driven client has had a result in time.
     pub has_served: bool,
+    /// When a driven client has last had a result after `workload.timeout`, and how long that took, in nanoseconds.
+    pub late_result: Option<(u64, u64)>,
     /// What last went wrong in a driven client.
     pub client_error: String,
-    /// Whether a test has passed after the setup, or an assertion has held.
+    /// Whether a test has ended after the setup, or an assertion was evaluated.
     pub has_checked: bool,
-    /// For each test, how often it was started and how often it passed.
+    /// For each test, how often it was started and how often it passed. A start that a known failure has spoilt does not
+    /// count.
     pub tests: BTreeMap<&'static str, (u64, u64)>,
     /// The assertions that are meant to be reached, each with whether it was.
     assertions: BTreeMap<String, bool>,
@@ -65,12 +84,35 @@ impl Log {
 }
 
 impl Record {
-    pub(crate) fn violate(&mut self, property: &'static str, broken: Broken) {
-        self.broken.entry(property).or_insert(broken);
+    /// Fails the run, unless the failure is known. Returns whether it is, and the run goes on.
+    pub(crate) fn fail(&mut self, failure: Failure, scenario: &Scenario) -> bool {
+        if self.incidents.admit(&failure, scenario) {
+            return true;
+        }
+        match PROPERTIES.into_iter().find(|name| *name == failure.property) {
+            Some(property) => _ = self.broken.entry(property).or_insert(failure),
+            None => self.halt(failure),
+        }
+        false
     }
 
+    /// Ends the run in this event.
     pub(crate) fn halt(&mut self, failure: Failure) {
-        self.halt.get_or_insert(failure);
+        // One process may meet a gap in the event in which another crashes.
+        let is_inconclusive = |failure: &Failure| failure.kind == FailureKind::Inconclusive;
+        if self.halt.as_ref().is_none_or(|earlier| is_inconclusive(earlier) && !is_inconclusive(&failure)) {
+            self.halt = Some(failure);
+        }
+    }
+
+    /// Returns what ends the run now, if anything does.
+    pub(crate) fn take_halt(&mut self, scenario: &Scenario) -> Option<Failure> {
+        let halt = self.halt.take()?;
+        // The properties are asked only after the event, so a violation in it would be lost.
+        let is_checked = |failure: &&Failure| scenario.expect.properties.contains(&failure.property);
+        let violation = self.broken.values().find(is_checked).cloned();
+        let is_minor = halt.kind == FailureKind::Inconclusive || halt.is_known(scenario);
+        violation.filter(|_| is_minor).or(Some(halt))
     }
 
     pub(crate) fn has_failed(&self) -> bool {
@@ -78,11 +120,12 @@ impl Record {
     }
 
     /// Notes an assertion of the job `who`, which runs on the machine `at`.
-    pub(crate) fn note_assertion(&mut self, assertion: Assertion, who: &str, at: Endpoint) {
+    pub(crate) fn note_assertion(&mut self, assertion: Assertion, who: &str, at: Endpoint, scenario: &Scenario) {
         let Assertion {
             id, outcome, details, ..
         } = assertion;
-        self.has_checked |= outcome == Outcome::Reached;
+        self.has_checked |= outcome != Outcome::NotReached;
+        self.coverage.has_server_asserted |= outcome != Outcome::NotReached && at.node().is_some();
         if assertion.is_wanted && (self.assertions.len() < ASSERTIONS_MAX || self.assertions.contains_key(&id)) {
             *self.assertions.entry(id.clone()).or_default() |= outcome != Outcome::NotReached;
         }
@@ -91,16 +134,16 @@ impl Record {
             Outcome::IsFalse => format!("the assertion \"{id}\" is false in {who} on {at}"),
             Outcome::IsUnreachable => format!("{who} on {at} has reached \"{id}\", which it calls unreachable"),
         };
-        if !self.broken.contains_key(ASSERTION) {
-            let mut broken = Broken::new(intern(&id), message).reported_as(FailureKind::Safety, details);
-            broken.nodes.extend(at.node());
-            self.violate(ASSERTION, broken);
-        }
+        let failure = Failure {
+            details,
+            ..Failure::new(FailureKind::Safety, ASSERTION, &format!("{id}/{who}"), message)
+        };
+        self.fail(place_on(failure, at), scenario);
     }
 
-    /// Adds the tests, as kinds of operation, and the assertions to a run's activity.
+    /// Adds the tests, as kinds of operation, the assertions and the incidents to a run's activity.
     pub(crate) fn count(&self, counts: &mut Exposure) {
-        for (name, (started, passed)) in &self.tests {
+        for (name, (started, passed)) in self.tests.iter().filter(|(_, (started, _))| *started > 0) {
             let kind = format!("test {name}");
             Counter::Tried.add(counts, &kind, *started);
             Counter::Succeeded.add(counts, &kind, *passed);
@@ -109,5 +152,6 @@ impl Record {
             Counter::Declared.add(counts, id, 1);
             Counter::Reached.add(counts, id, (*is_reached).into());
         }
+        self.incidents.count(counts);
     }
 }

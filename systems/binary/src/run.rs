@@ -139,7 +139,7 @@ impl Run {
 
     /// Ends the run if it cannot go on. Call it in an event.
     pub(crate) fn stop_if_halted(&self) {
-        let halt = self.setup.record().halt.take();
+        let halt = self.setup.record().take_halt(&self.setup.scenario);
         if let Some(failure) = halt {
             panics::raise(failure);
         }

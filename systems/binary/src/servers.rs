@@ -1,23 +1,30 @@
-//! The processes of one node, and their supervisor: it judges each exit, and restarts what may be restarted.
+//! The processes of one node, and their supervisor: it judges each crash and exit, and restarts what may be restarted.
 
+use crate::endings;
 use crate::file::{Command, Process};
 use crate::machine::{Machine, Notice, Port, Start};
-use crate::record::KEEPS_RUNNING;
 use crate::setup::Setup;
-use simulator::{Endpoint, LocalTime, NodeId};
-use squall_engine::prelude::Broken;
-use squall_engine::verdict::{Failure, FailureKind};
+use simulator::{Duration, Endpoint, LocalTime, NodeId};
+use squall_engine::verdict::Failure;
 use squall_files::Volume;
-use squall_hosting::linux::{blame_gap, describe_exit, describe_panic, quote_last_words};
+use squall_hosting::crashes::find_excuse;
+use squall_hosting::incidents::Excuse;
+use squall_hosting::linux::describe_exit;
 use squall_hosting::{RESTART_AFTER, is_recent};
-use squall_linux::{End, JobEnd, JobId, Panic};
-use squall_net::packet::Packet;
+use squall_linux::{Cause, Crash, JobEnd, JobId};
+use squall_net::packet::{Body, Packet};
 use squall_net::sockets::LinkCopies;
 use std::io;
 use std::rc::Rc;
 
 /// The pause before a restart doubles this often, for a process that keeps exiting.
 const DOUBLINGS_MAX: u32 = 3;
+/// A supervised process that has run for this long is out of its loop of restarts.
+const STABLE_AFTER: Duration = Duration::from_millis(10_000);
+/// A loop fails once it has had this many exits since the faults ended, and has lasted this long. Until then the
+/// process may only be waiting for another, which takes its time to recover.
+const LATE_EXITS_MAX: u32 = 5;
+const LOOP_MAX: Duration = Duration::from_millis(30_000);
 
 pub(crate) struct Servers {
     pub machine: Machine,
@@ -33,8 +40,24 @@ pub(crate) struct Slot {
     pub process: &'static Process,
     restarts_at: Option<LocalTime>,
     exits: u32,
+    /// Whether it has been ready since its last start.
+    was_ready: bool,
+    /// After a supervised exit, when it will have run for long enough.
+    stable_at: Option<LocalTime>,
+    /// Its supervised exits since the faults ended, and since it last ran for that long.
+    late_exits: u32,
+    /// Its latest crash that it may end for, and the time of that.
+    last_crash: Option<(Judged, LocalTime)>,
     /// How it has last ended, and what it printed then.
     pub last_end: Option<(String, String)>,
+}
+
+/// What has become of a crash.
+#[derive(Clone)]
+enum Judged {
+    Failed,
+    Known(Box<Failure>),
+    AfterDiskError,
 }
 
 impl Servers {
@@ -45,12 +68,16 @@ impl Servers {
             process,
             restarts_at: None,
             exits: 0,
+            was_ready: false,
+            stable_at: None,
+            late_exits: 0,
+            last_crash: None,
             last_end: None,
         });
-        let slots: Vec<Slot> = slots.collect();
+        let mut slots: Vec<Slot> = slots.collect();
         let commands: Vec<&Command> = slots.iter().map(|slot| &slot.process.command).collect();
         let mut machine = Machine::boot(setup, start, &commands)?;
-        for slot in &slots {
+        for slot in &mut slots {
             slot.start(&mut machine);
         }
         Ok(Self { machine, node, slots })
@@ -84,9 +111,24 @@ impl Servers {
         }
     }
 
+    /// Returns a process that has exited, and may be about to exit again.
+    pub(crate) fn find_unstable(&self) -> Option<&Slot> {
+        self.slots.iter().find(|slot| slot.stable_at.is_some())
+    }
+
+    /// Counts the processes that are not ready at the end of a run which passes all the same.
+    pub(crate) fn excuse_unready(&self) {
+        let mut record = self.machine.setup.record();
+        for slot in self.slots.iter().filter(|slot| !self.machine.is_ready(slot.job)) {
+            if !record.known_outages.contains_key(&(self.node, slot.job)) {
+                record.incidents.excuse(&slot.process.name, Excuse::NotReadyAgain);
+            }
+        }
+    }
+
     pub(crate) fn find_deadline(&self) -> Option<LocalTime> {
-        let restart = self.slots.iter().filter_map(|slot| slot.restarts_at).min();
-        self.machine.find_deadline(restart)
+        let own = self.slots.iter().filter_map(|slot| slot.restarts_at.or(slot.stable_at));
+        self.machine.find_deadline(own.min())
     }
 
     pub(crate) fn advance(&mut self, packet: Option<(Endpoint, Packet)>, port: &mut dyn Port) {
@@ -98,96 +140,138 @@ impl Servers {
                     &format!("restarts its process {}", slot.process.name),
                 );
                 slot.start(&mut self.machine);
+            } else if slot.stable_at.take_if(|at| *at <= now).is_some() {
+                slot.late_exits = 0;
             }
+        }
+        if let Some((Endpoint::Client(_), packet)) = &packet {
+            self.machine.setup.record().coverage.datagrams += i64::from(matches!(packet.body, Body::Udp { .. }));
         }
         let notices = self.machine.advance(packet, port);
         let follows_disk_error = is_recent(self.machine.kernel.disk_failed_at(), port.read_clock().local);
-        for slot in &self.slots {
-            // A runtime such as Tokio swallows the panic of a task, and its server goes on.
-            if let Some((panic, last_words)) = self
-                .machine
-                .kernel
-                .take_job_panic(slot.job)
-                .filter(|_| !follows_disk_error)
-            {
-                let who = format!("{} on {}", slot.process.name, self.node);
-                let failure = match self.machine.kernel.find_recent_gap() {
-                    Some(gap) => blame_gap(gap, &who, "panicked", &last_words),
-                    None => describe_own_panic(&panic, self.node, &last_words),
-                };
-                self.machine.setup.record().halt(failure);
+        for notice in notices {
+            match notice {
+                Notice::Crashed(job, crash) => self.judge_crash(job, &crash, follows_disk_error, now),
+                Notice::Ended(job, ended) => self.judge_end(job, &ended, follows_disk_error, port),
+                Notice::Reply(_) => unreachable!("only a driven client replies"),
             }
         }
-        for notice in notices {
-            if let Notice::Ended(job, ended) = notice {
-                self.judge(job, &ended, follows_disk_error, port);
+        for slot in &mut self.slots {
+            if !slot.was_ready && self.machine.is_ready(slot.job) {
+                slot.was_ready = true;
+                self.machine.setup.record().known_outages.remove(&(self.node, slot.job));
             }
         }
     }
 
-    fn judge(&mut self, job: JobId, ended: &JobEnd, follows_disk_error: bool, port: &mut dyn Port) {
-        let slot = self
-            .slots
-            .iter_mut()
-            .find(|slot| slot.job == job)
-            .expect("each job has one");
-        let who = format!("{} on {}", slot.process.name, self.node);
-        let how = describe_exit(&ended.end);
-        port.tell("process-ends", &format!("its process {} has {how}", slot.process.name));
-        slot.last_end = Some((how.clone(), ended.last_words.clone()));
-        // A supervisor excuses an exit, but no panic and no signal.
-        let is_fatal = matches!(ended.end, End::Killed(_));
-        let is_excused =
-            slot.process.is_supervised && !is_fatal && ended.panic.as_ref().is_none_or(|it| it.may_be_caught);
-        let mut record = self.machine.setup.record();
-        if follows_disk_error || is_excused {
-            let pause = RESTART_AFTER.0 << slot.exits.min(DOUBLINGS_MAX);
-            slot.restarts_at = Some(LocalTime(self.machine.now(port).0 + pause));
-            slot.exits += 1;
-        } else if let Some(gap) = &ended.gap {
-            record.halt(blame_gap(gap, &who, "stopped", &ended.last_words));
-        } else if let Some(panic) = &ended.panic {
-            record.halt(describe_own_panic(panic, self.node, &ended.last_words));
-        } else {
-            let details = [quote_last_words(&ended.last_words), advise(ended)].join("\n");
-            let message = format!("{who} has {how}");
-            let broken = Broken::new(if is_fatal { "dies" } else { "stops" }, message).of(self.node);
-            let broken = broken.reported_as(FailureKind::Safety, details.trim().to_owned());
-            record.violate(KEEPS_RUNNING, broken);
+    fn judge_crash(&mut self, job: JobId, crash: &Crash, follows_disk_error: bool, now: LocalTime) {
+        let slot = find_slot(&mut self.slots, job);
+        let name = &slot.process.name;
+        // A wrapper raises the signal of its child again, and that is no second crash.
+        let is_raised = matches!(&crash.cause, Cause::Signal(signal) if signal.function.is_none());
+        if is_raised && crash.child.is_none() && slot.find_recent_crash(now).is_some() {
+            return;
         }
+        // An entry script waits for another server like this, and so does a program that relies on its supervisor.
+        let is_tried_again = !slot.was_ready && (crash.child.is_some() || slot.process.is_supervised);
+        let of_refusal = (is_tried_again && endings::is_refusal(crash)).then_some(Excuse::RefusedConnection);
+        let setup = &self.machine.setup;
+        if let Some(excuse) = find_excuse(crash, follows_disk_error).or(of_refusal) {
+            setup.record().incidents.excuse(name, excuse);
+            if excuse == Excuse::DiskError {
+                slot.last_crash = Some((Judged::AfterDiskError, now));
+            }
+            return;
+        }
+        let gaps = self.machine.kernel.describe_gaps();
+        let failure = endings::describe_crash(crash, name, self.node.into(), &gaps);
+        let is_known = setup.fail(failure.clone());
+        let is_undefined = !crash.cause.is_deliberate() && !matches!(crash.cause, Cause::Panic(_));
+        setup.record().has_undefined_behaviour |= is_undefined && !is_known && crash.gap.is_none();
+        let judged = if is_known { Judged::Known(Box::new(failure)) } else { Judged::Failed };
+        slot.last_crash = Some((judged, now));
+    }
+
+    fn judge_end(&mut self, job: JobId, ended: &JobEnd, follows_disk_error: bool, port: &mut dyn Port) {
+        let now = self.machine.now(port);
+        let slot = find_slot(&mut self.slots, job);
+        let name = slot.process.name.as_str();
+        let how = describe_exit(&ended.end);
+        port.tell("process-ends", &format!("its process {name} has {how}"));
+        slot.last_end = Some((how, ended.last_words.clone()));
+        let setup = &self.machine.setup;
+        let who = format!("{name} on {}", self.node);
+        let failure = match slot.find_recent_crash(now) {
+            Some(Judged::Failed) => return,
+            Some(Judged::Known(failure)) => Some(Failure::clone(failure)),
+            Some(Judged::AfterDiskError) => None,
+            None if follows_disk_error => {
+                setup.record().incidents.excuse(name, Excuse::DiskError);
+                None
+            }
+            None if slot.process.is_supervised => slot.supervise(ended, &self.machine, port),
+            None => {
+                let of_other = endings::find_other_party(ended, &who, "stopped");
+                Some(of_other.unwrap_or_else(|| endings::describe_stop(ended, name, self.node.into())))
+            }
+        };
+        if let Some(failure) = failure {
+            if !setup.fail(failure.clone()) {
+                return;
+            }
+            // The run goes on after a known failure, and does not wait for a process that may never get over it.
+            slot.stable_at = None;
+            let mut record = setup.record();
+            record.known_outages.insert((self.node, job), failure);
+            record.known_endings += 1;
+        }
+        setup.record().incidents.restart(name);
+        let restarts_at = LocalTime(now.0 + slot.find_pause().0);
+        slot.restarts_at = Some(restarts_at);
+        slot.stable_at = slot.stable_at.map(|at| at.max(restarts_at));
+        slot.exits += 1;
     }
 }
 
+fn find_slot(slots: &mut [Slot], job: JobId) -> &mut Slot {
+    slots.iter_mut().find(|slot| slot.job == job).expect("each job has one")
+}
+
 impl Slot {
-    fn start(&self, machine: &mut Machine) {
+    fn start(&mut self, machine: &mut Machine) {
         let has_input = false;
         let command = self
             .process
             .command
             .fill(&machine.setup.names_on(machine.me), has_input);
         machine.start(self.job, &self.process.name, command, Some(self.process));
+        self.was_ready = false;
+        self.last_crash = None;
     }
-}
 
-fn describe_own_panic(panic: &Panic, node: NodeId, last_words: &str) -> Failure {
-    Failure {
-        node: Some(node.0.into()),
-        details: quote_last_words(last_words),
-        ..describe_panic(panic, &[])
+    /// Returns the crash for which the process would end if it ended now. A runtime takes a moment to shut down.
+    fn find_recent_crash(&self, now: LocalTime) -> Option<&Judged> {
+        let (judged, at) = self.last_crash.as_ref()?;
+        is_recent(Some(*at), now).then_some(judged)
     }
-}
 
-fn advise(ended: &JobEnd) -> String {
-    match &ended.end {
-        End::Killed(_) => String::new(),
-        _ if ended.left_running.is_empty() => {
-            "If it is meant to exit there, and would come up when it is started again, say so with `supervised = true`."
-                .to_owned()
+    fn find_pause(&self) -> Duration {
+        Duration(RESTART_AFTER.0 << self.exits.min(DOUBLINGS_MAX))
+    }
+
+    /// Notes an exit that a supervisor deals with. Returns a failure if the process has been in a loop for too long.
+    fn supervise(&mut self, ended: &JobEnd, machine: &Machine, port: &mut dyn Port) -> Option<Failure> {
+        let time = &machine.setup.scenario.time;
+        // The run must have the time to see it stable.
+        let stable_after = STABLE_AFTER.0.min(time.settle_ns / 4);
+        self.stable_at = Some(LocalTime(machine.now(port).0 + self.find_pause().0 + stable_after));
+        let since_faults = port.true_time()?.0.checked_sub(time.chaos_ns)?;
+        self.late_exits += 1;
+        if self.late_exits < LATE_EXITS_MAX || since_faults < LOOP_MAX.0.min(time.settle_ns / 2) {
+            return None;
         }
-        _ => format!(
-            "It has left other processes behind, which end with it: {}. If it means to go into the background, have \
-             it stay in the foreground.",
-            ended.left_running.join(", ")
-        ),
+        let name = &self.process.name;
+        let of_other = endings::find_other_party(ended, &format!("{name} on {}", machine.me), "stopped");
+        Some(of_other.unwrap_or_else(|| endings::describe_restart_loop(ended, name, machine.me, self.late_exits)))
     }
 }

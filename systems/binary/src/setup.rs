@@ -7,6 +7,7 @@ use simulator::Endpoint;
 use squall_engine::prelude::Cluster;
 use squall_engine::scenario::{NamedChoices, Scenario};
 use squall_engine::setup::Parameters;
+use squall_engine::verdict::Failure;
 use squall_hosting::linux;
 use squall_hosting::network::Network;
 use squall_linux::Launcher;
@@ -91,6 +92,11 @@ impl Setup {
             here: &self.file.here,
             choices: &self.choices,
         }
+    }
+
+    /// Fails the run, unless the failure is known. Returns whether it is, and the run goes on.
+    pub(crate) fn fail(&self, failure: Failure) -> bool {
+        self.record().fail(failure, &self.scenario)
     }
 
     pub(crate) fn record(&self) -> RefMut<'_, Record> {

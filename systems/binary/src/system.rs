@@ -1,16 +1,19 @@
 //! Makes one of the engine's systems of a system file.
 
 use crate::client::Client;
-use crate::driven::describe_unserved;
+use crate::driven::{describe_slow, describe_unserved};
 use crate::file::{self, File};
 use crate::node::{Node, SharedRun};
-use crate::record::{ASSERTION, KEEPS_RUNNING, TEST};
+use crate::endings::TEST;
+use crate::record::ASSERTION;
 use crate::run::Run;
 use crate::sandbox::OnLastingThread;
 use crate::scenarios::{self, Catalogue};
+use crate::servers::Servers;
 use crate::{binding, dump, settings};
 use send_wrapper::SendWrapper;
 use simulator::{ClientOf, Endpoint, Exposure};
+use squall_base::names::intern;
 use squall_engine::account::NOT_EXERCISED;
 use squall_engine::prelude::*;
 use squall_engine::scenario::{self, Scenario};
@@ -19,6 +22,8 @@ use squall_engine::system::own_client::OwnClient;
 use squall_engine::system::own_workload::OwnWorkload;
 use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL, RECOVERS};
 use squall_engine::{Registered, panics, system};
+use squall_hosting::crashes::KEEPS_RUNNING;
+use squall_hosting::incidents::Excuse;
 use squall_hosting::{add_lines, network};
 use squall_net::packet::{Body, KINDS, Packet};
 use squall_program::driven;
@@ -167,6 +172,7 @@ impl System for Described {
         Assumptions::usual(cluster.scenario)
             .claim_recovery(settings::is_durable(cluster.scenario))
             .survive_directory_sync()
+            .fixed()
             .lose_at_most(0, (0..cluster.nodes()).map(NodeId))
     }
 
@@ -195,7 +201,7 @@ impl System for Described {
         let all = [
             (
                 KEEPS_RUNNING,
-                "a process exits only after an error of its disk, or if it is supervised",
+                "no process dies, and one exits only after an error of its disk, or if it is supervised and soon recovers",
             ),
             (ASSERTION, "no assertion of an Antithesis SDK fails"),
             (TEST, "each test program exits with 0, in time"),
@@ -210,6 +216,15 @@ impl System for Described {
     }
 
     fn obstacle(&self, survivors: &Survivors<'_, Node>) -> Option<Obstacle> {
+        for (id, node) in survivors.up() {
+            if let Some(slot) = node.servers().borrow().as_ref().and_then(Servers::find_unstable) {
+                return Some(Obstacle {
+                    place: "restarts",
+                    sentence: format!("{} on {id} keeps exiting", slot.process.name),
+                    is_late: true,
+                });
+            }
+        }
         let (_, node) = survivors.up().next()?;
         let test = node.run.clients[0].borrow().as_ref()?.tests.find_unfinished()?;
         Some(Obstacle {
@@ -229,13 +244,14 @@ impl System for Described {
         let scenario = cluster.scenario;
         let is_first_edition = false;
         let of_clients = CATCH_UP.max(network::catch_up(scenario, is_first_edition)) + driven::find_wait(scenario);
-        // The tests have a deadline of their own.
-        let of_tests = if self.file.tests.is_empty() {
+        // The tests and a loop of restarts have deadlines of their own.
+        let is_supervised = self.file.processes.iter().any(|process| process.is_supervised);
+        let own = if self.file.tests.is_empty() && !is_supervised {
             0
         } else {
             scenario.time.settle_ns
         };
-        of_clients.max(Duration(of_tests))
+        of_clients.max(Duration(own))
     }
 
     fn host_hooks(&self) -> &impl HostHooks<Node> {
@@ -269,8 +285,10 @@ impl HostHooks<Node> for Described {
     }
 
     fn count_activity(&self, run: &SharedRun, counts: &mut Exposure) {
-        run.setup.record().count(counts);
+        let record = run.setup.record();
         run.setup.network.count_cuts(counts);
+        record.coverage.count(self.file, &run.setup.scenario, counts);
+        record.count(counts);
     }
 
     fn explain_failure(&self, id: NodeId, node: &Node, failure: &mut Failure) -> bool {
@@ -279,14 +297,17 @@ impl HostHooks<Node> for Described {
             failure.details = "That is a mistake of the [client], and says nothing about the servers.".to_owned();
             return true;
         }
-        let record = node.run.setup.record();
-        // If a fault in the first boot has kept the servers from ever getting ready, no client was at fault.
-        if failure.property == RECOVERS && self.file.client.is_some() && !record.has_served && record.was_ready {
-            *failure = describe_unserved(&record.client_error);
+        if failure.property == RECOVERS
+            && let Some(other) = self.find_cause_of_stall(&node.run, failure)
+        {
+            *failure = other;
+            if failure.is_known(&node.run.setup.scenario) {
+                return true;
+            }
         }
-        let is_stalled = failure.kind == FailureKind::Liveness || failure.signature == "not-exercised/client";
+        let is_stalled = failure.kind == FailureKind::Liveness && failure.property != KEEPS_RUNNING || failure.signature == "not-exercised/client";
         if let Some(servers) = &*node.servers().borrow()
-            && (is_stalled || failure.property == KEEPS_RUNNING && failure.node == Some(id.0.into()))
+            && (is_stalled || failure.signature.starts_with("keeps-running/stops/") && failure.node == Some(id.0.into()))
         {
             if let Some(slot) = servers.find_unready().filter(|_| is_stalled) {
                 let name = &slot.process.name;
@@ -312,6 +333,30 @@ impl HostHooks<Node> for Described {
     }
 }
 
+impl Described {
+    /// Returns what ends the run in place of a missed recovery, if that is no new bug of the servers.
+    fn find_cause_of_stall(&self, run: &Run, stall: &Failure) -> Option<Failure> {
+        let scenario = &run.setup.scenario;
+        let mut record = run.setup.record();
+        if let Some(known) = record.known_outages.values().next().cloned() {
+            record.incidents.excuse("the recovery", Excuse::KnownOutage);
+            return Some(known);
+        }
+        // If a fault in the first boot has kept the servers from ever getting ready, no client was at fault.
+        if self.file.client.is_none() || !record.was_ready {
+            return None;
+        }
+        // A result that a fault has held up says nothing, so the servers must have been slow to the end.
+        let midway = u64::midpoint(scenario.time.chaos_ns, stall.time.unwrap_or(0));
+        match record.late_result {
+            Some((at, took)) if at >= midway || !record.has_served => {
+                Some(describe_slow(Duration(took), Duration(scenario.workload.timeout_ns)))
+            }
+            _ => (!record.has_served).then(|| describe_unserved(&record.client_error)),
+        }
+    }
+}
+
 /// The property of this name, whose violations the machines put into the run's record.
 #[derive(Clone)]
 struct Unbroken(&'static str);
@@ -322,7 +367,12 @@ impl Property<Node> for Unbroken {
         let Some((_, node)) = moment.up().next() else {
             return Ok(());
         };
-        node.run.setup.record().broken.remove(self.0).map_or(Ok(()), Err)
+        let Some(failure) = node.run.setup.record().broken.remove(self.0) else {
+            return Ok(());
+        };
+        let mut broken = Broken::new(intern(failure.rule()), failure.message);
+        broken.nodes.extend(failure.node.map(|node| NodeId(node as u16)));
+        Err(broken.reported_as(failure.kind, failure.details))
     }
 
     /// A pass must rest on something.
@@ -331,10 +381,22 @@ impl Property<Node> for Unbroken {
         let Some((_, node)) = moment.up().next() else {
             return Ok(());
         };
-        let has_checked = {
+        if !std::mem::replace(&mut node.run.setup.record().is_at_rest, true) {
+            for (_, node) in moment.up() {
+                node.servers().borrow().iter().for_each(Servers::excuse_unready);
+            }
+        }
+        let (doubt, has_checked) = {
             let record = node.run.setup.record();
-            record.has_served || record.has_checked || !record.broken.is_empty()
+            // Another property is about to fail the run.
+            if !record.broken.is_empty() {
+                return Ok(());
+            }
+            (record.doubt.clone(), record.has_served || record.has_checked)
         };
+        if let Some(failure) = doubt {
+            panics::raise(failure);
+        }
         if !has_checked {
             let message = "the servers got ready and kept running, but nothing was checked. Add a [client], or a \
                            [[test]] of the phase \"faults\" or \"end\"";

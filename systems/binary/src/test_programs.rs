@@ -1,14 +1,14 @@
 //! The programs of `[[test]]`: when each starts, and what its end means. They share the machine of the first client.
 
+use crate::endings;
 use crate::file::{Names, Phase, Test};
 use crate::machine::{Machine, Port};
-use crate::record::TEST;
 use simulator::{Duration, Time, Topic};
-use squall_base::names::intern;
-use squall_engine::prelude::Broken;
-use squall_engine::verdict::FailureKind;
-use squall_hosting::linux::{blame_gap, describe_exit, quote_last_words};
-use squall_linux::{End, JobEnd, JobId};
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_hosting::crashes::find_excuse;
+use squall_hosting::incidents::Excuse;
+use squall_hosting::linux::describe_exit;
+use squall_linux::{Crash, End, JobEnd, JobId};
 
 /// What the start of a program takes, beside `workload.think`. In the simulation it would take no time at all.
 const START: Duration = Duration::from_millis(50);
@@ -29,6 +29,19 @@ struct Copy {
     number: u16,
     job: JobId,
     state: State,
+    attempt: Attempt,
+}
+
+/// One start of a test.
+#[derive(Clone, Default)]
+struct Attempt {
+    /// What its machine had sent until then, and how often known failures had ended a server.
+    sent: u64,
+    known_endings: u64,
+    /// Whether one of its processes has had a crash, which then explains its exit code.
+    has_crashed: bool,
+    /// When it is taken for the known hang that it may be.
+    cut_off_at: Option<Time>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -63,6 +76,7 @@ impl Tests {
             number,
             job,
             state: State::Due(Time::ZERO),
+            attempt: Attempt::default(),
         });
         let copies: Vec<Copy> = copies.collect();
         Self {
@@ -76,16 +90,27 @@ impl Tests {
         Some(self.copies.iter().find(|copy| copy.state != State::Over)?.test)
     }
 
+    pub(crate) fn list_running(&self) -> impl Iterator<Item = &'static str> {
+        let running = self.copies.iter().filter(|copy| copy.state == State::Running);
+        running.map(|copy| copy.test.name.as_str())
+    }
+
     pub(crate) fn is_setup_over(&self) -> bool {
         self.find_unfinished().is_none_or(|test| test.phase != Phase::Setup)
     }
 
     pub(crate) fn find_deadline(&self) -> Option<Time> {
-        self.next_look
+        let running = self.copies.iter().filter(|copy| copy.state == State::Running);
+        running.filter_map(|copy| copy.attempt.cut_off_at).chain(self.next_look).min()
     }
 
     /// Starts the tests whose time has come, and returns whether there were any.
     pub(crate) fn start_due(&mut self, machine: &mut Machine, stage: Stage, port: &mut dyn Port) -> bool {
+        for copy in self.copies.iter_mut().filter(|copy| copy.state == State::Running) {
+            if copy.attempt.cut_off_at.is_some_and(|at| port.true_time() >= Some(at)) {
+                copy.time_out(machine, "in half of the time that was left", port);
+            }
+        }
         let Some(first) = self.copies.iter().position(|copy| copy.state != State::Over) else {
             self.next_look = None;
             return false;
@@ -99,7 +124,7 @@ impl Tests {
         let settle = Duration(scenario.time.settle_ns);
         let quiet = Duration((2 * scenario.cluster.election.max_ns).min(settle.0 / 2));
         if now >= faults_end + settle {
-            self.time_out(machine, &format!("{settle} after the faults ended (`time.settle`)"));
+            self.time_out(machine, &format!("{settle} after the faults ended (`time.settle`)"), port);
             return false;
         }
         self.next_look = Some(faults_end + settle);
@@ -123,17 +148,37 @@ impl Tests {
         has_started
     }
 
-    /// Fails the first test that is not over by a time, which `when` describes.
-    pub(crate) fn time_out(&mut self, machine: &Machine, when: &str) {
-        if let Some(copy) = self.copies.iter().find(|copy| copy.state != State::Over) {
-            let message = format!("the test {} has not ended {when}", copy.test.name);
-            let details = quote_last_words(&machine.kernel.job_tail(copy.job));
-            let broken = Broken::new(intern(&copy.test.name), message).reported_as(FailureKind::Liveness, details);
-            machine.setup.record().violate(TEST, broken);
+    /// Fails the tests that are not over by a time, which `when` describes.
+    pub(crate) fn time_out(&mut self, machine: &mut Machine, when: &str, port: &mut dyn Port) {
+        let first = self.copies.iter().position(|copy| copy.state != State::Over);
+        for (place, copy) in self.copies.iter_mut().enumerate() {
+            if copy.state == State::Running || Some(place) == first {
+                copy.time_out(machine, when, port);
+            }
         }
-        // The run goes on only if it skips this property.
+        // The run goes on only if it skips this property, or knows the failure.
         self.copies.clear();
         self.next_look = None;
+    }
+
+    pub(crate) fn take_crash(&mut self, machine: &Machine, job: JobId, crash: &Crash) {
+        let Some(copy) = self.copies.iter_mut().find(|copy| copy.job == job) else {
+            return;
+        };
+        let name = &copy.test.name;
+        let follows_disk_error = false;
+        let excuse = match find_excuse(crash, follows_disk_error) {
+            // The checks that the thread of a test was to make are lost with it.
+            Some(Excuse::BrokenConnection) => None,
+            // A script sees the exit code of such a child, and usually tries again.
+            None if crash.child.is_some() && endings::is_refusal(crash) => Some(Excuse::RefusedConnection),
+            other => other,
+        };
+        if let Some(excuse) = excuse {
+            return machine.setup.record().incidents.excuse(name, excuse);
+        }
+        copy.attempt.has_crashed = true;
+        copy.fail(machine, endings::describe_crash_of_test(crash, name, &copy.describe()));
     }
 
     pub(crate) fn take_end(
@@ -151,17 +196,13 @@ impl Tests {
         port.tell("test-ends", &format!("{} has {how}", copy.describe()));
         copy.state = State::Over;
         let scenario = &machine.setup.scenario;
+        copy.judge_end(machine, ended);
         let mut record = machine.setup.record();
-        if ended.end == End::Exited(0) {
-            let (_, passed) = record.tests.entry(&copy.test.name).or_default();
-            *passed += 1;
-            record.has_checked |= copy.test.phase != Phase::Setup;
-        } else if let Some(gap) = &ended.gap {
-            record.halt(blame_gap(gap, &copy.describe(), "failed", &ended.last_words));
+        let before_faults = &mut record.coverage.tests_before_faults;
+        if port.has_fault_struck() {
+            before_faults.remove(copy.test.name.as_str());
         } else {
-            let broken = Broken::new(intern(&copy.test.name), format!("{} has {how}", copy.describe()));
-            let details = quote_last_words(&ended.last_words);
-            record.violate(TEST, broken.reported_as(FailureKind::Safety, details));
+            before_faults.insert(&copy.test.name);
         }
         if let Stage::Run { now, .. } = stage
             && copy.test.repeats
@@ -187,6 +228,60 @@ impl Copy {
         }
     }
 
+    fn judge_end(&self, machine: &Machine, ended: &JobEnd) {
+        let name = &self.test.name;
+        let has_passed = ended.end == End::Exited(0);
+        if !has_passed && !self.attempt.has_crashed {
+            let of_other = endings::find_other_party(ended, &self.describe(), "failed");
+            let of_test = || endings::describe_exit_of_test(ended, name, &self.describe());
+            self.fail(machine, of_other.unwrap_or_else(of_test));
+        }
+        let mut record = machine.setup.record();
+        record.has_checked |= self.test.phase != Phase::Setup;
+        let has_failed_run = record.has_failed();
+        let (started, passed) = record.tests.entry(name).or_default();
+        if has_passed {
+            *passed += 1;
+        } else if !has_failed_run {
+            // A sweep in which a test never passes would be inconclusive, although the reason is known.
+            *started -= 1;
+        }
+    }
+
+    fn time_out(&mut self, machine: &mut Machine, when: &str, port: &mut dyn Port) {
+        let name = &self.test.name;
+        self.fail(machine, endings::describe_hang(name, when, &machine.kernel.job_tail(self.job)));
+        let was_running = std::mem::replace(&mut self.state, State::Over) == State::Running;
+        if was_running && !machine.setup.record().has_failed() {
+            machine.kill(self.job, port);
+            let mut record = machine.setup.record();
+            record.has_checked |= self.test.phase != Phase::Setup;
+            record.tests.entry(name).or_default().0 -= 1;
+        }
+    }
+
+    /// Fails the run, unless the failure is known, or may only follow from one that is.
+    fn fail(&self, machine: &Machine, failure: Failure) {
+        let mut record = machine.setup.record();
+        // A test under faults must expect a server to be down for a while, but not for good.
+        let was_disturbed = self.test.phase != Phase::Faults && record.known_endings > self.attempt.known_endings;
+        let has_met_outage = (was_disturbed || !record.known_outages.is_empty()) && machine.sent > self.attempt.sent;
+        if has_met_outage && failure.kind != FailureKind::Inconclusive && !failure.is_known(&machine.setup.scenario) {
+            record.incidents.excuse(&self.test.name, Excuse::KnownOutage);
+        } else {
+            record.fail(failure, &machine.setup.scenario);
+        }
+    }
+
+    /// A test that is known to hang gets only half of the time that is left, so that the tests after it still run.
+    fn find_cut_off(&self, machine: &Machine, port: &dyn Port) -> Option<Time> {
+        let scenario = &machine.setup.scenario;
+        let from = port.true_time()?.0.max(scenario.time.chaos_ns);
+        let left = (scenario.time.chaos_ns + scenario.time.settle_ns).saturating_sub(from);
+        let is_known = endings::describe_hang(&self.test.name, "", "").is_known(scenario);
+        is_known.then_some(Time(from + left / 2))
+    }
+
     /// Starts it unless it runs, and returns whether it has.
     fn start(&mut self, machine: &mut Machine, port: &mut dyn Port) -> bool {
         if std::mem::replace(&mut self.state, State::Running) == State::Running {
@@ -194,6 +289,12 @@ impl Copy {
         }
         port.tell("test-starts", &format!("starts {}", self.describe()));
         machine.setup.record().tests.entry(&self.test.name).or_default().0 += 1;
+        self.attempt = Attempt {
+            sent: machine.sent,
+            known_endings: machine.setup.record().known_endings,
+            has_crashed: false,
+            cut_off_at: self.find_cut_off(machine, port),
+        };
         let names = Names {
             number: self.number,
             ..machine.setup.names_on(machine.me)

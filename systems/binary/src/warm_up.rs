@@ -150,7 +150,7 @@ impl WarmUp {
             return Ok(());
         } else if !is_over(self) {
             let ClientMachine { tests, machine, .. } = &mut self.clients[0];
-            tests.time_out(machine, &format!("within {patience} (`time.settle`)"));
+            tests.time_out(machine, &format!("within {patience} (`time.settle`)"), &mut self.world);
             return Ok(());
         }
         // An interpreter takes longer to start than to make all its requests.
@@ -248,6 +248,10 @@ impl Port for World {
             local: LocalTime(offset.0 + self.now.0),
             stepped: 0,
         }
+    }
+
+    fn true_time(&self) -> Option<Time> {
+        None
     }
 
     fn send(&mut self, to: Endpoint, packet: Packet) {

@@ -10,10 +10,15 @@
 //! | [`network`] | how a run's machines are connected, and what a crash does to their connections |
 //! | [`stalls`] | late requests of a client that uses sockets |
 //! | [`programs`] | finding a real program, and what it must be able to read |
+//! | [`incidents`] | what has gone wrong in a run without failing it |
+//! | `crashes` | what the crash of a process means for a run. Only where `linux` is |
 //! | `linux` | booting a kernel, and what its end means for a run. Only on Linux with glibc on x86-64 |
 
 #![warn(unreachable_pub)]
 
+#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+pub mod crashes;
+pub mod incidents;
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 pub mod linux;
 pub mod network;
@@ -30,7 +35,7 @@ pub const RESTART_AFTER: Duration = Duration::from_millis(200);
 /// A process may stop for this long after an error of its disk.
 const GRACE: Duration = Duration::from_millis(1_000);
 
-/// Returns whether a disk has just failed. Stopping is the right answer to that, by a panic too.
+/// Returns whether a disk has just failed. Stopping on purpose is the right answer to that.
 pub fn is_recent(failed_at: Option<LocalTime>, now: LocalTime) -> bool {
     failed_at.is_some_and(|at| now.0.abs_diff(at.0) <= GRACE.0)
 }

@@ -61,7 +61,7 @@ pub fn describe_refusal(name: &str, call: &str, advice: &str) -> Failure {
     let advice = plain::line(advice);
     match call {
         // These are no system calls.
-        "memory" | "reading" => unsupported(call, format!("{name} was stopped: {advice}")),
+        "limit" | "memory" | "reading" => unsupported(call, format!("{name} was stopped: {advice}")),
         _ => unsupported(call, format!("{name}'s call of `{call}` was refused: {advice}")),
     }
 }
@@ -93,14 +93,18 @@ pub fn quote_last_words(last_words: &str) -> String {
 
 /// Says how a process has ended, in words that follow its name.
 pub fn describe_exit(end: &End) -> String {
+    const SIGILL: i32 = 4;
     const SIGABRT: i32 = 6;
     const SIGBUS: i32 = 7;
+    const SIGFPE: i32 = 8;
     const SIGSEGV: i32 = 11;
     match end {
         End::Exited(code) => format!("exited with code {code}"),
         End::Killed(SIGABRT) => "aborted".to_owned(),
         End::Killed(SIGSEGV | SIGBUS) => "used an invalid address".to_owned(),
-        End::Killed(signal) => format!("was ended by signal {signal}"),
+        End::Killed(SIGILL) => "run an illegal instruction".to_owned(),
+        End::Killed(SIGFPE) => "divided by zero".to_owned(),
+        End::Killed(signal) => format!("died of signal {signal}"),
         End::Returned(_) | End::Refused(..) | End::Stuck(_) => unreachable!("{end:?} is no exit"),
     }
 }

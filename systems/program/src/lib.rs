@@ -216,6 +216,10 @@ impl HostHooks<Node> for Program {
         node.grade(run)
     }
 
+    fn count_activity(&self, config: &NodeConfig, counts: &mut simulator::Exposure) {
+        config.count_incidents(counts);
+    }
+
     fn explain_failure(&self, id: NodeId, node: &Node, failure: &mut Failure) -> bool {
         node.explain_errors(failure);
         node.explain_sockets(id, failure)

@@ -3,15 +3,18 @@
 //! Runs that do not fail are a pass only if every scenario has run, and every kind of operation has succeeded. This
 //! module tells [`crate::judge`] that from the tallies alone, so a resumed or merged sweep comes to the same result.
 //! `faults` names what was not applied, and `sizes` tells whether a failure belongs to one size of cluster. `progress`
-//! tells whether `expect.progress` and `expect.catch_up` were tested. The rest of `[expect]` is left to
-//! [`crate::expectation`].
+//! tells whether `expect.progress` and `expect.catch_up` were tested, and `servers` whether real servers were. The rest
+//! of `[expect]` is left to [`crate::expectation`].
 
 mod faults;
 mod progress;
+mod servers;
 mod sizes;
 
 pub use faults::list_unapplied_faults;
 pub use progress::ProgressCount;
+#[doc(hidden)]
+pub use servers::{Extent, list_doubts};
 pub use sizes::describe_size;
 
 use crate::tally::Tally;
@@ -143,6 +146,7 @@ pub fn find_omissions(scenarios: &[Scenario], tallies: &[Tally]) -> Vec<Omission
     }
     let mut omissions = find_unsuccessful_operations(scenarios, tallies, &total);
     omissions.extend(find_unreached_assertions(&total));
+    omissions.extend(servers::find_omissions(&total.exposure));
     // One is enough, since they would all have the same signature.
     let mut all = scenarios.iter().zip(tallies).enumerate();
     omissions.extend(all.find_map(|(index, (scenario, tally))| progress::find_untested(index, scenario, tally)));

@@ -26,6 +26,7 @@ pub use squall_run::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault
 use crate::system::PlantedBug;
 use serde::{Deserialize, Serialize};
 use simulator::{DecisionSource, DigestAlgorithm, TraceSink};
+use squall_base::signatures;
 use squall_run::run::{RunOptions, RunReport, guarded, run_with_plan};
 use squall_run::setup::Parameters;
 use squall_run::verdict::{Failure, FailureKind};
@@ -359,7 +360,8 @@ impl Recorded {
 /// Returns whether two failures are the same. Each is given as its signature and its message. A panic may have moved
 /// to another line of its file, and may word its values differently.
 pub(crate) fn is_same_failure(one: (&str, &str), other: (&str, &str)) -> bool {
-    one.0 == other.0 || identify_panic(one).is_some_and(|panic| Some(panic) == identify_panic(other))
+    let is_renamed = signatures::was_once(one.0, other.0) || signatures::was_once(other.0, one.0);
+    one.0 == other.0 || is_renamed || identify_panic(one).is_some_and(|panic| Some(panic) == identify_panic(other))
 }
 
 /// Returns what identifies a panic after the code was edited or moved: its file and its text, but not its line.

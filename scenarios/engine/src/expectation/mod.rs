@@ -24,9 +24,12 @@ use squall_scenario::scenario::{self, Ineffective, Rate, Scenario, Verdict};
 /// Returns the failure to report if the run did not end as `[expect] verdict` specifies.
 ///
 /// A run that ends as expected passes, even if it ends in a violation. A run that passes when a violation is expected
-/// is inconclusive, with the signature `expectation/no-…`. A panic is never expected.
+/// is inconclusive, with the signature `expectation/no-…`. A panic is never expected. A run that ends
+/// in a failure of `expect.known` passes.
 pub fn judged(scenario: &Scenario, ended: Option<Failure>) -> Option<Failure> {
+    let is_known = ended.as_ref().is_some_and(|failure| failure.is_known(scenario));
     let (expected, name) = match scenario.expect.verdict {
+        _ if is_known => return None,
         Verdict::Pass => return ended,
         Verdict::SafetyViolation => (FailureKind::Safety, "safety-violation"),
         Verdict::LivenessViolation => (FailureKind::Liveness, "liveness-violation"),

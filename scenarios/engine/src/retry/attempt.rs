@@ -105,6 +105,9 @@ impl Attempt {
         // A capsule records the failure itself, whatever its scenario expects. A seed is judged as its sweep did.
         if let Input::Seed { scenario, .. } = &self.input {
             failure = expectation::judged(scenario, failure);
+        } else if let Input::Capsule(capsule) = &self.input {
+            // The failure may have become known since it was recorded.
+            failure = failure.filter(|failure| !failure.is_known(&capsule.scenario));
         }
         if self.is_repeated {
             failure = self.find_difference(&report).or(failure);

@@ -95,12 +95,14 @@ impl Finding {
         })
     }
 
-    /// Leaves out the properties that `current` does not check. A finding may be older than the decision to skip one.
+    /// Leaves out the properties that `current` does not check, and accepts the failures that it knows. A finding may
+    /// be older than either decision.
     pub fn skip_properties_like(&mut self, current: &Scenario) {
         let of_capsule = self.capsule.as_mut().map(|capsule| &mut capsule.scenario);
         for scenario in self.original.as_mut().into_iter().chain(of_capsule) {
             let checked = &current.expect.properties;
             scenario.expect.properties.retain(|name| checked.contains(name));
+            scenario.copy_known_failures(current);
         }
     }
 

@@ -183,7 +183,10 @@ pub fn file_and_text<'a>(signature: &'a str, message: &'a str) -> Option<(&'a st
     let (PANIC | HARNESS, place) = signature.split_once('/')? else {
         return None;
     };
-    Some((place.rsplit_once(':')?.0, message.split_once(&format!("{place}: "))?.1))
+    let (file, rest) = place.rsplit_once(':')?;
+    // In a system file, the name of the process follows.
+    let line = rest.split('/').next()?;
+    Some((file, message.split_once(&format!("{file}:{line}: "))?.1))
 }
 
 /// Returns whether a location is in the harness.

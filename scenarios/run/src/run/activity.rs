@@ -43,6 +43,72 @@ pub enum Counter {
     Reached,
     /// The faults of a kind that a host injects itself, such as [`PARTIAL_IO_FAULT`].
     Injected,
+    /// The runs that have met a failure of `expect.known`, by its signature.
+    Known,
+    /// How often a host has started a process again that had ended by itself.
+    Restarted,
+    /// How often a host has seen something bad and let the run go on, by a phrase such as `db exited after …`.
+    Excused,
+    /// The runs in which something was meant to happen that a pass rests on, by a [`Basis`] and a name.
+    Awaited,
+    /// Those of them in which it has.
+    Happened,
+}
+
+/// Something that a pass of real servers rests on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Basis {
+    /// A client or a test, such as `the test load`, has reached a server.
+    Contact,
+    /// The same for a test that runs during the faults, and so is there for nothing else.
+    Load,
+    /// Such a test was still running when the first fault struck. Runs without a fault do not count.
+    Overlap,
+    /// A pattern of a role, such as `leader` of a process, has matched a line.
+    Role,
+    /// The pattern of a situation has matched a line.
+    Situation,
+    /// In a run without faults, most operations of a kind have succeeded.
+    Service,
+}
+
+impl Basis {
+    fn prefix(self) -> &'static str {
+        match self {
+            Self::Contact => "contact/",
+            Self::Load => "load/",
+            Self::Overlap => "overlap/",
+            Self::Role => "role/",
+            Self::Situation => "situation/",
+            Self::Service => "service/",
+        }
+    }
+
+    /// Counts a run in which this was awaited of `name`.
+    pub fn count(self, counts: &mut Exposure, name: &str, has_happened: bool) {
+        let subject = [self.prefix(), name].concat();
+        Counter::Awaited.add(counts, &subject, 1);
+        Counter::Happened.add(counts, &subject, has_happened.into());
+    }
+
+    /// Returns each name, with the runs in which this has happened and those in which it was awaited.
+    pub fn list(self, counts: &Exposure) -> Vec<(&str, u64, u64)> {
+        let mut all = Vec::new();
+        for (subject, awaited) in Counter::Awaited.list(counts) {
+            if let Some(name) = subject.strip_prefix(self.prefix()) {
+                all.push((name, Counter::Happened.get(counts, subject), awaited));
+            }
+        }
+        all
+    }
+}
+
+/// Counts that one run has met a known failure, however often it does.
+pub fn count_known(counts: &mut Exposure, signature: &str) {
+    if Counter::Known.get(counts, signature) == 0 {
+        Counter::Known.add(counts, signature, 1);
+    }
 }
 
 /// A read or a write that has handled only a part of its bytes.
@@ -64,6 +130,11 @@ impl Counter {
             Self::Declared => "declared/",
             Self::Reached => "reached/",
             Self::Injected => "injected/",
+            Self::Known => "known/",
+            Self::Restarted => "restarted/",
+            Self::Excused => "excused/",
+            Self::Awaited => "awaited/",
+            Self::Happened => "happened/",
         }
     }
 

@@ -5,7 +5,6 @@ use crate::system::hooks::HostHooks;
 use crate::system::{Cluster, System};
 use crate::verdict::{Failure, FailureKind};
 use simulator::FaultClass;
-use simulator::volume::FileRule;
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{Assumptions, Scenario};
 
@@ -70,7 +69,7 @@ impl<S: System> Run<'_, S> {
             }
         }
         // Most servers list a directory, and few of their failures depend on that. So it stays out of the message.
-        if let Some(note) = self.describe_file_rules(|rule| rule == FileRule::ListingOrder) {
+        if let Some(note) = self.describe_listing_order() {
             if !failure.details.is_empty() && !failure.details.ends_with('\n') {
                 failure.details.push('\n');
             }

@@ -55,13 +55,22 @@ impl<S: System> Run<'_, S> {
             let in_rust = self.system.host_hooks().system_file().map_or(in_rust, |_| "");
             Some(format!("In this run, {names} {what}{in_rust}."))
         });
-        losses.chain(self.describe_file_rules(|rule| rule != FileRule::ListingOrder))
+        losses.chain(self.describe_file_rules())
     }
 
-    /// Returns a note with those of the `chosen` rules that have had an effect on the files of programs.
-    pub(super) fn describe_file_rules(&self, chosen: fn(FileRule) -> bool) -> Option<String> {
+    /// Returns a note if a program has listed a directory, and got another order than that of the names.
+    pub(super) fn describe_listing_order(&self) -> Option<String> {
+        let rule = FileRule::ListingOrder;
+        let names = self.name_nodes(|node| self.world.has_applied(node, rule))?;
+        Some(format!("On {names}, {}. That may be unrelated.", rule.about()))
+    }
+
+    /// Returns a note with the other rules that have had an effect on the files of programs.
+    fn describe_file_rules(&self) -> Option<String> {
         let mut rules = FileRule::ALL.to_vec();
-        rules.retain(|rule| chosen(*rule) && self.world.nodes().any(|node| self.world.has_applied(node, *rule)));
+        rules.retain(|rule| {
+            *rule != FileRule::ListingOrder && self.world.nodes().any(|node| self.world.has_applied(node, *rule))
+        });
         let names = self.name_nodes(|node| rules.iter().any(|rule| self.world.has_applied(node, *rule)))?;
         let rules: Vec<&str> = rules.iter().map(|rule| rule.about()).collect();
         Some(format!(

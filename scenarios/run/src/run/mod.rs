@@ -330,6 +330,7 @@ impl<S: System> Run<'_, S> {
             return self.into_report(Some(*failure), History::new());
         }
         let seen = self.collect_history();
+        let known_end = failure.clone().filter(|failure| failure.is_known(scenario));
         failure = self.find_gravest(failure, &seen);
         // A system's own workload may demand more than a correct history, such as availability.
         if failure.is_none() && self.own_workload.is_some() {
@@ -358,7 +359,11 @@ impl<S: System> Run<'_, S> {
                 self.phase.recovery().map(|recovery| recovery.faults_applied),
             )
         });
-        let report = self.into_report(failure.map(|failure| *failure), seen.history);
+        let known_last = failure.clone().filter(|failure| failure.is_known(scenario));
+        let mut report = self.into_report(failure.map(|failure| *failure), seen.history);
+        for known in known_end.iter().chain(&known_last) {
+            activity::count_known(&mut report.exposure, &known.signature);
+        }
         RunReport {
             run_plan: recorded.map(Box::new),
             ..report

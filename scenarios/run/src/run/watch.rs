@@ -471,19 +471,24 @@ impl<S: System> Run<'_, S> {
 
     /// Returns the failure to report, given the one that `ended` the run, if any, and the clients' history `seen`.
     ///
-    /// Two kinds of failure are minor and give way to a real violation: an inconclusive end, and a failed conformance
-    /// check, which only shows that the system's behaviour has changed.
+    /// Three kinds of failure are minor and give way to a real violation: an inconclusive end, a known failure, and a
+    /// failed conformance check, which only shows that the system's behaviour has changed.
     pub(super) fn find_gravest(&mut self, ended: Option<Box<Failure>>, seen: &ClientHistory) -> Option<Box<Failure>> {
-        let is_minor = |failure: &Failure| failure.is_conformance() || failure.kind == FailureKind::Inconclusive;
+        let scenario = self.scenario;
+        let is_minor = |failure: &Failure| {
+            failure.is_conformance() || failure.kind == FailureKind::Inconclusive || failure.is_known(scenario)
+        };
         // The log's properties may have kept a violation back, to let the run show what harm it does.
         if let Some(deferred) = self.properties.deferred()
             && ended.as_deref().is_none_or(is_minor)
         {
             return self.violated(deferred).err();
         }
-        // What the clients saw before a limit stopped the run is real. After any other inconclusive end, such as a
-        // call that cannot be simulated, it may be the simulation's doing.
-        let is_cut_short = ended.as_deref().is_some_and(Failure::is_at_limit);
+        // What the clients saw before a limit or a known failure stopped the run is real. After any other inconclusive
+        // end, such as a call that cannot be simulated, it may be the simulation's doing.
+        let is_cut_short = ended
+            .as_deref()
+            .is_some_and(|it| it.is_at_limit() || it.is_known(scenario));
         if !is_cut_short && ended.as_deref().is_some_and(|failure| !failure.is_conformance()) {
             return ended;
         }

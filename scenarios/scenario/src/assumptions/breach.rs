@@ -281,6 +281,9 @@ impl<'a> Check<'a> {
             let assumption = format!("{assumption}, and `{kind}` breaks that");
             let remedy = match self.assumptions.remedies.get(&loss) {
                 Some(remedy) => format!("{remedy}, or remove the `{kind}` fault"),
+                None if self.assumptions.is_fixed() => {
+                    format!("remove the `{kind}` fault, unless the servers promise to survive it")
+                }
                 None => format!("remove the `{kind}` fault, or declare in `System::assumptions` that it is survived"),
             };
             return Some(self.breach(path, &assumption, &remedy));

@@ -52,6 +52,8 @@ pub struct Assumptions {
     syncs_directory: bool,
     /// Whether the system has left open what a restart does to it.
     is_recovery_unclaimed: bool,
+    /// Whether the user has no code in which to declare other assumptions.
+    is_fixed: bool,
     clocks: Option<ClockBound>,
     election: Option<DurationRange>,
     /// The system's own requirements that the scenario does not meet.
@@ -82,6 +84,7 @@ impl Assumptions {
             needs_no_cache: false,
             syncs_directory: false,
             is_recovery_unclaimed: false,
+            is_fixed: false,
             clocks: bounds.min().map(|ppm| ClockBound {
                 ppm,
                 key: find_lease_key(scenario, ppm),
@@ -213,6 +216,18 @@ impl Assumptions {
 
     pub(crate) fn survives(&self, loss: DataLoss) -> bool {
         self.survived.contains(&loss)
+    }
+
+    /// Declares that the user cannot change these assumptions, so that no remedy asks for that.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn fixed(mut self) -> Self {
+        self.is_fixed = true;
+        self
+    }
+
+    pub(crate) fn is_fixed(&self) -> bool {
+        self.is_fixed
     }
 
     /// Returns whether the loss is survived, or would be with other settings.

@@ -23,6 +23,7 @@ const VERDICTS: [(&str, Verdict); 4] = [
 
 pub(super) fn declare_expect(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
     declare_never(keys, scenario)?;
+    declare_known(keys, scenario)?;
     let known = &scenario.known;
     let expect = &mut scenario.expect;
     let listed = keys
@@ -76,6 +77,28 @@ fn declare_never(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
             "`expect.never_from` is set, but `expect.never` names nothing",
             "name situations in `never`, or remove `never_from`",
         ));
+    }
+    Ok(())
+}
+
+fn declare_known(keys: &mut Keys<'_>, scenario: &mut Scenario) -> Result<()> {
+    let known = &mut scenario.settings.extensions.known_failures;
+    let given = keys
+        .key(
+            "known",
+            "the signatures of failures that are counted and shown, but leave the exit code alone",
+        )
+        .written_if(!known.is_empty())
+        .texts(Some(known), "[\"keeps-running/stops/redis\"]")?;
+    for (signature, mark) in given.unwrap_or_default() {
+        if signature.trim() != signature || signature.is_empty() || signature.ends_with('/') {
+            return Err(ReadError::unfit(
+                mark,
+                format!("{} in `expect.known` is no signature", quoted(signature)),
+                "copy one from a report, whole or up to one of its slashes, as in \"test/audit\"",
+            ));
+        }
+        known.push(signature.to_owned());
     }
     Ok(())
 }

@@ -31,6 +31,7 @@ pub(super) const EXPECT: KeyOrder = &[
     "reach",
     "never",
     "never_from",
+    "known",
     "verdict",
     "online",
     "bounded",

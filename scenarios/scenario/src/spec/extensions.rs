@@ -32,6 +32,8 @@ pub(crate) struct Extensions {
     pub majority_healed_ns: Option<u64>,
     /// `recovery.firm`.
     pub firm_deadlines: Vec<String>,
+    /// `expect.known`.
+    pub known_failures: Vec<String>,
     /// In a capsule, the scenario that this one was drawn from, and the real files that its run read.
     pub source: SourceSlot,
 }

@@ -249,6 +249,18 @@ impl Scenario {
         &self.settings.extensions.firm_deadlines
     }
 
+    /// Returns `expect.known`: the signatures, or their first parts, of the failures that are accepted.
+    #[doc(hidden)]
+    pub fn known_failures(&self) -> &[String] {
+        &self.settings.extensions.known_failures
+    }
+
+    /// Accepts the failures that `other` accepts, and no others.
+    #[doc(hidden)]
+    pub fn copy_known_failures(&mut self, other: &Self) {
+        self.settings.extensions.known_failures = other.known_failures().to_vec();
+    }
+
     /// Returns what the scenario asks beyond the default.
     #[doc(hidden)]
     #[inline]

@@ -128,7 +128,11 @@ fn find_undrawn_classes(scenario: &Scenario) -> Option<Warning> {
         undrawn.join(", "),
         scenario.known.system
     );
-    let remedy = "shorten `swarm.classes`, or declare in `System::assumptions` what the system survives";
+    let remedy = if assumptions.is_fixed() {
+        "shorten `swarm.classes`"
+    } else {
+        "shorten `swarm.classes`, or declare in `System::assumptions` what the system survives"
+    };
     (!undrawn.is_empty()).then(|| Warning::new("swarm.classes", &what, remedy))
 }
 

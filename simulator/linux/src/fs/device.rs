@@ -76,18 +76,24 @@ impl Kernel {
         }
     }
 
-    pub(crate) fn write_device(&mut self, device: Device, bytes: &[u8], world: &mut dyn World) -> Outcome<()> {
+    /// Takes one write of the process `writer`.
+    pub(crate) fn write_device(
+        &mut self,
+        device: Device,
+        bytes: &[u8],
+        writer: crate::process::Pid,
+        world: &mut dyn World,
+    ) -> Outcome<()> {
         match device {
             Device::Output => {
                 world.print(bytes);
-                self.output.add(bytes);
+                self.output.add(bytes, self.clock.now());
+                self.watch_output(writer, bytes);
                 self.has_printed = true;
             }
-            Device::OfJob(job, channel) => self.write_for_job(job, channel, bytes, world),
+            Device::OfJob(job, channel) => self.write_for_job(job, channel, bytes, writer, world),
             _ => return require(device != Device::Full, libc::ENOSPC),
         }
-        // A program says why it ends, and that may take many calls.
-        self.gaps.calls = self.gaps.calls.saturating_sub(1);
         Ok(())
     }
 }

@@ -30,7 +30,7 @@ impl Kernel {
         let Some(process) = self.processes.find(pid) else {
             return;
         };
-        if self.admit_signal(process.leader, info.signal) {
+        if self.admit_signal(process.leader, &info) {
             self.processes.get(pid).pending.add(info);
             self.wake_for_signals(pid);
         }
@@ -41,15 +41,17 @@ impl Kernel {
         // These act on the whole process, even if the thread itself cannot run.
         if SignalSet::UNBLOCKABLE.has(info.signal) {
             self.signal_process(pid, info);
-        } else if self.admit_signal(id, info.signal) {
+        } else if self.admit_signal(id, &info) {
             self.threads.get(id).pending.add(info);
             self.wake_for_signals(pid);
         }
     }
 
     /// Does what sending a signal does at once, and returns whether the signal becomes pending.
-    fn admit_signal(&mut self, id: ThreadId, signal: i32) -> bool {
+    fn admit_signal(&mut self, id: ThreadId, info: &Siginfo) -> bool {
         let pid = self.threads[id].pid;
+        let signal = info.signal;
+        self.note_sender(pid, info);
         self.processes.signals_sent += 1;
         if signal == libc::SIGCONT {
             self.discard_signals(pid, SignalSet::STOPPING);
@@ -203,6 +205,7 @@ impl Kernel {
     pub(crate) fn take_fault(&mut self, id: ThreadId, signal: i32, world: &mut dyn World) -> Result<Next, End> {
         let thread = self.threads.get(id);
         let pid = thread.pid;
+        thread.note_fault(signal);
         if thread.mask.has(signal) || !self.processes[pid].actions.get(signal).has_handler() {
             return self.terminate(pid, signal, world);
         }
@@ -220,6 +223,7 @@ impl Kernel {
 
     /// Completes the frame that Linux has built, and gives the thread the handler's mask.
     fn begin_handler(&mut self, id: ThreadId, signal: i32) -> Result<(), End> {
+        self.note_handler(id, signal);
         let thread = self.threads.get(id);
         let action = self.processes.get(thread.pid).actions.get_mut(signal);
         let restored = thread.saved_mask.take().unwrap_or(thread.mask);

@@ -21,7 +21,7 @@ const QUEUED_MAX: usize = 4_096;
 /// The status that `wait4` gives for a child that has been continued.
 pub(crate) const CONTINUED: i32 = 0xffff;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Pod, Zeroable)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Pod, Zeroable)]
 #[repr(transparent)]
 pub(crate) struct SignalSet(pub u64);
 

@@ -173,6 +173,39 @@ fn read_into(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u
 }
 
 fn write_from(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<u64>, flags: VectorFlags) -> Outcome {
+    let is_watched = may_get_crash_reports(caller, fd)?;
+    let written = write_to_file(caller, fd, iovecs, offset, flags)?;
+    if is_watched {
+        let bytes = caller.gather(iovecs, written as usize)?;
+        caller.kernel.watch_output(caller.pid, &bytes);
+    }
+    Ok(written)
+}
+
+/// Returns whether a descriptor is a standard error that was redirected, or the `log_path` of a sanitizer. The node's
+/// own output is watched in any case.
+fn may_get_crash_reports(caller: &mut Caller<'_>, fd: Fd) -> Outcome<bool> {
+    const STANDARD_ERROR: Fd = Fd(2);
+    let open = caller.file(fd)?;
+    Ok(match &*open.file.borrow() {
+        File::Device(device) if device.seems_pipe() => false,
+        _ if fd == STANDARD_ERROR => true,
+        // A sanitizer appends the ID of the process to that path.
+        File::Regular(regular) => regular
+            .path
+            .rsplit_once('.')
+            .is_some_and(|(_, end)| end.parse() == Ok(caller.pid.0)),
+        _ => false,
+    })
+}
+
+fn write_to_file(
+    caller: &mut Caller<'_>,
+    fd: Fd,
+    iovecs: &[Iovec],
+    offset: Option<u64>,
+    flags: VectorFlags,
+) -> Outcome {
     let open = caller.file(fd)?;
     let has_position = matches!(
         *open.file.borrow(),
@@ -198,7 +231,7 @@ fn write_from(caller: &mut Caller<'_>, fd: Fd, iovecs: &[Iovec], offset: Option<
         }
         File::Device(device) => {
             let bytes = caller.gather(iovecs, BYTES_MAX)?;
-            caller.kernel.write_device(*device, &bytes, caller.world)?;
+            caller.kernel.write_device(*device, &bytes, caller.pid, caller.world)?;
             Ok(bytes.len() as i64)
         }
         File::Eventfd(eventfd) => {

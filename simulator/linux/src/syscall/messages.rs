@@ -235,7 +235,7 @@ pub(super) fn put(
         File::Pipe(end) => end.pipe.borrow_mut().write(bytes),
         File::Device(device) => caller
             .kernel
-            .write_device(*device, bytes, caller.world)
+            .write_device(*device, bytes, caller.pid, caller.world)
             .map(|()| bytes.len()),
         File::Socket(socket) => match &mut socket.protocol {
             Protocol::Tcp(tcp) => tcp.send(bytes, offered, blocks(open, flags), open, network, caller.world),

@@ -35,6 +35,7 @@ mod timers;
 mod wait;
 
 use crate::fd::table::Fd;
+use crate::gaps::Occasion;
 use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome, lack, refuse};
 use crate::thread::ThreadId;
@@ -69,6 +70,7 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, world:
         .kernel
         .traces_calls
         .then(|| (caller.thread().tid, show_call(caller, entry)));
+    let occasion = find_occasion(caller);
     let outcome = match entry.map(|entry| &entry.support) {
         Some(Support::Simulated { run, .. }) => run(caller),
         Some(Support::Native) => Err(Detour::Native),
@@ -85,8 +87,11 @@ pub(crate) fn dispatch(kernel: &mut Kernel, thread: ThreadId, call: Call, world:
         let fields = json!({ "pid": caller.pid.0, "tid": tid.0, "call": shown, "result": show_outcome(&outcome) });
         caller.world.trace("syscall", &|| fields.clone());
     }
+    // A program says why it ends, and that may take many calls.
+    let has_printed = caller.kernel.has_printed;
     let effect = find_effect(caller, entry, &outcome);
-    caller.kernel.gaps.calls += u64::from(effect != Effect::Private);
+    let is_counted = effect != Effect::Private && !has_printed;
+    caller.kernel.gaps.end_call(name, is_counted, occasion);
     let outcome = outcome.map_err(|detour| match detour {
         Detour::Lacks(errno, why) => {
             note_gap(caller, why, true);
@@ -126,9 +131,18 @@ fn find_effect(caller: &mut Caller<'_>, entry: Option<&Entry>, outcome: &Outcome
     Effect::Counted
 }
 
+fn find_occasion(caller: &Caller<'_>) -> Occasion {
+    Occasion {
+        pid: caller.pid,
+        thread: caller.id,
+        now: caller.kernel.clock.now(),
+    }
+}
+
 /// Remembers that the current call has failed, or has had no effect, because the simulation lacks something.
 fn note_gap(caller: &mut Caller<'_>, why: &'static str, has_failed: bool) {
-    if let Some(gap) = caller.kernel.gaps.note(caller.name, why, has_failed) {
+    let occasion = find_occasion(caller);
+    if let Some(gap) = caller.kernel.gaps.note(caller.name, why, has_failed, occasion) {
         disturb(caller.world, "unsupported-call", None, &|| gap.to_string());
     }
 }

@@ -78,6 +78,7 @@ pub(super) fn rt_sigreturn(caller: &mut Caller<'_>) -> Outcome {
     // The handler has returned, so the context is at the top of the stack.
     let mask: Ptr<SignalSet> = Ptr::new(caller.thread().tracee.stack_pointer() + MASK_IN_CONTEXT);
     let restored = caller.load(mask)?;
+    caller.thread().note_return_from_handler();
     caller.store(mask, SignalSet::EMPTY)?;
     caller.kernel.set_mask(caller.id, restored);
     if caller.kernel.list_deliverable(caller.id).is_empty() {
@@ -140,6 +141,9 @@ pub(super) fn kill(caller: &mut Caller<'_>, target: Pid, Signal(signal): Signal)
     require(!meant.is_empty(), libc::ESRCH)?;
     // The signal 0 only asks whether there is such a process.
     for pid in meant.into_iter().filter(|_| signal != 0) {
+        if pid == own && target.0 <= 0 {
+            caller.kernel.note_signal_to_own_group(own, signal);
+        }
         caller
             .kernel
             .signal_process(pid, Siginfo::new(signal, libc::SI_USER, own));

@@ -1,6 +1,7 @@
 //! One boot of a node or of a client: a kernel and its jobs. It does not know what a job is for. `output` has what
-//! becomes of the lines that they write.
+//! becomes of the lines that they write, and `forbidden` those that `expect.never` rules out.
 
+mod forbidden;
 mod output;
 
 use crate::disk::IdealDisk;
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 use simulator::delays::Delays;
 use simulator::trace::LogLevel;
 use simulator::volume::VOLUME_BYTES_MAX;
-use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
+use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken, Time};
 use squall_base::names::{DISTURBANCE, PROCESS};
 use squall_engine::machine::Identity;
 use squall_engine::verdict::{Failure, FailureKind};
@@ -19,7 +20,7 @@ use squall_engine::watchdog;
 use squall_files::{Controller, Device, FileError, Volume, VolumeCopy};
 use squall_hosting::linux;
 use squall_hosting::settings::{TASK_DELAYS, make_delays};
-use squall_linux::{Boot, End, JobEnd, JobId, Kernel, Reading};
+use squall_linux::{Boot, Crash, End, JobEnd, JobId, Kernel, Reading};
 use squall_net::packet::Packet;
 use squall_net::sockets::{LinkCopies, Wiring};
 use std::collections::BTreeMap;
@@ -43,6 +44,8 @@ const NO_DELAYS: Delays = Delays { ppm: 0, longest: 0 };
 /// The world around a machine, during one event.
 pub(crate) trait Port {
     fn read_clock(&mut self) -> Reading;
+    /// Returns the time of the run, or `None` in the warm-up.
+    fn true_time(&self) -> Option<Time>;
     fn send(&mut self, to: Endpoint, packet: Packet);
     fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value);
     fn is_traced(&self) -> bool;
@@ -58,6 +61,11 @@ pub(crate) trait Port {
         false
     }
 
+    /// Only the machine of the tests asks for this.
+    fn has_fault_struck(&self) -> bool {
+        false
+    }
+
     /// Adds a line to the story.
     fn tell(&mut self, kind: &'static str, words: &str) {
         self.trace(kind, &|| json!({ DISTURBANCE: words }));
@@ -68,6 +76,8 @@ pub(crate) trait Port {
 pub(crate) enum Notice {
     /// The client has written a line that may be a reply.
     Reply(String),
+    /// A process of it has crashed. That comes before the end which follows from it.
+    Crashed(JobId, Box<Crash>),
     Ended(JobId, JobEnd),
 }
 
@@ -84,8 +94,8 @@ pub(crate) struct Machine {
     pub kernel: Kernel,
     pub volume: Volume,
     pub seen: Seen,
-    /// Whether it has sent anything to another machine.
-    pub has_sent: bool,
+    /// How many packets it has sent to other machines.
+    pub sent: u64,
     jobs: BTreeMap<JobId, Job>,
     ideal_disk: Option<IdealDisk>,
     /// When the syncs of that disk end.
@@ -147,7 +157,7 @@ impl Machine {
             kernel,
             volume: start.volume,
             seen: Seen::default(),
-            has_sent: false,
+            sent: 0,
             jobs: BTreeMap::new(),
             ideal_disk: Some(disk),
             synced_at: None,
@@ -189,7 +199,7 @@ impl Machine {
             kernel: self.kernel.copy(&mut VolumeCopy::new(&self.volume, volume), links)?,
             volume: volume.clone(),
             seen: self.seen.clone(),
-            has_sent: self.has_sent,
+            sent: self.sent,
             jobs: self.jobs.clone(),
             ideal_disk: self.ideal_disk.as_ref().map(|disk| disk.copy(volume)),
             synced_at: self.synced_at,
@@ -267,11 +277,26 @@ impl Machine {
         }
         let (kernel, mut world) = self.split(port);
         let end = kernel.run(reading, packet, &mut world).err();
-        let notices = world.notices;
-        // After a cut of the power, a call fails only because the disk is gone.
-        if port.has_lost_power() {
-            return Vec::new();
+        let EventWorld {
+            notices: later,
+            forbidden,
+            ..
+        } = world;
+        for sighting in forbidden {
+            self.setup.fail(sighting.describe(self.me, port.true_time()));
         }
+        if end.is_some() {
+            self.kernel.finish_reports();
+        }
+        let crashes = self.kernel.take_crashes().into_iter();
+        let to_notice = |crash: Crash| Some(Notice::Crashed(crash.job?, Box::new(crash)));
+        let mut notices: Vec<Notice> = crashes.filter_map(to_notice).collect();
+        // After a cut of the power, a call fails only because the disk is gone. No code has run since.
+        if port.has_lost_power() {
+            notices.extend(later.into_iter().filter(|notice| matches!(notice, Notice::Ended(..))));
+            return notices;
+        }
+        notices.extend(later);
         if let Some(end) = end {
             self.setup.record().halt(self.describe_end(end));
         }
@@ -295,9 +320,10 @@ impl Machine {
             setup: &self.setup,
             jobs: &mut self.jobs,
             seen: &mut self.seen,
-            has_sent: &mut self.has_sent,
+            sent: &mut self.sent,
             ideal_disk: self.ideal_disk.as_mut(),
             notices: Vec::new(),
+            forbidden: Vec::new(),
         };
         (&mut self.kernel, world)
     }

@@ -1,5 +1,6 @@
 //! The world as a machine's kernel sees it. Most of that is what becomes of the lines that its jobs write.
 
+use super::forbidden::{Sighting, is_forbidden};
 use super::{Notice, Port, Seen};
 use crate::assertions::{self, Line, Outcome};
 use crate::disk::IdealDisk;
@@ -13,8 +14,9 @@ use squall_base::{log_lines, plain};
 use squall_engine::real_files;
 use squall_engine::system::binding;
 use squall_files::{Controller, Device};
+use squall_hosting::crashes::is_missing_program;
 use squall_linux::{Channel, JobEnd, JobId, World};
-use squall_net::packet::Packet;
+use squall_net::packet::{Body, Packet};
 use std::collections::BTreeMap;
 use std::io::Write;
 
@@ -24,6 +26,8 @@ const LINE_BYTES_MAX: usize = 8 << 20;
 const LOGGED_BYTES_MAX: usize = 4 << 10;
 /// How much of one machine's log goes into a trace.
 const TRACED_BYTES_MAX: usize = 16 << 20;
+/// How many lines of one event can fail the run. A server may print the same known one in a loop.
+const FORBIDDEN_MAX: usize = 100;
 /// The most kinds of lines that are remembered of a warm-up.
 const ROUTINE_MAX: usize = 2_000;
 
@@ -61,9 +65,10 @@ pub(super) struct EventWorld<'a> {
     pub setup: &'a Setup,
     pub jobs: &'a mut BTreeMap<JobId, Job>,
     pub seen: &'a mut Seen,
-    pub has_sent: &'a mut bool,
+    pub sent: &'a mut u64,
     pub ideal_disk: Option<&'a mut IdealDisk>,
     pub notices: Vec<Notice>,
+    pub forbidden: Vec<Sighting>,
 }
 
 impl EventWorld<'_> {
@@ -88,19 +93,46 @@ impl EventWorld<'_> {
     fn take_log_line(&mut self, id: JobId, line: &str) {
         let Job { name, process, .. } = *self.job(id);
         self.log(name, line);
-        let Some(process) = process else { return };
+        let Some(process) = process else {
+            // In a pipeline or after `!`, the test may pass all the same.
+            if is_missing_program(line) {
+                binding::warn_once(&plain::line(&format!("{name} has not found a program: {line}")));
+            }
+            return;
+        };
         let matches = |pattern: &Regex| pattern.is_match(line);
         let job = self.job(id);
         job.is_ready = job.is_ready || matches!(&process.ready, Readiness::Prints(pattern) if matches(pattern));
-        if process.leader.as_ref().is_some_and(matches) {
-            self.seen.is_leader = Some(true);
-        } else if process.follower.as_ref().is_some_and(matches) {
-            self.seen.is_leader = Some(false);
+        // If both match, the node leads.
+        for (key, pattern) in [("follower", &process.follower), ("leader", &process.leader)] {
+            if pattern.as_ref().is_some_and(matches) {
+                self.seen.is_leader = Some(key == "leader");
+                self.setup.record().coverage.roles.insert((name, key));
+            }
         }
-        let reached = process.situations.iter().filter(|(_, pattern)| matches(pattern));
-        self.seen
-            .situations
-            .extend(reached.map(|(situation, _)| situation.name));
+        for sighting in self.forbidden.iter_mut().filter(|sighting| sighting.job == id) {
+            sighting.add(line);
+        }
+        for (situation, _) in process.situations.iter().filter(|(_, pattern)| matches(pattern)) {
+            self.reach(situation.name, id, line);
+        }
+    }
+
+    fn reach(&mut self, situation: &'static str, job: JobId, line: &str) {
+        self.setup.record().coverage.situations.insert(situation);
+        if !is_forbidden(situation, self.port.true_time(), &self.setup.scenario) {
+            self.seen.situations.push(situation);
+        } else if self.forbidden.len() < FORBIDDEN_MAX {
+            // Unlike for other situations, the event goes on, so that the lines after this one are printed.
+            let process = self.job(job).name;
+            self.forbidden.push(Sighting {
+                situation,
+                job,
+                process,
+                line: line.to_owned(),
+                further: Vec::new(),
+            });
+        }
     }
 
     fn log(&mut self, job: &str, line: &str) {
@@ -135,7 +167,7 @@ impl EventWorld<'_> {
                 if assertion.outcome == Outcome::Reached {
                     self.take_log_line(id, &format!("reached: {}", assertion.id));
                 }
-                self.setup.record().note_assertion(assertion, name, self.me);
+                self.setup.record().note_assertion(assertion, name, self.me, &self.setup.scenario);
             }
             Line::SetupComplete => self.job(id).is_ready = true,
             Line::Event(event, details) => self
@@ -148,7 +180,10 @@ impl EventWorld<'_> {
 
 impl World for EventWorld<'_> {
     fn send(&mut self, to: Endpoint, packet: Packet) {
-        *self.has_sent = true;
+        *self.sent += 1;
+        if to.node().is_none() && matches!(packet.body, Body::Unreachable { .. }) {
+            self.setup.record().coverage.datagrams -= 1;
+        }
         self.port.send(to, packet);
     }
 

@@ -19,6 +19,7 @@ use simulator::delays::Delays;
 use simulator::{LocalTime, NodeId, Stream, SyncToken};
 use squall_engine::machine::Identity;
 use squall_files::{Device, FileError, Files, Volume};
+use squall_hosting::incidents::Excuse;
 
 /// The most bytes that a guest may write in one event.
 pub(crate) const OUTPUT_MAX: usize = 8 << 20;
@@ -67,6 +68,20 @@ pub(crate) struct Output {
     pub stderr: Vec<u8>,
     /// Its first call that sends over a socket, or else the first that listens.
     pub socket_call: Option<SocketCall>,
+    /// What has gone wrong in any of its processes and threads, on a simulated Linux.
+    pub crashes: Vec<Crash>,
+}
+
+/// A crash of a guest's process or thread, which the guest may have survived.
+#[derive(Debug)]
+pub(crate) struct Crash {
+    /// How the guest ends for it, unless it ends by itself in this event.
+    pub ending: Ending,
+    /// A sentence about it, with the lines that show it.
+    pub report: String,
+    /// Why it is no failure, at any time and just after an error of the disk.
+    pub excuse: Option<Excuse>,
+    pub excuse_after_disk_error: Option<Excuse>,
 }
 
 /// What a guest does with a socket. The numbers are those by which a module announces it.
@@ -96,6 +111,8 @@ pub(crate) enum Stop {
 pub(crate) enum Ending {
     Exit(String),
     Trap(String),
+    /// A panic, an uncaught exception or the report of a sanitizer.
+    Panic(String),
     Endless(String),
     Memory(String),
     /// It has written more than [`OUTPUT_MAX`], or reads none of its input.

@@ -1,13 +1,15 @@
 //! Turns the end of a guest (a running copy of the user's program), or a line that it must not write, into the failure
 //! of the run.
 
-use super::Node;
 use super::reports::Objection;
-use crate::guest::{Ending, SocketUse};
+use super::{Ctx, Node, RESTART_AFTER};
+use crate::guest::{Ending, SocketUse, Stop};
 use crate::text::{CHARS_SHOWN, quote};
 use squall_base::names::UNSUPPORTED;
 use squall_engine::prelude::*;
 use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL};
+use squall_hosting::incidents::Excuse;
+use squall_hosting::is_recent;
 use std::collections::VecDeque;
 
 /// How much of a guest's last output a failure shows. Go's report of a panic begins with what matters.
@@ -79,6 +81,8 @@ pub(super) struct Fault {
     kind: FailureKind,
     /// Completes a sentence that begins with the node's name.
     what: String,
+    /// What is known of a crash, beside the last lines of standard error.
+    report: String,
 }
 
 impl Fault {
@@ -88,6 +92,7 @@ impl Fault {
             rule,
             kind,
             what,
+            report: String::new(),
         }
     }
 
@@ -112,6 +117,7 @@ impl Fault {
                 Self::of_program("trap", FailureKind::Panic, what)
             }
             (Ending::Trap(what), _) => Self::of_program("trap", FailureKind::Panic, what),
+            (Ending::Panic(what), _) => Self::of_program("panic", FailureKind::Panic, what),
             (Ending::Memory(what), _) => Self::of_program("memory", FailureKind::Panic, what),
             (Ending::Endless(what), _) => Self::of_program("endless", FailureKind::Liveness, what),
             (Ending::Flood(what), _) => Self::of_protocol("flood", what),
@@ -140,6 +146,54 @@ impl Fault {
 }
 
 impl Node {
+    /// Handles the guest's end: a restart if its disk has just failed, and otherwise a fault of the program.
+    pub(super) fn end(&mut self, ending: Ending, ctx: &mut Ctx<'_>) {
+        self.guest = None;
+        match ending {
+            // Stopping is the right answer to an error of the disk.
+            Ending::Exit(_) | Ending::Trap(_) if is_recent(self.disk.failed_at, ctx.now()) => {
+                self.excuse(Excuse::DiskError, ctx);
+                ctx.restart(RESTART_AFTER);
+            }
+            ending => self.fault = Some(Fault::of_ending(ending, &self.last_words)),
+        }
+    }
+
+    /// Ends the guest for the first of its crashes that has no excuse, and returns whether there was one.
+    pub(super) fn judge_crashes(&mut self, stop: &Stop, ctx: &Ctx<'_>) -> bool {
+        let follows_disk_error = is_recent(self.disk.failed_at, ctx.now());
+        for crash in std::mem::take(&mut self.output.crashes) {
+            let excuse = if follows_disk_error {
+                crash.excuse_after_disk_error
+            } else {
+                crash.excuse
+            };
+            let ending = match (excuse, stop, crash.ending) {
+                // The end is counted in its place.
+                (Some(Excuse::DiskError), Stop::Ended(_), _) => continue,
+                (Some(excuse), ..) => {
+                    self.excuse(excuse, ctx);
+                    continue;
+                }
+                (None, _, of_gap @ Ending::Unavailable(_)) => of_gap,
+                // Signatures are named after how the program has ended, if it has.
+                (None, Stop::Ended(own @ (Ending::Exit(_) | Ending::Trap(_))), _) => own.clone(),
+                (None, _, of_crash) => of_crash,
+            };
+            self.guest = None;
+            self.fault = Some(Fault {
+                report: format!("{}\n", crash.report),
+                ..Fault::of_ending(ending, &self.last_words)
+            });
+            return true;
+        }
+        false
+    }
+
+    fn excuse(&self, excuse: Excuse, ctx: &Ctx<'_>) {
+        self.config.shared().incidents.excuse(&ctx.id().to_string(), excuse);
+    }
+
     /// Adds the errors and exceptions of all nodes to a run's failure. A node survives those, so no verdict names them.
     pub(crate) fn explain_errors(&self, failure: &mut Failure) {
         // A failure of that property already shows the node's standard error.
@@ -201,9 +255,15 @@ impl Property<Node> for Unbroken {
     fn judge(&mut self, moment: &Moment<'_, Node>) -> Result<(), Broken> {
         let Some((id, node)) = moment.node() else { return Ok(()) };
         match node.fault.as_ref().filter(|fault| fault.property == self.0) {
-            Some(Fault { rule, kind, what, .. }) => {
+            Some(Fault {
+                rule,
+                kind,
+                what,
+                report,
+                ..
+            }) => {
                 let broken = Broken::new(rule, format!("{id} {what}")).of(id);
-                Err(broken.reported_as(*kind, node.last_words.show(id)))
+                Err(broken.reported_as(*kind, format!("{report}{}", node.last_words.show(id))))
             }
             None => Ok(()),
         }

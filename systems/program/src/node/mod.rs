@@ -46,6 +46,7 @@ use squall_engine::machine::{self, Identity};
 use squall_engine::prelude::*;
 use squall_engine::system::binding;
 use squall_files::{Controller, Device, FileError, Files, Volume};
+use squall_hosting::incidents::Incidents;
 use squall_hosting::settings::make_delays;
 use squall_hosting::to_file_error;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -91,6 +92,7 @@ struct Shared {
     services: Services,
     ledger: Ledger,
     words: Words,
+    incidents: Incidents,
     volumes: BTreeMap<NodeId, Volume>,
     /// How many lines the nodes have got, which is the `id` of the next.
     delivered: u64,
@@ -149,6 +151,11 @@ impl NodeConfig {
 
     fn is_first_edition(&self) -> bool {
         self.machines[0].is_first_edition
+    }
+
+    /// Adds what has gone wrong without failing the run to its activity.
+    pub(crate) fn count_incidents(&self, counts: &mut simulator::Exposure) {
+        self.shared().incidents.count(counts);
     }
 
     fn shared(&self) -> MutexGuard<'_, Shared> {
@@ -387,7 +394,9 @@ impl Node {
             self.count_traffic(self.output.stderr.len() - old_stderr, 0)?;
             self.take_stderr(matches!(stop, Stop::Ended(_)), ctx);
             self.take_stdout(old_stdout, ctx)?;
+            let has_crashed = self.judge_crashes(&stop, ctx);
             let deadline = match stop {
+                _ if has_crashed => break,
                 Stop::Waits(deadline) => deadline,
                 Stop::Ended(ending) => {
                     self.end(ending, ctx);
@@ -410,20 +419,6 @@ impl Node {
             }
         }
         Ok(())
-    }
-
-    /// Handles the guest's end: a restart if its disk has just failed, and otherwise a fault of the program.
-    fn end(&mut self, ending: Ending, ctx: &mut Ctx<'_>) {
-        self.guest = None;
-        let has_disk_just_failed = self
-            .disk
-            .failed_at
-            .is_some_and(|at| ctx.now().0.abs_diff(at.0) <= SECOND);
-        match ending {
-            // Stopping is the right answer to an error of the disk.
-            Ending::Exit(_) | Ending::Trap(_) if has_disk_just_failed => ctx.restart(RESTART_AFTER),
-            ending => self.fault = Some(Fault::of_ending(ending, &self.last_words)),
-        }
     }
 
     /// Logs the whole lines of standard error, and an unfinished one too if it is very long or the guest's last.

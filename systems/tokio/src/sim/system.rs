@@ -251,6 +251,7 @@ impl HostHooks<Node> for Simulated {
 
     fn count_activity(&self, config: &NodeConfig, counts: &mut simulator::Exposure) {
         config.run.network.count_cuts(counts);
+        config.run.incidents().count(counts);
     }
 
     fn own_workload(&self, _: &Scenario) -> Option<Arc<dyn OwnWorkload>> {

@@ -1,13 +1,15 @@
 //! Any executable, on a simulated Linux of its own. Its messages are its standard input and output.
 
-use super::{Boot, Clocks, Ending, Guest, Host, OUTPUT_MAX, Output, Stop};
+use super::{Boot, Clocks, Crash, Ending, Guest, Host, OUTPUT_MAX, Output, Stop};
 use serde_json::Value;
 use simulator::{Endpoint, LocalTime, Ratio, Stream, SyncToken};
 use squall_engine::{real_files, watchdog};
 use squall_files::{Controller, Device, FileError};
+use squall_hosting::add_lines;
+use squall_hosting::crashes::{describe_crash, describe_death, find_excuse};
 use squall_hosting::linux::{self, describe_exit};
 use squall_hosting::programs::{self, SEARCH_PATHS};
-use squall_linux::{Channel, Command, End, JobEnd, JobId, Kernel, Launcher, Reading, World};
+use squall_linux::{Cause, Channel, Command, End, JobEnd, JobId, Kernel, Launcher, Reading, World};
 use squall_net::addresses::Directory;
 use squall_net::packet::Packet;
 use squall_net::sockets::Wiring;
@@ -185,14 +187,51 @@ impl Guest for Native {
         };
         let ending = match kernel.run(reading, None, &mut world) {
             Ok(()) => world.ending,
+            Err(End::Refused("limit", why)) => Some(Ending::Unavailable(format!("was stopped: {why}"))),
             Err(End::Refused(call, why)) => Some(Ending::Unavailable(format!("was stopped at `{call}`: {why}"))),
             Err(_) => Some(Ending::Endless(linux::describe_computing())),
         };
+        if ending.is_some() {
+            kernel.finish_reports();
+        }
+        let crashes = kernel.take_crashes();
+        let gaps = if crashes.is_empty() {
+            Vec::new()
+        } else {
+            kernel.describe_gaps()
+        };
+        output
+            .crashes
+            .extend(crashes.iter().map(|crash| convert_crash(crash, &gaps)));
         if let Some(ending) = ending {
             return Stop::Ended(ending);
         }
         let wait = kernel.deadline().map(|at| at.0.saturating_sub(local.0));
         Stop::Waits(wait.map(|wait| self.clocks.monotonic.saturating_add(wait)))
+    }
+}
+
+fn convert_crash(crash: &squall_linux::Crash, gaps: &[String]) -> Crash {
+    let mut what = describe_death(crash);
+    if let Some(child) = &crash.child {
+        what = format!("has a child \"{child}\" that {what}");
+    }
+    let failure = describe_crash(crash, "it");
+    let mut report = failure.message;
+    // The node shows its standard error in any case, but only the last lines.
+    if crash.child.is_some() || matches!(crash.cause, Cause::Sanitizer(_)) {
+        report = format!("{report}\n{}", failure.details);
+    }
+    add_lines(&mut report, "What may have troubled it", gaps);
+    Crash {
+        ending: match (&crash.gap, &crash.cause) {
+            (Some(gap), _) => Ending::Unavailable(format!("{what}, right after {gap}")),
+            (None, Cause::Panic(_) | Cause::Sanitizer(_)) => Ending::Panic(what),
+            (None, _) => Ending::Trap(what),
+        },
+        report,
+        excuse: find_excuse(crash, false),
+        excuse_after_disk_error: find_excuse(crash, true),
     }
 }
 

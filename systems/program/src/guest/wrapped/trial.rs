@@ -133,6 +133,7 @@ fn explain(ending: Ending, output: &Output) -> String {
             text
         }
         Ending::Trap(what)
+        | Ending::Panic(what)
         | Ending::Endless(what)
         | Ending::Memory(what)
         | Ending::Flood(what)

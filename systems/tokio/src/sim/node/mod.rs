@@ -34,6 +34,7 @@ use squall_engine::logbook::Logbook;
 use squall_engine::prelude::*;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_files::FileError;
+use squall_hosting::incidents::Excuse;
 use squall_hosting::{RESTART_AFTER, add_lines, to_file_error};
 use std::any::Any;
 use std::sync::Arc;
@@ -85,6 +86,7 @@ struct Stop {
     last_words: String,
     /// The names of its other processes, which have ended with it.
     left_running: Vec<String>,
+    /// Whether it has chosen to stop, just after an error of its disk.
     follows_disk_error: bool,
     /// What the run fails with in place of `keeps-running`, if more is known of the cause.
     instead: Option<Failure>,
@@ -288,6 +290,12 @@ impl Node {
     fn judge(&mut self, stop: Stop, ctx: &mut Ctx<'_>) {
         ctx.set_timer(None);
         if stop.follows_disk_error || self.run.service.is_supervised() && !stop.is_fatal {
+            let name = self.run.network.name_of(self.id);
+            let mut incidents = self.run.incidents();
+            if stop.follows_disk_error {
+                incidents.excuse(&name, Excuse::DiskError);
+            }
+            incidents.restart(&name);
             ctx.restart(RESTART_AFTER);
         } else if let Some(failure) = stop.instead {
             squall_engine::panics::raise(failure);
@@ -345,7 +353,11 @@ impl Property<Node> for KeepsRunning {
         let rule = if stop.is_fatal { "dies" } else { "stops" };
         let broken = Broken::new(
             rule,
-            format!("{name} has stopped with no recent error of its disk: {how}"),
+            if stop.is_fatal {
+                format!("{name} has died: {how}")
+            } else {
+                format!("{name} has stopped with no recent error of its disk: {how}")
+            },
         );
         Err(broken.of(id).reported_as(FailureKind::Safety, details.join("\n")))
     }

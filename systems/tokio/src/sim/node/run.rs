@@ -11,9 +11,10 @@ use simulator::{Endpoint, Stream};
 use squall_engine::machine::Identity;
 use squall_engine::system::Cluster;
 use squall_files::Volume;
+use squall_hosting::incidents::Incidents;
 use squall_hosting::network::Network;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// What the nodes and clients of one run have in common.
 pub(crate) struct Run {
@@ -30,6 +31,7 @@ pub(crate) struct Run {
     has_hidden_timers: [Arc<AtomicBool>; 2],
     /// Whether a client's packet has reached a node.
     pub has_requests: AtomicBool,
+    incidents: Mutex<Incidents>,
 }
 
 impl Run {
@@ -50,7 +52,12 @@ impl Run {
             volumes: (0..cluster.nodes()).map(|_| Volume::default()).collect(),
             has_hidden_timers: Default::default(),
             has_requests: AtomicBool::new(false),
+            incidents: Mutex::default(),
         }
+    }
+
+    pub(crate) fn incidents(&self) -> MutexGuard<'_, Incidents> {
+        self.incidents.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Drops the packet that has arrived at `me` if a test has cut its link.

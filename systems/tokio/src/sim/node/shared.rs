@@ -11,6 +11,8 @@ use crate::sim::runtime::{Owner, Runtime};
 use serde_json::Value;
 use simulator::process::Polled;
 use simulator::{Endpoint, LocalTime, NodeId, Stream, SyncToken};
+use squall_base::log_lines::is_runtime_error_of_rust;
+use squall_engine::panics::Swallowed;
 use squall_files::FileError;
 use squall_hosting::{is_recent, network};
 use std::cell::Cell;
@@ -118,7 +120,9 @@ impl SharedLife {
     #[cold]
     fn stop(&mut self, ctx: &mut Ctx<'_>) -> Stop {
         let follows_disk_error = is_recent(self.disk.controller.failed_at, ctx.now());
-        if let Some(panic) = self.runtime.panic.take().filter(|_| !follows_disk_error) {
+        let is_excused =
+            |panic: &Swallowed| follows_disk_error && !is_runtime_error_of_rust(&panic.message_and_place().0);
+        if let Some(panic) = self.runtime.panic.take().filter(|panic| !is_excused(panic)) {
             panic.resume();
         }
         let stop = Stop::of_serve(self.result.take(), follows_disk_error);

@@ -1,8 +1,9 @@
 //! One boot of a node in processes of its own, on the kernel of `squall-linux`.
 //!
 //! `world` connects that kernel to the simulator. `guest` is Squall's code in the node's first process, and `tasks` the
-//! part of that which holds up single tasks. `waits` explains a node that is stuck.
+//! part of that which holds up single tasks. `crashes` judges those, and `waits` explains a node that is stuck.
 
+mod crashes;
 mod guest;
 mod tasks;
 mod waits;
@@ -25,12 +26,13 @@ use squall_base::names::DISTURBANCE;
 use squall_engine::panics;
 use squall_engine::verdict::Failure;
 use squall_files::FileError;
+use squall_hosting::crashes::{describe_crash, describe_death};
 use squall_hosting::linux::{
     self, convert_identity, describe_exit, describe_panic, describe_refusal, describe_unstarted, read_clock,
     traces_calls,
 };
 use squall_hosting::{is_recent, network};
-use squall_linux::{Boot, End, Kernel, Launcher, World};
+use squall_linux::{Boot, Cause, End, Kernel, Launcher, World};
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
@@ -108,6 +110,7 @@ impl Processes {
             order,
             is_traced: false,
             is_mid_line: false,
+            known_crash: None,
         }
     }
 }
@@ -130,6 +133,8 @@ pub(super) struct OwnLife {
     is_traced: bool,
     /// Whether the last line that it has printed has no end yet.
     is_mid_line: bool,
+    /// Its latest crash that `expect.known` accepts, and the time of that.
+    known_crash: Option<(Failure, LocalTime)>,
 }
 
 enum State {
@@ -220,16 +225,27 @@ impl OwnLife {
             .filter(|_| !world.has_lost_power());
         let follows_disk_error = is_recent(kernel.disk_failed_at(), reading.local);
         let name = || run.network.name_of(me);
-        // A refused call comes first, since it is no fault of the program.
-        if let Some(End::Refused(call, advice)) = end {
-            panics::raise(describe_refusal(&name(), call, &advice));
+        if end.is_some() {
+            kernel.finish_reports();
         }
-        let printed = kernel.take_panic();
-        if let Some(panic) = world.panic.take().or(printed).filter(|_| !follows_disk_error) {
-            let how = format!("panicked at {}", panic.place);
-            panics::raise(
-                blame_gap(kernel, &name(), &how).unwrap_or_else(|| describe_panic(&panic, &kernel.describe_gaps())),
-            );
+        let mut all = kernel.take_crashes();
+        // A refused call comes first, since it is no fault of the program. A sanitizer's report stands all the same.
+        if let Some(End::Refused(call, advice)) = &end
+            && !all.iter().any(|crash| matches!(crash.cause, Cause::Sanitizer(_)))
+        {
+            panics::raise(describe_refusal(&name(), call, advice));
+        }
+        if let Some(panic) = world.panic.take() {
+            all.insert(0, crashes::of_own_hook(panic, kernel));
+        }
+        let death = crashes::take_death(&mut all);
+        for crash in &all {
+            if let Some(failure) = crashes::judge(crash, kernel, run, me, follows_disk_error, end.is_some()) {
+                if !run.incidents().admit(&failure, run.cluster.as_cluster().scenario) {
+                    panics::raise(failure);
+                }
+                self.known_crash = Some((failure, reading.local));
+            }
         }
         if world.has_failed
             && let Some(failure) = blame_gap(kernel, &name(), "returned an error")
@@ -241,12 +257,29 @@ impl OwnLife {
             return None;
         };
         kernel.shut_down(&mut world);
-        let fatal_panic = kernel.find_fatal_panic(&end);
-        let mut stop = describe_end(end, follows_disk_error);
+        if let End::Refused(call, advice) = &end {
+            panics::raise(describe_refusal(&name(), call, advice));
+        }
+        let logged = kernel.find_logged_exception(&end);
+        let is_deliberate = death.as_ref().is_none_or(|death| death.cause.is_deliberate());
+        let mut stop = describe_end(end, follows_disk_error && is_deliberate);
         stop.last_words = kernel.output_tail();
         stop.left_running = kernel.list_other_processes();
-        stop.instead = blame_gap(kernel, &name(), "stopped")
-            .or(fatal_panic.map(|panic| describe_panic(&panic, &kernel.describe_gaps())));
+        let known = self
+            .known_crash
+            .take()
+            .filter(|(_, at)| is_recent(Some(*at), reading.local));
+        stop.instead = match &death {
+            Some(death) => {
+                stop.is_fatal = true;
+                stop.how = format!("its process {}", describe_death(death));
+                death.gap.as_ref().map(|_| describe_crash(death, &name()))
+            }
+            None => known
+                .map(|(failure, _)| failure)
+                .or_else(|| blame_gap(kernel, &name(), "stopped"))
+                .or(logged.map(|panic| describe_panic(&panic, &kernel.describe_gaps()))),
+        };
         ctx.trace("stop", || &stop.fields);
         network::exit(kernel.sockets(), ctx);
         let mut gaps = kernel.describe_gaps();

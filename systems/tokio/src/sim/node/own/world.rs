@@ -89,7 +89,7 @@ impl World for NodeWorld<'_, '_> {
             Ok(Message::Refused { call, advice }) => return Heard::Ends(End::Refused(intern(&call), advice)),
             Ok(Message::Reads(path)) => return Heard::Declares(path),
             Ok(Message::Adopts(path)) => return Heard::Adopts(path),
-            Ok(Message::Panicked { message, place }) => _ = self.panic.get_or_insert(Panic::new(message, &place)),
+            Ok(Message::Panicked { message, place }) => _ = self.panic.get_or_insert(Panic::of_rust(message, &place)),
             Ok(Message::Disturbed { kind, length, words }) => self.ctx.trace(intern(&kind), || match length {
                 Some(length) => json!({ DISTURBANCE: words, "nanoseconds": length }),
                 None => json!({ DISTURBANCE: words }),

@@ -1,0 +1,118 @@
+//! Whether runs of real servers have tested them. A test program is opaque, so its exit code alone does not tell.
+
+use super::Omission;
+use simulator::Exposure;
+use squall_base::counts::counted;
+use squall_run::run::activity::Basis;
+
+/// How many runs a report is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Extent {
+    /// One run, which is no sample of its scenario.
+    Run,
+    /// A sweep, for which [`find_omissions`] has the graver doubts.
+    Sweep,
+}
+
+/// Returns what makes a sweep with these counts inconclusive.
+pub(super) fn find_omissions(counts: &Exposure) -> Vec<Omission> {
+    let first_scenario = 0;
+    let mut omissions = Vec::new();
+    if let Some(message) = describe_no_contact(counts) {
+        omissions.push(Omission::new(first_scenario, "servers", message));
+    }
+    if let Some(message) = describe_no_overlap(counts) {
+        omissions.push(Omission::new(first_scenario, "faults", message));
+    }
+    omissions
+}
+
+/// Returns the names of which `basis` was awaited, and in how many runs, if it has happened for none of them.
+fn find_all_in_vain(basis: Basis, counts: &Exposure) -> Option<(String, String)> {
+    let all = basis.list(counts);
+    let runs = all.iter().map(|(_, _, awaited)| *awaited).max()?;
+    let names: Vec<&str> = all.iter().map(|(name, ..)| *name).collect();
+    let is_in_vain = all.iter().all(|(_, happened, _)| *happened == 0);
+    is_in_vain.then(|| (names.join(", "), counted(runs, "run")))
+}
+
+fn describe_no_contact(counts: &Exposure) -> Option<String> {
+    let (names, runs) = find_all_in_vain(Basis::Contact, counts)?;
+    Some(format!(
+        "no client or test reached a server in {runs}: {names} never had a connection to one. Check the host names \
+         and the ports, and that the servers listen on more than 127.0.0.1"
+    ))
+}
+
+fn describe_no_overlap(counts: &Exposure) -> Option<String> {
+    let (names, runs) = find_all_in_vain(Basis::Overlap, counts)?;
+    Some(format!(
+        "no test of the phase \"faults\" met a fault: {names} had ended before the first one in all of {runs} with \
+         faults. Computing takes no simulated time, so set `repeat = true`, or have it wait between its steps"
+    ))
+}
+
+/// Returns warnings about runs that have passed, but may have tested less than the user thinks.
+pub fn list_doubts(counts: &Exposure, extent: Extent) -> Vec<String> {
+    let mut doubts = Vec::new();
+    match describe_no_contact(counts) {
+        Some(message) => doubts.extend((extent == Extent::Run).then_some(message)),
+        None => doubts.extend(list_never(
+            Basis::Load,
+            counts,
+            "has not reached a server",
+            CHECK_ADDRESS,
+        )),
+    }
+    match describe_no_overlap(counts) {
+        Some(message) => doubts.extend((extent == Extent::Run).then_some(message)),
+        None => doubts.extend(list_seldom(
+            Basis::Overlap,
+            counts,
+            "had ended before the first fault",
+            REPEAT,
+        )),
+    }
+    doubts.extend(list_never(Basis::Role, counts, "has matched no line", CHECK_PATTERN));
+    // One run often misses a situation.
+    if extent == Extent::Sweep {
+        doubts.extend(list_never(
+            Basis::Situation,
+            counts,
+            "has matched no line",
+            CHECK_PATTERN,
+        ));
+    }
+    doubts.extend(list_seldom(
+        Basis::Service,
+        counts,
+        "mostly failed without any fault",
+        CHECK_CLIENT,
+    ));
+    doubts
+}
+
+const CHECK_ADDRESS: &str = "Check the host name and the port that it uses";
+const REPEAT: &str = "Set `repeat = true`, or have it wait between its steps";
+const CHECK_PATTERN: &str = "Compare it with the lines that SQUALL_PRINT=all shows";
+const CHECK_CLIENT: &str = "The servers may be called ready too early, or be too slow for the client. \
+                            SQUALL_PRINT=all and `run --trace FILE` show the errors";
+
+fn list_never(basis: Basis, counts: &Exposure, what: &str, remedy: &str) -> Vec<String> {
+    let never = basis.list(counts).into_iter().filter(|(_, happened, _)| *happened == 0);
+    let describe = |(name, _, runs)| format!("{name} {what} in {}. {remedy}", counted(runs, "run"));
+    never.map(describe).collect()
+}
+
+/// Describes each name for which `basis` has failed to happen in most runs.
+fn list_seldom(basis: Basis, counts: &Exposure, what: &str, remedy: &str) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (name, happened, awaited) in basis.list(counts) {
+        if 2 * happened < awaited {
+            let runs = counted(awaited, "run");
+            lines.push(format!("{name} {what}, in {} of {runs}. {remedy}", awaited - happened));
+        }
+    }
+    lines
+}

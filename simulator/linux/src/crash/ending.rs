@@ -1,0 +1,267 @@
+//! Tells from how a process ends whether it has crashed.
+//!
+//! A signal alone does not tell. The JVM and Go handle `SIGSEGV` and go on, other programs handle it and exit, and
+//! processes end each other with signals all the time.
+
+use super::{Cause, FatalSignal, symbols};
+use crate::abi::Siginfo;
+use crate::fd::File;
+use crate::fd::table::Fd;
+use crate::kernel::Kernel;
+use crate::output::Output;
+use crate::panics::{self, Panic, go};
+use crate::process::Pid;
+use crate::signal::SignalSet;
+use crate::thread::{State, Thread, ThreadId};
+use crate::world::End;
+
+/// The signals that mean a mistake of the process that gets them.
+const OF_MISTAKES: SignalSet = SignalSet::of(&[
+    libc::SIGABRT,
+    libc::SIGBUS,
+    libc::SIGFPE,
+    libc::SIGILL,
+    libc::SIGSEGV,
+    libc::SIGSYS,
+    libc::SIGTRAP,
+]);
+/// The signals with which a program stops itself on purpose.
+const OF_STOPS: SignalSet = SignalSet::of(&[libc::SIGABRT, libc::SIGINT, libc::SIGKILL, libc::SIGQUIT, libc::SIGTERM]);
+/// What the C library, C++ and the JVM say before they abort for a mistake of the program.
+const ABORTS_OF_RUNTIMES: [&str; 13] = [
+    "(): corrupted",
+    "(): double free",
+    "(): invalid",
+    "(): unaligned",
+    "buffer overflow detected",
+    "corrupted double-linked list",
+    "corrupted size vs. prev_size",
+    "double free or corruption",
+    "Fatal glibc error",
+    "Fatal Python error",
+    "has been detected by the Java Runtime",
+    "pure virtual method called",
+    "stack smashing detected",
+];
+/// How far below its frame the stack of a handler may reach.
+const HANDLER_STACK_BYTES_MAX: u64 = 256 << 10;
+/// An abort within this many nanoseconds after a report is the end of that report.
+const ABORT_WITHIN: u64 = 1_000_000_000;
+/// The place of the instruction pointer among the registers of a core file.
+const INSTRUCTION_POINTER: usize = 16;
+
+/// A signal of a mistake that a thread has got, and from which it has not recovered.
+#[derive(Clone, Copy)]
+pub(crate) struct Mistake {
+    signal: i32,
+    /// The address of the instruction, if one has caused the signal.
+    instruction: Option<u64>,
+    /// Once its handler has started: the address of the handler's frame, and the return address in it.
+    frame: Option<(u64, u64)>,
+}
+
+impl FatalSignal {
+    pub(super) fn is_deliberate(&self) -> bool {
+        let is_of_runtime = |line: &String| ABORTS_OF_RUNTIMES.iter().any(|words| line.contains(words));
+        OF_STOPS.has(self.number) && !self.explanation.as_ref().is_some_and(is_of_runtime)
+    }
+}
+
+impl Thread {
+    /// Returns the mistake whose handler still runs. A handler may leave by `siglongjmp`, which no call shows.
+    fn find_unrecovered(&self) -> Option<Mistake> {
+        let mistake = self.mistake?;
+        let Some((frame, return_address)) = mistake.frame else {
+            return Some(mistake);
+        };
+        let depth = frame.checked_sub(self.tracee.stack_pointer())?;
+        (depth < HANDLER_STACK_BYTES_MAX && self.read_word(frame) == return_address).then_some(mistake)
+    }
+
+    fn read_word(&self, address: u64) -> u64 {
+        let mut bytes = [0; 8];
+        // A stack that is gone reads as zeros, which are no return address.
+        _ = self.tracee.memory().read(address, &mut bytes);
+        u64::from_ne_bytes(bytes)
+    }
+
+    /// Notes a signal that its own instruction has caused. One in the handler of another only follows from that.
+    pub(crate) fn note_fault(&mut self, signal: i32) {
+        self.mistake = self.find_unrecovered().or(Some(Mistake {
+            signal,
+            instruction: Some(self.tracee.list_registers()[INSTRUCTION_POINTER]),
+            frame: None,
+        }));
+    }
+
+    /// Notes that a handler has returned, which has taken the return address from its frame.
+    pub(crate) fn note_return_from_handler(&mut self) {
+        let frame = self.tracee.stack_pointer().wrapping_sub(size_of::<u64>() as u64);
+        self.mistake.take_if(|it| it.frame.is_some_and(|(own, _)| own == frame));
+    }
+}
+
+impl Kernel {
+    /// Notes that a thread is at the first instruction of a handler.
+    pub(crate) fn note_handler(&mut self, id: ThreadId, signal: i32) {
+        if !OF_MISTAKES.has(signal) {
+            return;
+        }
+        let is_expected = self.watch(self.threads[id].pid).expected_signals.has(signal);
+        let thread = self.threads.get(id);
+        let sent = Mistake {
+            signal,
+            instruction: None,
+            frame: None,
+        };
+        thread.mistake = thread.find_unrecovered().or((!is_expected).then_some(sent));
+        let frame = thread.tracee.stack_pointer();
+        let return_address = thread.read_word(frame);
+        if let Some(mistake) = &mut thread.mistake {
+            mistake.frame.get_or_insert((frame, return_address));
+        }
+    }
+
+    /// Notes a signal that is sent to a process. If another process sends it, it may end the receiver on purpose.
+    pub(crate) fn note_sender(&mut self, receiver: Pid, info: &Siginfo) {
+        let sender = Pid(info.pid);
+        let is_of_other = [libc::SI_USER, libc::SI_TKILL, libc::SI_QUEUE].contains(&info.code) && sender != receiver;
+        if is_of_other && (!OF_MISTAKES.has(info.signal) || sender == self.processes[receiver].family.parent) {
+            self.expect_signal(receiver, info.signal);
+        }
+    }
+
+    /// Notes that a process has sent a signal to its whole group. That is meant for the others, but reaches it too.
+    pub(crate) fn note_signal_to_own_group(&mut self, sender: Pid, signal: i32) {
+        if !OF_MISTAKES.has(signal) {
+            self.expect_signal(sender, signal);
+        }
+    }
+
+    /// The process may also handle the signal, clean up, and raise it again.
+    fn expect_signal(&mut self, pid: Pid, signal: i32) {
+        let expected = &mut self.watch(pid).expected_signals;
+        *expected = *expected | SignalSet::of(&[signal]);
+    }
+
+    /// Adds the crash with which a process ends, if it does. The process must still have its threads.
+    pub(crate) fn examine_end(&mut self, pid: Pid, end: &End) {
+        self.search_last_output(pid);
+        if *end == End::Exited(0) && self.find_mistake(pid, end).is_none() {
+            return;
+        }
+        let cause = match self.find_fatal_panic(pid, end) {
+            Some(panic) => Some(Cause::Panic(panic)),
+            None => self.examine_signal(pid, end),
+        };
+        if let Some(cause) = cause {
+            self.add_crash(pid, cause);
+        }
+        // A wrapper such as a shell or `timeout` ends as its child has.
+        let parent = self.processes[pid].family.parent;
+        if self.processes.find(parent).is_some() {
+            self.gaps.pass_on(pid, parent);
+            if let End::Killed(signal) = end {
+                self.expect_signal(parent, *signal);
+            }
+        }
+    }
+
+    fn find_fatal_panic(&mut self, pid: Pid, end: &End) -> Option<Panic> {
+        if *end == End::Exited(1)
+            && let Some(panic) = self.watch(pid).take_uncaught_of_python(true)
+        {
+            return Some(panic);
+        }
+        let may_be_go = go::may_be_of_panic(end) && self.processes[pid].actions.may_be_of_go();
+        let find = |output: &Output, is_own: bool| {
+            let text = output.text();
+            // Go's tools exit with 2 for a wrong flag, so a panic that another has printed long ago must not count.
+            let is_of_go = may_be_go && (is_own || go::ends_as_go_does(&text));
+            let of_others = panics::find_fatal(&text.lines().collect::<Vec<&str>>(), end);
+            of_others.or_else(|| is_of_go.then(|| output.find_panic_of_go()).flatten())
+        };
+        // A process that has printed nothing may have had another print for it.
+        let own = &self.crashes.watches[&pid].output;
+        if own.end() > 0 {
+            find(own, true)
+        } else {
+            find(self.shared_output(pid), self.is_first_process(pid))
+        }
+    }
+
+    /// Returns the mistake in whose handler a process ends, or for which it has none.
+    fn find_mistake(&self, pid: Pid, end: &End) -> Option<(ThreadId, Mistake)> {
+        self.threads.list_of(pid).find_map(|(id, thread)| {
+            let mistake = thread.find_unrecovered()?;
+            // Another thread may be held up in a handler that would return. But any may take a signal raised again.
+            let is_cause = matches!(thread.state, State::Running) || *end == End::Killed(mistake.signal);
+            is_cause.then_some((id, mistake))
+        })
+    }
+
+    fn examine_signal(&mut self, pid: Pid, end: &End) -> Option<Cause> {
+        let now = self.clock.now();
+        let watch = self.watch(pid);
+        let is_reported = watch.reported_at.is_some_and(|at| now <= at + ABORT_WITHIN);
+        let expected_signals = watch.expected_signals;
+        let (number, function) = match (self.find_mistake(pid, end), end) {
+            // AddressSanitizer reports an invalid address from its handler, and exits there.
+            (_, End::Exited(_) | End::Killed(libc::SIGABRT)) if is_reported => return None,
+            (Some((thread, mistake)), _) => {
+                let tracee = &self.threads[thread].tracee;
+                (
+                    mistake.signal,
+                    mistake.instruction.map(|at| symbols::name_function(tracee, at)),
+                )
+            }
+            (None, End::Killed(signal)) if self.is_first_process(pid) => (*signal, None),
+            (None, End::Killed(signal)) if expected_signals.has(*signal) => {
+                return OF_MISTAKES.has(*signal).then_some(Cause::EndedByParent(*signal));
+            }
+            // That is how the writer of a pipeline ends, once its reader has had enough.
+            (None, End::Killed(libc::SIGPIPE)) => {
+                return self.has_written_to_socket(pid).then_some(Cause::BrokenConnection);
+            }
+            (None, End::Killed(signal)) => (*signal, None),
+            (None, _) => return None,
+        };
+        let output = &self.watch(pid).output;
+        let tail = output.tail();
+        let mut last_lines = tail.lines().rev().take(2);
+        let of_runtime = last_lines.find(|line| ABORTS_OF_RUNTIMES.iter().any(|words| line.contains(words)));
+        // A program says why it aborts, but any line may come before an invalid address.
+        let of_program = if number == libc::SIGABRT {
+            output.find_likely_cause(now)
+        } else {
+            output.find_cause(now)
+        };
+        Some(Cause::Signal(FatalSignal {
+            number,
+            function,
+            explanation: of_runtime.map(str::to_owned).or(of_program),
+        }))
+    }
+
+    /// Returns whether the last call of the running thread was on a socket.
+    fn has_written_to_socket(&self, pid: Pid) -> bool {
+        let mut threads = self.threads.list_of(pid);
+        let running = threads.find(|(_, thread)| matches!(thread.state, State::Running));
+        let Some(call) = running.and_then(|(_, thread)| thread.call) else {
+            return false;
+        };
+        let mut descriptors = self.processes[pid].descriptors.list();
+        descriptors
+            .any(|(fd, open)| fd == Fd(call.arguments[0] as i32) && matches!(*open.file.borrow(), File::Socket(_)))
+    }
+
+    /// Returns the minor version of the Python that a process runs, by the name of its interpreter or its library.
+    pub(super) fn find_python_version(&self, pid: Pid) -> Option<u32> {
+        symbols::list_files(&self.threads[self.processes[pid].leader].tracee)
+            .iter()
+            .find_map(|path| {
+                let (_, version) = path.rsplit_once("python3.")?;
+                version.split(|it: char| !it.is_ascii_digit()).next()?.parse().ok()
+            })
+    }
+}

@@ -1,0 +1,47 @@
+//! Names the function at an address of a real process, so that two crashes of one program can be told apart.
+
+use crate::fs::address_space::list_mappings;
+use elf::ElfStream;
+use elf::abi::{PT_LOAD, STT_FUNC};
+use elf::endian::NativeEndian;
+use elf::string_table::StringTable;
+use elf::symbol::SymbolTable;
+use squall_tracer::Tracee;
+use std::fs::File;
+
+/// Returns the paths of the files that a process has mapped.
+pub(super) fn list_files(tracee: &Tracee) -> Vec<String> {
+    list_mappings(tracee).into_iter().map(|mapping| mapping.path).collect()
+}
+
+/// Returns the function that has an instruction, or else the name of its file, or else `unknown`.
+pub(super) fn name_function(tracee: &Tracee, address: u64) -> String {
+    let mut mappings = list_mappings(tracee).into_iter();
+    // Code from a compiler at run time has no file, and a program on the simulated disk has none that we could open.
+    let is_real = |path: &str| path.starts_with('/') && !path.starts_with("/memfd:");
+    let Some(mapping) = mappings.find(|it| it.addresses.contains(&address) && is_real(&it.path)) else {
+        return "unknown".to_owned();
+    };
+    let offset = mapping.offset + (address - mapping.addresses.start);
+    match find_symbol(&mapping.path, offset) {
+        // The alternate form leaves out the hash that Rust puts into each symbol.
+        Some(symbol) => format!("{:#}", rustc_demangle::demangle(&symbol)),
+        None => mapping.path.rsplit('/').next().unwrap_or_default().to_owned(),
+    }
+}
+
+fn find_symbol(path: &str, offset: u64) -> Option<String> {
+    let mut elf = ElfStream::<NativeEndian, File>::open_stream(File::open(path).ok()?).ok()?;
+    let mut loaded = elf.segments().iter().filter(|segment| segment.p_type == PT_LOAD);
+    let segment = loaded.find(|it| offset.wrapping_sub(it.p_offset) < it.p_filesz)?;
+    let address = segment.p_vaddr.wrapping_add(offset - segment.p_offset);
+    // A stripped file still has the symbols that it exports.
+    search(elf.symbol_table().ok()?, address).or_else(|| search(elf.dynamic_symbol_table().ok()?, address))
+}
+
+fn search(table: Option<(SymbolTable<'_, NativeEndian>, StringTable<'_>)>, address: u64) -> Option<String> {
+    let (symbols, names) = table?;
+    let mut functions = symbols.iter().filter(|symbol| symbol.st_symtype() == STT_FUNC);
+    let function = functions.find(|it| address.wrapping_sub(it.st_value) < it.st_size)?;
+    names.get(function.st_name as usize).ok().map(str::to_owned)
+}

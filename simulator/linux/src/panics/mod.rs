@@ -1,0 +1,103 @@
+//! Reads panics, uncaught exceptions and the reports of sanitizers from what a program has printed.
+//!
+//! A binary has none of Squall's code in it, so these are known only by the lines that its runtime prints. Some end one
+//! thread or task, and are looked for in all output. Others end the process, and count only if it has ended in their
+//! way: a logger may print the same lines for an error that the program has dealt with. Each runtime has a module.
+
+mod c;
+mod erlang;
+pub(crate) mod go;
+mod java;
+mod node;
+pub(crate) mod python;
+mod rust;
+pub(crate) mod sanitizer;
+
+use crate::world::End;
+use squall_base::log_lines::is_runtime_error_of_rust;
+use squall_base::names::portable_path;
+
+/// Stands for a place that was not printed, or cannot be read. That is no reason to let the run pass.
+const UNKNOWN_PLACE: &str = "unknown";
+
+/// A panic or an uncaught exception of any thread. The program may have survived it, as one with Tokio does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Panic {
+    /// What it says.
+    pub message: String,
+    /// The file and the line. C++ prints neither for an exception, so that has its type.
+    pub place: String,
+    /// Who has raised it.
+    pub origin: Origin,
+}
+
+/// Who has raised a panic or an exception.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// The program or a library, as for an error that it cannot handle.
+    Program,
+    /// The runtime, for a mistake such as a null pointer or an index out of range.
+    Runtime,
+    /// An open connection has broken, and that has ended only the thread or the task of Python that served it.
+    BrokenConnection,
+    /// A connection could not be made, and that has ended a script of Python or Node.js.
+    RefusedConnection,
+}
+
+impl Panic {
+    /// Returns a panic of Rust.
+    pub fn of_rust(message: String, place: &str) -> Self {
+        let is_of_runtime = is_runtime_error_of_rust(&message);
+        // The path of a dependency or of the standard library differs between machines.
+        Self::new(message, portable_path(place), is_of_runtime)
+    }
+
+    fn new(message: String, place: &str, is_of_runtime: bool) -> Self {
+        Self {
+            message,
+            place: place.to_owned(),
+            origin: if is_of_runtime {
+                Origin::Runtime
+            } else {
+                Origin::Program
+            },
+        }
+    }
+}
+
+/// Returns whether a line may be the first of a panic that ends only a thread or a task.
+pub(crate) fn may_begin_survived(line: &str) -> bool {
+    rust::begins(line) || go::begins_of_handler(line) || python::begins_of_thread(line) || erlang::begins(line)
+}
+
+/// Reads such a panic from its first line on. Unless the process `is_quiet`, more lines may be about to come.
+pub(crate) fn read_survived(lines: &[&str], is_quiet: bool) -> Option<Panic> {
+    // The JVM and Erlang write a report in pieces, and nothing marks the last.
+    let has_frame = lines.iter().any(|line| line.starts_with("\tat "));
+    rust::read(lines)
+        .or_else(|| go::read_of_handler(lines))
+        .or_else(|| python::read_of_thread(lines))
+        .or_else(|| java::read(lines).filter(|_| is_quiet || has_frame))
+        .or_else(|| erlang::read(lines).filter(|_| is_quiet))
+}
+
+/// Finds what has ended a process in this way, for all runtimes but those of Go and Python.
+pub(crate) fn find_fatal(lines: &[&str], end: &End) -> Option<Panic> {
+    match end {
+        End::Exited(0) => None,
+        End::Exited(_) => node::find(lines).or_else(|| erlang::find_halt(lines)),
+        End::Killed(libc::SIGABRT) => c::find(lines),
+        _ => None,
+    }
+}
+
+/// Returns a path without its folders, which differ between machines.
+fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
+}
+
+/// Returns `a.rs:3` for `a.rs:3:5`.
+fn remove_column(place: &str) -> Option<&str> {
+    let (place, column) = place.rsplit_once(':')?;
+    column.parse::<u32>().is_ok().then_some(place)
+}

@@ -1,0 +1,65 @@
+//! The uncaught exceptions and unhandled rejections of Node.js.
+//!
+//! Node.js shows the line of the source with a caret below it, then the value that was thrown, and last its version.
+
+use super::{Origin, Panic, UNKNOWN_PLACE, file_name, remove_column};
+
+/// How many of the last lines are searched for the version. Handlers of `exit` and other processes may print after it.
+const LAST_LINES: usize = 5;
+const RUNTIME_ERRORS: [&str; 3] = ["RangeError", "ReferenceError", "TypeError"];
+const REFUSALS: [&str; 2] = ["ECONNREFUSED", "EHOSTUNREACH"];
+
+/// Finds the exception with which a process has ended.
+pub(super) fn find(lines: &[&str]) -> Option<Panic> {
+    let end = (0..lines.len())
+        .rev()
+        .take(LAST_LINES)
+        .find(|at| is_version(lines[*at]))?;
+    // If a script has run Node.js before, that report is not this one.
+    let start = lines[..end]
+        .iter()
+        .rposition(|line| is_version(line))
+        .map_or(0, |at| at + 1);
+    let lines = &lines[start..end];
+    let Some(caret) = lines.iter().rposition(|line| is_caret(line)) else {
+        return Some(Panic::new("uncaught exception".to_owned(), UNKNOWN_PLACE, false));
+    };
+    let thrown = &lines[caret + 1..];
+    let message = thrown
+        .iter()
+        .find(|line| !line.is_empty())
+        .unwrap_or(&"uncaught exception");
+    // The source is shown under its place. That is in Node.js itself for a rejection or an event.
+    let shown = caret.checked_sub(2).map(|at| lines[at]).filter(|place| is_own(place));
+    let place = thrown.iter().find_map(|line| read_frame(line)).or(shown);
+    let is_of_runtime = RUNTIME_ERRORS.iter().any(|class| message.starts_with(class));
+    let mut panic = Panic::new(
+        (*message).to_owned(),
+        place.map_or(UNKNOWN_PLACE, file_name),
+        is_of_runtime,
+    );
+    if REFUSALS.iter().any(|code| message.contains(code)) {
+        panic.origin = Origin::RefusedConnection;
+    }
+    Some(panic)
+}
+
+fn is_version(line: &str) -> bool {
+    line.strip_prefix("Node.js v")
+        .is_some_and(|version| !version.contains(' '))
+}
+
+fn is_caret(line: &str) -> bool {
+    line.ends_with('^') && line.trim_start().bytes().all(|byte| byte == b'^')
+}
+
+fn is_own(place: &str) -> bool {
+    !place.starts_with("node:") && remove_column(place).is_some()
+}
+
+/// Reads `at put (/srv/app.js:1:22)` or `at /srv/app.js:1:22`, unless that is in Node.js itself.
+fn read_frame(line: &str) -> Option<&str> {
+    let frame = line.strip_prefix("    at ")?.trim_end_matches([')', ' ', '{']);
+    let place = frame.split_once(" (").map_or(frame, |(_function, place)| place);
+    remove_column(place).filter(|place| is_own(place))
+}

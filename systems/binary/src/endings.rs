@@ -1,0 +1,178 @@
+//! The failures of a system file's programs: their messages, and signatures that tell one bug from the next.
+
+use simulator::Endpoint;
+use squall_base::signatures::summarize;
+use squall_engine::panics::PANIC;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_hosting::add_lines;
+use squall_hosting::crashes::{self, KEEPS_RUNNING, blame_missing_tool};
+use squall_hosting::linux::{blame_gap, describe_exit, describe_panic, quote_last_words};
+use squall_linux::{Cause, Crash, End, FatalSignal, JobEnd, Origin};
+
+/// The property that each test passes.
+pub(crate) const TEST: &str = "test";
+
+/// How the runners of tests begin the line that names a failed one. Their last line only counts the failures.
+const NAMES_FAILED_TEST: [&str; 6] = ["FAILED ", "ERROR ", "FAIL: ", "ERROR: ", "--- FAIL: ", "not ok "];
+
+/// Returns the failure with the node on which it has happened, unless that is a client.
+pub(crate) fn place_on(failure: Failure, machine: Endpoint) -> Failure {
+    let node = machine.node().map(|node| u32::from(node.0));
+    Failure {
+        node,
+        nodes: node.into_iter().collect(),
+        ..failure
+    }
+}
+
+/// Returns whether a script has ended because nobody listens where it has connected to.
+pub(crate) fn is_refusal(crash: &Crash) -> bool {
+    matches!(&crash.cause, Cause::Panic(panic) if panic.origin == Origin::RefusedConnection)
+}
+
+/// Returns the failure of a crash in the server or the client `name`. `gaps` is what its machine has missed.
+pub(crate) fn describe_crash(crash: &Crash, name: &str, at: Endpoint, gaps: &[String]) -> Failure {
+    let who = format!("{name} on {at}");
+    let mut failure = describe_any_crash(crash, &who);
+    if failure.kind == FailureKind::Inconclusive {
+        return failure;
+    }
+    failure.signature += &format!("/{name}");
+    if let Cause::Signal(signal) = &crash.cause {
+        failure.signature += &format!("/{}", identify(signal));
+    }
+    if failure.property == PANIC {
+        // The message is that of any panic, by which a retry knows it again.
+        let child = crash.child.as_ref().map(|child| format!("the child \"{child}\" of "));
+        let place = format!("That was in {}{who}.", child.unwrap_or_default());
+        failure.details = format!("{place}\n{}", failure.details).trim_end().to_owned();
+    }
+    add_lines(&mut failure.details, &format!("What may have troubled {at}"), gaps);
+    place_on(failure, at)
+}
+
+fn describe_any_crash(crash: &Crash, who: &str) -> Failure {
+    let of_tool = match &crash.cause {
+        Cause::Panic(panic) => blame_missing_tool(who, &crash.last_words, Some(&panic.message)),
+        _ => None,
+    };
+    of_tool.unwrap_or_else(|| crashes::describe_crash(crash, who))
+}
+
+/// Returns what tells one fatal signal of a program from another.
+fn identify(signal: &FatalSignal) -> String {
+    // A program that crashes itself on purpose does so in one function, whatever the reason.
+    let words = signal.explanation.as_deref().and_then(summarize);
+    let function = signal.function.as_ref().filter(|name| *name != "unknown");
+    match (function, words) {
+        (Some(function), Some(words)) => format!("{function}/{words}"),
+        (Some(function), None) => function.clone(),
+        (None, Some(words)) => words,
+        (None, None) => format!("signal-{}", signal.number),
+    }
+}
+
+/// Returns the end of a run if a job has ended for a gap of Squall or for a missing tool.
+pub(crate) fn find_other_party(ended: &JobEnd, who: &str, how: &str) -> Option<Failure> {
+    if ended.end == End::Exited(0) && ended.gap.is_none() {
+        return None;
+    }
+    let of_gap = ended.gap.as_ref().map(|gap| blame_gap(gap, who, how, &ended.last_words));
+    blame_missing_tool(who, &ended.last_words, None).or(of_gap)
+}
+
+/// Returns the failure of a server that has exited without a crash.
+pub(crate) fn describe_stop(ended: &JobEnd, name: &str, at: Endpoint) -> Failure {
+    let details = quote_last_words(&ended.last_words);
+    if let Some(panic) = &ended.logged {
+        let mut failure = describe_panic(panic, &[]);
+        failure.signature += &format!("/{name}");
+        return place_on(Failure { details, ..failure }, at);
+    }
+    let words = ended.explanation.as_deref().and_then(summarize);
+    let rule = format!("stops/{name}/{}", words.as_deref().unwrap_or("no-output"));
+    let message = format!("{name} on {at} has {}", describe_exit(&ended.end));
+    let failure = Failure {
+        details: format!("{details}\n{}", advise(ended)).trim().to_owned(),
+        ..Failure::new(FailureKind::Safety, KEEPS_RUNNING, &rule, message)
+    };
+    place_on(failure, at)
+}
+
+fn advise(ended: &JobEnd) -> String {
+    if !ended.left_running.is_empty() {
+        format!(
+            "It has left other processes behind, which end with it: {}. If it means to go into the background, have \
+             it stay in the foreground.",
+            ended.left_running.join(", ")
+        )
+    } else if ended.end == End::Exited(0) {
+        // Any other code may be that of a crash in a form that we do not know, which this would hide.
+        "If it is meant to exit there and be started again, say so with `supervised = true`.".to_owned()
+    } else {
+        String::new()
+    }
+}
+
+/// Returns the failure of a supervised server that has exited `times` in a row since the faults ended.
+pub(crate) fn describe_restart_loop(ended: &JobEnd, name: &str, at: Endpoint, times: u32) -> Failure {
+    let words = ended.explanation.as_deref().and_then(summarize);
+    let rule = format!("restarts/{name}/{}", words.as_deref().unwrap_or("no-output"));
+    let message = format!(
+        "{name} on {at} is in a loop of restarts: since the faults ended, it has exited {times} times soon after its \
+         start. The last time it has {}",
+        describe_exit(&ended.end)
+    );
+    let failure = Failure {
+        details: quote_last_words(&ended.last_words),
+        ..Failure::new(FailureKind::Liveness, KEEPS_RUNNING, &rule, message)
+    };
+    place_on(failure, at)
+}
+
+/// Returns the failure of a crash in any process or thread of the test `name`, which a message calls `who`.
+pub(crate) fn describe_crash_of_test(crash: &Crash, name: &str, who: &str) -> Failure {
+    let failure = describe_any_crash(crash, who);
+    if failure.kind == FailureKind::Inconclusive {
+        return failure;
+    }
+    let (identity, message) = match &crash.cause {
+        Cause::Panic(panic) => {
+            // One helper of a test may raise all its errors.
+            let words = summarize(&panic.message).unwrap_or_else(|| "no-message".to_owned());
+            let message = format!("{who} has failed at {}: {}", panic.place, panic.message);
+            (format!("{}/{words}", panic.place), message)
+        }
+        Cause::Signal(signal) => (identify(signal), failure.message.clone()),
+        _ => (failure.rule().to_owned(), failure.message.clone()),
+    };
+    Failure {
+        details: failure.details,
+        ..Failure::new(FailureKind::Safety, TEST, &format!("{name}/crash/{identity}"), message)
+    }
+}
+
+/// Returns the failure of a test that has exited with another code than 0.
+pub(crate) fn describe_exit_of_test(ended: &JobEnd, name: &str, who: &str) -> Failure {
+    let mut lines = ended.last_words.lines().map(str::trim);
+    let is_name = |line: &&str| NAMES_FAILED_TEST.iter().any(|start| line.starts_with(start));
+    // The last line of `unittest` is `FAILED (failures=1)`.
+    let names: Vec<&str> = lines.clone().filter(|line| is_name(line) && !line.starts_with("FAILED (")).collect();
+    // A second test that fails must not pass for the first.
+    let words = summarize(&names.join(" ")).or_else(|| lines.by_ref().rev().find_map(summarize));
+    let rule = format!("{name}/exit/{}", words.as_deref().unwrap_or("no-output"));
+    let message = format!("{who} has {}", describe_exit(&ended.end));
+    Failure {
+        details: quote_last_words(&ended.last_words),
+        ..Failure::new(FailureKind::Safety, TEST, &rule, message)
+    }
+}
+
+/// Returns the failure of a test that has not ended by a time, which `when` describes.
+pub(crate) fn describe_hang(name: &str, when: &str, last_words: &str) -> Failure {
+    let message = format!("the test {name} has not ended {when}");
+    Failure {
+        details: quote_last_words(last_words),
+        ..Failure::new(FailureKind::Liveness, TEST, &format!("{name}/hang"), message)
+    }
+}

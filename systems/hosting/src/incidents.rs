@@ -1,0 +1,75 @@
+//! What has gone wrong in a run without failing it. Reports count each of these, so that no pass hides one.
+//!
+//! `docs/reference/verdicts.md` lists every [`Excuse`] with its reason.
+
+use simulator::Exposure;
+use squall_engine::run::activity::{Counter, count_known};
+use squall_engine::scenario::Scenario;
+use squall_engine::verdict::Failure;
+
+/// Why something bad is no failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Excuse {
+    /// A program has chosen to stop, just after an error of its disk.
+    DiskError,
+    /// A broken connection has ended only the thread or the child that served it.
+    BrokenConnection,
+    /// A script has found nobody listening yet, and something will try again.
+    RefusedConnection,
+    /// A parent has ended its child with a signal that otherwise means a crash.
+    EndedByParent,
+    /// A server has not said that it is ready since its last start.
+    NotReadyAgain,
+    /// A driven client has exited.
+    ClientExit,
+    /// A driven client has not answered, and was killed.
+    ClientSilent,
+    /// A test or the recovery has failed while a known failure kept a server down.
+    KnownOutage,
+}
+
+impl Excuse {
+    /// Returns the words that follow the name of a process.
+    fn describe(self) -> &'static str {
+        match self {
+            Self::DiskError => "stopped or panicked after a disk error",
+            Self::BrokenConnection => "lost a thread or a child to a broken connection",
+            Self::RefusedConnection => "ended at a refused connection",
+            Self::EndedByParent => "aborted a child",
+            Self::NotReadyAgain => "was not ready again at the end",
+            Self::ClientExit => "exited",
+            Self::ClientSilent => "was silent, and was restarted",
+            Self::KnownOutage => "failed while a known failure kept a server down",
+        }
+    }
+}
+
+/// The excuses, restarts and known failures of one run.
+#[derive(Clone, Debug, Default)]
+pub struct Incidents(Exposure);
+
+impl Incidents {
+    /// Counts that `name` was excused.
+    pub fn excuse(&mut self, name: &str, excuse: Excuse) {
+        Counter::Excused.add(&mut self.0, &format!("{name} {}", excuse.describe()), 1);
+    }
+
+    /// Counts that a supervisor starts `name` again.
+    pub fn restart(&mut self, name: &str) {
+        Counter::Restarted.add(&mut self.0, name, 1);
+    }
+
+    /// Counts a failure if the scenario knows it, and returns whether it does.
+    pub fn admit(&mut self, failure: &Failure, scenario: &Scenario) -> bool {
+        let is_known = failure.is_known(scenario);
+        if is_known {
+            count_known(&mut self.0, &failure.signature);
+        }
+        is_known
+    }
+
+    /// Adds all to the activity of the run.
+    pub fn count(&self, counts: &mut Exposure) {
+        counts.merge(&self.0);
+    }
+}
