@@ -375,3 +375,72 @@ fn a_pair_that_falls_to_zero_fails_against_a_baseline() {
         "too few runs show nothing"
     );
 }
+
+/// Returns each failing seed that a result lists, after its signature and its scenario.
+fn list_failing_seeds(result: &Value) -> Vec<[String; 3]> {
+    let mut listed = Vec::new();
+    for failure in result["failures"].as_array().unwrap() {
+        for of_scenario in failure["seeds"].as_array().unwrap() {
+            for seed in of_scenario["seeds"].as_array().unwrap() {
+                let run = [&failure["signature"], &of_scenario["scenario"], seed];
+                listed.push(run.map(|it| it.as_str().unwrap().to_owned()));
+            }
+        }
+    }
+    listed.sort();
+    listed
+}
+
+#[test]
+fn the_results_list_every_failing_seed_however_the_sweep_was_made() {
+    let all = folder("every-failing-seed");
+    let call = |line: &str| {
+        let mut squall = super::unsaved_command();
+        squall
+            .current_dir(&all)
+            .args(line.split(' '))
+            .args(["--format", "json"]);
+        Called::from(squall.output().unwrap()).json()
+    };
+    let scenarios = ["leader-isolation", "storm"];
+    let mut failing = Vec::new();
+    for scenario in scenarios {
+        for seed in 0..6 {
+            let seed = format!("{seed:#018x}");
+            let run = call(&format!("run {scenario} --seed {seed} --bug E7"));
+            if let Some(signature) = run["failure"]["signature"].as_str() {
+                failing.push([signature.to_owned(), scenario.to_owned(), seed]);
+            }
+        }
+    }
+    failing.sort();
+    let has_repeat = failing.windows(2).any(|pair| pair[0][..2] == pair[1][..2]);
+    assert!(has_repeat, "{failing:?}");
+
+    let sweep = format!("sweep {} --seeds 0..6 --bug E7 --max-fail 0", scenarios.join(" "));
+    for how in ["-j1 --out whole", "-j3", "--isolate"] {
+        assert_eq!(list_failing_seeds(&call(&format!("{sweep} {how}"))), failing, "{how}");
+    }
+    call(&format!("{sweep} --shard 1/2 --out one"));
+    call(&format!("{sweep} --shard 2/2 --out two"));
+    assert_eq!(list_failing_seeds(&call("merge two one")), failing);
+
+    // A kill has left the header and the record of the first failure.
+    let journal = all.join("whole/journal.jsonl");
+    let text = std::fs::read_to_string(&journal).unwrap();
+    let first = text.find("\"first\":[").unwrap();
+    std::fs::write(&journal, &text[..=first + text[first..].find('\n').unwrap()]).unwrap();
+    assert_eq!(list_failing_seeds(&call("sweep --resume whole")), failing);
+
+    let night = call(&format!(
+        "campaign run night {} --runs 12 --bug E7",
+        scenarios.join(" ")
+    ));
+    let listed = list_failing_seeds(&night["sweep"]);
+    assert_eq!(night["sweep"]["total"]["failed"], listed.len());
+    let among_those_run = listed.iter().filter(|[.., seed]| seed.as_str() < "0x0000000000000006");
+    assert!(
+        among_those_run.into_iter().all(|run| failing.contains(run)),
+        "{listed:?}"
+    );
+}

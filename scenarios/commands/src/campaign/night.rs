@@ -187,7 +187,8 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     runner.sweep(&weights, &mut display);
     display.finish();
     let reports = std::mem::take(&mut runner.reports);
-    let (ran, mut report) = merge_batches(&subjects, reports, interrupted.load(Ordering::Relaxed));
+    let seeds = std::mem::take(&mut runner.failed_seeds);
+    let (ran, mut report, seeds) = merge_batches(&subjects, reports, seeds, interrupted.load(Ordering::Relaxed));
     if ran.is_empty() && retried.is_empty() && runner.unfinished.is_empty() && !report.interrupted {
         let what = "the time was up before the first run began: nothing was tested".to_owned();
         return Err(CliError::Nothing(what));
@@ -205,7 +206,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
             ..SavedFailure::default()
         })
     };
-    let failures = sweep::list_failures(&ran, &report, keep);
+    let failures = sweep::list_failures(&ran, &report, &seeds, keep);
     let known = list_still_failing(&args.folder, &before, &retried, &report);
     let circumstances = Circumstances {
         unfinished: UnfinishedRow::list(&runner.unfinished, &subjects),

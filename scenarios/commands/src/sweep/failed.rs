@@ -16,7 +16,7 @@ use squall_search::findings::retry::{Patience, RetryRequest, RetryResult};
 use squall_search::findings::{Findings, StoredFinding};
 use squall_search::store::{failures, files};
 use squall_search::subject::Subject;
-use squall_search::sweep::{Group, SweepReport};
+use squall_search::sweep::{FailedSeeds, Group, SweepReport};
 use std::path::Path;
 
 /// Runs `squall sweep --failed`.
@@ -54,7 +54,7 @@ pub(super) fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
         result
     };
     let retried: Vec<RetryResult> = open.iter().map(retry).collect();
-    let (subjects, mut report) = sum_up(&retried);
+    let (subjects, mut report, failed_seeds) = sum_up(&retried);
     report.wall = watch.elapsed();
     report.cpu = watch.cpu();
 
@@ -78,6 +78,7 @@ pub(super) fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
     let ended = EndedSweep {
         subjects: &subjects,
         report: &report,
+        failed_seeds: &failed_seeds,
         circumstances,
         shrink: args.shrink.options(true, args.jobs()),
         out,
@@ -129,8 +130,9 @@ fn has_failure(result: &RetryResult, group: &Group) -> bool {
     failed.is_some_and(|run| run.failure.signature == group.failure.signature)
 }
 
-/// Gives the retries the form of a sweep's report, and returns it with its subjects.
-fn sum_up(retried: &[RetryResult]) -> (Vec<Subject>, SweepReport) {
+/// Gives the retries the form of a sweep's report, and returns it with its subjects and the seeds that have failed.
+fn sum_up(retried: &[RetryResult]) -> (Vec<Subject>, SweepReport, FailedSeeds) {
+    let mut failed_seeds = FailedSeeds::default();
     let mut subjects: Vec<Subject> = Vec::new();
     let mut report = SweepReport {
         is_time_whole: true,
@@ -146,6 +148,10 @@ fn sum_up(retried: &[RetryResult]) -> (Vec<Subject>, SweepReport) {
         });
         report.scenarios[index].merge(tally);
         let Some(run) = &result.failed else { continue };
+        // If only a capsule still has the failure, its seed passes now.
+        if run.is_seed {
+            failed_seeds.add(&run.failure.signature, index, run.seed);
+        }
         match report.groups.iter_mut().find(|group| has_failure(result, group)) {
             Some(group) => group.count += 1,
             None => report.groups.push(Group {
@@ -156,5 +162,5 @@ fn sum_up(retried: &[RetryResult]) -> (Vec<Subject>, SweepReport) {
             }),
         }
     }
-    (subjects, report)
+    (subjects, report, failed_seeds)
 }

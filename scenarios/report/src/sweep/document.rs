@@ -198,6 +198,10 @@ pub struct FailureGroup {
     pub(super) scenario: String,
     /// The seed of the first failure; null for a failure of the sweep as a whole.
     pub(super) seed: Option<String>,
+    /// The seeds of all runs with this signature, by scenario. Results of be3b190 and earlier lack this, and a merge of
+    /// their journals lists only the seeds that those have recorded.
+    #[serde(default)]
+    pub(super) seeds: Vec<ScenarioSeeds>,
     /// The command line that replays the first failure.
     pub(super) replay: Option<String>,
     /// The replay arguments in structured form.
@@ -211,6 +215,15 @@ pub struct FailureGroup {
     /// Says that the failure was seen only with one number of nodes, if that stands out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) size: Option<String>,
+}
+
+/// The seeds of one scenario that failed with one signature.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct ScenarioSeeds {
+    /// The scenario's name.
+    scenario: String,
+    /// The seeds, in ascending order.
+    seeds: Vec<String>,
 }
 
 /// A failure in a run beyond the sweep's `--max-fail` cutoff.
@@ -393,6 +406,7 @@ impl FailureGroup {
             count: 0,
             scenario: subject.scenario.name.clone(),
             seed: None,
+            seeds: Vec::new(),
             replay: None,
             run: ReplaySpec::of(subject),
             failure: omission.failure,
@@ -414,12 +428,22 @@ impl FailureGroup {
             count: 1,
             scenario: known.run.scenario.clone(),
             seed: Some(format_seed(seed)),
+            seeds: vec![ScenarioSeeds::new(&known.run.scenario, &[seed])],
             replay: Some(retried.replay.clone()),
             run: ReplaySpec::of_known(&known.run),
             failure: failure.clone(),
             artefacts,
             shrunk: None,
             size: None,
+        }
+    }
+}
+
+impl ScenarioSeeds {
+    pub(super) fn new(scenario: &str, seeds: &[u64]) -> Self {
+        Self {
+            scenario: scenario.to_owned(),
+            seeds: seeds.iter().copied().map(format_seed).collect(),
         }
     }
 }

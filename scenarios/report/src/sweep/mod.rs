@@ -10,7 +10,7 @@ mod text;
 mod thin;
 
 use crate::artifacts;
-use crate::sweep::document::{FailureGroup, SweepResult};
+use crate::sweep::document::{FailureGroup, ScenarioSeeds, SweepResult};
 use crate::sweep::figures::RunFigures;
 use crate::sweep::stored::SavedFailure;
 use squall_base::notices::{Notices, attempt};
@@ -19,7 +19,7 @@ use squall_engine::account::describe_size;
 use squall_engine::judge::Judgement;
 use squall_search::findings::record::ReplaySpec;
 use squall_search::subject::Subject;
-use squall_search::sweep::{Group, SweepReport};
+use squall_search::sweep::{FailedSeeds, Group, SweepReport};
 use std::path::Path;
 
 /// Writes the results to a directory as JSON and HTML, and reports the page's path.
@@ -37,6 +37,7 @@ pub fn write_results(notices: &dyn Notices, out: &Path, result: &SweepResult) {
 pub fn list_failures(
     subjects: &[Subject],
     report: &SweepReport,
+    failed_seeds: &FailedSeeds,
     keep: impl Fn(&Subject, &Group, u64) -> SavedFailure,
 ) -> Vec<FailureGroup> {
     let write = |group: &Group| {
@@ -44,11 +45,15 @@ pub fn list_failures(
         let seed = group.seed?;
         let subject = &subjects[group.scenario];
         let saved = keep(subject, group, seed);
+        let seeds = failed_seeds.list(&group.failure.signature).into_iter();
         Some(FailureGroup {
             signature: group.failure.signature.clone(),
             count: group.count,
             scenario: subject.scenario.name.clone(),
             seed: Some(format_seed(seed)),
+            seeds: seeds
+                .map(|(scenario, seeds)| ScenarioSeeds::new(&subjects[scenario].scenario.name, &seeds))
+                .collect(),
             replay: saved.replay.or_else(|| Some(subject.replay_of(seed, &group.failure))),
             run: ReplaySpec::of(subject),
             failure: group.failure.clone(),

@@ -25,7 +25,10 @@ use crate::store::ledger::{LedgerFile, LedgerWriter};
 use crate::subject::Subject;
 use crate::sweep::isolate::GivenLimits;
 use crate::sweep::journal::Record;
-use crate::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, UnfinishedRun, sweep};
+use crate::sweep::{
+    FailedSeeds, Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun,
+    resume_with_seeds,
+};
 use squall_base::clock::Stopwatch;
 use squall_base::notices::Notices;
 use squall_engine::shrink::Options;
@@ -136,6 +139,8 @@ pub struct NightRunner<'a> {
     pub ledger_file: LedgerFile,
     /// The scenario index and report of each batch.
     pub reports: Vec<(usize, SweepReport)>,
+    /// The seeds that have failed in those batches. Their scenarios are indices of the plan's subjects.
+    pub failed_seeds: FailedSeeds,
     /// The runs that the end of the night has cut off. Their scenarios are indices of the plan's subjects.
     pub unfinished: Vec<UnfinishedRun>,
 }
@@ -150,6 +155,7 @@ impl<'a> NightRunner<'a> {
             in_corpus: BTreeMap::new(),
             ledger_file,
             reports: Vec::new(),
+            failed_seeds: FailedSeeds::default(),
             unfinished: Vec::new(),
         }
     }
@@ -255,7 +261,8 @@ impl<'a> NightRunner<'a> {
             findings: Findings::at(self.plan.folder, self.notices),
             unfinished: Vec::new(),
         };
-        let mut report = sweep(&plan, self.plan.interrupted, &mut batch_observer);
+        let (mut report, failed_seeds) =
+            resume_with_seeds(&plan, SweepState::new(1), self.plan.interrupted, &mut batch_observer);
         let left = batch_observer.unfinished;
         self.note_unfinished(index, first.saturating_add(report.scenarios[0].runs), left);
         if report.scenarios[0].runs == 0 {
@@ -265,6 +272,7 @@ impl<'a> NightRunner<'a> {
 
         // A finding without a seed, such as an expectation that no run met, is judged over the whole night instead.
         report.groups.retain(|group| group.seed.is_some());
+        self.failed_seeds.join(failed_seeds.renumber(|_| index));
         self.record_batch(subject, first, &report, observer);
         Some(report)
     }

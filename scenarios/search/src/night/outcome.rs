@@ -6,17 +6,19 @@
 use crate::campaign::{FailureStatus, Ledger};
 use crate::findings::retry::RetryResult;
 use crate::subject::Subject;
-use crate::sweep::SweepReport;
 use crate::sweep::merge::in_turn;
+use crate::sweep::{FailedSeeds, SweepReport};
 use squall_engine::checker::sort;
 use squall_engine::scenario::Scenario;
 
-/// Returns the subjects that ran and the merged report of their batches. Each batch comes with its subject's index.
+/// Returns the subjects that ran, the merged report of their batches, and the failed seeds by the index among those
+/// subjects. Each batch comes with its subject's index.
 pub fn merge_batches(
     subjects: &[Subject],
     reports: Vec<(usize, SweepReport)>,
+    failed_seeds: FailedSeeds,
     interrupted: bool,
-) -> (Vec<Subject>, SweepReport) {
+) -> (Vec<Subject>, SweepReport, FailedSeeds) {
     let with_runs = reports.iter().filter(|(_, report)| report.scenarios[0].runs > 0);
     let mut ran: Vec<usize> = with_runs.map(|(index, _)| *index).collect();
     sort::ascending(&mut ran);
@@ -31,7 +33,8 @@ pub fn merge_batches(
         }
     }
     let report = in_turn(&scenarios, renumbered);
-    (ran_subjects, SweepReport { interrupted, ..report })
+    let failed_seeds = failed_seeds.renumber(|old| ran.binary_search(&old).expect("a subject that failed has run"));
+    (ran_subjects, SweepReport { interrupted, ..report }, failed_seeds)
 }
 
 /// Makes the report cite the run that first hit a failure, if that failure was known and unfixed `before` tonight. The

@@ -9,8 +9,8 @@
 use super::job_queue::JobQueue;
 use super::journal::{Early, Record, UnsavedProgress};
 use super::schedule::{Job, Schedule};
+use super::{FailedSeeds, build_report, has_reached_max_fail};
 use super::{Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, UnfinishedRun};
-use super::{build_report, has_reached_max_fail};
 use crate::stuck::replace_thread;
 use squall_base::clock::Stopwatch;
 use squall_base::deadlines;
@@ -40,6 +40,7 @@ pub(super) struct Fold<'a> {
     schedule: Schedule,
     pub tallies: Vec<Tally>,
     pub groups: Vec<Group>,
+    pub failed_seeds: FailedSeeds,
     /// The next job to fold.
     next: u64,
     /// Outcomes that arrived out of order.
@@ -67,6 +68,7 @@ impl<'a> Fold<'a> {
         let SweepState {
             tallies,
             groups,
+            failed_seeds,
             next,
             early,
             schedule,
@@ -79,6 +81,7 @@ impl<'a> Fold<'a> {
             reported: groups.iter().map(|group| group.failure.signature.clone()).collect(),
             is_over: has_reached_max_fail(groups.len(), sweep.max_fail),
             groups,
+            failed_seeds,
             next,
             arrived_at: early.keys().map(|index| (*index, Duration::ZERO)).collect(),
             reported_early: BTreeMap::new(),
@@ -249,11 +252,12 @@ impl<'a> Fold<'a> {
 
     /// Counts the job that is next in order, both in the totals and in the journal's next record.
     fn fold_one(&mut self, index: u64, outcome: JobOutcome, observer: &mut dyn SweepObserver) {
-        let scenario = self.schedule.look_up(index).scenario;
+        let Job { scenario, seed_index } = self.schedule.look_up(index);
         self.next = index + 1;
         self.unsaved.count(scenario, &outcome.tally);
         if let Some(failure) = &outcome.failure {
-            self.unsaved.failed(&failure.signature);
+            let seed = self.sweep.seeds.at(seed_index);
+            self.unsaved.failed(&failure.signature, scenario, seed);
         }
         let Some(group) = self.count(index, outcome) else {
             return;
@@ -267,10 +271,12 @@ impl<'a> Fold<'a> {
 
     /// Adds an outcome to the totals. Returns a new group if its failure has a new signature.
     fn count(&mut self, index: u64, outcome: JobOutcome) -> Option<Group> {
-        let scenario = self.schedule.look_up(index).scenario;
+        let Job { scenario, seed_index } = self.schedule.look_up(index);
         self.tallies[scenario].merge(&outcome.tally);
         let failure = outcome.failure?;
         self.failed += 1;
+        let seed = self.sweep.seeds.at(seed_index);
+        self.failed_seeds.add(&failure.signature, scenario, seed);
         if let Some(group) = self
             .groups
             .iter_mut()

@@ -7,7 +7,7 @@
 //! A *job* is one seed of one scenario, and a *tally* is the counters of some runs. A *group* is the runs that failed
 //! with one *signature*, the name of a failure.
 
-use super::{Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail};
+use super::{FailedSeeds, Group, JobOutcome, SweepReport, SweepState, has_reached_max_fail};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::{Exposure, FaultClass};
@@ -54,7 +54,18 @@ impl Record {
                 .map(|group| (group.failure.signature.clone(), group.count))
                 .collect(),
             first: found.cloned().collect(),
+            seeds: FailedSeeds::default(),
         })
+    }
+
+    /// Adds the seeds that have failed to the record [of](Self::of) a whole sweep.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_seeds(mut self, seeds: FailedSeeds) -> Self {
+        if let Self::Progressed(range) = &mut self {
+            range.seeds = seeds;
+        }
+        self
     }
 
     /// Drops counters that this version does not know, so that a record from a different version remains usable.
@@ -100,6 +111,9 @@ pub struct Progressed {
     /// The first failure with each new signature.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     first: Vec<Group>,
+    /// The scenario index and the seed of each run that failed, by signature. Releases up to be3b190 lack this.
+    #[serde(default, skip_serializing_if = "FailedSeeds::is_empty")]
+    seeds: FailedSeeds,
 }
 
 /// Accumulates the results of a range of jobs for the next record.
@@ -109,6 +123,7 @@ pub(super) struct UnsavedProgress {
     tallies: BTreeMap<usize, Tally>,
     failed: BTreeMap<String, u64>,
     first: Vec<Group>,
+    seeds: FailedSeeds,
 }
 
 impl UnsavedProgress {
@@ -124,7 +139,8 @@ impl UnsavedProgress {
         self.tallies.entry(scenario).or_default().merge(tally);
     }
 
-    pub(crate) fn failed(&mut self, signature: &str) {
+    pub(crate) fn failed(&mut self, signature: &str, scenario: usize, seed: u64) {
+        self.seeds.add(signature, scenario, seed);
         *self.failed.entry(signature.to_owned()).or_default() += 1;
     }
 
@@ -148,6 +164,7 @@ impl UnsavedProgress {
             tallies: tallies.collect(),
             failed: range.failed,
             first: range.first,
+            seeds: range.seeds,
         }))
     }
 }
@@ -351,9 +368,16 @@ impl SweepState {
             let tally = self.tallies.get_mut(*scenario).ok_or(Gap::Unknown)?;
             tally.merge(&counted.tally().ok_or(Gap::Unknown)?);
         }
+        if !range.seeds.fit(self.tallies.len()) {
+            return Err(Gap::Unknown);
+        }
         for group in range.first {
             if group.scenario >= self.tallies.len() {
                 return Err(Gap::Unknown);
+            }
+            // A release has recorded only the first seed of each signature.
+            if range.seeds.is_empty() {
+                self.failed_seeds.add_first(&group);
             }
             // The next loop counts all failed runs, including this first one.
             self.groups.push(Group { count: 0, ..group });
@@ -365,6 +389,7 @@ impl SweepState {
                 .find(|group| group.failure.signature == signature);
             known.ok_or(Gap::Unknown)?.count += count;
         }
+        self.failed_seeds.join(range.seeds);
         self.next = range.to;
         // The range's counts include those of its jobs that were recorded out of order before.
         self.early.retain(|index, _| *index >= range.to);

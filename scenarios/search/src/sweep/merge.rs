@@ -5,7 +5,7 @@
 
 use super::journal::Took;
 use super::schedule::Job;
-use super::{Group, Seeds, SweepReport, SweepState, build_report};
+use super::{FailedSeeds, Group, Seeds, SweepReport, SweepState, build_report};
 use squall_engine::judge::Policy;
 use squall_engine::scenario::Scenario;
 use std::time::Duration;
@@ -65,12 +65,14 @@ impl MergedSweep {
             let Job { scenario, seed_index } = schedule.look_up(index);
             self.all.tallies[scenario].merge(&outcome.tally);
             if let Some(failure) = outcome.failure {
-                self.all.add_group(Group {
+                let group = Group {
                     failure,
                     count: 1,
                     scenario,
                     seed: Some(seeds.at(seed_index)),
-                });
+                };
+                self.all.failed_seeds.add_first(&group);
+                self.all.add_group(group);
             }
         }
     }
@@ -91,6 +93,7 @@ impl MergedSweep {
         };
         tally.runs += 1;
         tally.failed += 1;
+        self.all.failed_seeds.add_first(group);
         self.all.groups.push(Group {
             count: 1,
             ..group.clone()
@@ -101,6 +104,12 @@ impl MergedSweep {
     /// How many parts were added.
     pub fn parts(&self) -> usize {
         self.parts
+    }
+
+    /// Returns the seeds of the runs that have failed, as far as the parts have recorded them.
+    #[doc(hidden)]
+    pub fn failed_seeds(&self) -> &FailedSeeds {
+        &self.all.failed_seeds
     }
 
     /// Returns the merged report. Apart from timings, it equals the report of one sweep over all the seeds.
@@ -162,6 +171,7 @@ impl SweepState {
         for (tally, more) in self.tallies.iter_mut().zip(&later.tallies) {
             tally.merge(more);
         }
+        self.failed_seeds.join(later.failed_seeds);
         for group in later.groups {
             self.add_group(group);
         }

@@ -34,6 +34,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+mod failed_seeds;
 mod fold;
 pub mod isolate;
 mod job_queue;
@@ -43,6 +44,9 @@ pub mod merge;
 pub(crate) mod schedule;
 #[cfg(test)]
 mod tests;
+
+#[doc(hidden)]
+pub use failed_seeds::FailedSeeds;
 
 /// Which seeds a sweep runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -215,6 +219,7 @@ pub trait SweepObserver {
 pub struct SweepState {
     tallies: Vec<Tally>,
     groups: Vec<Group>,
+    failed_seeds: FailedSeeds,
     /// The next job to fold. All earlier jobs have been counted.
     next: u64,
     /// The known outcomes of later jobs.
@@ -232,6 +237,7 @@ impl SweepState {
         Self {
             tallies: vec![Tally::default(); scenarios],
             groups: Vec::new(),
+            failed_seeds: FailedSeeds::default(),
             next: 0,
             early: BTreeMap::new(),
             schedule: Schedule::new(scenarios, &[]),
@@ -349,6 +355,17 @@ pub fn resume(
     interrupted: &AtomicBool,
     observer: &mut dyn SweepObserver,
 ) -> SweepReport {
+    resume_with_seeds(sweep, begun, interrupted, observer).0
+}
+
+/// Like [`resume`], and also returns the seeds of all runs that the report counts as failed.
+#[doc(hidden)]
+pub fn resume_with_seeds(
+    sweep: &Sweep<'_>,
+    begun: SweepState,
+    interrupted: &AtomicBool,
+    observer: &mut dyn SweepObserver,
+) -> (SweepReport, FailedSeeds) {
     assert!(sweep.jobs > 0, "a sweep needs a thread to run on");
     assert_eq!(
         begun.tallies.len(),
@@ -361,11 +378,13 @@ pub fn resume(
     let is_time_whole = begun.next == 0 && begun.early.is_empty();
     let mut fold = Fold::new(sweep, begun);
     fold.complete(&queue, interrupted, watch, observer);
-    SweepReport {
+    let failed_seeds = std::mem::take(&mut fold.failed_seeds);
+    let report = SweepReport {
         is_time_whole,
         scenario_times: if is_time_whole { queue.spent() } else { Vec::new() },
         ..fold.finish(watch, interrupted.load(Ordering::Relaxed))
-    }
+    };
+    (report, failed_seeds)
 }
 
 /// Returns whether the failure limit has been reached.

@@ -146,7 +146,11 @@ fn a_failure_of_another_build_is_copied_and_never_run_again() {
         };
         assert!(trace("all").is_some() && trace("all") == trace("sweep"));
         fs::remove_dir_all(stored.0.join("sweep/failures")).unwrap();
-        assert_eq!(stored.ask("merge sweep --out bare", 100)["failures"][0]["count"], 3);
+        let merged = &stored.ask("merge sweep --out bare", 100)["failures"][0];
+        assert_eq!(merged["count"], 3);
+        // Its journal has only the first seed.
+        let first = json!([{ "scenario": merged["scenario"], "seeds": [merged["seed"]] }]);
+        assert_eq!(merged["seeds"], first);
         assert_eq!(trace("bare"), None);
     }
 }
