@@ -21,7 +21,7 @@ pub(crate) fn wrapped(text: &str, width: usize, indent: &str) -> String {
     lines
 }
 
-/// Escapes `text` for XML, replacing control characters with U+FFFD.
+/// Escapes `text` for XML, replacing control characters, and the two others that XML forbids, with U+FFFD.
 #[cfg(feature = "pictures")]
 pub(crate) fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
@@ -31,9 +31,21 @@ pub(crate) fn escaped(text: &str) -> String {
             '<' => escaped += "&lt;",
             '>' => escaped += "&gt;",
             '"' => escaped += "&quot;",
+            '\u{fffe}' | '\u{ffff}' => escaped.push('\u{fffd}'),
             control if control.is_control() => escaped.push('\u{fffd}'),
             other => escaped.push(other),
         }
     }
     escaped
+}
+
+#[cfg(all(test, feature = "pictures"))]
+mod tests {
+    #[test]
+    fn a_picture_has_no_character_that_xml_forbids() {
+        assert_eq!(
+            super::escaped("a\0\u{fffe}\u{ffff}]]>"),
+            "a\u{fffd}\u{fffd}\u{fffd}]]&gt;"
+        );
+    }
 }

@@ -123,7 +123,8 @@ impl Suite {
             suite.set_time(time);
         }
         report.add_test_suite(suite);
-        report.to_string().expect("a report of strings serializes to XML")
+        // The writer escapes markup, but lets U+FFFE and U+FFFF pass. One pass over all leaves out no field.
+        crate::html::spell_out_forbidden(&report.to_string().expect("a report of strings serializes to XML"))
     }
 
     /// Lists the cases that have a failure of their own.

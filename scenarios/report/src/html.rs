@@ -62,7 +62,19 @@ fn pair_cell(pairs: &Pairs, feature: &str, kind: Kind, other: &str) -> String {
     format!("<td class=\"{class}\" title=\"{title}: in {runs} of {all} runs\"></td>")
 }
 
-/// Escapes untrusted text for HTML.
+/// Escapes untrusted text for HTML or SVG.
 pub(crate) fn escape(text: &str) -> String {
-    escaped(&plain::block(text))
+    escaped(&spell_out_forbidden(&plain::block(text)))
+}
+
+/// Writes each character that XML 1.0 forbids as in `\u{fffe}`. Not even a character reference may stand for one.
+pub(crate) fn spell_out_forbidden(text: &str) -> String {
+    let mut allowed = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{10000}'.. => allowed.push(c),
+            _ => allowed.extend(c.escape_unicode()),
+        }
+    }
+    allowed
 }

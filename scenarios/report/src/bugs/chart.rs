@@ -2,6 +2,7 @@
 
 use crate::bugs::measurement::BugRow;
 use crate::bugs::seconds;
+use crate::html::escape;
 use squall_search::bugs::Quantile;
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -50,8 +51,8 @@ fn bar(row: &BugRow, y: u64, end: u64) -> String {
         "<text x=\"{}\" y=\"{}\" text-anchor=\"end\">{} {}</text>",
         LABELS - 8,
         y + 11,
-        bug.id,
-        bug.name
+        escape(bug.id),
+        escape(bug.name)
     );
     let Some(median) = row.cpu_us_median else {
         return label + "\n";

@@ -1,4 +1,5 @@
 use super::*;
+use proptest::prelude::*;
 
 fn suite() -> Suite {
     let failure = Failure {
@@ -55,6 +56,57 @@ fn junit_is_read_back_with_seed_and_replay_line() {
     };
     assert_eq!(message.as_ref().unwrap().as_str(), "no <order> & none | at all");
     assert!(failed.system_out.as_ref().unwrap().as_str().contains(replay));
+}
+
+/// Draws what a program may print, as Squall decodes it. Most pieces mean something in XML, or are forbidden there.
+fn any_output() -> impl Strategy<Value = String> {
+    let special = vec![
+        "\u{fffe}",
+        "\u{ffff}",
+        "\0",
+        "\u{b}",
+        "\u{1b}[",
+        "\u{85}",
+        "\r\n",
+        "]]>",
+        "<![CDATA[",
+        "<!--",
+        "&#1;",
+        "\"'",
+    ];
+    let piece = prop_oneof![
+        prop::sample::select(special).prop_map(|text| text.as_bytes().to_vec()),
+        prop::collection::vec(any::<u8>(), 0..6),
+        any::<char>().prop_map(|c| c.to_string().into_bytes()),
+    ];
+    prop::collection::vec(piece, 0..8).prop_map(|pieces| String::from_utf8_lossy(&pieces.concat()).into_owned())
+}
+
+proptest! {
+    #[test]
+    fn junit_is_well_formed_whatever_its_texts_are(text in any_output()) {
+        let mut suite = suite_of(1, &text);
+        suite.name = text.clone().into();
+        suite.verdict.clone_from(&text);
+        suite.cases.push(Case { extent: text.clone(), ..Case::default() });
+        for case in &mut suite.cases {
+            case.scenario.clone_from(&text);
+        }
+        let failed = suite.cases[0].failed.as_mut().unwrap();
+        failed.failure.signature.clone_from(&text);
+        for field in [&mut failed.seed, &mut failed.replay, &mut failed.artefacts] {
+            *field = Some(text.clone());
+        }
+        let xml = suite.junit();
+        let parsed = roxmltree::Document::parse(&xml);
+        prop_assert!(parsed.is_ok(), "{:?}\n{xml}", parsed.err());
+    }
+
+    #[test]
+    fn an_escaped_text_fits_into_an_element_and_an_attribute(text in any_output()) {
+        let svg = format!("<text class=\"{0}\">{0}</text>", crate::html::escape(&text));
+        prop_assert!(roxmltree::Document::parse(&svg).is_ok(), "{svg}");
+    }
 }
 
 #[test]
