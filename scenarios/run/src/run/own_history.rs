@@ -63,6 +63,15 @@ impl<S: System> Run<'_, S> {
         self.system.host_hooks().grade(node, &run).map(Box::new)
     }
 
+    /// Has the workload say whether the failure of a history shows the effect of an operation that was refused.
+    pub(super) fn explain_refusals(&self, own: &dyn OwnWorkload, failure: &mut Failure) {
+        let find_code = |record: &OperationRecord| {
+            let client = self.list_clients().nth(record.client() as usize)?;
+            client.find_error_code(&record.operation)
+        };
+        own.explain_refusals(&self.list_records(), &find_code, failure);
+    }
+
     /// Has the workload turn the clients' records into a history.
     pub(super) fn record_own(&self, own: &dyn OwnWorkload) -> ClientHistory {
         let records = self.list_operations(own);
@@ -84,6 +93,7 @@ impl<S: System> Run<'_, S> {
             self.world.tell(None, None, || checked);
         }
         let mut failure = failure?;
+        self.explain_refusals(own, &mut failure);
         failure.message = name_clients(&failure.message, self.draw.clients);
         failure.details = name_clients(&failure.details, self.draw.clients);
         Some(Box::new(failure))

@@ -39,6 +39,9 @@ impl<S: System> Run<'_, S> {
     pub(super) fn mention_refusals(&self, mut failure: Failure) -> Box<Failure> {
         if failure.kind == FailureKind::Safety && self.list_refused().next().is_some() {
             failure.message += ", given that refused operations have no effect (`workload.refusals`)";
+            if let Some(own) = &self.own_workload {
+                self.explain_refusals(&**own, &mut failure);
+            }
         }
         Box::new(failure)
     }

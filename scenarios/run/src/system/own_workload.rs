@@ -102,6 +102,16 @@ pub trait OwnWorkload: Send + Sync {
         (self.judge(records, history), None)
     }
 
+    /// Adds to the failure of a history what the operations that were refused have to do with it. `records` has those
+    /// too, and `find_code` returns the [code](OwnScript::find_error_code) of one.
+    fn explain_refusals(
+        &self,
+        _records: &[OperationRecord],
+        _find_code: &dyn Fn(&OperationRecord) -> Option<u64>,
+        _failure: &mut Failure,
+    ) {
+    }
+
     /// Returns whether `judge` may blame a correct system for a history that ends early, as by missing a last read.
     fn needs_whole_run(&self) -> bool {
         true
@@ -161,6 +171,11 @@ pub trait OwnScript: Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
     /// # Errors
     /// Says how the response does not fit the operation, in words that follow "the answer".
     fn read_reply(&mut self, operation: &Operation, reply: Reply) -> Result<Reply, String>;
+
+    /// Returns the code of the error with which an operation was first refused, if errors have codes.
+    fn find_error_code(&self, _operation: &Operation) -> Option<u64> {
+        None
+    }
 
     /// Returns whether an operation may change something, so that its failure counts towards an outage.
     fn is_write(&self, operation: &Operation) -> bool {

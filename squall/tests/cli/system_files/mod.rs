@@ -2,6 +2,7 @@
 
 mod assertions;
 mod boots;
+mod definite_errors;
 mod failures;
 mod mistakes;
 mod native;

@@ -11,6 +11,7 @@ mod history;
 mod judge;
 pub(crate) mod ledger;
 pub(crate) mod paced;
+mod refusals;
 mod replies;
 mod script;
 
@@ -121,6 +122,15 @@ impl OwnWorkload for Workload {
 
     fn judge(&self, records: &[&OperationRecord], history: &History) -> Option<Failure> {
         judge::judge(self, records, history)
+    }
+
+    fn explain_refusals(
+        &self,
+        records: &[OperationRecord],
+        find_code: &dyn Fn(&OperationRecord) -> Option<u64>,
+        failure: &mut Failure,
+    ) {
+        refusals::explain(self, records, find_code, failure);
     }
 
     /// Sets, counters and logs are judged by what their last reads return.

@@ -56,6 +56,8 @@ pub(super) struct Script {
     chained_reads: Option<Ratio>,
     /// For `kafka`, the highest offset of each key that any client has had acknowledged.
     acknowledged: Arc<Mutex<BTreeMap<String, u64>>>,
+    /// The operations that were answered with a definite error, and its code. A record has no room for that.
+    refused: Vec<(Operation, u64)>,
     /// How often the last polls of the current key have come back empty too soon.
     empty_polls: u32,
     empty_polls_max: u32,
@@ -112,6 +114,7 @@ impl Script {
             edge_values: workload.edge_values,
             chained_reads: workload.chained_reads,
             acknowledged: Arc::clone(&workload.acknowledged),
+            refused: Vec::new(),
             empty_polls: 0,
             empty_polls_max: EMPTY_POLLS_MAX,
             nodes: parameters.all_nodes(),
@@ -441,7 +444,10 @@ impl OwnScript for Script {
             match (operation, response["code"].as_u64()) {
                 (Operation::Read { .. } | Operation::Cas { .. }, Some(KEY_DOES_NOT_EXIST))
                 | (Operation::Cas { .. }, Some(PRECONDITION_FAILED)) => {}
-                (_, Some(code)) if DEFINITE.contains(&code) => return Ok(Reply::Refused),
+                (_, Some(code)) if DEFINITE.contains(&code) => {
+                    self.refused.push((operation.clone(), code));
+                    return Ok(Reply::Refused);
+                }
                 _ => return Ok(Reply::Unknown),
             }
         } else if let Some(lack) = find_lack(self.service, &request, &response) {
@@ -461,6 +467,11 @@ impl OwnScript for Script {
             Service::LinKv => self.take_kv_result(operation, &response),
             _ => to_reply(response),
         })
+    }
+
+    fn find_error_code(&self, operation: &Operation) -> Option<u64> {
+        let (_, code) = self.refused.iter().find(|(refused, _)| refused == operation)?;
+        Some(*code)
     }
 
     /// Requests that change nothing, such as `echo`, count too if their workload has no others.

@@ -78,6 +78,11 @@ impl Client {
         self.own.as_ref()?.misfit.as_deref()
     }
 
+    /// Returns the code of the error with which an operation was refused, if the client's script knows one.
+    pub(crate) fn find_error_code(&self, operation: &Operation) -> Option<u64> {
+        self.own.as_ref()?.script.find_error_code(operation)
+    }
+
     /// Describes the operation that the client is waiting for, in words that can follow "to".
     pub(crate) fn describe_request(&self) -> Option<String> {
         let operation = match self.waits_for() {
