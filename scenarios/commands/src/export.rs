@@ -9,6 +9,7 @@ use clap::{Args, ValueEnum};
 use simulator::trace::format::{self, TraceFooter};
 use squall_base::exit;
 use squall_base::file_error::FileError;
+use squall_engine::capsule::system_text;
 use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
 use squall_search::store::rerun;
@@ -112,6 +113,11 @@ pub(crate) fn export(args: &ExportArgs, global: &Global) -> Done {
 /// Streams the formats that need only one event at a time.
 fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
     let mut trace = rerun::reader_of(rerun::open_run(&args.trace)?, global)?.allow_truncated();
+    // Only this format repeats the header.
+    let run = trace.header().run.as_ref().filter(|_| format == Format::Jsonl);
+    if run.is_some_and(|run| system_text::is_in(&run.to_string())) {
+        output::warn(&format_args!("the export {}", system_text::WARNING));
+    }
     let Some(path) = args.file() else {
         let mut out = output::pieces();
         let written = lines(&mut trace, args, format, &mut out).and_then(|last| {

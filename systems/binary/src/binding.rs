@@ -1,12 +1,14 @@
-//! Checks a scenario against a system file before its first run, and records the file in it.
+//! Checks a scenario against a system file before its first run, and records the file's hash in it.
 
 use crate::file::{Command, File};
+use crate::secrets;
 use crate::settings::FILE;
 use crate::trial_boot::try_boot;
 use simulator::Endpoint;
 use squall_base::counts::counted;
 use squall_base::names::intern;
 use squall_base::plain;
+use squall_engine::capsule::system_text;
 use squall_engine::prelude::SettingValue;
 use squall_engine::scenario::Scenario;
 use squall_engine::system::binding::Origin;
@@ -24,7 +26,8 @@ pub(crate) fn bind(
     origin: Origin,
 ) -> Result<Option<String>, String> {
     check_fit(file, scenario)?;
-    let own = SettingValue::Word(intern(&file.text));
+    let own = SettingValue::Word(intern(&system_text::hash(&file.text)));
+    system_text::replace_by_hash(scenario);
     let recorded = scenario.setting(&FILE);
     scenario.set(&FILE, own);
     let path = plain::line(&file.path);
@@ -37,7 +40,9 @@ pub(crate) fn bind(
         Origin::Scenario => {
             check_choices(file, scenario)?;
             static TRIED: OnceLock<Result<(), String>> = OnceLock::new();
-            TRIED.get_or_init(|| try_boot(file, names, scenario)).clone()?;
+            if let Err(mistake) = TRIED.get_or_init(|| try_boot(file, names, scenario)) {
+                return Err(secrets::mask(mistake).into_owned());
+            }
             Ok(None)
         }
         _ => Ok(has_changed.then(|| format!("{path} has changed since this was recorded, so the run may differ"))),

@@ -137,7 +137,7 @@ impl<C: ClientOf<Node>> Port for ClientPort<'_, '_, C> {
     }
 
     fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value) {
-        self.ctx.trace(kind, fields);
+        self.ctx.trace(kind, || crate::secrets::mask_fields(fields()));
     }
 
     fn is_traced(&self) -> bool {
@@ -145,7 +145,9 @@ impl<C: ClientOf<Node>> Port for ClientPort<'_, '_, C> {
     }
 
     fn log(&mut self, level: LogLevel, job: &str, line: &str) {
-        self.ctx.log(level, job, line);
+        if self.ctx.tracing() {
+            self.ctx.log(level, job, &crate::secrets::mask(line));
+        }
     }
 
     fn stream(&mut self) -> &mut Stream {

@@ -17,6 +17,7 @@ use std::rc::{Rc, Weak};
 const KIND: u32 = 0o170_000;
 /// How many names are read from a directory at once.
 const LISTED_MAX: usize = 1_024;
+const UNMASKED: &str = "They have the values of `env` and `files`, so take care with whom you share them.";
 
 thread_local! {
     /// The latest run of this thread.
@@ -45,7 +46,7 @@ pub(crate) fn write_if_due(run: &Run) {
     };
     let shown = plain::line(&folder.to_string_lossy()).into_owned();
     match write(run, &folder) {
-        Ok(commands) => _ = write!(io::stderr(), "wrote the files, logs and cores to {shown}\n{commands}"),
+        Ok(commands) => _ = write!(io::stderr(), "wrote the files, logs and cores to {shown}\n{commands}{UNMASKED}\n"),
         Err(error) => binding::warn_once(&format!("the dump in {shown} is incomplete: {error}")),
     }
 }

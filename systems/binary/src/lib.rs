@@ -6,6 +6,7 @@
 //! | module | what it owns |
 //! |---|---|
 //! | `file` | what a system file says, and its mistakes |
+//! | `secrets` | the values of `env` and `files` that traces and failures do not show |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
 //! | `assertions`, `record` | the lines of Antithesis's SDKs, and all else that a run notes beside its trace |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
@@ -41,6 +42,7 @@ cfg_select! {
         mod sandbox;
         mod scenarios;
         mod backlog;
+        mod secrets;
         mod servers;
         mod settings;
         mod setup;

@@ -174,7 +174,7 @@ impl Port for NodePort<'_, '_> {
     }
 
     fn trace(&mut self, kind: &'static str, fields: &dyn Fn() -> Value) {
-        self.ctx.trace(kind, fields);
+        self.ctx.trace(kind, || crate::secrets::mask_fields(fields()));
     }
 
     fn is_traced(&self) -> bool {
@@ -182,7 +182,9 @@ impl Port for NodePort<'_, '_> {
     }
 
     fn log(&mut self, level: LogLevel, job: &str, line: &str) {
-        self.ctx.log(level, job, line);
+        if self.ctx.tracing() {
+            self.ctx.log(level, job, &crate::secrets::mask(line));
+        }
     }
 
     fn stream(&mut self) -> &mut Stream {

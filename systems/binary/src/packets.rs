@@ -1,5 +1,6 @@
 //! How a trace shows the bytes that real servers exchange. No protocol is decoded.
 
+use crate::secrets;
 use serde_json::json;
 use squall_net::packet::Description;
 
@@ -20,12 +21,12 @@ pub(crate) fn describe(bytes: &[u8]) -> Option<Description> {
         None
     };
     let text = text.or(lines.next().map(str::to_owned)).unwrap_or_default();
-    let text = &text[..text.floor_char_boundary(SHOWN_BYTES_MAX)];
-    let is_binary = text.is_empty() || text.contains(|it: char| it.is_control() || it == char::REPLACEMENT_CHARACTER);
+    let shown = &text[..text.floor_char_boundary(SHOWN_BYTES_MAX)];
+    let is_binary = shown.is_empty() || shown.contains(|it: char| it.is_control() || it == char::REPLACEMENT_CHARACTER);
     let fields = if is_binary {
         json!({ "bytes": bytes.len() })
     } else {
-        json!({ "text": text })
+        json!({ "text": secrets::mask_start(&text, shown.len()) })
     };
     Some(Description::new(DATA, fields))
 }

@@ -140,7 +140,8 @@ impl Run {
     /// Ends the run if it cannot go on. Call it in an event.
     pub(crate) fn stop_if_halted(&self) {
         let halt = self.setup.record().halt.take();
-        if let Some(failure) = halt {
+        if let Some(mut failure) = halt {
+            crate::secrets::mask_failure(&mut failure);
             panics::raise(failure);
         }
     }

@@ -1,13 +1,17 @@
 //! The keys of `[system]`.
 
+use squall_engine::capsule::system_text;
 use squall_engine::machine;
 use squall_engine::scenario::SettingValue::{self, Number};
 use squall_engine::scenario::{Scenario, Setting};
 use squall_hosting::settings::{self, ACCEPT_ERRORS, FEW_CORES, RESETS, TASK_DELAYS};
 use squall_program::driven;
 
-/// A stored run has this, so that it says what it was a run of. Nothing is ever started from it.
-pub(crate) const FILE: Setting = Setting::text("file", "the text of the system file, which Squall fills in");
+/// A stored run has this, so that a replay can say whether the file has changed.
+pub(crate) const FILE: Setting = Setting::text(
+    system_text::SETTING,
+    "the hash of the system file, which Squall fills in",
+);
 
 /// Linux cuts a small write short only when its buffer is full, and some servers take that for a broken connection. So
 /// only a scenario that asks for it has them.

@@ -56,6 +56,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<(), String> {
         let what = format!("Squall has a system \"{}\" of its own", file.name);
         return Err(file.locate("name", what, "choose another name"));
     }
+    crate::secrets::learn(text);
     let defaults = scenarios::list_defaults(file).into_iter();
     let for_commands = Box::leak(Box::new(SystemFile {
         path: path.to_owned(),
@@ -275,6 +276,7 @@ impl HostHooks<Node> for Described {
 
     fn explain_failure(&self, id: NodeId, node: &Node, failure: &mut Failure) -> bool {
         if failure.property == LINE_PROTOCOL {
+            crate::secrets::mask_failure(failure);
             failure.kind = FailureKind::Inconclusive;
             failure.details = "That is a mistake of the [client], and says nothing about the servers.".to_owned();
             return true;
@@ -304,6 +306,7 @@ impl HostHooks<Node> for Described {
             let gaps = servers.machine.kernel.describe_gaps();
             add_lines(&mut failure.details, &format!("What may have troubled {id}"), &gaps);
         }
+        crate::secrets::mask_failure(failure);
         false
     }
 

@@ -121,6 +121,7 @@ impl Capsule {
         // than that setting, and so needs the first version.
         scenario.imply_first_editions(&file.scenario);
         scenario.set_source(file.source);
+        super::system_text::replace_by_hash(&mut scenario);
         scenario.set_real_files(file.real_files);
         check_fixed(&scenario)?;
         check_run_plan(&file.run_plan, &scenario)?;

@@ -16,6 +16,8 @@ mod format;
 mod proposed;
 mod render;
 mod replay;
+#[doc(hidden)]
+pub mod system_text;
 
 pub use format::{BYTES_MAX, CapsuleError, SCHEMA, json_schema};
 pub use proposed::ProposedRun;

@@ -3,6 +3,7 @@
 use crate::shrink::ShrinkSummary;
 use serde::Deserialize;
 use squall_base::notices::{Notices, attempt};
+use squall_engine::capsule::system_text;
 use squall_search::shard_folders::ShardOutput;
 use squall_search::store::{failures, files};
 use squall_search::sweep::Group;
@@ -18,6 +19,14 @@ pub fn copy_failure(shards: &[ShardOutput], group: &Group, out: &Path, notices: 
         return None;
     }
     let is_copied = attempt(notices, || failures::copy(&from, &to)).is_some();
+    let capsule = to.join("capsule.json");
+    if is_copied && std::fs::read_to_string(&capsule).is_ok_and(|text| system_text::is_in(&text)) {
+        let warning = system_text::WARNING;
+        notices.warn(&format_args!(
+            "{}, like its trace and its page, {warning}",
+            capsule.display()
+        ));
+    }
     let shrunk = read_shrunk(shard, group);
     Some(match is_copied {
         true => SavedFailure {

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use squall_base::seed::{format_seed, parse_seed};
 use squall_base::shell::split_quoted;
+use squall_engine::capsule::system_text;
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::system::binding::{self, Origin};
 use squall_engine::system::{self, Info};
@@ -206,10 +207,9 @@ impl Record {
 
     /// Returns whether the scenario was recorded, and is not the `current` one.
     pub fn differs_from(&self, current: &Scenario) -> bool {
-        let current = current.to_capsule_toml();
-        self.toml
-            .as_ref()
-            .is_some_and(|toml| list_settings(toml) != list_settings(&current))
+        let Some(toml) = &self.toml else { return false };
+        let hashed = system_text::replace_in_toml(toml, &self.run.set, current);
+        list_settings(hashed.as_ref().unwrap_or(toml)) != list_settings(&current.to_capsule_toml())
     }
 
     /// Returns the program that has failed, if `subject` runs another in its place.

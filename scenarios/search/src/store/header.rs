@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use squall_base::names::is_conformance;
 use squall_base::shell::quote;
 use squall_base::{TOOL, plain, program};
+use squall_engine::capsule::system_text;
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::system::binding::Origin;
 use squall_engine::system::{self, Info};
@@ -251,7 +252,8 @@ impl Header {
         for swept in &self.scenarios {
             // The stored text has the overrides applied already. They are passed again for a scenario in which each
             // seed draws its own settings, since they must also win over those.
-            let scenario = scenario::parse(&swept.name, &swept.toml, &swept.set, &known)?;
+            let mut scenario = scenario::parse(&swept.name, &swept.toml, &swept.set, &known)?;
+            system_text::replace_by_hash(&mut scenario);
             let bug = self
                 .bug
                 .as_deref()

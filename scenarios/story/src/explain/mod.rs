@@ -350,7 +350,7 @@ impl Chronicle {
     }
 }
 
-/// Returns whether a trace is of the real servers of a system file, whose text its scenario then has.
+/// Returns whether a trace is of the real servers of a system file, whose schema its scenario then names.
 fn is_of_servers(header: &TraceHeader) -> bool {
     let scenario = header.run.as_ref().and_then(|run| run.get("toml")?.as_str());
     scenario.is_some_and(|scenario| scenario.contains(names::SYSTEM_FILE_SCHEMA))

@@ -98,7 +98,7 @@ impl Frame {
             "tool": short(&header.tool),
             "bug": run_field("bug").map(short),
             "replay": contents.replay().map(|line| short(&line)),
-            "toml": run_field("toml").map(|toml| shortened(toml.to_owned(), TEXT_MAX)),
+            "toml": run_field("toml").map(|toml| shortened(without_system_text(toml), TEXT_MAX)),
             "counts": counts,
             "story": story(contents),
         });
@@ -197,6 +197,16 @@ pub fn escaped(text: &str) -> String {
         }
     }
     out
+}
+
+/// Leaves out the line of a scenario that has the hash of its system file, or in a trace of be3b190 the text, with any
+/// secrets.
+fn without_system_text(toml: &str) -> String {
+    let is_system_text =
+        |line: &str| line.starts_with("file = ") && line.contains(squall_base::names::SYSTEM_FILE_SCHEMA);
+    toml.split_inclusive('\n')
+        .filter(|line| !is_system_text(line))
+        .collect()
 }
 
 /// Makes visible any characters that could reverse or hide parts of the document's strings.

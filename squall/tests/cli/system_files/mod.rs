@@ -9,6 +9,7 @@ mod native;
 mod packages;
 mod panics;
 mod processes;
+mod sharing;
 mod stories;
 mod test_programs;
 
