@@ -6,6 +6,7 @@
 //! | module | what it owns |
 //! |---|---|
 //! | `file` | what a system file says, and its mistakes |
+//! | `secrets` | the values of `env` and `files` that traces and failures do not show |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
 //! | `assertions`, `basis`, `endings` | the lines of Antithesis's SDKs, what a pass rests on, and the failures of programs |
 //! | `record` | all that a run notes beside its trace |
@@ -44,6 +45,7 @@ cfg_select! {
         mod sandbox;
         mod scenarios;
         mod backlog;
+        mod secrets;
         mod servers;
         mod settings;
         mod setup;

@@ -2,12 +2,14 @@
 
 mod assertions;
 mod boots;
+mod definite_errors;
 mod failures;
 mod mistakes;
 mod native;
 mod packages;
 mod panics;
 mod processes;
+mod sharing;
 mod stories;
 mod test_programs;
 
