@@ -14,6 +14,9 @@ macro_rules! structures {
 }
 
 pub(crate) const PAGE_BYTES: u64 = 4_096;
+/// What `uname` and `/proc` say of the simulated kernel.
+pub(crate) const RELEASE: &str = "6.1.0";
+pub(crate) const VERSION: &str = "#1 SMP";
 
 structures! {
     struct Timespec { seconds: i64, nanoseconds: i64 }

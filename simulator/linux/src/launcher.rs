@@ -1,10 +1,12 @@
 //! Starts the first process of each boot of one run, as a copy of the run's process from before any node had run.
 
 use crate::fs::mappings::{IN_MEMORY, clear};
+use crate::limits;
 use crate::syscall::table;
 use rustix::fs::{SeekFrom, seek};
+use rustix::process::Resource;
 use squall_base::clock::add_delegated_time;
-use squall_tracer::Template;
+use squall_tracer::{MAPPED_BYTES, SHARED_FILE, Template};
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
@@ -40,7 +42,16 @@ impl Launcher {
         for name in PROXIES {
             unset.extend([name.to_owned(), name.to_uppercase()]);
         }
-        let unseen = if traces_calls { Vec::new() } else { table::list_unseen() };
+        limits::allow_file_size(MAPPED_BYTES)?;
+        limits::raise(Resource::Nproc);
+        if limits::raise(Resource::Nofile) <= SHARED_FILE as u64 {
+            return Err(io::Error::from_raw_os_error(libc::EMFILE));
+        }
+        let mut unseen = if traces_calls { Vec::new() } else { table::list_unseen() };
+        if limits::find_memory_cap().is_some() {
+            // These calls may now fail for the real machine's sake, which the kernel must see.
+            unseen.retain(|call| ![libc::SYS_mmap, libc::SYS_mremap, libc::SYS_brk].contains(&call.number));
+        }
         let mut forks = 1;
         let template = loop {
             match Template::start(&unseen, &unset, main.clone()) {
@@ -57,6 +68,12 @@ impl Launcher {
             template: Mutex::new(template),
             traces_calls,
         })
+    }
+
+    /// Returns the advice for an error of starting a launcher, a kernel or a job, if a limit of the real machine has
+    /// caused that.
+    pub fn explain_limit(error: &io::Error) -> Option<&'static str> {
+        limits::explain(error)
     }
 
     /// Returns what its processes share with us: the files that they map, and their shared memory.

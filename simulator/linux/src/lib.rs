@@ -42,6 +42,7 @@ mod gaps;
 mod job;
 mod kernel;
 mod launcher;
+mod limits;
 mod outcome;
 mod output;
 mod panics;

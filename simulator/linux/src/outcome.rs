@@ -1,5 +1,6 @@
 //! The ways in which a system call can end.
 
+use crate::limits;
 use crate::thread::Wait;
 use crate::world::End;
 use std::io::{self, ErrorKind};
@@ -58,6 +59,9 @@ pub(crate) fn refuse<T>(reason: impl Into<String>) -> Outcome<T> {
 
 #[expect(clippy::needless_pass_by_value, reason = "it is for `map_err`")]
 pub(crate) fn lose_control(error: io::Error) -> End {
+    if let Some(advice) = limits::explain(&error) {
+        return limits::exceed(advice);
+    }
     End::Refused("ptrace", format!("Squall has lost control of the process: {error}"))
 }
 

@@ -19,6 +19,8 @@ use std::collections::{BTreeMap, VecDeque};
 const ID_STEP: u64 = 1 << 16;
 /// A futex has 30 bits for the ID of its owner. This is the greatest prime that fits, so no ID comes twice.
 const IDS: u64 = (1 << 30) - 35;
+/// The most threads and processes of a node together.
+pub(crate) const THREADS_MAX: usize = 4_096;
 
 pub(crate) struct Threads {
     all: BTreeMap<ThreadId, Thread>,

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};
 
 /// The default of `/proc/sys/fs/inotify/max_queued_events`.
-const EVENTS_MAX: usize = 16_384;
+pub(crate) const EVENTS_MAX: usize = 16_384;
 /// The size of an event without its name, and what a name is padded to.
 const HEADER_BYTES: usize = size_of::<libc::inotify_event>();
 

@@ -40,6 +40,16 @@ impl Mapping {
         })
     }
 
+    /// Returns its line as the process may see it: without the real device and inode.
+    pub(super) fn show(&self) -> String {
+        let Range { start, end } = self.addresses;
+        let inode = u8::from(self.inode != 0);
+        format!(
+            "{start:08x}-{end:08x} {} {:08x} 00:00 {inode} {}\n",
+            self.access, self.offset, self.path
+        )
+    }
+
     pub(crate) fn is_shared(&self) -> bool {
         self.access.ends_with('s')
     }
@@ -61,20 +71,6 @@ pub(crate) fn list_mappings(tracee: &Tracee) -> Vec<Mapping> {
         .lines()
         .filter_map(Mapping::parse)
         .collect()
-}
-
-/// Returns them as the process may see them: without the real devices and inodes.
-pub(super) fn show_mappings(tracee: &Tracee) -> String {
-    let mut text = String::new();
-    for it in list_mappings(tracee) {
-        let Range { start, end } = it.addresses;
-        let inode = u8::from(it.inode != 0);
-        text += &format!(
-            "{start:08x}-{end:08x} {} {:08x} 00:00 {inode} {}\n",
-            it.access, it.offset, it.path
-        );
-    }
-    text
 }
 
 /// What the threads of a process have in common with each other, and with a child of `vfork`.

@@ -53,6 +53,11 @@ impl Device {
         self.minor().is_none()
     }
 
+    /// The C library flushes each line that it writes to a terminal: see `sdk_file`.
+    pub(crate) fn seems_terminal(self) -> bool {
+        matches!(self, Self::OfJob(_, Channel::Assertions))
+    }
+
     pub(super) fn inode(self) -> u64 {
         let number = match self {
             Self::Output | Self::OfJob(_, Channel::Output) => 0,

@@ -8,6 +8,7 @@
 use super::address_space::{Mapping, list_mappings};
 use crate::copy::Copier;
 use crate::kernel::Kernel;
+use crate::limits;
 use crate::outcome::{Outcome, refuse};
 use crate::world::World;
 use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
@@ -80,7 +81,8 @@ impl Mappings {
         if self.made == NODE_BYTES / SLOT_BYTES {
             return refuse("in one boot, a node can map or share 262,144 files. Have the program reuse them");
         }
-        self.shared.set_len(SHARED_BYTES)?;
+        limits::allow_file_size(SHARED_BYTES).map_err(limits::pass_on)?;
+        self.shared.set_len(SHARED_BYTES).map_err(limits::pass_on)?;
         self.made += 1;
         Ok(self.start + SLOT_BYTES * (self.made - 1))
     }
@@ -108,10 +110,12 @@ fn maps_slot(mapping: &Mapping, start: u64) -> bool {
 
 impl Slot {
     /// Puts bytes into the copy that the disk has too.
-    fn put(&mut self, shared: &File, mut offset: u64, mut bytes: &[u8]) {
+    fn put(&mut self, shared: &File, mut offset: u64, mut bytes: &[u8]) -> Outcome<()> {
         // No mapping reaches beyond the slot.
         bytes = &bytes[..bytes.len().min(SLOT_BYTES.saturating_sub(offset) as usize)];
-        shared.write_all_at(bytes, self.start + offset).expect(IN_MEMORY);
+        shared
+            .write_all_at(bytes, self.start + offset)
+            .map_err(limits::pass_on)?;
         while !bytes.is_empty() {
             let within = offset as usize % PAGE_BYTES;
             let (part, rest) = bytes.split_at(bytes.len().min(PAGE_BYTES - within));
@@ -123,6 +127,7 @@ impl Slot {
             offset += part.len() as u64;
             bytes = rest;
         }
+        Ok(())
     }
 
     /// Returns the pages below `len` that the process has changed since the last call, each with its offset.
@@ -188,11 +193,12 @@ impl Kernel {
     }
 
     /// Lets the mappings of a file see a `write`.
-    pub(super) fn update_mapping(&mut self, file: &Handle, offset: u64, bytes: &[u8]) {
+    pub(super) fn update_mapping(&mut self, file: &Handle, offset: u64, bytes: &[u8]) -> Outcome<()> {
         let Mappings { shared, slots, .. } = &mut self.files.mappings;
         if let Some(slot) = slots.get_mut(&file.inode()) {
-            slot.put(shared, offset, bytes);
+            slot.put(shared, offset, bytes)?;
         }
+        Ok(())
     }
 
     /// Makes a part of a file zeros in its mappings.
@@ -224,8 +230,13 @@ impl Kernel {
                 known: BTreeMap::new(),
                 is_writable: false,
             };
-            self.view_files()
-                .visit_pages(file, |offset, page| slot.put(&self.shared, offset, page));
+            let mut filled = Ok(());
+            self.view_files().visit_pages(file, |offset, page| {
+                if filled.is_ok() {
+                    filled = slot.put(&self.shared, offset, page);
+                }
+            });
+            filled?;
             self.files.mappings.slots.insert(file.inode(), slot);
         }
         Ok(self

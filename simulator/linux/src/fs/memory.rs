@@ -5,6 +5,7 @@
 use super::mappings::{SLOT_BYTES, clear};
 use crate::copy::Copier;
 use crate::kernel::Kernel;
+use crate::limits;
 use crate::outcome::{Outcome, refuse, require};
 use crate::process::Pid;
 use crate::world::World;
@@ -62,7 +63,7 @@ impl MemoryFile {
         if end > self.len.get() && !bytes.is_empty() {
             self.resize(shared, end)?;
         }
-        Ok(shared.write_all_at(bytes, self.start + start)?)
+        shared.write_all_at(bytes, self.start + start).map_err(limits::pass_on)
     }
 }
 

@@ -7,6 +7,7 @@
 //! | `disk` | carrying operations to the simulated disk, and waiting for its syncs |
 //! | `real`, `proc`, `device`, `memory` | the other places at which a file may be |
 //! | `regular`, `directory`, `status` | the content of a file, a listing, and the facts of `stat`, wherever they are |
+//! | `sdk_file` | keeping assertions out of a program's buffers |
 //! | `locks` | `flock` and the locks of `fcntl` |
 //! | `mappings`, `address_space` | simulated files that are mapped, and what Linux knows of a process's memory |
 
@@ -21,6 +22,7 @@ pub(crate) mod path;
 mod proc;
 pub(crate) mod real;
 pub(crate) mod regular;
+pub(crate) mod sdk_file;
 pub(crate) mod spelling;
 pub(crate) mod status;
 

@@ -7,12 +7,15 @@
 use super::path::{Place, strip_folder};
 use super::regular::Content;
 use super::{Folder, Node};
-use crate::outcome::{Outcome, fail, refuse, require};
+use crate::limits;
+use crate::outcome::{Outcome, fail, require};
 use crate::world::World;
+use rustix::process::{Resource, getrlimit};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Metadata};
 use std::io;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::rc::Rc;
@@ -20,6 +23,8 @@ use std::rc::Rc;
 const SYSTEM: [&str; 9] = ["usr", "lib", "lib32", "lib64", "bin", "sbin", "etc", "nix", "gnu"];
 /// What lies in these would show the real machine, or is none of a node's business.
 const HIDDEN: [&str; 4] = ["proc", "sys", "dev", "run"];
+/// How many real descriptors are kept free for files that are open only for a moment.
+const SPARE_DESCRIPTORS: u64 = 16;
 
 fn find_top(path: &str) -> &str {
     path.split('/').nth(1).unwrap_or_default()
@@ -149,12 +154,12 @@ impl RealFiles {
         if let Some(file) = real.file.get() {
             return Ok(file);
         }
-        let file = match File::open(&real.path) {
-            Err(error) if error.raw_os_error() == Some(libc::EMFILE) => {
-                return refuse("Squall's own process has too many open files. Raise its limit with `ulimit -n`");
-            }
-            opened => opened?,
-        };
+        let file = File::open(&real.path).map_err(limits::pass_on)?;
+        // Squall also lists real folders and reads `/proc`, where a failure would pass for an empty result.
+        let most = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+        if u64::from(file.as_raw_fd().unsigned_abs()) + SPARE_DESCRIPTORS > most {
+            return Err(limits::exceed(limits::OPEN_FILES).into());
+        }
         self.note(&real.path, real.is_declared, world);
         Ok(real.file.get_or_init(|| file))
     }

@@ -88,7 +88,7 @@ impl Kernel {
                 let written = self.on_disk(world, async |files| files.write(handle, Some(start), bytes).await)?;
                 let len = written.end - written.start;
                 if let Some(bytes) = for_mapping {
-                    self.update_mapping(handle, start, &bytes[..len as usize]);
+                    self.update_mapping(handle, start, &bytes[..len as usize])?;
                 }
                 Ok(len)
             }

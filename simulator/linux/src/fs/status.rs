@@ -10,6 +10,9 @@ use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
+/// The size that the simulated disk seems to have.
+pub(crate) const DISK_BYTES: u64 = 64 << 30;
+
 /// The number of each place of files, as a device.
 const DISK: u32 = 1;
 const REAL: u32 = 2;

@@ -214,7 +214,10 @@ impl Caller<'_> {
             _ => Rc::clone(&self.process().descriptors.get(fd)?.open),
         };
         self.kernel.files.has_used_real |= match &*open.file.borrow() {
-            File::Regular(regular) => matches!(regular.content, Content::Real(_)) || regular.path.ends_with("/maps"),
+            File::Regular(regular) => {
+                let shows_mappings = regular.path.ends_with("/maps") || regular.path.ends_with("/smaps");
+                matches!(regular.content, Content::Real(_)) || shows_mappings
+            }
             File::Directory(directory) => directory.folder.on_disk.is_none(),
             _ => false,
         };

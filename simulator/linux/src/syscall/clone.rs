@@ -4,17 +4,16 @@ use super::arguments::Ptr;
 use super::caller::Caller;
 use crate::abi::CloneArgs;
 use crate::clock::Timeline;
+use crate::limits;
 use crate::outcome::{Detour, Outcome, fail, lack, lose_control, refuse, require};
 use crate::process::Pid;
+use crate::scheduler::THREADS_MAX;
 use crate::signal::SIGNALS;
 use crate::thread::{ThreadId, Wait};
 use bytemuck::Zeroable;
 use libc::{CLONE_FILES, CLONE_FS, CLONE_SETTLS, CLONE_SIGHAND, CLONE_THREAD, CLONE_VFORK, CLONE_VM};
 use squall_tracer::Call;
 use std::rc::Rc;
-
-/// The most threads and processes of a node together.
-const THREADS_MAX: usize = 4_096;
 
 /// Threads share all of these, and processes at most the first.
 const SHARING: i32 = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD;
@@ -94,7 +93,10 @@ fn start(caller: &mut Caller<'_>, request: &CloneArgs) -> Outcome {
     let tracee = match caller.thread().tracee.spawn(call).map_err(lose_control)? {
         Ok(tracee) => tracee,
         Err(result) if result == -i64::from(libc::EINVAL) => return fail(libc::EINVAL),
-        Err(_) => return refuse("the real machine has no room for another thread or process. Raise its limits"),
+        Err(result) => {
+            let error = std::io::Error::from_raw_os_error(-result as i32);
+            return Err(limits::exceed(limits::explain(&error).unwrap_or(limits::PROCESSES)).into());
+        }
     };
     let name = caller.thread().name.clone();
     let id = caller.kernel.threads.add(tracee, is_thread.then_some(caller.pid), name);

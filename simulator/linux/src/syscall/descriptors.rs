@@ -204,7 +204,13 @@ pub(super) fn ioctl(caller: &mut Caller<'_>, fd: Fd, request: u32, argument: Ptr
         }
         _ => match &*open.file.borrow() {
             File::Socket(socket) => socket_options::ioctl(caller, socket, request, argument),
-            // Nothing is a terminal, and no file can be cloned.
+            // glibc asks for a terminal's settings, and musl for its size. The kernel's `termios` has 36 bytes.
+            File::Device(device) if device.seems_terminal() => match request {
+                libc::TCGETS => caller.store(Ptr::new(argument.0), [0_u32; 9]),
+                libc::TIOCGWINSZ => caller.store(Ptr::new(argument.0), [0_u16; 4]),
+                _ => fail(libc::ENOTTY),
+            },
+            // Nothing else is a terminal, and no file can be cloned.
             _ => fail(libc::ENOTTY),
         },
     }

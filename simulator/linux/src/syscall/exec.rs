@@ -9,6 +9,7 @@ use crate::fs::real::Visibility;
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::kernel::USER;
+use crate::limits;
 use crate::outcome::{Detour, Outcome, fail, lose_control, refuse, require};
 use crate::process::Program;
 use crate::thread::{Resumption, ThreadId};
@@ -63,6 +64,9 @@ pub(super) fn execveat(
     let call = Call::new(libc::SYS_execve, &[real, arguments.0, environment.0]);
     match caller.thread().tracee.exec(call).map_err(lose_control)? {
         0 => {}
+        result if let Some(advice) = limits::explain(&std::io::Error::from_raw_os_error(-result as i32)) => {
+            return Err(limits::exceed(advice).into());
+        }
         result if had_others => {
             let error = std::io::Error::from_raw_os_error(-result as i32);
             return refuse(format!(
@@ -157,8 +161,9 @@ fn locate(caller: &mut Caller<'_>, program: &Program) -> Outcome<(String, Option
     }
     let bytes = caller.kernel.read_content(content, 0, BYTES_MAX, caller.world)?;
     let copy = rustix::fs::memfd_create("program", rustix::fs::MemfdFlags::CLOEXEC);
-    let mut copy = std::fs::File::from(copy.map_err(std::io::Error::from)?);
-    copy.write_all(&bytes)?;
+    let mut copy = std::fs::File::from(copy.map_err(|errno| limits::pass_on(errno.into()))?);
+    limits::allow_file_size(bytes.len() as u64).map_err(limits::pass_on)?;
+    copy.write_all(&bytes).map_err(limits::pass_on)?;
     let own = std::fs::read_link("/proc/self")?;
     Ok((format!("/proc/{}/fd/{}", own.display(), copy.as_raw_fd()), Some(copy)))
 }

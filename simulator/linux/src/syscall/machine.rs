@@ -3,7 +3,7 @@
 use super::arguments::{Flags, Ptr};
 use super::caller::{BYTES_MAX, Caller};
 use super::process::{find_process, find_thread};
-use crate::abi::{Sysinfo, Timespec};
+use crate::abi::{RELEASE, Sysinfo, Timespec, VERSION};
 use crate::clock::Timeline;
 use crate::outcome::{Detour, Outcome, fail, require};
 use crate::process::Pid;
@@ -41,8 +41,8 @@ pub(super) fn uname(caller: &mut Caller<'_>, result: Ptr<[[u8; FIELD_BYTES]; 6]>
     let texts = [
         "Linux",
         &caller.kernel.identity.host_name,
-        "6.1.0",
-        "#1 SMP",
+        RELEASE,
+        VERSION,
         "x86_64",
         "(none)",
     ];

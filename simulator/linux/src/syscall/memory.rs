@@ -11,14 +11,19 @@ use crate::fs::memory::{Segment, WRITE_SEALS};
 use crate::fs::regular::Content;
 use crate::fs::{Found, Node};
 use crate::kernel::USER;
+use crate::limits;
 use crate::outcome::{Detour, Outcome, fail, lack, require};
 use libc::{MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
 use squall_files::{Extent, Handle};
-use squall_tracer::{SHARED_FILE, SHARED_FILE_READ_ONLY};
+use squall_tracer::{Call, SHARED_FILE, SHARED_FILE_READ_ONLY};
+use std::io;
 use std::ops::Range;
 
 /// The bit of a segment's mode that says that it has been removed.
 const SHM_DEST: u32 = 0o1000;
+
+/// What a process of x86-64 can address.
+const ADDRESS_SPACE_BYTES: u64 = 1 << 47;
 
 /// Filling in a large mapping would take real memory for all of it.
 const FILLING: i32 = libc::MAP_POPULATE | libc::MAP_LOCKED;
@@ -45,7 +50,7 @@ pub(super) fn mmap(
             real_fd as u64,
             offset,
         ];
-        caller.inject(libc::SYS_mmap, &arguments)
+        allocate(caller, libc::SYS_mmap, &arguments, len)
     };
     if flags & MAP_ANONYMOUS != 0 {
         // Whether a machine has huge pages set aside must not matter.
@@ -55,7 +60,7 @@ pub(super) fn mmap(
             let start = caller.kernel.create_memory_file(0, caller.world)?.start;
             return map(caller, flags & !MAP_ANONYMOUS, SHARED_FILE.into(), start);
         }
-        return Err(Detour::Native);
+        return pass_on_allocation(caller, len);
     }
     let open = caller.file(fd)?;
     let is_writable = is_shared && access & PROT_WRITE != 0;
@@ -70,7 +75,10 @@ pub(super) fn mmap(
         Content::Real(real) => {
             // The process has the real file open only for this moment, and only for reading.
             let path = caller.put_in_scratch(format!("{}\0", real.path).as_bytes())?;
-            let real_fd = caller.inject(libc::SYS_open, &[path, libc::O_RDONLY as u64])?;
+            let real_fd = match caller.inject(libc::SYS_open, &[path, libc::O_RDONLY as u64]) {
+                Err(Detour::Error(errno)) => return Err(limits::pass_on(io::Error::from_raw_os_error(errno))),
+                opened => opened?,
+            };
             let mapped = map(caller, flags, real_fd, offset);
             caller.inject(libc::SYS_close, &[real_fd as u64])?;
             return mapped;
@@ -97,6 +105,54 @@ pub(super) fn mmap(
     map(caller, flags, real_fd.into(), start + offset)
 }
 
+/// Has Linux carry out a call that asks for `len` bytes. A failure under a real limit on memory is a gap.
+fn allocate(caller: &mut Caller<'_>, number: i64, arguments: &[u64], len: u64) -> Outcome {
+    match caller.inject(number, arguments) {
+        Err(Detour::Error(libc::ENOMEM)) if let Some(advice) = find_cap(len) => lack(libc::ENOMEM, advice),
+        result => result,
+    }
+}
+
+/// Returns the advice for a real limit that may refuse `len` bytes. No machine grants a size that has overflowed, so
+/// that failure remains the program's own.
+fn find_cap(len: u64) -> Option<&'static str> {
+    limits::find_memory_cap().filter(|_| len < ADDRESS_SPACE_BYTES)
+}
+
+/// Leaves the thread's own call for `len` bytes to Linux, and looks at the result if a real limit may refuse it.
+fn pass_on_allocation(caller: &mut Caller<'_>, len: u64) -> Outcome {
+    if find_cap(len).is_some() {
+        let Call { number, arguments } = caller.call;
+        let result = match allocate(caller, number, &arguments, len) {
+            Err(Detour::Error(errno)) => -i64::from(errno),
+            result => result?,
+        };
+        caller.thread().tracee.answer(result);
+    }
+    // A call that is passed on takes no time and uses up no decision. So a limit that is not reached changes no run.
+    Err(Detour::Native)
+}
+
+pub(super) fn mremap(caller: &mut Caller<'_>, _address: Ptr<u8>, _old_len: u64, len: u64, flags: i32) -> Outcome {
+    // A mapping that must stay in its place usually fails to grow because another is in the way.
+    if flags & libc::MREMAP_MAYMOVE == 0 {
+        return Err(Detour::Native);
+    }
+    pass_on_allocation(caller, len)
+}
+
+/// This call has no error: if it fails, it returns the old end of the heap.
+pub(super) fn brk(caller: &mut Caller<'_>, wanted: Ptr<u8>) -> Outcome {
+    if let Some(advice) = find_cap(wanted.0) {
+        let end = caller.inject(libc::SYS_brk, &[wanted.0])?;
+        if (end as u64) < wanted.0 {
+            super::note_gap(caller, advice, true);
+        }
+        caller.thread().tracee.answer(end);
+    }
+    Err(Detour::Native)
+}
+
 fn list_overlapping(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64) -> Vec<Mapping> {
     let mut mappings = list_mappings(&caller.thread().tracee);
     mappings.retain(|it| it.addresses.start < address.0.saturating_add(len) && address.0 < it.addresses.end);
@@ -114,6 +170,10 @@ pub(super) fn mprotect(caller: &mut Caller<'_>, address: Ptr<u8>, len: u64, acce
                 slot.is_writable = true;
             }
         }
+    }
+    // Only writable memory counts as data, which `ulimit -d` limits.
+    if access & PROT_WRITE != 0 && limits::has_data_cap() {
+        return pass_on_allocation(caller, len);
     }
     Err(Detour::Native)
 }
@@ -235,7 +295,10 @@ pub(super) fn shmat(
         SHARED_FILE as u64,
         file.start,
     ];
-    let address = caller.inject(libc::SYS_mmap, &arguments).or(fail(libc::EINVAL))?;
+    let address = match allocate(caller, libc::SYS_mmap, &arguments, file.len.get()) {
+        Err(Detour::Error(_)) => return fail(libc::EINVAL),
+        mapped => mapped?,
+    };
     let space = &caller.process().space;
     space.note_shared_mapping();
     space.segments.borrow_mut().insert(address as u64, id);

@@ -10,7 +10,7 @@ use crate::fs::memory::MemoryFiles;
 use crate::fs::path::Place;
 use crate::fs::real::Visibility;
 use crate::fs::regular::{Content, Regular};
-use crate::fs::{Found, Node};
+use crate::fs::{Found, Node, sdk_file};
 use crate::kernel::Kernel;
 use crate::outcome::{Detour, Outcome, Restart, fail, lack, require};
 use crate::thread::Wait;
@@ -167,7 +167,12 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
         // Through `/proc`, this may be what another descriptor has open. Each is told of errors by itself.
         Node::File(Content::Disk(file)) => Content::Disk(caller.kernel.view_files().reopen(&file)),
         Node::File(content) => content,
-        Node::Device(device) => return caller.install(File::Device(device), flags),
+        Node::Device(device) => {
+            if device.seems_terminal() {
+                sdk_file::unbuffer_stream(&caller.thread().tracee);
+            }
+            return caller.install(File::Device(device), flags);
+        }
         _ if flags & O_PATH != 0 => return caller.install(File::Blank, flags),
         Node::Pipe(pipe) => return caller.install(File::Pipe(PipeEnd::new(&pipe, flags)), flags),
         Node::Link(_) => return fail(libc::ELOOP),
@@ -178,6 +183,13 @@ fn open_node(caller: &mut Caller<'_>, Found { node, path }: Found, flags: i32, i
         require(!status.is(libc::S_IFLNK), libc::ELOOP)?;
         let reading = if flags & O_ACCMODE == O_WRONLY { 0 } else { libc::R_OK };
         let writing = if writes { libc::W_OK } else { 0 };
+        // Linux lets a process raise these. The other files of `/proc` that servers write need privileges.
+        if writes && matches!(content, Content::Text(_)) && path.contains("/oom_") {
+            return lack(
+                libc::EACCES,
+                "a process cannot change its score for the OOM killer. Turn that option off",
+            );
+        }
         // Whoever creates a file may use it, whatever its mode says.
         require(is_new || status.allows(reading | writing), libc::EACCES)?;
         require(!status.is(libc::S_IFSOCK), libc::ENXIO)?;

@@ -6,15 +6,14 @@ use crate::abi::{PAGE_BYTES, Stat, Statfs, Statx, Timespec, Timeval};
 use crate::clock::Timeline;
 use crate::fd::table::Fd;
 use crate::fs::regular::Content;
-use crate::fs::status::Status;
+use crate::fs::status::{DISK_BYTES, Status};
 use crate::fs::{Found, Node};
 use crate::outcome::{Outcome, require};
 use bytemuck::Zeroable;
 use libc::{AT_EMPTY_PATH, AT_SYMLINK_NOFOLLOW};
 use squall_files::FileTime;
 
-/// The blocks of a disk of 64 GiB.
-const BLOCKS: u64 = 16 << 20;
+const BLOCKS: u64 = DISK_BYTES / PAGE_BYTES;
 
 type PathFlags = Flags<{ AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH }>;
 /// The further ones concern other kinds of file systems.
@@ -110,6 +109,7 @@ pub(super) fn fstatfs(caller: &mut Caller<'_>, fd: Fd, result: Ptr<Statfs>) -> O
 fn store_file_system(caller: &mut Caller<'_>, found: &Found, result: Ptr<Statfs>) -> Outcome {
     let kind = match found.node.entry() {
         None if found.path.starts_with("/proc") => libc::PROC_SUPER_MAGIC,
+        None if found.path.starts_with("/sys") => libc::SYSFS_MAGIC,
         None if found.path.starts_with("/dev") => libc::TMPFS_MAGIC,
         _ => libc::EXT4_SUPER_MAGIC,
     };

@@ -93,6 +93,7 @@ programs!(
     polling
 );
 programs!(
+    proc_files,
     processes,
     queries,
     signals,

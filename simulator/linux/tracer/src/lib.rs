@@ -40,7 +40,7 @@ pub use memory::Memory;
 pub use processor::hides_processor;
 pub use template::{Copy, Template};
 pub use tracee::{Call, Stop, Tracee};
-pub use vdso::{SCRATCH, SCRATCH_BYTES, encode_clock_page};
+pub use vdso::{MAPPED_BYTES, SCRATCH, SCRATCH_BYTES, encode_clock_page};
 
 use std::io;
 

@@ -138,7 +138,7 @@ impl Template {
     pub fn spawn(&mut self) -> io::Result<Copy> {
         self.tracee.answer(0);
         let copy = self.run_until_idle()?;
-        let mut copy = copy.ok_or_else(|| io::Error::other("the system has refused another process"))?;
+        let mut copy = copy.ok_or_else(|| io::Error::from_raw_os_error(libc::EAGAIN))?;
         // The calls up to the message are those of the C library's `fork`, or of another library's handler of that.
         loop {
             match copy.tracee.resume()? {
@@ -277,6 +277,9 @@ fn confine(task: &Task<'_>) -> io::Result<()> {
         set_limit(libc::RLIMIT_CORE, 1);
         // The addresses in a new program depend on it.
         set_limit(libc::RLIMIT_STACK, 8 << 20);
+        // A node has the memory that the simulation gives it, as far as the hard limits allow.
+        set_limit(libc::RLIMIT_AS, libc::RLIM_INFINITY);
+        set_limit(libc::RLIMIT_DATA, libc::RLIM_INFINITY);
         check(libc::ptrace(libc::PTRACE_TRACEME, 0, 0_usize, 0_usize))?;
         libc::raise(libc::SIGSTOP);
         // Reading the processor's counter is a fault from now on, which the tracer answers.

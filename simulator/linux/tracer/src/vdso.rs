@@ -17,7 +17,7 @@ pub const SCRATCH: u64 = CLOCK_PAGE + 4_096;
 /// That room holds any path.
 pub const SCRATCH_BYTES: usize = 4_096;
 /// Those two are the start of the [`SHARED_FILE`].
-pub(crate) const MAPPED_BYTES: u64 = SCRATCH - CLOCK_PAGE + SCRATCH_BYTES as u64;
+pub const MAPPED_BYTES: u64 = SCRATCH - CLOCK_PAGE + SCRATCH_BYTES as u64;
 
 pub(crate) const MAP_CLOCK_PAGE: Call = Call {
     number: libc::SYS_mmap,

@@ -31,7 +31,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-const EPHEMERAL: std::ops::RangeInclusive<u16> = 49_152..=u16::MAX;
+/// The ports that a socket gets if it asks for none.
+pub const EPHEMERAL: std::ops::RangeInclusive<u16> = 49_152..=u16::MAX;
 
 /// How a machine is connected.
 #[derive(Clone, Debug)]

@@ -64,7 +64,7 @@ impl Interface {
         Ipv4Addr::from_bits(u32::MAX << (32 - self.prefix))
     }
 
-    fn is_loopback(&self) -> bool {
+    pub(crate) fn is_loopback(&self) -> bool {
         self.flags & libc::IFF_LOOPBACK != 0
     }
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 pub(crate) type Name = (i32, i32);
 
 /// What Linux lets a user without privileges ask for. It then doubles that, for its own bookkeeping.
-const BUFFER_BYTES_MAX: i32 = 208 << 10;
+pub(crate) const BUFFER_BYTES_MAX: i32 = 208 << 10;
 
 /// Returns the size of an option's value.
 fn measure(name: Name) -> usize {
@@ -37,7 +37,7 @@ fn is_switch(name: Name) -> bool {
     )
 }
 
-fn find_default(name: Name) -> i32 {
+pub(crate) fn find_default(name: Name) -> i32 {
     match name {
         (SOL_SOCKET, libc::SO_RCVBUF) => 128 << 10,
         (SOL_SOCKET, libc::SO_SNDBUF) => 16 << 10,

@@ -15,6 +15,15 @@ use std::io::IoSlice;
 use std::net::SocketAddr;
 use std::task::{Poll, Waker};
 
+/// The states of TCP, as Linux numbers them.
+pub(crate) const ESTABLISHED: u8 = 1;
+const SYN_SENT: u8 = 2;
+const FIN_WAIT2: u8 = 5;
+pub(crate) const CLOSE: u8 = 7;
+const CLOSE_WAIT: u8 = 8;
+const LAST_ACK: u8 = 9;
+const LISTEN: u8 = 10;
+
 #[derive(Clone, Default)]
 pub(crate) struct Tcp {
     binding: Option<Binding>,
@@ -47,6 +56,30 @@ impl Tcp {
 
     pub(crate) fn is_listening(&self) -> bool {
         matches!(self.state, State::Listening(_))
+    }
+
+    /// Returns its state, such as [`ESTABLISHED`].
+    pub(crate) fn find_state(&self, sockets: &mut Sockets) -> u8 {
+        let Some(key) = self.key() else {
+            return if self.is_listening() { LISTEN } else { CLOSE };
+        };
+        let connection = sockets.get(key);
+        let has_peer_ended = connection.readiness(Readiness::READABLE).has(Readiness::READ_CLOSED);
+        match (connection.is_shut(), has_peer_ended) {
+            _ if connection.is_closed() => CLOSE,
+            _ if connection.is_connecting => SYN_SENT,
+            (false, false) => ESTABLISHED,
+            (false, true) => CLOSE_WAIT,
+            (true, false) => FIN_WAIT2,
+            (true, true) => LAST_ACK,
+        }
+    }
+
+    pub(crate) fn count_unaccepted(&self, sockets: &mut Sockets) -> usize {
+        match self.state {
+            State::Listening(address) => sockets.backlog(address).queue.len(),
+            _ => 0,
+        }
     }
 
     pub(super) fn find_events(&self, sockets: &mut Sockets, waker: &Waker) -> u32 {
