@@ -49,6 +49,9 @@ fn unsupported(what: &str, message: String) -> Failure {
 
 /// Returns the end of a run for which no process could be started. `remedy` follows "Allow them".
 pub fn describe_unstarted(error: &std::io::Error, remedy: &str) -> Failure {
+    if let Some(advice) = squall_linux::Launcher::explain_limit(error) {
+        return unsupported("limit", format!("no process could be started for a node: {advice}"));
+    }
     let message = format!(
         "no process could be started for a node: {error}. That needs `ptrace` and seccomp, which some containers \
          forbid, and which do not work under a debugger that follows forks. Allow them{remedy}"

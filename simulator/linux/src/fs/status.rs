@@ -1,7 +1,7 @@
 //! The facts that `stat` gives of each kind of node. None depends on where or when the real machine has put a file.
 
-use super::Node;
 use super::regular::Content;
+use super::{Node, proc};
 use crate::abi::PAGE_BYTES;
 use crate::kernel::{Kernel, USER};
 use simulator::LocalTime;
@@ -68,6 +68,14 @@ pub(super) fn show_inode(inode: u32) -> u64 {
     u64::from(inode) + 2
 }
 
+/// Returns an inode for a path, by FNV-1a. It lies between those of open files and those of devices.
+fn number_path(path: &str) -> u64 {
+    let hash = path.bytes().fold(0x811c_9dc5_u32, |hash, byte| {
+        (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
+    });
+    1 << 40 | u64::from(hash)
+}
+
 impl Node {
     /// Returns what it is on the simulated disk, if it is there.
     pub(crate) fn entry(&self) -> Option<Entry> {
@@ -88,6 +96,8 @@ impl Kernel {
             (Node::Pipe(pipe), _) => (KERNEL, pipe.borrow().inode),
             (Node::Anonymous { inode, .. }, _) => (KERNEL, *inode),
             (Node::Device(device), _) => (KERNEL, device.inode()),
+            // A walk such as that of `find` takes a folder with the inode of its parent for a loop.
+            (Node::Directory(folder), _) if proc::is_kernels(&folder.path) => (KERNEL, number_path(&folder.path)),
             _ => (KERNEL, 1),
         };
         FileKey { device, inode }

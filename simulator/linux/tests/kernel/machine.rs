@@ -261,3 +261,28 @@ fn a_crash_ends_every_process_of_the_node() {
         assert!(!program.is_ok_and(|program| program == *PROGRAM), "{id} still runs");
     }
 }
+
+#[test]
+fn a_missing_file_of_the_kernel_is_a_gap_only_if_linux_has_it() {
+    let names = |path: &str| {
+        let gaps = Run::new(Path::new("/bin/cat"), &[path]).run().gaps;
+        gaps.iter().any(|gap| gap.contains(path))
+    };
+    for path in [
+        "/proc/zoneinfo",
+        "/proc/self/numa_maps",
+        "/sys/class/dmi/id/product_name",
+    ] {
+        assert!(names(path), "{path}");
+    }
+    for path in [
+        "/proc/77/stat",
+        "/proc/self/fd/77",
+        "/proc/self/limitz",
+        "/dev/my-disk",
+        "/sys/class/net/eth7/mtu",
+        "/sys/devices/system/cpu/cpu77/online",
+    ] {
+        assert!(!names(path), "{path}");
+    }
+}

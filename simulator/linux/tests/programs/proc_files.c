@@ -122,6 +122,7 @@ static void folders(void) {
     SHOW(has_entry("/sys/class/net", "lo"));
     SHOW(has_entry("/sys/devices/system/cpu", "cpu0"));
     SHOW(has_entry("/sys/devices/system/cpu/cpu0", "topology"));
+    SHOW(stat_of(open("/proc/sys", O_RDONLY)).st_ino != stat_of(open("/proc/sys/vm", O_RDONLY)).st_ino);
     SHOW(open("/proc/sys/vm/no_such_setting", O_RDONLY));
     SHOW(open("/sys/devices/system/cpu/cpu99999/online", O_RDONLY));
 }
