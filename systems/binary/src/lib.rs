@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `file` | what a system file says, and its mistakes |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
-//! | `assertions`, `record` | the lines of Antithesis's SDKs, and all else that a run notes beside its trace |
+//! | `loose_json`, `assertions`, `record` | the lines of Antithesis's SDKs, and what else a run notes |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
@@ -32,6 +32,7 @@ cfg_select! {
         mod driven;
         mod dump;
         mod file;
+        mod loose_json;
         mod machine;
         mod node;
         mod packets;

@@ -75,7 +75,9 @@ impl EventWorld<'_> {
         let line = String::from_utf8_lossy(bytes);
         let line = line.trim_end();
         if channel == Channel::Assertions {
-            self.take_sdk_line(id, line);
+            for object in assertions::split(line) {
+                self.take_sdk_line(id, object);
+            }
         } else if channel == Channel::Output && self.job(id).writes_replies && line.trim_start().starts_with('{') {
             self.notices.push(Notice::Reply(line.to_owned()));
         } else if !line.is_empty() {
@@ -141,6 +143,7 @@ impl EventWorld<'_> {
             Line::Event(event, details) => self
                 .port
                 .trace("event", &|| json!({ "name": event, "details": details })),
+            Line::Unreadable(what) => binding::warn_once(&format!("{name} has written {what}")),
             Line::Ignored => {}
         }
     }
@@ -190,7 +193,8 @@ impl World for EventWorld<'_> {
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
             let unfinished = &mut self.job(id).unfinished[channel as usize];
             unfinished.extend(part);
-            if part.ends_with(b"\n") || unfinished.len() > LINE_BYTES_MAX {
+            let is_whole = channel == Channel::Assertions && assertions::is_whole(unfinished);
+            if is_whole || part.ends_with(b"\n") || unfinished.len() > LINE_BYTES_MAX {
                 let line = std::mem::take(unfinished);
                 self.take_line(id, channel, &line);
             }
