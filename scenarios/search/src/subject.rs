@@ -235,6 +235,9 @@ impl Loader<'_> {
         unlocated.extend(run::find_steady_warnings(&scenario, is_chosen));
         warnings.extend(unlocated.iter().map(|warning| warning.locate(name, &text, &set)));
         warnings.extend(warn_of_lost_expectations(&scenario, &set));
+        if let Some(file) = binding::find_file_of(system::of(&scenario).name) {
+            warnings.extend(file.list_warnings(&scenario));
+        }
         Ok(Subject {
             name: name.to_owned(),
             scenario,

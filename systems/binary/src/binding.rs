@@ -37,7 +37,8 @@ pub(crate) fn bind(
         Origin::Scenario => {
             check_choices(file, scenario)?;
             static TRIED: OnceLock<Result<(), String>> = OnceLock::new();
-            TRIED.get_or_init(|| try_boot(file, names, scenario)).clone()?;
+            let tried = TRIED.get_or_init(|| try_boot(file, names, scenario));
+            tried.clone().inspect_err(|_| file.warn_of_stray_names(scenario))?;
             Ok(None)
         }
         _ => Ok(has_changed.then(|| format!("{path} has changed since this was recorded, so the run may differ"))),

@@ -61,6 +61,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<(), String> {
         path: path.to_owned(),
         defaults: defaults.map(|(path, value)| (path, value.to_string())).collect(),
         runs: RUNS,
+        stray_names: file.list_stray_names(),
     }));
     let described = Described {
         file,

@@ -101,6 +101,17 @@ pub struct SystemFile {
     pub defaults: Overrides,
     /// About how many runs a sweep makes by default.
     pub runs: u64,
+    /// Each name in braces that looks misspelt, with its warning.
+    pub stray_names: Vec<(String, String)>,
+}
+
+impl SystemFile {
+    /// Returns the warnings about names in braces, but for those that the scenario has among its choices.
+    pub fn list_warnings(&self, scenario: &Scenario) -> Vec<String> {
+        let choices = scenario.named_choices();
+        let strays = self.stray_names.iter().filter(|(name, _)| choices.fill(name) == *name);
+        strays.map(|(_, warning)| warning.clone()).collect()
+    }
 }
 
 /// Upper bounds on what a leader sends a follower, in the bytes that the network counts.

@@ -342,7 +342,14 @@ pub(crate) fn mark_of(text: &str, overrides: &[(String, String)], path: &str) ->
     let mut mark = SourceMark::Whole;
     let mut table = &document;
     let mut segments = path.split('.');
-    while let Some(node) = segments.next().and_then(|key| table.get(key)) {
+    loop {
+        // The last key may have dots of its own, as the name of a file does.
+        if let Some(node) = table.get(&*segments.clone().collect::<Vec<_>>().join(".")) {
+            return node.mark;
+        }
+        let Some(node) = segments.next().and_then(|key| table.get(key)) else {
+            break;
+        };
         mark = node.mark;
         let inner = match &node.value {
             TomlValue::List(items) => segments

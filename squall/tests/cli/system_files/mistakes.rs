@@ -2,6 +2,7 @@
 
 use super::processes::script;
 use super::{CLIENT, Lab, SERVER, assert_ends};
+use std::os::unix::fs::PermissionsExt;
 
 #[test]
 fn a_mistake_in_the_text_has_its_place_and_a_remedy() {
@@ -129,4 +130,42 @@ fn a_client_that_exits_is_named_and_never_stalls_the_server() {
         98,
         &["warning: the [client] has exited", "keeps exiting", "a traceback"],
     );
+}
+
+const FLAWED_SCRIPTS: [(&str, &str); 8] = [
+    ("  #!/bin/bash\n", "remove the spaces"),
+    ("\n#!/bin/bash\n", "empty lines"),
+    ("\u{feff}#!/bin/bash\n", "byte order mark"),
+    ("import time\n", "begin it with a line such as #!/bin/sh"),
+    ("#!/bin/sh\r\n", "not with CRLF"),
+    ("#!\n", "names no interpreter"),
+    ("#!/bin/no-such-shell\n", "the interpreter \"/bin/no-such-shell\""),
+    ("#!/usr/bin/env no-such-shell\n", "the interpreter \"no-such-shell\""),
+];
+
+#[test]
+fn a_script_in_files_that_cannot_start_is_a_mistake() {
+    for (text, remedy) in FLAWED_SCRIPTS {
+        let files = format!("files.other = ''\nfiles.'start.sh' = {}", serde_json::json!(text));
+        let lab = Lab::new(&format!("[[process]]\nname = 'a'\ncommand = './start.sh'\n{files}\n"));
+        assert_ends(&lab.run_calm(), 3, &["system.toml:7:", remedy]);
+    }
+}
+
+#[test]
+fn a_real_script_that_cannot_start_is_a_mistake() {
+    let any = "[[test]]\nname = 'any'\nphase = 'end'\ncommand = 'true'\n";
+    let lab = Lab::new(&format!(
+        "[[process]]\nname = 'a'\ncommand = '{{here}}/start.py'\nready = ''\n{any}"
+    ));
+    lab.write("start.py", "#!/bin/sh\n");
+    assert_ends(&lab.run_calm(), 3, &["system.toml:5:", "chmod +x"]);
+    std::fs::set_permissions(lab.0.join("start.py"), PermissionsExt::from_mode(0o755)).unwrap();
+    for (text, remedy) in FLAWED_SCRIPTS {
+        lab.write("start.py", text);
+        assert_ends(&lab.run_calm(), 3, &["system.toml:5:", remedy]);
+    }
+    // Without a `#!` at its start, a real script goes to `sh`, as it would in a shell.
+    lab.write("start.py", "\n#!/bin/sh\nexec sleep 999\n");
+    assert_ends(&lab.run_calm(), 0, &["PASS"]);
 }

@@ -2,7 +2,9 @@
 
 mod assertions;
 mod boots;
+mod braces;
 mod failures;
+mod limits;
 mod mistakes;
 mod native;
 mod packages;

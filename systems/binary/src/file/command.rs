@@ -1,5 +1,6 @@
 //! The keys `command`, `env` and `files`, which a process, the client and a test all have, and the names in them.
 
+use super::script::{self, Surroundings};
 use super::section::{Result, Section, shown};
 use squall_engine::scenario::{NamedChoices, nearest};
 use squall_hosting::programs::{self, SEARCH_PATHS};
@@ -7,7 +8,7 @@ use squall_linux::SDK_FOLDER;
 use std::path::Path;
 use toml::Value;
 
-const NAMES: [&str; 4] = ["node", "number", "address", "here"];
+pub(super) const NAMES: [&str; 4] = ["node", "number", "address", "here"];
 const SHELL_WORDS: [&str; 10] = ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"];
 
 pub(crate) struct Command {
@@ -50,6 +51,9 @@ impl Command {
         let mut readable = Vec::new();
         if program.contains('/') && files.iter().any(|(path, _)| *path == on_disk) {
             words[0] = on_disk;
+        } else if files.iter().any(|(path, _)| *path == on_disk) && programs::locate(&program).is_none() {
+            let what = format!("\"{}\" is one of `files`, and not on the PATH", shown(&program));
+            return section.refuse("command", what, &format!("write ./{}", shown(&program)));
         } else {
             words[0] = find_program(section, &program, here)?;
             readable = programs::list_readable(Path::new(&words[0]));
@@ -76,6 +80,22 @@ impl Command {
         })
     }
 
+    /// Refuses a program that is a script which Linux could not start. The `neighbours` share its disk.
+    pub(super) fn check_script(&self, section: &Section<'_>, here: &str, neighbours: &[&Self]) -> Result<()> {
+        let files = neighbours.iter().flat_map(|other| &other.files).chain(&self.files);
+        let search_path = self.variables.iter().find(|(name, _)| name == "PATH");
+        let around = Surroundings {
+            here,
+            search_path: search_path.map_or("", |(_, value)| value),
+            files: files.map(|(path, _)| path.as_str()).collect(),
+        };
+        let own = section.table.get("files").and_then(Value::as_table);
+        match own.into_iter().flatten().find(|(key, _)| from_root(key) == self.words[0]) {
+            Some((key, text)) => script::check_own(section, key, text.as_str().unwrap_or_default(), &around),
+            None => script::check_real(section, Path::new(&self.words[0]), &around),
+        }
+    }
+
     pub(crate) fn fill(&self, names: &Names<'_>, has_input: bool) -> squall_linux::Command {
         let arguments = self.words[1..].iter().map(|word| names.fill(word));
         let variables = self.variables.iter();
@@ -95,7 +115,7 @@ impl Command {
     }
 }
 
-fn read_words(section: &Section<'_>) -> Result<Vec<String>> {
+pub(super) fn read_words(section: &Section<'_>) -> Result<Vec<String>> {
     let text = section.text("command", "redis-server --port 6379")?;
     let refuse = |what: String, remedy: &str| section.refuse("command", what, remedy);
     let Some(words) = shlex::split(text) else {
@@ -192,7 +212,7 @@ fn read_files(section: &Section<'_>) -> Result<Vec<(String, String)>> {
     Ok(read)
 }
 
-fn from_root(path: &str) -> String {
+pub(super) fn from_root(path: &str) -> String {
     format!("/{}", squall_files::normalize(path).join("/"))
 }
 

@@ -1,7 +1,10 @@
-//! What a system file says. `read` makes this of a text, with the help of `section`.
+//! What a system file says. `read` makes this of a text, with the help of `section`. `script` and `braces` look
+//! for mistakes in what a command starts, and in its names.
 
+mod braces;
 mod command;
 mod read;
+mod script;
 mod section;
 
 pub(crate) use command::{Command, Names};
@@ -9,8 +12,9 @@ pub(crate) use read::read;
 
 use regex_lite::Regex;
 use simulator::NodeId;
-use squall_engine::scenario::ScenarioError;
+use squall_engine::scenario::{Scenario, ScenarioError};
 use squall_engine::situations::Sometimes;
+use squall_engine::system::binding;
 
 /// How many clients a run has unless the file says otherwise, and the most that start in a warm-up.
 pub(crate) const CLIENTS: u16 = 3;
@@ -32,6 +36,7 @@ pub(crate) struct File {
     pub processes: Vec<Process>,
     pub client: Option<Command>,
     pub tests: Vec<Test>,
+    strays: Vec<braces::Stray>,
 }
 
 /// A `[[process]]`.
@@ -108,6 +113,27 @@ impl File {
     pub(crate) fn find_default(&self, path: &str) -> Option<&toml::Value> {
         let (_, value) = self.defaults.iter().find(|(known, _)| known == path)?;
         Some(value)
+    }
+
+    /// Returns each name in braces that looks misspelt, with its warning.
+    pub(crate) fn list_stray_names(&self) -> Vec<(String, String)> {
+        let mut names = Vec::new();
+        for braces::Stray { name, mistake } in &self.strays {
+            // A warning goes into reports. So it does not quote its line, which may have a secret.
+            let located = self.locate(&mistake.path, mistake.what.clone(), "");
+            let first_line = located.lines().next().unwrap_or_default();
+            names.push((format!("{{{name}}}"), format!("{first_line}: {}", mistake.remedy)));
+        }
+        names
+    }
+
+    /// Prints those warnings at once. They usually come before the first run, but may explain why there is none.
+    pub(crate) fn warn_of_stray_names(&self, scenario: &Scenario) {
+        if let Some(file) = binding::find_file_of(&self.name) {
+            for warning in file.list_warnings(scenario) {
+                binding::warn_once(&warning);
+            }
+        }
     }
 
     /// Returns a mistake with the line of the key at a dotted path.

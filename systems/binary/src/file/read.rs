@@ -1,5 +1,6 @@
 //! Reads a system file, and finds each mistake that shows without running anything.
 
+use super::braces::find_strays;
 use super::command::{Command, check_names};
 use super::section::{Mistake, Result, Section, shown};
 use super::{File, Phase, Process, Readiness, Test};
@@ -80,10 +81,12 @@ fn read_top(top: &Section<'_>, path: &str, text: &str) -> Result<File> {
         processes: Vec::new(),
         client: None,
         tests: Vec::new(),
+        strays: Vec::new(),
     };
     for section in top.list_sections("process", SECTIONS_MAX)? {
         let process = read_process(&section, &file)?;
         file.processes.push(process);
+        note_strays(&section, &mut file);
     }
     if let Some(node) = (0..nodes)
         .map(NodeId)
@@ -95,10 +98,12 @@ fn read_top(top: &Section<'_>, path: &str, text: &str) -> Result<File> {
     if let Some(section) = top.find_section("client", "{ command = \"python3 {here}/client.py\" }")? {
         section.allow_only(&["command", "env", "files"])?;
         file.client = Some(read_command(&section, &file, std::iter::empty())?);
+        note_strays(&section, &mut file);
     }
     for section in top.list_sections("test", SECTIONS_MAX)? {
         let test = read_test(&section, &file)?;
         file.tests.push(test);
+        note_strays(&section, &mut file);
     }
     check_workload(top, &file)?;
     Ok(file)
@@ -176,7 +181,9 @@ fn read_command<'a>(
     let command = Command::read(section, &file.here)?;
     let choices = file.find_default("system.choices").and_then(Value::as_str);
     check_names(section, choices.unwrap_or_default())?;
-    let others = neighbours.flat_map(|other| &other.files);
+    let neighbours: Vec<&Command> = neighbours.collect();
+    command.check_script(section, &file.here, &neighbours)?;
+    let others = neighbours.iter().flat_map(|other| &other.files);
     for (other, other_text) in others.chain(&command.files) {
         for (path, text) in &command.files {
             let is_nested = Path::new(path).starts_with(other) || Path::new(other).starts_with(path);
@@ -191,6 +198,12 @@ fn read_command<'a>(
         }
     }
     Ok(command)
+}
+
+fn note_strays(section: &Section<'_>, file: &mut File) {
+    let choices = file.find_default("system.choices").and_then(Value::as_str);
+    let strays = find_strays(section, choices.unwrap_or_default());
+    file.strays.extend(strays);
 }
 
 fn read_process(section: &Section<'_>, file: &File) -> Result<Process> {
