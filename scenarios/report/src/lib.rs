@@ -20,6 +20,7 @@ pub mod explanation;
 pub mod explore;
 pub mod headline;
 mod html;
+mod incidents;
 mod markdown;
 pub mod operations;
 mod outage;

@@ -3,6 +3,7 @@
 use crate::ci::{Case, CaseFailure, Suite};
 use crate::counts::{Counts, Recovered};
 use crate::headline::{headline, headline_of};
+use crate::incidents::{Incidents, render_warnings};
 use crate::outage::RunOutage;
 use crate::unchecked::Unchecked;
 use serde::Serialize;
@@ -12,7 +13,7 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::{counted, grouped, indented, span, wrapped};
 use squall_base::{TOOL, plain};
-use squall_engine::account::{AssertionCount, ProgressCount, count_assertions};
+use squall_engine::account::{AssertionCount, Extent, ProgressCount, count_assertions, list_doubts};
 use squall_engine::judge::Judgement;
 use squall_engine::run::activity::Counter;
 use squall_engine::run::outage::Outage;
@@ -45,7 +46,7 @@ pub struct RunResult {
     pub verdict: &'static str,
     /// The reason the run failed; null if it passed.
     pub failure: Option<Failure>,
-    /// The failure that makes the run pass, if the scenario expects a violation.
+    /// The failure that makes the run pass, if the scenario expects a violation or knows this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected: Option<Failure>,
     /// The properties that were left out.
@@ -53,9 +54,14 @@ pub struct RunResult {
     unchecked: Unchecked,
     /// The command line that replays the run.
     pub replay: String,
-    /// The warnings that were printed before the run.
+    /// The warnings that were printed before the run, and then the `doubts`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
+    /// The warnings about what a run that has passed has tested.
+    #[serde(skip)]
+    doubts: Vec<String>,
+    #[serde(flatten)]
+    incidents: Incidents,
     /// The scripted faults and commands that did not happen once and at their time.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub deviations: Vec<Deviation>,
@@ -165,6 +171,11 @@ impl RunResult {
             None
         };
         let own = find_own_workload(&subject.scenario);
+        // A run that ends early has tested less for that reason.
+        let doubts = match report.failure {
+            None => list_doubts(&report.exposure, Extent::Run),
+            Some(_) => Vec::new(),
+        };
         Self {
             schema: "squall-run/1",
             tool: TOOL,
@@ -175,7 +186,9 @@ impl RunResult {
             expected,
             unchecked: Unchecked::new([&subject.scenario]),
             replay,
-            warnings: subject.warnings.clone(),
+            warnings: [&subject.warnings[..], &doubts].concat(),
+            doubts,
+            incidents: Incidents::of(&report.exposure),
             deviations: Vec::new(),
             draw_json: draw_json(&report.draw, report.resolved.as_deref().unwrap_or(&subject.scenario)),
             draw: report.draw,
@@ -296,7 +309,7 @@ impl RunResult {
     /// Renders the verdict and, for a failure, the replay command.
     pub fn head(&self, layout: Layout) -> String {
         let mut text = String::new();
-        let unchecked = self.unchecked.clause();
+        let unchecked = self.incidents.clause() + &self.unchecked.clause();
         let pass = headline(Judgement::Passed);
         let _ = match (&self.failure, &self.expected) {
             (Some(failure), _) => write!(
@@ -344,6 +357,10 @@ impl RunResult {
         if !self.tests.is_empty() {
             text += &layout.label("passed", &self.tests);
         }
+        for (label, items) in self.incidents.describe() {
+            text += &layout.label(label, &items);
+        }
+        text += &render_warnings(&self.doubts, layout);
         if !self.healed.is_empty() {
             text += &layout.label("healed", &[self.healed.join(" ")]);
         }

@@ -44,6 +44,7 @@ mod gaps;
 mod job;
 mod kernel;
 mod launcher;
+mod limits;
 mod outcome;
 mod output;
 mod panics;

@@ -41,6 +41,7 @@ pub(crate) fn bind(
             check_choices(file, scenario)?;
             static TRIED: OnceLock<Result<(), String>> = OnceLock::new();
             if let Err(mistake) = TRIED.get_or_init(|| try_boot(file, names, scenario)) {
+                file.warn_of_stray_names(scenario);
                 return Err(secrets::mask(mistake).into_owned());
             }
             Ok(None)

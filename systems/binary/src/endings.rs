@@ -1,7 +1,8 @@
 //! The failures of a system file's programs: their messages, and signatures that tell one bug from the next.
 
+use crate::secrets;
 use simulator::Endpoint;
-use squall_base::signatures::summarize;
+use squall_base::signatures;
 use squall_engine::panics::PANIC;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::add_lines;
@@ -23,6 +24,11 @@ pub(crate) fn place_on(failure: Failure, machine: Endpoint) -> Failure {
         nodes: node.into_iter().collect(),
         ..failure
     }
+}
+
+/// Returns the words of a line as a part of a signature. That ends up in the names of folders, so it has no secret.
+pub(crate) fn summarize(line: &str) -> Option<String> {
+    signatures::summarize(&secrets::mask(line))
 }
 
 /// Returns whether a script has ended because nobody listens where it has connected to.

@@ -8,8 +8,8 @@
 //! | `file` | what a system file says, and its mistakes |
 //! | `secrets` | the values of `env` and `files` that traces and failures do not show |
 //! | `settings`, `scenarios`, `packets` | the keys of `[system]`, the built-in scenarios, and packets in a trace |
-//! | `assertions`, `basis`, `endings` | the lines of Antithesis's SDKs, what a pass rests on, and the failures of programs |
-//! | `record` | all that a run notes beside its trace |
+//! | `loose_json`, `assertions` | the lines of Antithesis's SDKs |
+//! | `basis`, `endings`, `record` | what a pass rests on, the failures of programs, and all else that a run notes |
 //! | `setup`, `disk` | what the machines of one run share, and a disk without faults |
 //! | `machine` | one kernel, with its jobs and the lines that they write |
 //! | `servers`, `driven`, `replies`, `test_programs`, `client_machine` | what runs on nodes and clients |
@@ -36,6 +36,7 @@ cfg_select! {
         mod dump;
         mod endings;
         mod file;
+        mod loose_json;
         mod machine;
         mod node;
         mod packets;

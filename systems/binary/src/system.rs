@@ -67,6 +67,7 @@ pub(crate) fn register(path: &str, text: &str) -> Result<(), String> {
         path: path.to_owned(),
         defaults: defaults.map(|(path, value)| (path, value.to_string())).collect(),
         runs: RUNS,
+        stray_names: file.list_stray_names(),
     }));
     let described = Described {
         file,
@@ -303,9 +304,6 @@ impl HostHooks<Node> for Described {
             && let Some(other) = self.find_cause_of_stall(&node.run, failure)
         {
             *failure = other;
-            if failure.is_known(&node.run.setup.scenario) {
-                return true;
-            }
         }
         let is_stalled = failure.kind == FailureKind::Liveness && failure.property != KEEPS_RUNNING || failure.signature == "not-exercised/client";
         if let Some(servers) = &*node.servers().borrow()

@@ -2,6 +2,7 @@
 
 use crate::counts::{Counts, Recovered};
 use crate::cut::UnfinishedRow;
+use crate::incidents::Incidents;
 use crate::outage::SweepOutage;
 use crate::shrink::ShrinkSummary;
 use crate::sweep::circumstances::Circumstances;
@@ -12,9 +13,9 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::seed::format_seed;
 use squall_base::{TOOL, plain};
-use squall_engine::account::{self, AssertionCount, Omission, OperationCount, ProgressCount};
+use squall_engine::account::{self, AssertionCount, Extent, Omission, OperationCount, ProgressCount};
 use squall_engine::expectation::{self, Goal};
-use squall_engine::judge::{Judgement, judge, list_omissions};
+use squall_engine::judge::{Judgement, Policy, judge, list_omissions};
 use squall_engine::pairs::Pairs;
 use squall_engine::scenario::Scenario;
 use squall_engine::tally::Recoveries;
@@ -68,9 +69,14 @@ pub struct SweepResult {
     /// The missing parts of a merged sweep, and the open failures that could not be retried.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) missing: Vec<String>,
-    /// The warnings that were printed before the first run.
+    /// The warnings that were printed before the first run, and then those about what the runs have tested.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    /// The latter.
+    #[serde(skip)]
+    pub(super) doubts: Vec<String>,
+    #[serde(flatten)]
+    pub(super) incidents: Incidents,
     /// The properties that at least one scenario left out.
     #[serde(default, skip_serializing_if = "Unchecked::is_empty")]
     #[schemars(with = "Vec<String>")]
@@ -278,6 +284,15 @@ impl SweepResult {
 
         let mut total = Tally::default();
         report.scenarios.iter().for_each(|tally| total.merge(tally));
+        let incidents = Incidents::of(&total.exposure);
+        // Runs that were not made, here or in another shard, might have dispelled these.
+        let is_whole = !report.stopped_early && circumstances.signal.is_none() && circumstances.policy != Policy::Shard;
+        let mut doubts = Vec::new();
+        if is_whole && total.runs > total.failed {
+            doubts = account::list_doubts(&total.exposure, Extent::Sweep);
+            doubts.extend(incidents.list_unmet(&swept));
+        }
+        let earlier_warnings = subjects.iter().flat_map(|subject| &subject.warnings);
         let rows = subjects.iter().zip(&report.scenarios);
         let musts = |subject: &Subject| {
             if subject.scenario.is_generic() {
@@ -313,7 +328,9 @@ impl SweepResult {
             unfinished: circumstances.unfinished,
             missing,
             retried: circumstances.retried,
-            warnings: subjects.iter().flat_map(|subject| subject.warnings.clone()).collect(),
+            warnings: earlier_warnings.chain(&doubts).cloned().collect(),
+            doubts,
+            incidents,
             unchecked: Unchecked::new(subjects.iter().map(|subject| &subject.scenario)),
             verdict: judgement.status(),
             exit_code: judgement.exit_code(),

@@ -61,6 +61,9 @@ impl SweepResult {
         for (label, items) in self.describe_account() {
             page += &format!("<p class=\"soft\">{label}: {}</p>\n", escape(&items.join(", ")));
         }
+        for warning in &self.doubts {
+            page += &format!("<p class=\"bad\">Warning: {}</p>\n", escape(warning));
+        }
         page += &self
             .risk()
             .map_or_else(String::new, |risk| format!("<p class=\"soft\">{risk}</p>\n"));

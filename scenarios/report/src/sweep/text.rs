@@ -3,6 +3,7 @@
 use crate::counts::Counts;
 use crate::cut::UnfinishedRow;
 use crate::headline::{headline, headline_of};
+use crate::incidents::render_warnings;
 use crate::run::{describe_assertions, render_failure};
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
 use crate::sweep::thin;
@@ -60,8 +61,9 @@ impl SweepResult {
         };
         let unfinished = UnfinishedRow::summarize(&self.unfinished);
         format!(
-            "{}{}{unfinished}{late}\n",
+            "{}{}{}{unfinished}{late}\n",
             self.describe_verdict(),
+            self.incidents.clause(),
             self.unchecked.clause()
         )
     }
@@ -202,13 +204,13 @@ impl SweepResult {
             text += &layout.label("slowest", &[slowest]);
         }
         text.extend(self.figures.iter().map(|figures| figures.text(layout)));
-        text
+        text + &render_warnings(&self.doubts, layout)
     }
 
-    /// Returns what the verdict rests on, as lines with a label. After a failed run that is of no interest.
+    /// Returns what the verdict rests on, as lines with a label. After a failed run, only the incidents matter.
     pub(super) fn describe_account(&self) -> Vec<(&'static str, Vec<String>)> {
         if self.total.failed > 0 || self.total.runs == 0 {
-            return Vec::new();
+            return self.incidents.describe();
         }
         let operations = self.operation_kinds.iter().map(|count| {
             format!(
@@ -225,6 +227,7 @@ impl SweepResult {
             ),
             ("succeeded", operations.collect()),
         ];
+        lines.extend(self.incidents.describe());
         lines.extend(describe_assertions(&self.assertions));
         if let Some(outage) = &self.total.outage {
             lines.push(("outage", outage.words()));

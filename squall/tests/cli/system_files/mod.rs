@@ -2,8 +2,10 @@
 
 mod assertions;
 mod boots;
+mod braces;
 mod definite_errors;
 mod failures;
+mod limits;
 mod mistakes;
 mod native;
 mod packages;

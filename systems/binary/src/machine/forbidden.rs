@@ -1,10 +1,9 @@
 //! A line that `expect.never` rules out. The engine would know only the name of its situation.
 
-use crate::endings::place_on;
+use crate::endings::{place_on, summarize};
 use simulator::{Endpoint, Time};
 use squall_base::names::MUST_NOT_HAPPEN;
 use squall_base::plain;
-use squall_base::signatures::summarize;
 use squall_engine::scenario::Scenario;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::add_lines;

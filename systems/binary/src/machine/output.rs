@@ -11,7 +11,9 @@ use serde_json::{Value, json};
 use simulator::trace::LogLevel;
 use simulator::{Endpoint, Stream};
 use squall_base::{log_lines, plain};
+use squall_engine::account::NOT_EXERCISED;
 use squall_engine::real_files;
+use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::system::binding;
 use squall_files::{Controller, Device};
 use squall_hosting::crashes::is_missing_program;
@@ -80,7 +82,9 @@ impl EventWorld<'_> {
         let line = String::from_utf8_lossy(bytes);
         let line = line.trim_end();
         if channel == Channel::Assertions {
-            self.take_sdk_line(id, line);
+            for object in assertions::split(line) {
+                self.take_sdk_line(id, object);
+            }
         } else if channel == Channel::Output && self.job(id).writes_replies && line.trim_start().starts_with('{') {
             self.notices.push(Notice::Reply(line.to_owned()));
         } else if !line.is_empty() {
@@ -173,6 +177,11 @@ impl EventWorld<'_> {
             Line::Event(event, details) => self
                 .port
                 .trace("event", &|| json!({ "name": event, "details": details })),
+            Line::Unreadable(what) => {
+                let message = format!("{name} on {} has written {what}. It may be a false assertion", self.me);
+                let failure = Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "unreadable-assertion", message);
+                self.setup.record().doubt.get_or_insert(failure);
+            }
             Line::Ignored => {}
         }
     }
@@ -225,7 +234,8 @@ impl World for EventWorld<'_> {
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
             let unfinished = &mut self.job(id).unfinished[channel as usize];
             unfinished.extend(part);
-            if part.ends_with(b"\n") || unfinished.len() > LINE_BYTES_MAX {
+            let is_whole = channel == Channel::Assertions && assertions::is_whole(unfinished);
+            if is_whole || part.ends_with(b"\n") || unfinished.len() > LINE_BYTES_MAX {
                 let line = std::mem::take(unfinished);
                 self.take_line(id, channel, &line);
             }

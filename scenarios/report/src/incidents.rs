@@ -1,0 +1,114 @@
+//! What has gone wrong in some runs without failing them, and the doubts about what they have tested.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use simulator::Exposure;
+use squall_base::plain;
+use squall_base::signatures::covers;
+use squall_base::text::layout::Layout;
+use squall_base::text::{counted, grouped, wrapped};
+use squall_engine::run::activity::Counter;
+use squall_engine::scenario::Scenario;
+use std::collections::BTreeSet;
+
+/// The width of the labels of a summary.
+const LABEL_WIDTH: usize = 12;
+
+/// The known failures, the restarts and the excuses of some runs.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Incidents {
+    /// The failures that `expect.known` has accepted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    known_failures: Vec<KnownCount>,
+    /// How often each process was started again after it had ended by itself.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    restarts: Vec<NamedCount>,
+    /// How often something bad was seen and excused, such as a stop after an error of the disk.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    excused: Vec<NamedCount>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+struct KnownCount {
+    /// The failure's whole signature.
+    signature: String,
+    /// The runs that have met it.
+    runs: u64,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+struct NamedCount {
+    /// A process, or what has happened to one.
+    name: String,
+    /// How often, in all runs.
+    count: u64,
+}
+
+impl Incidents {
+    pub(crate) fn of(counts: &Exposure) -> Self {
+        let known = Counter::Known.list(counts).map(|(signature, runs)| KnownCount {
+            signature: signature.to_owned(),
+            runs,
+        });
+        Self {
+            known_failures: known.collect(),
+            restarts: list_counts(Counter::Restarted, counts),
+            excused: list_counts(Counter::Excused, counts),
+        }
+    }
+
+    /// Returns the clause that a verdict has for the known failures, with its semicolon, or nothing.
+    pub(crate) fn clause(&self) -> String {
+        match self.known_failures.len() as u64 {
+            0 => String::new(),
+            count => format!("; {}", counted(count, "known failure")),
+        }
+    }
+
+    /// Returns the lines of a summary, each with its label.
+    pub(crate) fn describe(&self) -> Vec<(&'static str, Vec<String>)> {
+        let known = self.known_failures.iter();
+        let known = known.map(|it| format!("{} in {}", plain::line(&it.signature), counted(it.runs, "run")));
+        let restarts = self
+            .restarts
+            .iter()
+            .map(|it| format!("{} {}", plain::line(&it.name), grouped(it.count)));
+        let excused = self.excused.iter();
+        let excused = excused.map(|it| format!("{} ({})", plain::line(&it.name), counted(it.count, "time")));
+        let mut lines: Vec<(&str, Vec<String>)> = vec![
+            ("known", known.collect()),
+            ("restarts", restarts.collect()),
+            ("excused", excused.collect()),
+        ];
+        lines.retain(|(_, items)| !items.is_empty());
+        lines
+    }
+
+    /// Returns a warning for each entry of `expect.known` that no run has met.
+    pub(crate) fn list_unmet(&self, scenarios: &[Scenario]) -> Vec<String> {
+        let entries: BTreeSet<&String> = scenarios.iter().flat_map(Scenario::known_failures).collect();
+        let is_met = |entry: &str| self.known_failures.iter().any(|it| covers(entry, &it.signature));
+        let unmet = entries.into_iter().filter(|entry| !is_met(entry));
+        unmet
+            .map(|entry| format!("no run has met `{entry}` of `expect.known`. If that bug is mended, remove the entry"))
+            .collect()
+    }
+}
+
+fn list_counts(counter: Counter, counts: &Exposure) -> Vec<NamedCount> {
+    let all = counter.list(counts).map(|(name, count)| NamedCount {
+        name: name.to_owned(),
+        count,
+    });
+    all.collect()
+}
+
+/// Renders warnings as lines of a summary.
+pub(crate) fn render_warnings(warnings: &[String], layout: Layout) -> String {
+    let mut text = String::new();
+    for warning in warnings {
+        let lines = wrapped(&plain::line(warning), layout.width - LABEL_WIDTH);
+        text += &layout.label("warning", &[lines.join(&format!("\n{:LABEL_WIDTH$}", ""))]);
+    }
+    text
+}
