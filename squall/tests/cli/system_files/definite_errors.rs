@@ -67,7 +67,8 @@ fn a_total_that_no_add_explains_casts_none() {
 #[test]
 fn a_read_of_a_refused_write_casts_doubt_on_the_client() {
     // Only the first write is refused, so that the client still gets through its last operations.
-    let cases = r#"*'"write"'*) field value; body=${held:+'"type":"write_ok"'}; body=${body:-$sure}; held=${held:-$value};;
+    let cases = r#"*'"write"'*) field value; body=${held:+'"type":"write_ok"'}; body=${body:-$sure}
+        held=${held:-$value};;
         *'"cas"'*) body='"type":"error","code":14';;
         *) body='"type":"read_ok","value":'${held:-null};;"#;
     assert_ends(&run("lin-kv", cases), 100, &BLAME);
