@@ -344,7 +344,7 @@ pub(crate) fn mark_of(text: &str, overrides: &[(String, String)], path: &str) ->
     let mut segments = path.split('.');
     loop {
         // The last key may have dots of its own, as the name of a file does.
-        if let Some(node) = table.get(&*segments.clone().collect::<Vec<_>>().join(".")) {
+        if let Some(node) = table.get(&segments.clone().collect::<Vec<_>>().join(".")) {
             return node.mark;
         }
         let Some(node) = segments.next().and_then(|key| table.get(key)) else {

@@ -1,7 +1,7 @@
 //! The keys `command`, `env` and `files`, which a process, the client and a test all have, and the names in them.
 
 use super::script::{self, Surroundings};
-use super::section::{Result, Section, shown};
+use super::section::{Result, Section, from_root, shown};
 use squall_engine::scenario::{NamedChoices, nearest};
 use squall_hosting::programs::{self, SEARCH_PATHS};
 use squall_linux::SDK_FOLDER;
@@ -210,10 +210,6 @@ fn read_files(section: &Section<'_>) -> Result<Vec<(String, String)>> {
         read.push((absolute, files.text(path, "port 7000")?.to_owned()));
     }
     Ok(read)
-}
-
-pub(super) fn from_root(path: &str) -> String {
-    format!("/{}", squall_files::normalize(path).join("/"))
 }
 
 /// Refuses a `{word}` in a command that is nearly one of the names. Any other may be meant for the program.

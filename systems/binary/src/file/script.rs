@@ -1,6 +1,6 @@
 //! Finds why Linux could not start the script that a command names. Later, that would look like a gap of Squall.
 
-use super::section::{Result, Section, shown};
+use super::section::{Result, Section, from_root, shown};
 use squall_engine::scenario::NamedChoices;
 use squall_hosting::programs;
 use std::io::Read;
@@ -108,7 +108,7 @@ impl Surroundings<'_> {
     /// A relative path starts at the root of the disk. What a `{name}` stands for is known only in a run.
     fn has_program(&self, path: &str) -> bool {
         let is_real = path.starts_with('/') && programs::is_executable(Path::new(path));
-        is_real || path.contains('{') || self.files.contains(&&*super::command::from_root(path))
+        is_real || path.contains('{') || self.files.contains(&&*from_root(path))
     }
 
     fn finds_program(&self, name: &str) -> bool {

@@ -29,6 +29,11 @@ pub(super) fn shown(text: &str) -> String {
     shown
 }
 
+/// Returns the absolute form of a path on a node's disk.
+pub(super) fn from_root(path: &str) -> String {
+    format!("/{}", squall_files::normalize(path).join("/"))
+}
+
 pub(super) struct Section<'a> {
     pub table: &'a Table,
     /// Such as `process.0`, or empty at the top of the file.
