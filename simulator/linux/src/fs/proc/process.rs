@@ -231,8 +231,9 @@ fn format_usage(resident: u64) -> String {
         ("Pss", resident),
         ("Shared_Clean", 0),
         ("Shared_Dirty", 0),
-        ("Private_Clean", 0),
-        ("Private_Dirty", resident),
+        ("Private_Clean", resident),
+        // Redis takes this for what a child has copied on write, and reports that to its parent.
+        ("Private_Dirty", 0),
         ("Referenced", resident),
         ("Anonymous", resident),
         ("LazyFree", 0),
