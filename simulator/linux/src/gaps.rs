@@ -152,6 +152,10 @@ impl Gaps {
     pub(crate) fn pass_on(&mut self, child: Pid, parent: Pid) {
         for failed in self.failed_calls.iter_mut().filter(|it| it.occasion.pid == child) {
             failed.occasion.pid = parent;
+            // The child has given up because of a missing file only if it has said so.
+            if failed.gap.path.is_some() {
+                failed.calls_after += CALLS_AFTER_FILE_MAX + 1;
+            }
         }
     }
 
@@ -163,8 +167,8 @@ impl Gaps {
     }
 
     pub(crate) fn note_missing(&mut self, path: &str) {
-        // Runtimes look for the limits of a container there, and a node rightly has none.
-        if !path.contains("/cgroup") {
+        // Runtimes look for the limits of a container, and many tools for SELinux. A node rightly has neither.
+        if !path.contains("/cgroup") && !path.contains("/selinux") {
             remember(&mut self.missing, path);
             self.just_missed = Some(path.to_owned());
         }

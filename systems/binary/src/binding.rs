@@ -60,10 +60,10 @@ fn check_fit(file: &File, scenario: &Scenario) -> Result<(), String> {
         .all(|nodes| *nodes == u32::from(file.nodes));
     if !has_own_size || cluster.spares.largest() > 0 {
         let what = format!(
-            "this system has {} and no spares, but `{name}` asks for others",
+            "this system has {} and no spares, but `{name}` or `--set` asks for others",
             counted(file.nodes.into(), "node")
         );
-        let remedy = "leave `cluster.nodes` and `cluster.spares` to the system file";
+        let remedy = "change the size here: the commands depend on it, so no scenario and no `--set` can";
         return Err(file.locate("cluster.nodes", what, remedy));
     }
     if scenario.operator.is_some() || !scenario.orders.is_empty() {

@@ -240,7 +240,7 @@ impl Copy {
         record.has_checked |= self.test.phase != Phase::Setup;
         let has_failed_run = record.has_failed();
         let (started, passed) = record.tests.entry(name).or_default();
-        if has_passed {
+        if has_passed && !self.attempt.has_crashed {
             *passed += 1;
         } else if !has_failed_run {
             // A sweep in which a test never passes would be inconclusive, although the reason is known.

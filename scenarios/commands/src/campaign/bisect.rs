@@ -8,6 +8,7 @@ use clap::Args;
 use serde::Serialize;
 use squall_base::exit;
 use squall_base::file_error::FileError;
+use squall_base::signatures::was_once;
 use squall_base::text::indented;
 use squall_engine::scenario::nearest;
 use squall_engine::verdict::FailureKind;
@@ -47,7 +48,7 @@ pub(crate) fn bisect(args: &BisectArgs, global: &Global) -> Done {
     let ledger = LedgerFile::read(&args.folder)?;
     let known = find_known(&ledger, &args.signature)?;
 
-    let capsule = failures::folder_of(&args.folder, &args.signature).join("capsule.json");
+    let capsule = failures::folder_of(&args.folder, &known.failure.signature).join("capsule.json");
     let capsule = std::path::absolute(&capsule).unwrap_or(capsule);
     if !capsule.is_file() {
         return Err(FileError::BadFile {
@@ -83,7 +84,7 @@ pub(crate) fn bisect(args: &BisectArgs, global: &Global) -> Done {
         let mut ledger_file = LedgerFile::open(&args.folder)?;
         ledger_file.add(
             Entry::Bisected(Bisected {
-                signature: args.signature.clone(),
+                signature: known.failure.signature.clone(),
                 commit: commit.commit.clone(),
             }),
             global,
@@ -127,7 +128,11 @@ impl BisectResult<'_> {
 }
 
 fn find_known<'l>(ledger: &'l Ledger, signature: &str) -> Result<&'l KnownFailure, CliError> {
-    ledger.find(signature).ok_or_else(|| {
+    // A release may have printed a shorter signature, which will do if it stands for only one failure.
+    let all = ledger.known.iter();
+    let renamed: Vec<&KnownFailure> = all.filter(|it| was_once(signature, &it.failure.signature)).collect();
+    let only = renamed.first().copied().filter(|_| renamed.len() == 1);
+    ledger.find(signature).or(only).ok_or_else(|| {
         let all: Vec<&str> = ledger
             .known
             .iter()

@@ -13,6 +13,7 @@ use crate::workers;
 use serde::Serialize;
 use squall_base::clock::Stopwatch;
 use squall_base::notices::{Notices, attempt};
+use squall_base::signatures;
 use squall_engine::capsule::{Capsule, Expectation};
 use squall_engine::judge::Evidence;
 use squall_engine::retry::{self, Attempt, EndedAttempt, Finding, Hit, Outcome, Retry};
@@ -315,6 +316,10 @@ fn load(stored: &StoredFinding, request: RetryRequest<'_>, notices: &dyn Notices
         if is_checked(&subject.scenario) && !is_checked(&current.scenario) {
             caveat = Some(format!("{} now skips its property", subject.name));
         }
+        let mut known = current.scenario.known_failures().iter();
+        if known.any(|family| signatures::covers(family, &record.signature)) {
+            caveat = Some(format!("{} now has it in `expect.known`", subject.name));
+        }
         finding.skip_properties_like(&current.scenario);
         // So that the result says what was left unchecked.
         subject.scenario = finding.original.clone().expect("it was made from a seed");
@@ -344,7 +349,7 @@ fn list_notes(stored: &StoredFinding, loaded: &Loaded, now: Option<FailureStatus
         )];
     }
     let note = match now {
-        // A scenario has the text of its system file, but a retry runs the file as it is now.
+        // A scenario has the hash of its system file, but a retry runs the file as it is now.
         Some(FailureStatus::Fails | FailureStatus::Otherwise)
             if loaded.has_scenario_changed
                 && stored.record.kind != Some(FailureKind::Inconclusive)
