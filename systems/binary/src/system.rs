@@ -306,6 +306,11 @@ impl HostHooks<Node> for Described {
             *failure = other;
         }
         let is_stalled = failure.kind == FailureKind::Liveness && failure.property != KEEPS_RUNNING || failure.signature == "not-exercised/client";
+        if failure.node == Some(id.0.into()) || is_stalled {
+            let torn = node.run.volumes[id.index()].list_torn();
+            let torn: Vec<String> = torn.iter().map(|path| squall_base::plain::line(path).into()).collect();
+            add_lines(&mut failure.details, &format!("A write was torn in these files of {id}"), &torn);
+        }
         if let Some(servers) = &*node.servers().borrow()
             && (is_stalled || failure.signature.starts_with("keeps-running/stops/") && failure.node == Some(id.0.into()))
         {

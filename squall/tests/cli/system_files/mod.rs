@@ -1,10 +1,14 @@
 //! Servers from a system file, and nodes with `--native`. Most tests run `store.c`, and so need only a C compiler.
 
 mod assertions;
+mod basis;
+mod blame;
 mod boots;
 mod braces;
+mod crashes;
 mod definite_errors;
 mod failures;
+mod known;
 mod limits;
 mod mistakes;
 mod native;

@@ -50,7 +50,7 @@ fn describe(lab: &Lab, command: &str) {
 }
 
 /// Writes `source` into the file that is the last word of the compiler's `line`, and runs that.
-fn compile(lab: &Lab, line: &str, source: &str) {
+pub(super) fn compile(lab: &Lab, line: &str, source: &str) {
     let words: Vec<&str> = line.split(' ').collect();
     lab.write(words[words.len() - 1], source);
     let compiled = Command::new(words[0]).args(&words[1..]).current_dir(&lab.0).status();
@@ -77,7 +77,7 @@ fn a_panic_of_go_has_its_place_though_the_path_has_spaces() {
     for addresses in ["", " +0x6c", " +0x6c fp=0xc0 sp=0xa0 pc=0x46"] {
         let frame = format!("main.put(...)\n\t/my code/store/app.go:3{addresses}\n");
         lab.write("printed", &format!("panic: no key\n\ngoroutine 1 [running]:\n{frame}"));
-        assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3 n0", "no key"]);
+        assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3/app n0", "no key"]);
     }
 }
 
@@ -94,11 +94,11 @@ fn a_panic_of_go_is_found_whatever_its_entry_script_does() {
     };
     for script in [
         "(trap : URG; cat \"$0\"; exit 2); sleep 999",
-        "(trap : URG; cat \"$0\"; exit 2) | (sleep 0.1; cat); sleep 999",
+        "(trap : URG; echo \"$(cat \"$0\")\" >&2; exit 2) 2>&1 | (sleep 0.1; cat); sleep 999",
         "trap : URG; printf loading; cat \"$0\" >&2; exit 2",
         "trap : URG; cat \"$0\"; kill -ABRT $$",
     ] {
-        assert_ends(&run(script), 101, &["panic/store/app.go:3 n0", "no key"]);
+        assert_ends(&run(script), 101, &["panic/store/app.go:3/app n0", "no key"]);
     }
     // A script shows an old log, and then it or one of its tools fails.
     for script in [
@@ -106,7 +106,7 @@ fn a_panic_of_go_is_found_whatever_its_entry_script_does() {
         "cat \"$0\"; ls /none; sleep 999",
         "cat \"$0\"; seq 9; (trap : URG; exit 2); sleep 999",
     ] {
-        assert_ends(&run(script), 0, &["PASS"]);
+        assert!(!run(script).out.contains("panic/"), "{script}");
     }
 }
 
@@ -117,13 +117,13 @@ fn a_panic_that_go_has_recovered_from_fails_only_if_it_is_raised_again() {
     let (start, frame) = ("\ngoroutine 1 [running]:\n", "main.put(...)\n\t/store/app.go:3\n");
     let logged = format!("panic: no key\n{start}runtime/debug.Stack()\n\t/go/debug/stack.go:24\n{frame}");
     lab.write("printed", &logged);
-    assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    assert_ends(&lab.run_calm(), 102, &["keeps-running/restarts/app"]);
     lab.write("printed", &format!("{logged}{start}{frame}"));
-    assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3 n0", "no key"]);
+    assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3/app n0", "no key"]);
 }
 
 #[test]
-fn a_panic_of_go_needs_no_stack_but_other_exits_are_excused() {
+fn a_panic_of_go_needs_no_stack_but_other_exits_are_no_panics() {
     let lab = Lab::new("");
     describe(&lab, LIKE_GO);
     for printed in [
@@ -132,11 +132,11 @@ fn a_panic_of_go_needs_no_stack_but_other_exits_are_excused() {
         "fatal error: sync: no key\n",
     ] {
         lab.write("printed", printed);
-        assert_ends(&lab.run_calm(), 101, &["panic/unknown n0", "no key"]);
+        assert_ends(&lab.run_calm(), 101, &["panic/unknown/app n0", "no key"]);
     }
     for printed in ["fatal error: no peer yet\n", "panic: dealt with\nno peer yet\n"] {
         lab.write("printed", printed);
-        assert_ends(&lab.run_calm(), 0, &["PASS"]);
+        assert_ends(&lab.run_calm(), 102, &["keeps-running/restarts/app"]);
     }
 }
 
@@ -149,7 +149,7 @@ fn a_panic_of_go_is_found_behind_a_megabyte_of_stacks() {
     assert_ends(
         &lab.run_calm(),
         101,
-        &["panic/store/app.go:3 n0", "concurrent map writes"],
+        &["panic/store/app.go:3/app n0", "concurrent map writes"],
     );
 }
 
@@ -171,7 +171,7 @@ fn a_panic_that_the_process_survives_is_found_in_each_of_its_forms() {
         (of_handler, "unknown"),
     ] {
         lab.write("printed", &format!("{printed}\n"));
-        assert_ends(&lab.run_calm(), 101, &[&format!("panic/{place} n0"), "no key"]);
+        assert_ends(&lab.run_calm(), 101, &[&format!("panic/{place}/app n0"), "no key"]);
     }
 }
 
@@ -188,7 +188,7 @@ fn an_exception_of_python_is_found_though_its_thread_is_held_up() {
     lab.write("printed", &lines.join("\n"));
     let slowly = "while IFS= read -r line; do echo \"$line\"; sleep 0.1; done <\"$0\"";
     describe(&lab, &format!("sh -c 'sleep 1; {slowly}; sleep 999' {{here}}/printed"));
-    assert_ends(&lab.run_calm(), 101, &["panic/app.py:2 n0", "KeyError: 'k'"]);
+    assert_ends(&lab.run_calm(), 101, &["panic/app.py:2/app n0", "KeyError: 'k'"]);
 }
 
 #[test]
@@ -204,6 +204,10 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
         "threading.Thread(target=put).start()",
         "asyncio.run(start())",
         "in_group(hang_up, put)",
+        "put()",
+        "threading.Thread(target=time.sleep, args=[999]).start(); put()",
+        "import multiprocessing; multiprocessing.Process(target=put).start()",
+        "import os; os.fork() or put()",
     ] {
         assert_ends(&run(code), 101, &["panic/app.py:2", "KeyError: 'k'"]);
     }
@@ -211,25 +215,87 @@ fn an_exception_of_python_fails_unless_it_is_caught_or_of_a_connection() {
     assert_ends(&refuses, 101, &["panic/app.py:14", "ExceptionGroup: all"]);
     for code in [
         "log()",
-        "log(); exit(1)",
         "threading.Thread(target=hang_up).start()",
         "in_group(hang_up)",
         "threading.Thread(target=log, args=[\"Exception in thread A:\"]).start()",
-        "put()",
     ] {
         assert_ends(&run(code), 0, &["PASS"]);
     }
-    // Without a supervisor, the last of them fails.
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn python_may_catch_an_exception_at_its_top_print_it_and_exit() {
+    let lab = Lab::new("");
+    describe(&lab, "/usr/bin/python3 {here}/app.py");
+    for show in ["traceback.print_exc()", "logging.exception('no key')"] {
+        let source = format!(
+            "import logging, os, time, traceback\nif os.path.exists('ran'): time.sleep(999)\nopen('ran', 'w')\n\
+             time.sleep(1)\ntry: {{}}['k']\nexcept KeyError: {show}; exit(1)\n"
+        );
+        lab.write("app.py", &source);
+        assert_ends(&lab.run_calm(), 0, &["restarts app 1"]);
+    }
     lab.write(
         "system.toml",
         &lab.read("system.toml").replace("supervised = true\n", ""),
     );
-    assert_ends(&lab.run_calm(), 101, &["panic/app.py:2", "KeyError: 'k'"]);
-    lab.write(
-        "system.toml",
-        &lab.read("system.toml").replace("put()", "log(); exit(1)"),
-    );
-    assert_ends(&lab.run_calm(), 100, &["keeps-running/stops"]);
+    assert_ends(&lab.run_calm(), 101, &["panic/app.py:5/app", "KeyError: 'k'"]);
+}
+
+#[test]
+#[ignore = "needs node"]
+fn an_exception_of_node_fails_though_it_is_supervised() {
+    let lab = Lab::new("");
+    describe(&lab, "node {here}/app.js");
+    for (code, parts) in [
+        ("async () => { null.balance }", ["panic/app.js:1/app", "TypeError"]),
+        ("() => { throw 'no key' }", ["panic/app.js:1/app", "no key"]),
+        (
+            "() => Promise.reject(5)",
+            ["panic/unknown/app", "UnhandledPromiseRejection"],
+        ),
+    ] {
+        lab.write("app.js", &format!("setTimeout({code}, 1000);\n"));
+        assert_ends(&lab.run_calm(), 101, &parts);
+    }
+}
+
+#[test]
+#[ignore = "needs erlang-base"]
+fn slowly_an_error_of_erlang_fails_and_an_exit_does_not() {
+    let lab = Lab::new("");
+    let source = "-module(app).\n-export([share/1]).\nshare(N) -> 1 / N.\n";
+    compile(&lab, "erlc app.erl", source);
+    let run = |code: &str| {
+        let code = format!("timer:sleep(1000), {code}, timer:sleep(999000).");
+        describe(&lab, &format!("erl -noshell -noinput -pa {{here}} -eval '{code}' "));
+        lab.run_calm()
+    };
+    for code in [
+        "spawn(app, share, [0])",
+        "proc_lib:spawn(app, share, [0])",
+        "app:share(0)",
+    ] {
+        assert_ends(&run(code), 101, &["panic/app.erl:3/app", "arith"]);
+    }
+    assert_ends(&run("proc_lib:spawn(erlang, exit, [done])"), 0, &["PASS"]);
+}
+
+#[test]
+#[ignore = "needs golang-go and default-jdk-headless"]
+fn slowly_go_and_java_may_handle_an_invalid_address() {
+    let lab = Lab::new("");
+    let go = "package main\nimport \"time\"\nvar none *int\nfunc try() { defer func() { recover() }(); *none = 1 }\n\
+              func main() { try(); time.Sleep(time.Hour) }";
+    compile(&lab, "go build -o of-go app.go", go);
+    let java = "public class App { static int[] none; public static void main(String[] all) throws Exception {
+        try { none[0] = 1; } catch (NullPointerException caught) { Thread.sleep(999000); } } }";
+    compile(&lab, "javac App.java", java);
+    for command in ["{here}/of-go", "java -cp {here} App"] {
+        describe(&lab, command);
+        assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    }
 }
 
 #[test]
@@ -241,19 +307,22 @@ fn slowly_go_java_and_cpp_have_their_messages_and_places() {
     let source = "#include <unistd.h>\n#include <vector>\nint main() { return std::vector<int>().at(sleep(1)); }";
     compile(&lab, "g++ -o of-cpp app.cpp", source);
     for (command, parts) in [
-        ("{here}/of-go", ["app.go:3 n0", "assignment to entry in nil map"]),
-        ("{here}/of-go fatal", ["app.go:3 n0", "assignment to entry in nil map"]),
+        ("{here}/of-go", ["app.go:3/app n0", "assignment to entry in nil map"]),
+        (
+            "{here}/of-go fatal",
+            ["app.go:3/app n0", "assignment to entry in nil map"],
+        ),
         (
             "env GOTRACEBACK=none {here}/of-go fatal",
-            ["panic/unknown n0", "assignment to entry in nil map"],
+            ["panic/unknown/app n0", "assignment to entry in nil map"],
         ),
         (
             "env GOTRACEBACK=crash {here}/of-go fatal",
-            ["app.go:3 n0", "assignment to entry in nil map"],
+            ["app.go:3/app n0", "assignment to entry in nil map"],
         ),
         (
             "sh -c '\"$0\" fatal 2>&1 | cat' {here}/of-go",
-            ["app.go:3 n0", "assignment to entry in nil map"],
+            ["app.go:3/app n0", "assignment to entry in nil map"],
         ),
         ("java -cp {here} App", ["panic/App.java:2", "IndexOutOfBoundsException"]),
         ("{here}/of-cpp", ["panic/std::out_of_range", "_M_range_check"]),

@@ -27,8 +27,11 @@ fn names_are_replaced_in_arguments_variables_and_files() {
 fn an_exit_fails_unless_it_is_supervised_and_a_crash_always_does() {
     let lab = Lab::new(&format!("{}{TEST}", script("sleep 3; echo gave up; exit 4")));
     assert_ends(&lab.run_calm(), 100, &["keeps-running/stops", "code 4", "gave up"]);
-    lab.describe(&format!("{}supervised = true\n{TEST}", script("sleep 3; exit 4")));
-    assert_ends(&lab.run_calm(), 0, &["PASS"]);
+    lab.describe(&format!(
+        "{}supervised = true\n{TEST}",
+        script("sleep 3; mkdir ran && exit 4; sleep 999")
+    ));
+    assert_ends(&lab.run_calm(), 0, &["PASS", "restarts app 1"]);
     lab.describe(&format!(
         "{}supervised = true\n{TEST}",
         script("sleep 3; kill -SEGV $$")
@@ -83,7 +86,10 @@ fn a_line_of_a_log_stays_text() {
     let found = lab.squall("sweep calm");
     assert_ends(&found, 100, &["<img src=x>"]);
     assert!(!found.out.contains('\x1b') && !found.err.contains('\x1b'));
-    for page in ["out/report.html", "out/failures/keeps-running--stops/view.html"] {
+    for page in [
+        "out/report.html",
+        "out/failures/keeps-running--stops--app--script-img-src-x/view.html",
+    ] {
         let page = lab.read(page);
         assert!(page.contains("img src=x") && !page.contains("<img src=x"));
     }

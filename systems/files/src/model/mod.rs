@@ -45,6 +45,9 @@ const SECTOR_BYTES: u64 = simulator::disk::SECTOR_BYTES;
 const UNSYNCED_BYTES_MAX: u64 = 64 << 20;
 const UNSYNCED_WRITES_MAX: usize = 4_096;
 
+/// How many torn files a report names.
+const TORN_MAX: usize = 8;
+
 /// Orders all writes, changes and starts of syncs on a node.
 type Number = u64;
 
@@ -81,6 +84,11 @@ impl Volume {
         lock(&self.0).knows(path)
     }
 
+    /// Returns the paths of the first few files in which a crash or a failed sync has torn a write.
+    pub fn list_torn(&self) -> Vec<String> {
+        lock(&self.0).torn.iter().cloned().collect()
+    }
+
     /// Returns it in the form in which the world holds it.
     pub fn share(&self) -> simulator::volume::SharedVolume {
         self.0.clone()
@@ -115,6 +123,8 @@ pub(crate) struct FileSystem {
     /// The paths that directories have had.
     directories_had: BTreeSet<String>,
     applied: BTreeSet<FileRule>,
+    /// The paths of the first few files in which a write was torn.
+    torn: BTreeSet<String>,
     broken_promises: u64,
 }
 
@@ -139,6 +149,7 @@ impl Default for FileSystem {
             has_made_links: false,
             directories_had: BTreeSet::new(),
             applied: BTreeSet::new(),
+            torn: BTreeSet::new(),
             broken_promises: 0,
         }
     }

@@ -168,6 +168,10 @@ impl FileSystem {
                 _ => ("torn", FaultClass::TornWrite),
             };
             drive.count(class);
+            let is_torn = class == FaultClass::TornWrite || *zeros > 0;
+            if is_torn && self.torn.len() < super::TORN_MAX {
+                self.torn.insert(self.name(inode));
+            }
             if outcome.overtook {
                 drive.count(FaultClass::ReorderedWrite);
             }

@@ -1,0 +1,92 @@
+//! A pass says what it rests on.
+
+use super::processes::{TEST, script};
+use super::{CLIENT, Lab, SERVER, assert_ends};
+
+fn test_of_faults(command: &str) -> String {
+    format!("[[test]]\nname = 'load'\nphase = 'faults'\ncommand = '{command}'\n")
+}
+
+#[test]
+fn a_sweep_in_which_no_test_reaches_a_server_is_inconclusive() {
+    let lab = Lab::new(&format!("{SERVER}{TEST}"));
+    assert_ends(
+        &lab.squall("sweep calm --seeds 0..2"),
+        98,
+        &["not-exercised/servers", "the test any never had"],
+    );
+    assert_ends(&lab.run_calm(), 0, &["warning no client or test reached a server"]);
+    let audit = "[[test]]\nname = 'fill'\nphase = 'end'\ncommand = '{here}/store add 7'\n";
+    lab.describe(&format!("{SERVER}{audit}{}", test_of_faults("sleep 1")));
+    assert_ends(
+        &lab.squall("sweep calm --seeds 0..2"),
+        0,
+        &["the test load has not reached a server in 2 runs"],
+    );
+}
+
+#[test]
+fn a_sweep_in_which_no_test_meets_a_fault_is_inconclusive() {
+    let test = test_of_faults("{here}/store add 7");
+    let lab = Lab::new(&format!("{SERVER}{test}"));
+    let sweep = "sweep crashes --seeds 0..2";
+    assert_ends(
+        &lab.squall(sweep),
+        98,
+        &["not-exercised/faults", "the test load had ended before"],
+    );
+    assert_ends(&lab.squall("sweep calm --seeds 0..2"), 0, &["PASS"]);
+    lab.describe(&format!("{SERVER}{test}repeat = true\n"));
+    let repeated = lab.squall(sweep);
+    assert_ends(&repeated, 0, &["PASS"]);
+    assert!(!repeated.out.contains("warning"), "{repeated:?}");
+}
+
+#[test]
+fn a_loop_of_restarts_fails_only_if_it_goes_on_after_the_faults() {
+    let lab = Lab::new("");
+    for life in [0, 1, 6] {
+        let process = script(&format!("sleep 0.1; sleep {life}; echo cannot work; exit 1"));
+        lab.describe(&format!("{process}supervised = true\n{TEST}"));
+        assert_ends(
+            &lab.run_calm(),
+            102,
+            &["keeps-running/restarts/app/cannot-work", "restarts app"],
+        );
+    }
+    // It waits for something that takes a few seconds longer than the faults.
+    let process = script("echo >>starts; [ $(wc -l <starts) -gt 9 ] || exit 1; sleep 999");
+    lab.describe(&format!("{process}supervised = true\n{TEST}"));
+    let run = lab.squall("run calm --seed 0 --format json").json();
+    assert_eq!(run["verdict"], "pass");
+    assert_eq!(run["restarts"], serde_json::json!([{ "name": "app", "count": 9 }]));
+}
+
+#[test]
+fn a_pattern_that_matches_no_line_is_warned_of() {
+    let patterns = "leader = 'leeds'\nfollower = 'added'\nsituations = { full = 'is full', any = 'added' }\n";
+    let lab = Lab::new(&format!("{CLIENT}{SERVER}{patterns}[workload]\noperations = 5\n"));
+    let swept = lab.squall("sweep calm --seeds 0..2 --format json").json();
+    let warnings = swept["warnings"].as_array().unwrap();
+    assert_eq!(warnings.len(), 2, "{warnings:?}");
+    assert!(
+        warnings[0]
+            .as_str()
+            .unwrap()
+            .starts_with("the pattern `leader` of store has matched no line in 2 runs")
+    );
+    assert!(warnings[1].as_str().unwrap().contains("situation `full`"));
+}
+
+#[test]
+fn a_calm_run_whose_operations_mostly_fail_is_warned_of() {
+    let late = script("sleep 9; exec \"{here}/store\" serve sync");
+    let lab = Lab::new(&format!("{CLIENT}{late}[time]\nchaos = '10s'\n"));
+    assert_ends(
+        &lab.run_calm(),
+        0,
+        &["the operation `add` mostly failed without any fault"],
+    );
+    lab.describe(&format!("{CLIENT}{SERVER}"));
+    assert!(!lab.run_calm().out.contains("warning"));
+}

@@ -1,0 +1,144 @@
+//! Signatures tell one failure from the next, and `expect.known` accepts one without hiding another.
+
+use super::processes::{TEST, script};
+use super::{CLIENT, Lab, SERVER, assert_ends};
+
+const PANICS: &str = "sleep 1; echo \"thread 'a' panicked at src/app.rs:3:5:\"; echo no key; sleep 999";
+
+fn test(name: &str, line: &str) -> String {
+    format!(
+        "[[test]]\nname = '{name}'\nphase = 'end'\ncommand = './{name}'\nfiles.{name} = '''#!/bin/sh\n{line}\n'''\n"
+    )
+}
+
+fn know(signature: &str) -> String {
+    format!("expect.known = ['{signature}']\n")
+}
+
+#[test]
+fn failures_of_one_test_differ_by_their_words() {
+    let lab = Lab::new("");
+    for (line, code, signature) in [
+        (
+            "echo order 17 is missing; exit 1",
+            100,
+            "test/audit/exit/order-is-missing ",
+        ),
+        (
+            "echo order 4 is missing; exit 2",
+            100,
+            "test/audit/exit/order-is-missing ",
+        ),
+        (
+            "echo FAILED a.py::sum; echo 1 failed in 2s; exit 1",
+            100,
+            "test/audit/exit/failed-a-py-sum ",
+        ),
+        ("sleep 999", 102, "test/audit/hang "),
+    ] {
+        lab.describe(&format!("{SERVER}{}", test("audit", line)));
+        assert_ends(&lab.run_calm(), code, &[signature]);
+    }
+}
+
+#[test]
+fn a_line_that_is_ruled_out_is_shown_with_those_after_it() {
+    let process =
+        script("sleep 1; echo Error: cart 7 is null; echo at total:88; sleep 1; echo Error: no stock; sleep 999");
+    let text = format!("expect.never = ['error']\n{process}situations.error = '^Error'\n{TEST}");
+    let lab = Lab::new(&text);
+    let first = "must-not-happen/error/app/error-cart-is-null";
+    assert_ends(
+        &lab.run_calm(),
+        100,
+        &[first, "printed: Error: cart 7 is null", "at total:88"],
+    );
+    lab.describe(&format!("{}{text}", know(first)));
+    assert_ends(
+        &lab.run_calm(),
+        100,
+        &["must-not-happen/error/app/error-no-stock", first],
+    );
+}
+
+#[test]
+fn a_known_failure_is_counted_and_the_next_one_fails() {
+    let lab = Lab::new("");
+    for (line, known) in [
+        (PANICS, "panic/src/app.rs:3"),
+        ("sleep 2; echo gave up; exit 1", "keeps-running/stops/app"),
+        ("sleep 2; sh -c 'kill -SEGV $$'; exit 1", "keeps-running/dies/app"),
+    ] {
+        let text = format!("{}{}", know(known), script(line));
+        lab.describe(&format!("{text}{TEST}"));
+        assert_ends(
+            &lab.run_calm(),
+            0,
+            &["1 known failure", &format!("known {known}/"), "test any 1 of 1"],
+        );
+        lab.describe(&format!("{text}{}", test("new", "exit 1")));
+        assert_ends(&lab.run_calm(), 100, &["test/new/exit"]);
+    }
+    lab.describe(&format!("{}{}{TEST}", know("panic/src/app.rs:3/other"), script(PANICS)));
+    assert_ends(&lab.run_calm(), 101, &["panic/src/app.rs:3/app"]);
+}
+
+#[test]
+fn later_tests_run_after_a_known_exit_or_hang() {
+    let lab = Lab::new("");
+    for line in ["exit 1", "sleep 999"] {
+        let text = format!("{}{SERVER}{}", know("test/old"), test("old", line));
+        lab.describe(&format!("{text}{}", test("new", "\"{here}/store\" add 7")));
+        assert_ends(
+            &lab.squall("sweep calm --seeds 0..20"),
+            0,
+            &["in 20 runs", "test new 20 of 20"],
+        );
+        lab.describe(&format!("{text}{}", test("new", "exit 1")));
+        assert_ends(&lab.run_calm(), 100, &["test/new/exit"]);
+    }
+}
+
+#[test]
+fn a_server_that_a_known_failure_keeps_down_fails_nothing_else() {
+    let start = "mkdir ran || { echo the log is damaged; exit 1; }; sync; exec \"{here}/store\" serve sync";
+    let process = script(start).replace("ready = ''\n", "");
+    let lab = Lab::new(&format!(
+        "{}{CLIENT}{process}",
+        know("keeps-running/stops/app/the-log-is-damaged")
+    ));
+    let swept = lab.squall("sweep crashes --seeds 0..2");
+    assert_ends(
+        &swept,
+        0,
+        &["the recovery failed while a known failure kept a server down"],
+    );
+}
+
+#[test]
+fn an_entry_that_no_run_meets_is_warned_of_and_a_mistake_is_refused() {
+    let text = format!("{CLIENT}{SERVER}[workload]\noperations = 3\n");
+    let lab = Lab::new(&format!("{}{text}", know("g-set/lost")));
+    assert_ends(
+        &lab.squall("sweep calm --seeds 0..1"),
+        0,
+        &["no run has met `g-set/lost` of `expect.known`"],
+    );
+    let lost = lab.read("system.toml").replace("serve sync", "serve nosync");
+    lab.write("system.toml", &lost);
+    let swept = lab.squall("sweep crashes --seeds 0..4 --format json").json();
+    assert_eq!(swept["exit_code"], 0);
+    assert_eq!(swept["known_failures"][0]["signature"], "g-set/lost");
+    lab.describe(&format!("{}{text}", know("")));
+    assert_ends(&lab.run_calm(), 3, &["system.toml:3", "is no signature"]);
+}
+
+#[test]
+fn a_capsule_with_the_signature_of_a_release_still_matches() {
+    let lab = Lab::new(&format!("{}{TEST}", script("sleep 1; echo gave up; exit 1")));
+    assert_ends(&lab.squall("sweep calm --shrink off"), 100, &[]);
+    let capsule = lab.read("out/failures/keeps-running--stops--app--gave-up/capsule.json");
+    lab.write("old.json", &capsule.replace("stops/app/gave-up", "stops"));
+    assert_ends(&lab.squall("replay old.json"), 0, &["REPRODUCED"]);
+    assert_ends(&lab.squall("shrink old.json --attempts 3"), 0, &[]);
+}
