@@ -45,7 +45,16 @@ pub fn is_warning(line: &str) -> bool {
 
 /// Returns whether Rust itself raises a panic with this message, for a mistake such as an index out of range.
 pub fn is_runtime_error_of_rust(message: &str) -> bool {
-    const STARTS: [&str; 17] = [
+    const STARTS: [&str; 26] = [
+        "`at` split index ",
+        "end byte index ",
+        "insertion index ",
+        "mid > len",
+        "Out of bounds access",
+        "range start is greater",
+        "removal index ",
+        "start byte index ",
+        "swap_remove index ",
         "already borrowed",
         "already mutably borrowed",
         "attempt to ",

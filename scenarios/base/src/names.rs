@@ -32,6 +32,9 @@ pub const THRESHOLD: &str = "threshold";
 /// The property that a run neither takes down its process nor has to be given up.
 pub const PROCESS: &str = "process";
 
+/// The property that no sanitizer reports an error in a real program.
+pub const SANITIZER: &str = "sanitizer";
+
 /// What stands in place of a property if the code under test has done something that cannot be simulated.
 pub const UNSUPPORTED: &str = "unsupported";
 

@@ -6,9 +6,9 @@
 /// The most bytes of a line's words that a signature shows.
 const WORDS_BYTES_MAX: usize = 48;
 /// Dates are no part of what a line says. "May" is an ordinary word too, but seldom the only difference of two lines.
-const OF_DATES: [&str; 19] = [
+const OF_DATES: [&str; 21] = [
     "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec", "mon", "tue", "wed", "thu",
-    "fri", "sat", "sun",
+    "fri", "sat", "sun", "utc", "gmt",
 ];
 
 /// Returns whether `family` is `signature`, or some of its first parts.
@@ -22,7 +22,9 @@ pub fn covers(family: &str, signature: &str) -> bool {
 /// The signatures of a system file in be3b190 ended before the name of the process.
 pub fn was_once(stored: &str, current: &str) -> bool {
     const REFINED: [&str; 5] = ["keeps-running/", "test/", "assertion/", "must-not-happen/", "panic/"];
-    if REFINED.iter().any(|family| stored.starts_with(family)) && covers(stored, current) {
+    // Today's signature of a fatal signal may be the beginning of another's.
+    let is_of_today = stored.starts_with("keeps-running/") && stored.matches('/').count() > 1;
+    if REFINED.iter().any(|family| stored.starts_with(family)) && !is_of_today && covers(stored, current) {
         return true;
     }
     // That release saw only how a process ended, if a sanitizer, Node.js, Erlang or a signal's handler said why.
@@ -41,12 +43,15 @@ fn has_line(place: &str) -> bool {
 /// Lines that differ only in numbers, times and IDs, or in the length of a list of those, have the same result.
 pub fn summarize(line: &str) -> Option<String> {
     let mut words: Vec<String> = Vec::new();
-    for field in line.split_whitespace() {
+    for field in line.split_whitespace().filter(|field| !is_temporary_file(field)) {
         // A time or a process ID may have letters in it, as in `7:M`.
         let is_stamp = field.trim_start_matches(['[', '(']).starts_with(char::is_numeric);
+        let has_number = field.contains(char::is_numeric);
         let parts = field.split(|it: char| !it.is_alphanumeric()).filter_map(remove_number);
         for word in parts.map(str::to_lowercase) {
-            let is_noise = OF_DATES.contains(&word.as_str()) || is_stamp && word.len() == 1;
+            // Now and then a group of a UUID has no digit.
+            let is_of_id = has_number && word.len() % 4 == 0 && word.chars().all(|it| it.is_ascii_hexdigit());
+            let is_noise = OF_DATES.contains(&word.as_str()) || is_stamp && word.len() == 1 || is_of_id;
             if !is_noise && !words.contains(&word) {
                 words.push(word);
             }
@@ -60,6 +65,11 @@ pub fn summarize(line: &str) -> Option<String> {
     let start = &all[..all.floor_char_boundary(WORDS_BYTES_MAX)];
     let start = start.rsplit_once('-').map_or(start, |(whole_words, _)| whole_words);
     Some(format!("{start}-{:06x}", hash(&all) >> 8))
+}
+
+/// Their names are drawn at random, and may have only letters.
+fn is_temporary_file(field: &str) -> bool {
+    field.contains("/tmp") || field.contains(".tmp")
 }
 
 /// Returns `order` for `order17`, and `None` for a number, a quantity, a node such as `n0`, or a hexadecimal ID.
@@ -104,7 +114,7 @@ mod tests {
         for line in lines {
             assert_eq!(summarize(line).unwrap(), "lost-job-of-order-at-after");
         }
-        assert_eq!(summarize("12 / 7"), None);
+        assert_eq!(summarize("12 / 7 5f0e9a31-bcbc-4e1d /tmp/tmpqzkwv"), None);
         let long = "the quick brown fox jumps over one lazy dog and then it";
         assert_eq!(
             summarize(&format!("{long} sleeps")).unwrap()[..44],

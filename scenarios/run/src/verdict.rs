@@ -120,7 +120,13 @@ impl Failure {
     /// without a verdict has not shown that there is no other.
     #[doc(hidden)]
     pub fn is_known(&self, scenario: &Scenario) -> bool {
-        let mut known = scenario.known_failures().iter();
+        self.is_among(scenario.known_failures())
+    }
+
+    /// Like [`Self::is_known`], given only the value of `expect.known`.
+    #[doc(hidden)]
+    pub fn is_among(&self, known: &[String]) -> bool {
+        let mut known = known.iter();
         matches!(
             self.kind,
             FailureKind::Safety | FailureKind::Panic | FailureKind::Liveness
@@ -193,6 +199,8 @@ impl Failure {
             "protocol error"
         } else if self.is_missed_threshold() {
             "missed threshold"
+        } else if self.property == names::SANITIZER {
+            "sanitizer report"
         } else if self.is_unsupported() {
             "no verdict"
         } else {

@@ -105,6 +105,7 @@ impl Kernel {
             random: self.random.clone(),
             output: self.output.clone(),
             crashes: self.crashes.clone(),
+            disk_errors: self.disk_errors.clone(),
             gaps: self.gaps.clone(),
             delays: self.delays,
             rules: self.rules,

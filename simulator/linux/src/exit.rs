@@ -25,6 +25,7 @@ impl Kernel {
         if is_alone {
             return self.exit_process(pid, Exit::Code(code), world);
         }
+        self.examine_abandoned_handler(id);
         self.release_futexes(id);
         if id == self.processes[pid].leader {
             self.threads.get(id).state = State::Zombie;

@@ -47,8 +47,10 @@ pub(crate) enum Suspicion {
     Exit,
     /// A panic or an abort that the program has chosen.
     Panic,
-    /// An invalid address, or an error of its runtime.
-    Mistake,
+    /// A panic that its runtime has raised.
+    RuntimeError,
+    /// An invalid address or the like.
+    Signal,
 }
 
 /// Who makes a call, and when.
@@ -67,6 +69,8 @@ struct FailedCall {
     calls_after: u64,
     /// Whether its thread has since slept, or waited for input.
     has_gone_on: bool,
+    /// Whether its thread has since read or written data. A program may log why it gives up, but not before a crash.
+    has_worked: bool,
     /// Whether the process has gone on after an earlier failure of the same call.
     is_repeated: bool,
 }
@@ -121,6 +125,7 @@ impl Gaps {
             occasion,
             calls_after: 0,
             has_gone_on: false,
+            has_worked: false,
             is_repeated: earlier.is_some_and(|it| it.is_repeated || it.has_gone_on),
         });
     }
@@ -145,6 +150,12 @@ impl Gaps {
     pub(crate) fn note_woken(&mut self, thread: ThreadId) {
         for failed in &mut self.failed_calls {
             failed.has_gone_on |= failed.occasion.thread == thread;
+        }
+    }
+
+    pub(crate) fn note_work(&mut self, thread: ThreadId) {
+        for failed in &mut self.failed_calls {
+            failed.has_worked |= failed.occasion.thread == thread;
         }
     }
 
@@ -202,9 +213,13 @@ impl Gaps {
 
 impl FailedCall {
     fn may_explain(&self, suspicion: Suspicion, now: u64, last_words: &str) -> bool {
-        let is_near = match &self.gap.path {
-            Some(path) => last_words.contains(path) || self.calls_after <= CALLS_AFTER_FILE_MAX && !self.has_gone_on,
-            None => self.calls_after <= CALLS_AFTER_MAX,
+        let is_near = match (&self.gap.path, suspicion) {
+            (None, _) => self.calls_after <= CALLS_AFTER_MAX,
+            (Some(path), _) if last_words.contains(path) => true,
+            (Some(_), Suspicion::Exit) => self.calls_after <= CALLS_AFTER_FILE_MAX && !self.has_gone_on,
+            // As when a program reads from the null pointer that `fopen` has returned.
+            (Some(_), Suspicion::Signal) => self.calls_after == 0,
+            (Some(_), Suspicion::Panic | Suspicion::RuntimeError) => false,
         };
         let age = now - self.occasion.now;
         let is_at_once = age <= CRASH_WITHIN && !self.has_gone_on;
@@ -213,7 +228,8 @@ impl FailedCall {
                 Suspicion::Exit => age <= EXIT_WITHIN,
                 // A program may try a call several times before it gives up.
                 Suspicion::Panic => is_at_once,
-                Suspicion::Mistake => is_at_once && !self.is_repeated,
+                Suspicion::RuntimeError => is_at_once && !self.is_repeated,
+                Suspicion::Signal => is_at_once && !self.is_repeated && !self.has_worked,
             }
     }
 }

@@ -58,6 +58,8 @@ pub struct JobEnd {
     pub end: End,
     /// The last lines that it has printed.
     pub last_words: String,
+    /// All of its output that was kept, which is at least the last 128 KiB.
+    pub output: String,
     /// The line among those that says why it has stopped, if one seems to.
     pub explanation: Option<String>,
     /// The exception of Python with which they end. Unless that is a [crash](crate::Crash) too, it was caught.
@@ -171,6 +173,19 @@ impl Kernel {
         self.jobs.get(&id).map(|job| job.output.tail()).unwrap_or_default()
     }
 
+    /// Returns whether a process of a job has got an error of the disk within so many nanoseconds.
+    pub fn has_met_disk_error(&self, id: JobId, within: u64) -> bool {
+        self.disk_errors
+            .get(&id)
+            .is_some_and(|at| self.clock.now() <= at + within)
+    }
+
+    pub(crate) fn note_disk_error(&mut self, pid: Pid) {
+        if let Some(job) = self.processes.find(pid).and_then(|process| process.job) {
+            self.disk_errors.insert(job, self.clock.now());
+        }
+    }
+
     fn list_processes_of(&self, id: JobId) -> Vec<Pid> {
         let of_job = self.processes.list().filter(|process| process.job == Some(id));
         of_job.map(|process| process.pid).collect()
@@ -230,6 +245,7 @@ impl Kernel {
                 .find_recent(job.leader, Suspicion::Exit, now, &last_words)
                 .cloned(),
             last_words,
+            output: job.output.text(),
             left_running: pids.iter().map(|pid| self.processes[*pid].name()).collect(),
         };
         self.kill_job(id, world);

@@ -107,6 +107,8 @@ pub struct Kernel {
     pub(crate) busy_until: Option<u64>,
     pub(crate) has_started: bool,
     pub(crate) jobs: BTreeMap<JobId, Job>,
+    /// When each job has last got an error of the disk. That outlives the job.
+    pub(crate) disk_errors: BTreeMap<JobId, u64>,
     /// Whether the host wants no more code to run in this event.
     pub(crate) is_event_over: bool,
     /// Whether the current call has written to a log on standard output or error.
@@ -144,6 +146,7 @@ impl Kernel {
             busy_until: None,
             has_started: false,
             jobs: BTreeMap::new(),
+            disk_errors: BTreeMap::new(),
             is_event_over: false,
             has_printed: false,
             computing_max: None,

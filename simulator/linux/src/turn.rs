@@ -33,6 +33,8 @@ const IDLE_CALLS_MAX: u32 = 32;
 /// It first waits for this many nanoseconds, and then twice as long each time, up to this many times.
 const IDLE_NS: u64 = 10_000;
 const IDLE_DOUBLINGS_MAX: u32 = 7;
+/// A handler of an invalid address that sleeps for this many nanoseconds does not mean to go on.
+const HANDLER_SLEEP_MAX: u64 = 1_000_000_000;
 /// The memory is measured at every so many stops, and whenever a thread has computed for a while.
 const STOPS_PER_MEASUREMENT: u64 = 4_096;
 
@@ -153,6 +155,9 @@ impl Kernel {
     }
 
     fn answer(&mut self, id: ThreadId, result: i64) -> Next {
+        if result == -i64::from(libc::EIO) || result == -i64::from(libc::ENOSPC) {
+            self.note_disk_error(self.threads[id].pid);
+        }
         let thread = self.threads.get(id);
         thread.progress = Progress::default();
         thread.tracee.answer(result);
@@ -163,7 +168,13 @@ impl Kernel {
     /// Answers the call at which a thread has stopped, or makes the thread wait.
     fn handle_call(&mut self, id: ThreadId, world: &mut dyn World) -> Result<Next, End> {
         let call = self.threads[id].call.expect("it has stopped at one");
+        let pid = self.threads[id].pid;
+        let failed_before = self.disk_failed_at();
         let (outcome, effect) = syscall::dispatch(self, id, call, world);
+        // A short write has no error number.
+        if self.disk_failed_at() != failed_before {
+            self.note_disk_error(pid);
+        }
         self.release_files();
         self.threads.calls += u64::from(effect != Effect::Private);
         let result = match outcome {
@@ -173,6 +184,14 @@ impl Kernel {
             Err(Detour::Native | Detour::Replaced) => return Ok(Next::GoesOn),
             Err(Detour::Exited) => return Ok(Next::GivesWay),
             Err(Detour::Wait(wait)) => {
+                // A handler may wait for a debugger. One that only waits for other threads or for a file may yet return.
+                let until = self.threads[id]
+                    .progress
+                    .deadline
+                    .map_or(u64::MAX, |deadline| deadline.at);
+                if matches!(wait, Wait::Time | Wait::Signal(_)) && until >= self.clock.now() + HANDLER_SLEEP_MAX {
+                    self.examine_abandoned_handler(id);
+                }
                 let thread = self.threads.get(id);
                 thread.busy_calls = 0;
                 thread.cpu_readings = 0;
@@ -187,6 +206,7 @@ impl Kernel {
             Err(Detour::End(end)) => return Err(end),
         };
         if has_moved_data(call, result) {
+            self.gaps.note_work(id);
             self.threads.get(id).idle_calls = 0;
         }
         if effect == Effect::Private {

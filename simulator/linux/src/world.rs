@@ -38,6 +38,9 @@ pub trait World {
     /// Learns that a process of a job has begun to listen on a TCP port.
     fn note_listening(&mut self, _job: JobId) {}
 
+    /// Learns that a process of a job has opened a socket of the Internet, or listens on one of Unix.
+    fn note_socket(&mut self, _job: JobId) {}
+
     /// Learns that a job has ended by itself.
     fn end_job(&mut self, _job: JobId, _end: JobEnd) {}
 

@@ -32,6 +32,11 @@ pub(crate) struct Coverage {
     pub has_server_asserted: bool,
     /// The tests of `faults` whose latest end was before the first fault.
     pub tests_before_faults: BTreeSet<&'static str>,
+    /// The tests during which their machine has sent anything after the first fault.
+    pub tests_strained: BTreeSet<&'static str>,
+    /// The tests that have failed while a known failure kept a server down, and those that have had a result otherwise.
+    pub tests_excused: BTreeSet<&'static str>,
+    pub tests_with_verdict: BTreeSet<&'static str>,
     /// The patterns of roles that have matched, each as its process and its key, and those of situations.
     pub roles: BTreeSet<(&'static str, &'static str)>,
     pub situations: BTreeSet<&'static str>,
@@ -49,8 +54,13 @@ impl Coverage {
         if has_fault_struck(counts) {
             for test in file.tests.iter().filter(|test| test.phase == Phase::Faults) {
                 let has_met = !self.tests_before_faults.contains(test.name.as_str());
-                Basis::Overlap.count(counts, &format!("the test {}", test.name), has_met);
+                let name = format!("the test {}", test.name);
+                Basis::Overlap.count(counts, &name, has_met);
+                Basis::Strain.count(counts, &name, self.tests_strained.contains(test.name.as_str()));
             }
+        }
+        for name in self.tests_excused.union(&self.tests_with_verdict) {
+            Basis::Verdict.count(counts, &format!("the test {name}"), self.tests_with_verdict.contains(name));
         }
         self.count_patterns(file, scenario, counts);
         if counts.is_zero() && Counter::Injected.list(counts).all(|(_, count)| count == 0) {

@@ -81,11 +81,16 @@ impl ClientMachine {
         }
         self.start_due(stage, port);
         loop {
-            for notice in self.machine.advance(packet.take(), port) {
+            let sent_before = self.machine.sent;
+            let notices = self.machine.advance(packet.take(), port);
+            if self.machine.sent > sent_before && port.has_fault_struck() {
+                self.machine.setup.record().coverage.tests_strained.extend(self.tests.list_running());
+            }
+            for notice in notices {
                 match (notice, &mut self.driven) {
                     (Notice::Reply(line), Some(driven)) => driven.take_reply(&self.machine, &line, port),
                     (Notice::Crashed(driven::JOB, crash), Some(driven)) => driven.take_crash(&self.machine, &crash),
-                    (Notice::Crashed(job, crash), _) => self.tests.take_crash(&self.machine, job, &crash),
+                    (Notice::Crashed(job, crash), _) => self.tests.take_crash(&self.machine, job, &crash, port),
                     (Notice::Ended(driven::JOB, ended), Some(driven)) => driven.take_end(&self.machine, &ended, port),
                     (Notice::Ended(job, ended), _) => self.tests.take_end(&self.machine, job, &ended, stage, port),
                     (Notice::Reply(_), None) => unreachable!("only a driven client replies"),

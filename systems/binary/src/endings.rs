@@ -1,20 +1,63 @@
 //! The failures of a system file's programs: their messages, and signatures that tell one bug from the next.
 
 use crate::secrets;
-use simulator::Endpoint;
+use simulator::{Endpoint, LocalTime};
 use squall_base::signatures;
 use squall_engine::panics::PANIC;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_hosting::add_lines;
+use squall_hosting::{add_lines, is_recent};
 use squall_hosting::crashes::{self, KEEPS_RUNNING, blame_missing_tool};
 use squall_hosting::linux::{blame_gap, describe_exit, describe_panic, quote_last_words};
-use squall_linux::{Cause, Crash, End, FatalSignal, JobEnd, Origin};
+use squall_linux::{Cause, Crash, End, FatalSignal, JobEnd, Origin, Panic};
 
 /// The property that each test passes.
 pub(crate) const TEST: &str = "test";
 
-/// How the runners of tests begin the line that names a failed one. Their last line only counts the failures.
-const NAMES_FAILED_TEST: [&str; 6] = ["FAILED ", "ERROR ", "FAIL: ", "ERROR: ", "--- FAIL: ", "not ok "];
+/// ThreadSanitizer lets a program go on, and changes its exit code to this.
+const AFTER_RACE: End = End::Exited(66);
+
+/// A crash for which its job may be about to end. That end is then no second failure.
+#[derive(Clone)]
+pub(crate) struct RecentCrash {
+    at: LocalTime,
+    cause: Cause,
+    last_words: String,
+}
+
+impl RecentCrash {
+    pub(crate) fn new(crash: &Crash, now: LocalTime) -> Self {
+        Self {
+            at: now,
+            cause: crash.cause.clone(),
+            last_words: crash.last_words.clone(),
+        }
+    }
+
+    /// Returns whether the end of its job follows from it.
+    pub(crate) fn explains(&self, ended: &JobEnd, now: LocalTime) -> bool {
+        let ends_process = match &self.cause {
+            Cause::Panic(panic) => !panic.is_of_thread,
+            Cause::Sanitizer(_) if ended.end == AFTER_RACE => return true,
+            Cause::Sanitizer(report) => report.tool == "AddressSanitizer",
+            _ => true,
+        };
+        // A job that has survived a crash, and then says something else, ends for that.
+        let is_last_word = ended.last_words.lines().last().is_none_or(|line| self.last_words.contains(line));
+        is_recent(Some(self.at), now) && (ends_process || is_last_word)
+    }
+
+    /// Returns whether a crash is only a wrapper that raises the signal of its child again.
+    pub(crate) fn is_repeated_by(&self, crash: &Crash, now: LocalTime) -> bool {
+        let Cause::Signal(raised) = &crash.cause else { return false };
+        let is_same = match &self.cause {
+            Cause::Signal(signal) => signal.number == raised.number,
+            // An assertion of C aborts.
+            Cause::Panic(panic) => !panic.is_of_thread && crash.cause.is_deliberate(),
+            _ => false,
+        };
+        is_same && raised.function.is_none() && is_recent(Some(self.at), now)
+    }
+}
 
 /// Returns the failure with the node on which it has happened, unless that is a client.
 pub(crate) fn place_on(failure: Failure, machine: Endpoint) -> Failure {
@@ -31,9 +74,9 @@ pub(crate) fn summarize(line: &str) -> Option<String> {
     signatures::summarize(&secrets::mask(line))
 }
 
-/// Returns whether a script has ended because nobody listens where it has connected to.
-pub(crate) fn is_refusal(crash: &Crash) -> bool {
-    matches!(&crash.cause, Cause::Panic(panic) if panic.origin == Origin::RefusedConnection)
+/// Returns whether a script has ended for an error of the network.
+pub(crate) fn is_failed_connection(crash: &Crash) -> bool {
+    matches!(&crash.cause, Cause::Panic(panic) if panic.origin == Origin::FailedConnection)
 }
 
 /// Returns the failure of a crash in the server or the client `name`. `gaps` is what its machine has missed.
@@ -44,9 +87,12 @@ pub(crate) fn describe_crash(crash: &Crash, name: &str, at: Endpoint, gaps: &[St
         return failure;
     }
     failure.signature += &format!("/{name}");
-    if let Cause::Signal(signal) = &crash.cause {
-        failure.signature += &format!("/{}", identify(signal));
-    }
+    let identity = match &crash.cause {
+        Cause::Signal(signal) => Some(identify(signal)),
+        Cause::Panic(panic) => identify_panic(panic),
+        _ => None,
+    };
+    failure.signature.extend(identity.map(|it| format!("/{it}")));
     if failure.property == PANIC {
         // The message is that of any panic, by which a retry knows it again.
         let child = crash.child.as_ref().map(|child| format!("the child \"{child}\" of "));
@@ -63,6 +109,13 @@ fn describe_any_crash(crash: &Crash, who: &str) -> Failure {
         _ => None,
     };
     of_tool.unwrap_or_else(|| crashes::describe_crash(crash, who))
+}
+
+/// Returns what tells a panic from the others of its place. One helper may raise all errors of a program, and C++ has no
+/// place at all. But the runtime's own message varies only with the values.
+fn identify_panic(panic: &Panic) -> Option<String> {
+    let has_line = panic.place.contains(|it: char| it.is_ascii_digit());
+    summarize(panic.message.lines().next()?).filter(|_| panic.origin != Origin::Runtime || !has_line)
 }
 
 /// Returns what tells one fatal signal of a program from another.
@@ -93,6 +146,7 @@ pub(crate) fn describe_stop(ended: &JobEnd, name: &str, at: Endpoint) -> Failure
     if let Some(panic) = &ended.logged {
         let mut failure = describe_panic(panic, &[]);
         failure.signature += &format!("/{name}");
+        failure.signature.extend(identify_panic(panic).map(|it| format!("/{it}")));
         return place_on(Failure { details, ..failure }, at);
     }
     let words = ended.explanation.as_deref().and_then(summarize);
@@ -160,18 +214,24 @@ pub(crate) fn describe_crash_of_test(crash: &Crash, name: &str, who: &str) -> Fa
 
 /// Returns the failure of a test that has exited with another code than 0.
 pub(crate) fn describe_exit_of_test(ended: &JobEnd, name: &str, who: &str) -> Failure {
-    let mut lines = ended.last_words.lines().map(str::trim);
-    let is_name = |line: &&str| NAMES_FAILED_TEST.iter().any(|start| line.starts_with(start));
-    // The last line of `unittest` is `FAILED (failures=1)`.
-    let names: Vec<&str> = lines.clone().filter(|line| is_name(line) && !line.starts_with("FAILED (")).collect();
+    let names: Vec<&str> = ended.output.lines().map(str::trim).filter(|line| names_failed_test(line)).collect();
     // A second test that fails must not pass for the first.
-    let words = summarize(&names.join(" ")).or_else(|| lines.by_ref().rev().find_map(summarize));
+    let words = summarize(&names.join(" ")).or_else(|| ended.last_words.lines().rev().find_map(summarize));
     let rule = format!("{name}/exit/{}", words.as_deref().unwrap_or("no-output"));
     let message = format!("{who} has {}", describe_exit(&ended.end));
     Failure {
         details: quote_last_words(&ended.last_words),
         ..Failure::new(FailureKind::Safety, TEST, &rule, message)
     }
+}
+
+/// Returns whether a runner names a failed test in this line. Its last line only counts the failures.
+fn names_failed_test(line: &str) -> bool {
+    let starts_with_any = |starts: &[&str]| starts.iter().any(|start| line.starts_with(start));
+    let is_of_pytest = starts_with_any(&["FAILED ", "ERROR "]) && line.contains(".py::");
+    let is_of_unittest = starts_with_any(&["FAIL: test", "ERROR: test"]);
+    let is_of_rust = line.starts_with("test ") && line.ends_with(" ... FAILED");
+    is_of_pytest || is_of_unittest || is_of_rust || starts_with_any(&["--- FAIL: ", "not ok ", "✖ "])
 }
 
 /// Returns the failure of a test that has not ended by a time, which `when` describes.

@@ -36,6 +36,8 @@ pub(crate) struct Record {
     pub known_outages: BTreeMap<(NodeId, JobId), Failure>,
     /// How many of those there have been.
     pub known_endings: u64,
+    /// The processes that have opened a socket, on any node.
+    pub with_sockets: BTreeSet<JobId>,
     pub coverage: Coverage,
     /// Whether all processes have ever been ready at once, and whether the tests of `setup` have passed.
     pub was_ready: bool,
@@ -86,7 +88,7 @@ impl Log {
 impl Record {
     /// Fails the run, unless the failure is known. Returns whether it is, and the run goes on.
     pub(crate) fn fail(&mut self, failure: Failure, scenario: &Scenario) -> bool {
-        if self.incidents.admit(&failure, scenario) {
+        if self.incidents.admit(&failure, scenario.known_failures()) {
             return true;
         }
         match PROPERTIES.into_iter().find(|name| *name == failure.property) {

@@ -1,6 +1,6 @@
 //! The processes of one node, and their supervisor: it judges each crash and exit, and restarts what may be restarted.
 
-use crate::endings;
+use crate::endings::{self, RecentCrash};
 use crate::file::{Command, Process};
 use crate::machine::{Machine, Notice, Port, Start};
 use crate::setup::Setup;
@@ -10,8 +10,8 @@ use squall_files::Volume;
 use squall_hosting::crashes::find_excuse;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::linux::describe_exit;
-use squall_hosting::{RESTART_AFTER, is_recent};
-use squall_linux::{Cause, Crash, JobEnd, JobId};
+use squall_hosting::{GRACE, RESTART_AFTER, is_recent};
+use squall_linux::{Cause, Crash, JobEnd, JobId, Origin};
 use squall_net::packet::{Body, Packet};
 use squall_net::sockets::LinkCopies;
 use std::io;
@@ -46,8 +46,8 @@ pub(crate) struct Slot {
     stable_at: Option<LocalTime>,
     /// Its supervised exits since the faults ended, and since it last ran for that long.
     late_exits: u32,
-    /// Its latest crash that it may end for, and the time of that.
-    last_crash: Option<(Judged, LocalTime)>,
+    /// Its latest crash that it may end for, and what has become of that.
+    last_crash: Option<(RecentCrash, Judged)>,
     /// How it has last ended, and what it printed then.
     pub last_end: Option<(String, String)>,
 }
@@ -148,11 +148,12 @@ impl Servers {
             self.machine.setup.record().coverage.datagrams += i64::from(matches!(packet.body, Body::Udp { .. }));
         }
         let notices = self.machine.advance(packet, port);
-        let follows_disk_error = is_recent(self.machine.kernel.disk_failed_at(), port.read_clock().local);
+        let has_disk_failed = is_recent(self.machine.kernel.disk_failed_at(), port.read_clock().local);
         for notice in notices {
+            let follows_disk_error = |job: JobId| has_disk_failed && self.machine.kernel.has_met_disk_error(job, GRACE.0);
             match notice {
-                Notice::Crashed(job, crash) => self.judge_crash(job, &crash, follows_disk_error, now),
-                Notice::Ended(job, ended) => self.judge_end(job, &ended, follows_disk_error, port),
+                Notice::Crashed(job, crash) => self.judge_crash(job, &crash, follows_disk_error(job), now),
+                Notice::Ended(job, ended) => self.judge_end(job, &ended, follows_disk_error(job), port),
                 Notice::Reply(_) => unreachable!("only a driven client replies"),
             }
         }
@@ -167,19 +168,17 @@ impl Servers {
     fn judge_crash(&mut self, job: JobId, crash: &Crash, follows_disk_error: bool, now: LocalTime) {
         let slot = find_slot(&mut self.slots, job);
         let name = &slot.process.name;
-        // A wrapper raises the signal of its child again, and that is no second crash.
-        let is_raised = matches!(&crash.cause, Cause::Signal(signal) if signal.function.is_none());
-        if is_raised && crash.child.is_none() && slot.find_recent_crash(now).is_some() {
+        if slot.last_crash.as_ref().is_some_and(|(last, _)| last.is_repeated_by(crash, now)) {
             return;
         }
         // An entry script waits for another server like this, and so does a program that relies on its supervisor.
         let is_tried_again = !slot.was_ready && (crash.child.is_some() || slot.process.is_supervised);
-        let of_refusal = (is_tried_again && endings::is_refusal(crash)).then_some(Excuse::RefusedConnection);
+        let of_connection = (is_tried_again && endings::is_failed_connection(crash)).then_some(Excuse::FailedConnection);
         let setup = &self.machine.setup;
-        if let Some(excuse) = find_excuse(crash, follows_disk_error).or(of_refusal) {
+        if let Some(excuse) = find_excuse(crash, follows_disk_error).or(of_connection) {
             setup.record().incidents.excuse(name, excuse);
             if excuse == Excuse::DiskError {
-                slot.last_crash = Some((Judged::AfterDiskError, now));
+                slot.last_crash = Some((RecentCrash::new(crash, now), Judged::AfterDiskError));
             }
             return;
         }
@@ -189,7 +188,7 @@ impl Servers {
         let is_undefined = !crash.cause.is_deliberate() && !matches!(crash.cause, Cause::Panic(_));
         setup.record().has_undefined_behaviour |= is_undefined && !is_known && crash.gap.is_none();
         let judged = if is_known { Judged::Known(Box::new(failure)) } else { Judged::Failed };
-        slot.last_crash = Some((judged, now));
+        slot.last_crash = Some((RecentCrash::new(crash, now), judged));
     }
 
     fn judge_end(&mut self, job: JobId, ended: &JobEnd, follows_disk_error: bool, port: &mut dyn Port) {
@@ -201,10 +200,14 @@ impl Servers {
         slot.last_end = Some((how, ended.last_words.clone()));
         let setup = &self.machine.setup;
         let who = format!("{name} on {}", self.node);
-        let failure = match slot.find_recent_crash(now) {
+        let failure = match slot.find_cause(ended, now) {
             Some(Judged::Failed) => return,
             Some(Judged::Known(failure)) => Some(Failure::clone(failure)),
             Some(Judged::AfterDiskError) => None,
+            // A handler at the top of a program catches its mistakes too.
+            None if follows_disk_error && ended.logged.as_ref().is_some_and(|it| it.origin == Origin::Runtime) => {
+                Some(endings::describe_stop(ended, name, self.node.into()))
+            }
             None if follows_disk_error => {
                 setup.record().incidents.excuse(name, Excuse::DiskError);
                 None
@@ -222,8 +225,11 @@ impl Servers {
             // The run goes on after a known failure, and does not wait for a process that may never get over it.
             slot.stable_at = None;
             let mut record = setup.record();
-            record.known_outages.insert((self.node, job), failure);
-            record.known_endings += 1;
+            // No client and no test can miss a process that has run without a socket.
+            if record.with_sockets.contains(&job) || !record.was_ready {
+                record.known_outages.insert((self.node, job), failure);
+                record.known_endings += 1;
+            }
         }
         setup.record().incidents.restart(name);
         let restarts_at = LocalTime(now.0 + slot.find_pause().0);
@@ -249,10 +255,10 @@ impl Slot {
         self.last_crash = None;
     }
 
-    /// Returns the crash for which the process would end if it ended now. A runtime takes a moment to shut down.
-    fn find_recent_crash(&self, now: LocalTime) -> Option<&Judged> {
-        let (judged, at) = self.last_crash.as_ref()?;
-        is_recent(Some(*at), now).then_some(judged)
+    /// Returns what has become of the crash for which the process has ended, if it has for one.
+    fn find_cause(&self, ended: &JobEnd, now: LocalTime) -> Option<&Judged> {
+        let (crash, judged) = self.last_crash.as_ref()?;
+        crash.explains(ended, now).then_some(judged)
     }
 
     fn find_pause(&self) -> Duration {

@@ -1,14 +1,14 @@
 //! The programs of `[[test]]`: when each starts, and what its end means. They share the machine of the first client.
 
-use crate::endings;
+use crate::endings::{self, RecentCrash};
 use crate::file::{Names, Phase, Test};
 use crate::machine::{Machine, Port};
-use simulator::{Duration, Time, Topic};
+use simulator::{Duration, LocalTime, Time, Topic};
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_hosting::crashes::find_excuse;
 use squall_hosting::incidents::Excuse;
 use squall_hosting::linux::describe_exit;
-use squall_linux::{Crash, End, JobEnd, JobId};
+use squall_linux::{Cause, Crash, End, JobEnd, JobId};
 
 /// What the start of a program takes, beside `workload.think`. In the simulation it would take no time at all.
 const START: Duration = Duration::from_millis(50);
@@ -38,8 +38,8 @@ struct Attempt {
     /// What its machine had sent until then, and how often known failures had ended a server.
     sent: u64,
     known_endings: u64,
-    /// Whether one of its processes has had a crash, which then explains its exit code.
-    has_crashed: bool,
+    /// The latest crash of one of its processes, which may explain its exit code.
+    crash: Option<RecentCrash>,
     /// When it is taken for the known hang that it may be.
     cut_off_at: Option<Time>,
 }
@@ -161,7 +161,7 @@ impl Tests {
         self.next_look = None;
     }
 
-    pub(crate) fn take_crash(&mut self, machine: &Machine, job: JobId, crash: &Crash) {
+    pub(crate) fn take_crash(&mut self, machine: &Machine, job: JobId, crash: &Crash, port: &mut dyn Port) {
         let Some(copy) = self.copies.iter_mut().find(|copy| copy.job == job) else {
             return;
         };
@@ -171,14 +171,24 @@ impl Tests {
             // The checks that the thread of a test was to make are lost with it.
             Some(Excuse::BrokenConnection) => None,
             // A script sees the exit code of such a child, and usually tries again.
-            None if crash.child.is_some() && endings::is_refusal(crash) => Some(Excuse::RefusedConnection),
+            None if crash.child.is_some() && endings::is_failed_connection(crash) => Some(Excuse::FailedConnection),
             other => other,
         };
         if let Some(excuse) = excuse {
             return machine.setup.record().incidents.excuse(name, excuse);
         }
-        copy.attempt.has_crashed = true;
-        copy.fail(machine, endings::describe_crash_of_test(crash, name, &copy.describe()));
+        let now = machine.now(port);
+        let earlier = copy.attempt.crash.replace(RecentCrash::new(crash, now));
+        if earlier.is_some_and(|earlier| earlier.is_repeated_by(crash, now)) {
+            return;
+        }
+        let failure = endings::describe_crash_of_test(crash, name, &copy.describe());
+        // A test may raise an exception for a server that is down, but has no reason to use an invalid address.
+        if matches!(crash.cause, Cause::Panic(_)) {
+            copy.fail(machine, failure);
+        } else {
+            machine.setup.fail(failure);
+        }
     }
 
     pub(crate) fn take_end(
@@ -196,7 +206,7 @@ impl Tests {
         port.tell("test-ends", &format!("{} has {how}", copy.describe()));
         copy.state = State::Over;
         let scenario = &machine.setup.scenario;
-        copy.judge_end(machine, ended);
+        copy.judge_end(machine, ended, machine.now(port));
         let mut record = machine.setup.record();
         let before_faults = &mut record.coverage.tests_before_faults;
         if port.has_fault_struck() {
@@ -228,10 +238,10 @@ impl Copy {
         }
     }
 
-    fn judge_end(&self, machine: &Machine, ended: &JobEnd) {
+    fn judge_end(&self, machine: &Machine, ended: &JobEnd, now: LocalTime) {
         let name = &self.test.name;
         let has_passed = ended.end == End::Exited(0);
-        if !has_passed && !self.attempt.has_crashed {
+        if !has_passed && !self.attempt.crash.as_ref().is_some_and(|crash| crash.explains(ended, now)) {
             let of_other = endings::find_other_party(ended, &self.describe(), "failed");
             let of_test = || endings::describe_exit_of_test(ended, name, &self.describe());
             self.fail(machine, of_other.unwrap_or_else(of_test));
@@ -240,8 +250,9 @@ impl Copy {
         record.has_checked |= self.test.phase != Phase::Setup;
         let has_failed_run = record.has_failed();
         let (started, passed) = record.tests.entry(name).or_default();
-        if has_passed && !self.attempt.has_crashed {
+        if has_passed && self.attempt.crash.is_none() {
             *passed += 1;
+            record.coverage.tests_with_verdict.insert(name);
         } else if !has_failed_run {
             // A sweep in which a test never passes would be inconclusive, although the reason is known.
             *started -= 1;
@@ -268,7 +279,9 @@ impl Copy {
         let has_met_outage = (was_disturbed || !record.known_outages.is_empty()) && machine.sent > self.attempt.sent;
         if has_met_outage && failure.kind != FailureKind::Inconclusive && !failure.is_known(&machine.setup.scenario) {
             record.incidents.excuse(&self.test.name, Excuse::KnownOutage);
+            record.coverage.tests_excused.insert(&self.test.name);
         } else {
+            record.coverage.tests_with_verdict.insert(&self.test.name);
             record.fail(failure, &machine.setup.scenario);
         }
     }
@@ -292,7 +305,7 @@ impl Copy {
         self.attempt = Attempt {
             sent: machine.sent,
             known_endings: machine.setup.record().known_endings,
-            has_crashed: false,
+            crash: None,
             cut_off_at: self.find_cut_off(machine, port),
         };
         let names = Names {

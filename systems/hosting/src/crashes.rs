@@ -2,6 +2,7 @@
 
 use crate::incidents::Excuse;
 use crate::linux::{blame_gap, describe_exit, describe_panic, quote_last_words};
+use squall_base::names::SANITIZER;
 use squall_base::{plain, signatures};
 use squall_engine::account::NOT_EXERCISED;
 use squall_engine::verdict::{Failure, FailureKind};
@@ -9,20 +10,16 @@ use squall_linux::{Cause, Crash, End, FatalSignal, Origin, SanitizerReport};
 
 /// The property that a process neither exits nor dies.
 pub const KEEPS_RUNNING: &str = "keeps-running";
-/// The property that no sanitizer reports an error.
-const SANITIZER: &str = "sanitizer";
 
-/// How many of a program's last lines are searched for a tool that it has missed.
-const LAST_LINES: usize = 3;
 /// How runtimes and the dynamic loader say that code is not installed.
 const MISSING_CODE: [&str; 8] = [
     "Cannot find module '",
     "Cannot find package '",
-    "Could not find or load main class",
+    "ClassNotFoundException: ",
     "error while loading shared libraries",
     "executable file not found in $PATH",
     "Cannot run program \"",
-    "No module named ",
+    ": No module named ",
     "NoClassDefFoundError: ",
 ];
 
@@ -107,7 +104,8 @@ pub fn blame_missing_tool(who: &str, last_words: &str, exception: Option<&str>) 
     };
     let line = match exception {
         Some(message) => Some(message).filter(|message| says_so(message) || is_of_spawn(message))?,
-        None => last_words.lines().rev().take(LAST_LINES).find(says_so)?,
+        // A program that has said more has done without.
+        None => last_words.lines().last().filter(says_so)?,
     };
     let message = format!(
         "{who} needs something that it cannot find: {}. That says nothing about the servers. Install it, or name its \

@@ -4,7 +4,6 @@
 
 use simulator::Exposure;
 use squall_engine::run::activity::{Counter, count_known};
-use squall_engine::scenario::Scenario;
 use squall_engine::verdict::Failure;
 
 /// Why something bad is no failure.
@@ -15,7 +14,7 @@ pub enum Excuse {
     /// A broken connection has ended only the thread or the child that served it.
     BrokenConnection,
     /// A script has found nobody listening yet, and something will try again.
-    RefusedConnection,
+    FailedConnection,
     /// A parent has ended its child with a signal that otherwise means a crash.
     EndedByParent,
     /// A server has not said that it is ready since its last start.
@@ -34,7 +33,7 @@ impl Excuse {
         match self {
             Self::DiskError => "stopped or panicked after a disk error",
             Self::BrokenConnection => "lost a thread or a child to a broken connection",
-            Self::RefusedConnection => "ended at a refused connection",
+            Self::FailedConnection => "ended at a failed connection",
             Self::EndedByParent => "aborted a child",
             Self::NotReadyAgain => "was not ready again at the end",
             Self::ClientExit => "exited",
@@ -59,9 +58,9 @@ impl Incidents {
         Counter::Restarted.add(&mut self.0, name, 1);
     }
 
-    /// Counts a failure if the scenario knows it, and returns whether it does.
-    pub fn admit(&mut self, failure: &Failure, scenario: &Scenario) -> bool {
-        let is_known = failure.is_known(scenario);
+    /// Counts a failure if it is among the `known` ones, and returns whether it is.
+    pub fn admit(&mut self, failure: &Failure, known: &[String]) -> bool {
+        let is_known = failure.is_among(known);
         if is_known {
             count_known(&mut self.0, &failure.signature);
         }

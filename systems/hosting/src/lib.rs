@@ -33,7 +33,7 @@ use squall_files::FileError;
 /// How long a supervisor waits before it restarts a process that has stopped.
 pub const RESTART_AFTER: Duration = Duration::from_millis(200);
 /// A process may stop for this long after an error of its disk.
-const GRACE: Duration = Duration::from_millis(1_000);
+pub const GRACE: Duration = Duration::from_millis(1_000);
 
 /// Returns whether a disk has just failed. Stopping on purpose is the right answer to that.
 pub fn is_recent(failed_at: Option<LocalTime>, now: LocalTime) -> bool {

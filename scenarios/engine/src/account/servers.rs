@@ -25,6 +25,12 @@ pub(super) fn find_omissions(counts: &Exposure) -> Vec<Omission> {
     if let Some(message) = describe_no_overlap(counts) {
         omissions.push(Omission::new(first_scenario, "faults", message));
     }
+    if let Some(message) = list_never(Basis::Verdict, counts, NO_VERDICT, MEND_FIRST)
+        .into_iter()
+        .next()
+    {
+        omissions.push(Omission::new(first_scenario, "test", message));
+    }
     omissions
 }
 
@@ -74,6 +80,17 @@ pub fn list_doubts(counts: &Exposure, extent: Extent) -> Vec<String> {
             REPEAT,
         )),
     }
+    // A test that is idle for one of the reasons above needs no second warning.
+    if extent == Extent::Sweep && doubts.is_empty() && find_omissions(counts).is_empty() {
+        doubts.extend(list_never(
+            Basis::Strain,
+            counts,
+            "has not used the network after a fault",
+            REPEAT,
+        ));
+    } else if extent == Extent::Run {
+        doubts.extend(list_never(Basis::Verdict, counts, NO_VERDICT, MEND_FIRST));
+    }
     doubts.extend(list_never(Basis::Role, counts, "has matched no line", CHECK_PATTERN));
     // One run often misses a situation.
     if extent == Extent::Sweep {
@@ -93,6 +110,8 @@ pub fn list_doubts(counts: &Exposure, extent: Extent) -> Vec<String> {
     doubts
 }
 
+const NO_VERDICT: &str = "has only failed while a known failure kept a server down,";
+const MEND_FIRST: &str = "That may hide another bug: run more seeds, or mend the known one";
 const CHECK_ADDRESS: &str = "Check the host name and the port that it uses";
 const REPEAT: &str = "Set `repeat = true`, or have it wait between its steps";
 const CHECK_PATTERN: &str = "Compare it with the lines that SQUALL_PRINT=all shows";

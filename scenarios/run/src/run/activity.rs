@@ -65,6 +65,10 @@ pub enum Basis {
     Load,
     /// Such a test was still running when the first fault struck. Runs without a fault do not count.
     Overlap,
+    /// Such a test has also heard from a server, or tried to, after the first fault.
+    Strain,
+    /// A test has had a result of its own, and has not only failed while a known failure kept a server down.
+    Verdict,
     /// A pattern of a role, such as `leader` of a process, has matched a line.
     Role,
     /// The pattern of a situation has matched a line.
@@ -79,6 +83,8 @@ impl Basis {
             Self::Contact => "contact/",
             Self::Load => "load/",
             Self::Overlap => "overlap/",
+            Self::Strain => "strain/",
+            Self::Verdict => "verdict/",
             Self::Role => "role/",
             Self::Situation => "situation/",
             Self::Service => "service/",

@@ -5,6 +5,7 @@ use crate::system::hooks::HostHooks;
 use crate::system::{Cluster, System};
 use crate::verdict::{Failure, FailureKind};
 use simulator::FaultClass;
+use squall_base::signatures;
 use squall_scenario::parameters::Parameters;
 use squall_scenario::scenario::{Assumptions, Scenario};
 
@@ -28,6 +29,10 @@ impl<S: System> Run<'_, S> {
     /// may be a bug all the same.
     pub(super) fn add_breaches(&self, failure: &mut Failure) {
         let is_stall = failure.kind == FailureKind::Liveness;
+        // No file system excuses a server's crash, so the report names no setting that would hide it.
+        let is_crash =
+            failure.kind == FailureKind::Panic || signatures::covers("keeps-running/dies", &failure.signature);
+        let names_settings = !is_crash || self.system.host_hooks().system_file().is_none();
         // A panic is recognised again by its message, so that must stay as it is.
         let text = match failure.kind {
             FailureKind::Safety | FailureKind::Liveness => &mut failure.message,
@@ -39,7 +44,7 @@ impl<S: System> Run<'_, S> {
         if let Some(note) = self.scenario.named_choices().describe() {
             add_sentence(text, &note);
         }
-        for note in self.describe_disk_losses() {
+        for note in self.describe_disk_losses(names_settings) {
             add_sentence(text, &note);
         }
         if self.may_be_volatile() {

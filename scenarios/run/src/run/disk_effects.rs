@@ -47,7 +47,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Returns a note for each kind of loss that the disk model has caused. It may or may not explain a failure.
-    pub(super) fn describe_disk_losses(&self) -> impl Iterator<Item = String> {
+    pub(super) fn describe_disk_losses(&self, names_settings: bool) -> impl Iterator<Item = String> {
         let losses = LOSSES.into_iter().filter_map(|(effect, what, in_rust)| {
             // For a program's files, the rules say more about a lost name.
             let is_told = |node| effect == DiskEffect::NameLost && self.world.has_applied(node, FileRule::Unsynced);
@@ -55,7 +55,7 @@ impl<S: System> Run<'_, S> {
             let in_rust = self.system.host_hooks().system_file().map_or(in_rust, |_| "");
             Some(format!("In this run, {names} {what}{in_rust}."))
         });
-        losses.chain(self.describe_file_rules())
+        losses.chain(self.describe_file_rules(names_settings))
     }
 
     /// Returns a note if a program has listed a directory, and got another order than that of the names.
@@ -66,13 +66,17 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Returns a note with the other rules that have had an effect on the files of programs.
-    fn describe_file_rules(&self) -> Option<String> {
+    fn describe_file_rules(&self, names_settings: bool) -> Option<String> {
         let mut rules = FileRule::ALL.to_vec();
         rules.retain(|rule| {
             *rule != FileRule::ListingOrder && self.world.nodes().any(|node| self.world.has_applied(node, *rule))
         });
         let names = self.name_nodes(|node| rules.iter().any(|rule| self.world.has_applied(node, *rule)))?;
-        let rules: Vec<&str> = rules.iter().map(|rule| rule.about()).collect();
+        let describe = |rule: &FileRule| match rule.about().split_once("; off with ") {
+            Some((what, _setting)) if !names_settings => format!("{what})"),
+            _ => rule.about().to_owned(),
+        };
+        let rules: Vec<String> = rules.iter().map(describe).collect();
         Some(format!(
             "In this run, the files of {names} met these rules, which may be unrelated: {}.",
             rules.join("; ")

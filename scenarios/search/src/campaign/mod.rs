@@ -13,6 +13,7 @@ mod tests;
 use crate::sweep::SweepState;
 use crate::sweep::journal::{Record, Took};
 use serde::{Deserialize, Serialize};
+use squall_base::signatures::was_once;
 use squall_engine::tally::Tally;
 use squall_engine::verdict::Failure;
 use std::collections::BTreeMap;
@@ -260,9 +261,17 @@ impl Ledger {
     }
 
     fn known_mut(&mut self, signature: &str) -> Result<&mut KnownFailure, LedgerError> {
-        let mut known = self.known.iter_mut();
-        let found = known.find(|known| known.failure.signature == signature);
-        found.ok_or_else(|| LedgerError::Unknown(signature.to_owned()))
+        let place = self
+            .locate(signature)
+            .ok_or_else(|| LedgerError::Unknown(signature.to_owned()))?;
+        Ok(&mut self.known[place])
+    }
+
+    /// Finds a failure by its signature, or an open one by the shorter signature that a release has given it.
+    fn locate(&self, signature: &str) -> Option<usize> {
+        let is_renamed = |known: &KnownFailure| known.is_open() && was_once(&known.failure.signature, signature);
+        let same = self.known.iter().position(|known| known.failure.signature == signature);
+        same.or_else(|| self.known.iter().position(is_renamed))
     }
 
     /// Returns the index of the night that began last.
@@ -333,7 +342,7 @@ impl Ledger {
 
     /// Looks up a failure by its signature.
     pub fn find(&self, signature: &str) -> Option<&KnownFailure> {
-        self.known.iter().find(|known| known.failure.signature == signature)
+        Some(&self.known[self.locate(signature)?])
     }
 
     /// Counts the runs, in total and per failure, over all nights that ran the same code as the last one.

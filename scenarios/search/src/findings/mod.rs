@@ -18,6 +18,7 @@ use record::Record;
 use squall_base::atomic_file::{self, FolderLock};
 use squall_base::file_error::FileError;
 use squall_base::notices::{Notices, attempt};
+use squall_base::signatures::was_once;
 use squall_engine::capsule::Capsule;
 use squall_engine::checker::sort;
 use std::fs;
@@ -96,7 +97,7 @@ impl<'a> Findings<'a> {
     /// Writes the record of a finding, in place of an earlier one of the same run.
     pub fn open(self, record: &Record) {
         let path = self.path_of(record);
-        if read_record(&path).is_ok_and(|earlier| earlier == *record) {
+        if read_record(&path).is_ok_and(|earlier| earlier == *record) || self.has_under_older_signature(record) {
             return;
         }
         attempt(self.notices, || {
@@ -105,6 +106,19 @@ impl<'a> Findings<'a> {
             self.write(&path, &record.to_json())?;
             self.write(&self.mark_of(record), "")
         });
+    }
+
+    /// Returns whether a release has opened a finding for the same run, which then had a shorter signature.
+    fn has_under_older_signature(self, record: &Record) -> bool {
+        // Only the signatures of system files have changed, and there may be many records to read.
+        if squall_engine::system::binding::find_system_file().is_none() {
+            return false;
+        }
+        self.list_open().unwrap_or_default().iter().any(|stored| {
+            let earlier = &stored.record;
+            let is_renamed = earlier.signature != record.signature && was_once(&earlier.signature, &record.signature);
+            is_renamed && earlier.run == record.run && earlier.seed == record.seed
+        })
     }
 
     /// Keeps the capsule of a finding, in place of any that it had.
@@ -116,7 +130,7 @@ impl<'a> Findings<'a> {
 
     /// Keeps the capsule in the failure's directory, unless the finding has one already.
     pub fn adopt_capsule(self, record: &Record) {
-        if !self.capsule_of(record).exists() {
+        if !self.capsule_of(record).exists() && !self.has_under_older_signature(record) {
             let found = earlier::find_capsule(self.out, record);
             attempt(self.notices, || self.copy_capsule(record, found.as_deref()));
         }

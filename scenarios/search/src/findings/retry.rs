@@ -317,8 +317,11 @@ fn load(stored: &StoredFinding, request: RetryRequest<'_>, notices: &dyn Notices
             caveat = Some(format!("{} now skips its property", subject.name));
         }
         let mut known = current.scenario.known_failures().iter();
-        if known.any(|family| signatures::covers(family, &record.signature)) {
-            caveat = Some(format!("{} now has it in `expect.known`", subject.name));
+        if known.any(|it| signatures::covers(it, &record.signature) || signatures::was_once(&record.signature, it)) {
+            caveat = Some(format!(
+                "it passes only because {} has it in `expect.known`",
+                subject.name
+            ));
         }
         finding.skip_properties_like(&current.scenario);
         // So that the result says what was left unchecked.

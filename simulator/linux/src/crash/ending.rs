@@ -28,7 +28,8 @@ const OF_MISTAKES: SignalSet = SignalSet::of(&[
 /// The signals with which a program stops itself on purpose.
 const OF_STOPS: SignalSet = SignalSet::of(&[libc::SIGABRT, libc::SIGINT, libc::SIGKILL, libc::SIGQUIT, libc::SIGTERM]);
 /// What the C library, C++ and the JVM say before they abort for a mistake of the program.
-const ABORTS_OF_RUNTIMES: [&str; 13] = [
+const ABORTS_OF_RUNTIMES: [&str; 14] = [
+    "/include/c++/",
     "(): corrupted",
     "(): double free",
     "(): invalid",
@@ -46,7 +47,7 @@ const ABORTS_OF_RUNTIMES: [&str; 13] = [
 /// How far below its frame the stack of a handler may reach.
 const HANDLER_STACK_BYTES_MAX: u64 = 256 << 10;
 /// An abort within this many nanoseconds after a report is the end of that report.
-const ABORT_WITHIN: u64 = 1_000_000_000;
+const ABORT_WITHIN: u64 = 100_000_000;
 /// The place of the instruction pointer among the registers of a core file.
 const INSTRUCTION_POINTER: usize = 16;
 
@@ -54,10 +55,12 @@ const INSTRUCTION_POINTER: usize = 16;
 #[derive(Clone, Copy)]
 pub(crate) struct Mistake {
     signal: i32,
-    /// The address of the instruction, if one has caused the signal.
-    instruction: Option<u64>,
+    /// The address of the instruction, if one has caused the signal, and the stack pointer at that time.
+    instruction: Option<(u64, u64)>,
     /// Once its handler has started: the address of the handler's frame, and the return address in it.
     frame: Option<(u64, u64)>,
+    /// Whether the signal is blocked while that handler runs.
+    is_blocked_in_handler: bool,
 }
 
 impl FatalSignal {
@@ -75,29 +78,28 @@ impl Thread {
             return Some(mistake);
         };
         let depth = frame.checked_sub(self.tracee.stack_pointer())?;
-        (depth < HANDLER_STACK_BYTES_MAX && self.read_word(frame) == return_address).then_some(mistake)
+        (depth < HANDLER_STACK_BYTES_MAX && symbols::read_word(&self.tracee, frame) == Some(return_address))
+            .then_some(mistake)
     }
 
-    fn read_word(&self, address: u64) -> u64 {
-        let mut bytes = [0; 8];
-        // A stack that is gone reads as zeros, which are no return address.
-        _ = self.tracee.memory().read(address, &mut bytes);
-        u64::from_ne_bytes(bytes)
+    /// Like [`Self::find_unrecovered`], for a thread that does not end by a signal. A handler unblocks its signal only to
+    /// raise it again, or as it leaves by `siglongjmp`.
+    fn find_handler(&self) -> Option<Mistake> {
+        self.find_unrecovered()
+            .filter(|it| !it.is_blocked_in_handler || self.mask.has(it.signal))
     }
 
     /// Notes a signal that its own instruction has caused. One in the handler of another only follows from that.
     pub(crate) fn note_fault(&mut self, signal: i32) {
-        self.mistake = self.find_unrecovered().or(Some(Mistake {
+        self.mistake = self.find_handler().or(Some(Mistake {
             signal,
-            instruction: Some(self.tracee.list_registers()[INSTRUCTION_POINTER]),
+            instruction: Some((
+                self.tracee.list_registers()[INSTRUCTION_POINTER],
+                self.tracee.stack_pointer(),
+            )),
             frame: None,
+            is_blocked_in_handler: false,
         }));
-    }
-
-    /// Notes that a handler has returned, which has taken the return address from its frame.
-    pub(crate) fn note_return_from_handler(&mut self) {
-        let frame = self.tracee.stack_pointer().wrapping_sub(size_of::<u64>() as u64);
-        self.mistake.take_if(|it| it.frame.is_some_and(|(own, _)| own == frame));
     }
 }
 
@@ -108,18 +110,64 @@ impl Kernel {
             return;
         }
         let is_expected = self.watch(self.threads[id].pid).expected_signals.has(signal);
+        let is_blocked = !self.processes[self.threads[id].pid]
+            .actions
+            .get(signal)
+            .has_flag(libc::SA_NODEFER);
         let thread = self.threads.get(id);
         let sent = Mistake {
             signal,
             instruction: None,
             frame: None,
+            is_blocked_in_handler: false,
         };
         thread.mistake = thread.find_unrecovered().or((!is_expected).then_some(sent));
         let frame = thread.tracee.stack_pointer();
-        let return_address = thread.read_word(frame);
-        if let Some(mistake) = &mut thread.mistake {
-            mistake.frame.get_or_insert((frame, return_address));
+        let return_address = symbols::read_word(&thread.tracee, frame).unwrap_or(0);
+        if let Some(mistake) = thread.mistake.as_mut().filter(|it| it.frame.is_none()) {
+            mistake.frame = Some((frame, return_address));
+            mistake.is_blocked_in_handler = is_blocked;
         }
+    }
+
+    /// Notes that a handler has returned, which has taken the return address from its frame.
+    pub(crate) fn note_return_from_handler(&mut self, id: ThreadId) {
+        let thread = &self.threads[id];
+        let frame = thread.tracee.stack_pointer().wrapping_sub(size_of::<u64>() as u64);
+        let Some(mistake) = thread
+            .mistake
+            .filter(|it| it.frame.is_some_and(|(own, _)| own == frame))
+        else {
+            return;
+        };
+        // A handler that has raised its signal again returns only to die of it.
+        let process = &self.processes[thread.pid];
+        let is_pending = (thread.pending.to_set() | process.pending.to_set()).has(mistake.signal);
+        let is_fatal = is_pending && !process.actions.get(mistake.signal).has_handler();
+        self.threads.get(id).mistake = is_fatal.then_some(Mistake {
+            frame: None,
+            is_blocked_in_handler: false,
+            ..mistake
+        });
+    }
+
+    /// Adds a crash if a thread is in the handler of an invalid address or the like, and is about to end, to start
+    /// another program, or to wait for ever. The process goes on then, and so has no end that could be examined.
+    pub(crate) fn examine_abandoned_handler(&mut self, id: ThreadId) {
+        let Some(mistake) = self.threads[id].find_handler().filter(|it| it.instruction.is_some()) else {
+            return;
+        };
+        let pid = self.threads[id].pid;
+        self.search_last_output(pid);
+        let function = self.name_function(id, mistake);
+        self.threads.get(id).mistake = None;
+        let cause = self.describe_signal(pid, mistake.signal, function);
+        self.add_crash(pid, cause);
+    }
+
+    fn name_function(&self, id: ThreadId, mistake: Mistake) -> Option<String> {
+        let (address, stack) = mistake.instruction?;
+        Some(symbols::name_function(&self.threads[id].tracee, address, stack))
     }
 
     /// Notes a signal that is sent to a process. If another process sends it, it may end the receiver on purpose.
@@ -181,19 +229,20 @@ impl Kernel {
             let of_others = panics::find_fatal(&text.lines().collect::<Vec<&str>>(), end);
             of_others.or_else(|| is_of_go.then(|| output.find_panic_of_go()).flatten())
         };
-        // A process that has printed nothing may have had another print for it.
         let own = &self.crashes.watches[&pid].output;
-        if own.end() > 0 {
-            find(own, true)
-        } else {
-            find(self.shared_output(pid), self.is_first_process(pid))
-        }
+        // A script may have had another process print for it.
+        let is_first = self.is_first_process(pid);
+        let of_all = || (is_first || own.end() == 0).then(|| find(self.shared_output(pid), is_first));
+        find(own, true).or_else(|| of_all().flatten())
     }
 
     /// Returns the mistake in whose handler a process ends, or for which it has none.
     fn find_mistake(&self, pid: Pid, end: &End) -> Option<(ThreadId, Mistake)> {
         self.threads.list_of(pid).find_map(|(id, thread)| {
-            let mistake = thread.find_unrecovered()?;
+            let mistake = match end {
+                End::Killed(_) => thread.find_unrecovered()?,
+                _ => thread.find_handler()?,
+            };
             // Another thread may be held up in a handler that would return. But any may take a signal raised again.
             let is_cause = matches!(thread.state, State::Running) || *end == End::Killed(mistake.signal);
             is_cause.then_some((id, mistake))
@@ -208,13 +257,7 @@ impl Kernel {
         let (number, function) = match (self.find_mistake(pid, end), end) {
             // AddressSanitizer reports an invalid address from its handler, and exits there.
             (_, End::Exited(_) | End::Killed(libc::SIGABRT)) if is_reported => return None,
-            (Some((thread, mistake)), _) => {
-                let tracee = &self.threads[thread].tracee;
-                (
-                    mistake.signal,
-                    mistake.instruction.map(|at| symbols::name_function(tracee, at)),
-                )
-            }
+            (Some((thread, mistake)), _) => (mistake.signal, self.name_function(thread, mistake)),
             (None, End::Killed(signal)) if self.is_first_process(pid) => (*signal, None),
             (None, End::Killed(signal)) if expected_signals.has(*signal) => {
                 return OF_MISTAKES.has(*signal).then_some(Cause::EndedByParent(*signal));
@@ -226,6 +269,11 @@ impl Kernel {
             (None, End::Killed(signal)) => (*signal, None),
             (None, _) => return None,
         };
+        Some(self.describe_signal(pid, number, function))
+    }
+
+    fn describe_signal(&mut self, pid: Pid, number: i32, function: Option<String>) -> Cause {
+        let now = self.clock.now();
         let output = &self.watch(pid).output;
         let tail = output.tail();
         let mut last_lines = tail.lines().rev().take(2);
@@ -236,11 +284,11 @@ impl Kernel {
         } else {
             output.find_cause(now)
         };
-        Some(Cause::Signal(FatalSignal {
+        Cause::Signal(FatalSignal {
             number,
             function,
             explanation: of_runtime.map(str::to_owned).or(of_program),
-        }))
+        })
     }
 
     /// Returns whether the last call of the running thread was on a socket.

@@ -166,9 +166,10 @@ impl Kernel {
         }
         let suspicion = match &cause {
             // A failed call may lead to a null pointer, but not to a race or an overflow.
-            Cause::Sanitizer(report) if report.error != "SEGV" => None,
+            Cause::Sanitizer(report) => (report.error == "SEGV").then_some(Suspicion::RuntimeError),
             _ if cause.is_deliberate() => Some(Suspicion::Panic),
-            _ => Some(Suspicion::Mistake),
+            Cause::Panic(_) => Some(Suspicion::RuntimeError),
+            _ => Some(Suspicion::Signal),
         };
         let gap = suspicion.and_then(|it| self.gaps.find_recent(pid, it, now, &last_words));
         let process = &self.processes[pid];

@@ -9,25 +9,48 @@ use elf::symbol::SymbolTable;
 use squall_tracer::Tracee;
 use std::fs::File;
 
+/// How far up the stack a caller is looked for.
+const STACK_WORDS_MAX: u64 = 512;
+
 /// Returns the paths of the files that a process has mapped.
 pub(super) fn list_files(tracee: &Tracee) -> Vec<String> {
     list_mappings(tracee).into_iter().map(|mapping| mapping.path).collect()
 }
 
-/// Returns the function that has an instruction, or else the name of its file, or else `unknown`.
-pub(super) fn name_function(tracee: &Tracee, address: u64) -> String {
-    let mut mappings = list_mappings(tracee).into_iter();
+/// Returns the function that has an instruction, or else the name of its file, or else `unknown`. For a function of the
+/// C library it returns the caller, if the `stack` shows one.
+pub(super) fn name_function(tracee: &Tracee, address: u64, stack: u64) -> String {
+    let mut code = list_mappings(tracee);
     // Code from a compiler at run time has no file, and a program on the simulated disk has none that we could open.
-    let is_real = |path: &str| path.starts_with('/') && !path.starts_with("/memfd:");
-    let Some(mapping) = mappings.find(|it| it.addresses.contains(&address) && is_real(&it.path)) else {
+    code.retain(|it| it.access.contains('x') && it.path.starts_with('/') && !it.path.starts_with("/memfd:"));
+    let find = |address: u64| Some((code.iter().find(|it| it.addresses.contains(&address))?, address));
+    let Some(innermost) = find(address) else {
         return "unknown".to_owned();
     };
+    // To unwind would take the tables of DWARF. The first word that points to the program's code is nearly as good.
+    let words = (0..STACK_WORDS_MAX).map_while(|place| read_word(tracee, stack + 8 * place));
+    let mut frames = std::iter::once(innermost).chain(words.filter_map(find));
+    let (mapping, address) = frames
+        .find(|(mapping, _)| !is_of_c_library(&mapping.path))
+        .unwrap_or(innermost);
     let offset = mapping.offset + (address - mapping.addresses.start);
     match find_symbol(&mapping.path, offset) {
         // The alternate form leaves out the hash that Rust puts into each symbol.
         Some(symbol) => format!("{:#}", rustc_demangle::demangle(&symbol)),
         None => mapping.path.rsplit('/').next().unwrap_or_default().to_owned(),
     }
+}
+
+pub(super) fn read_word(tracee: &Tracee, address: u64) -> Option<u64> {
+    let mut bytes = [0; 8];
+    tracee.memory().read(address, &mut bytes).ok()?;
+    Some(u64::from_ne_bytes(bytes))
+}
+
+fn is_of_c_library(path: &str) -> bool {
+    ["/libc.so", "/libstdc++.so", "/ld-linux"]
+        .iter()
+        .any(|name| path.contains(name))
 }
 
 fn find_symbol(path: &str, offset: u64) -> Option<String> {

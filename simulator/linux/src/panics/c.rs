@@ -20,7 +20,8 @@ fn read_exception(lines: &[&str]) -> Option<Panic> {
         Some(what) => format!("uncaught exception: {}", what.trim()),
         None => "uncaught exception".to_owned(),
     };
-    let is_of_runtime = RUNTIME_ERRORS.iter().any(|start| class.starts_with(start));
+    let is_of_runtime =
+        RUNTIME_ERRORS.iter().any(|start| class.starts_with(start)) || message.contains(": basic_string");
     Some(Panic::new(message, class, is_of_runtime))
 }
 

@@ -42,7 +42,9 @@ const LIBRARY: [&str; 8] = [
 ];
 
 pub(super) fn begins(line: &str) -> bool {
-    line.contains(PLAIN) || line.ends_with(OF_OTP) || line.starts_with(OF_SCRIPT)
+    line.contains(PLAIN)
+        || line.contains(OF_OTP) && (line.ends_with(OF_OTP) || line.contains("initial call: "))
+        || line.starts_with(OF_SCRIPT)
 }
 
 /// Reads the report of a process that has ended while the emulator goes on.
@@ -50,14 +52,23 @@ pub(super) fn read(lines: &[&str]) -> Option<Panic> {
     let length = lines.iter().take(LINES_MAX).take_while(|line| !line.is_empty()).count();
     let lines = &lines[..length];
     let first = lines.first().filter(|line| begins(line))?;
-    if first.contains(PLAIN) {
-        // A logger may put its prefix before the term.
-        let term = lines.get(1).and_then(|line| Some(&line[line.find('{')?..]))?;
-        return Some(make_panic(term, &lines[1..]));
+    // A logger may put the whole report on one line, or its prefix before each.
+    if let Some((_, rest)) = first.split_once(PLAIN) {
+        let line = if rest.contains('{') { rest } else { lines.get(1)? };
+        return Some(make_panic(&line[line.find('{')?..], lines));
     }
-    let start = lines.iter().position(|line| line.contains(" exception "))?;
-    let (_, exception) = lines[start].split_once(" exception ")?;
-    (!exception.starts_with("exit:")).then(|| make_panic(exception, &lines[start..]))
+    let (start, exception) = (0..length).find_map(|start| Some((start, find_exception(lines[start])?)))?;
+    // OTP stops a server like this for a mistake in its callback.
+    let is_exit = exception.starts_with("exit:") && !exception.contains("{bad_return");
+    (!is_exit).then(|| make_panic(exception, &lines[start..]))
+}
+
+/// Returns the rest of a line from the class of an exception on, as in `error: bad argument`.
+fn find_exception(line: &str) -> Option<&str> {
+    if let Some((_, rest)) = line.split_once(", registered_name: ") {
+        return Some(rest.split_once(", ")?.1);
+    }
+    Some(line.split_once(" exception ")?.1)
 }
 
 /// Finds the exception for which the emulator has halted.

@@ -17,14 +17,15 @@ const FATAL_ERRORS: [&str; 5] = [
     "sync: ",
 ];
 /// How the panics begin that the runtime raises.
-const RUNTIME_ERRORS: [&str; 7] = [
+const RUNTIME_ERRORS: [&str; 8] = [
     "runtime error: ",
     "assignment to entry in nil map",
     "close of closed channel",
     "close of nil channel",
     "interface conversion: ",
     "send on closed channel",
-    "sync: ",
+    "sync: negative WaitGroup",
+    "sync: WaitGroup ",
 ];
 
 fn make_panic(message: &str, place: &str, is_fatal_error: bool) -> Panic {

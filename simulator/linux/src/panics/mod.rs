@@ -29,6 +29,8 @@ pub struct Panic {
     pub place: String,
     /// Who has raised it.
     pub origin: Origin,
+    /// Whether it ends only a thread or a task, and so not the process by itself.
+    pub is_of_thread: bool,
 }
 
 /// Who has raised a panic or an exception.
@@ -40,8 +42,8 @@ pub enum Origin {
     Runtime,
     /// An open connection has broken, and that has ended only the thread or the task of Python that served it.
     BrokenConnection,
-    /// A connection could not be made, and that has ended a script of Python or Node.js.
-    RefusedConnection,
+    /// A connection could not be made or has failed, and that has ended a script of Python or Node.js.
+    FailedConnection,
 }
 
 impl Panic {
@@ -56,6 +58,7 @@ impl Panic {
         Self {
             message,
             place: place.to_owned(),
+            is_of_thread: false,
             origin: if is_of_runtime {
                 Origin::Runtime
             } else {
@@ -74,18 +77,27 @@ pub(crate) fn may_begin_survived(line: &str) -> bool {
 pub(crate) fn read_survived(lines: &[&str], is_quiet: bool) -> Option<Panic> {
     // The JVM and Erlang write a report in pieces, and nothing marks the last.
     let has_frame = lines.iter().any(|line| line.starts_with("\tat "));
-    rust::read(lines)
+    let panic = rust::read(lines)
         .or_else(|| go::read_of_handler(lines))
         .or_else(|| python::read_of_thread(lines))
         .or_else(|| java::read(lines).filter(|_| is_quiet || has_frame))
-        .or_else(|| erlang::read(lines).filter(|_| is_quiet))
+        .or_else(|| erlang::read(lines).filter(|_| is_quiet))?;
+    let is_of_main = ["thread 'main'", "thread \"main\"", "escript: "]
+        .iter()
+        .any(|it| lines[0].contains(it));
+    Some(Panic {
+        is_of_thread: !is_of_main,
+        ..panic
+    })
 }
 
-/// Finds what has ended a process in this way, for all runtimes but those of Go and Python.
+/// Finds what has ended a process in this way, for all runtimes but Go. Of Python it finds only what has no traceback.
 pub(crate) fn find_fatal(lines: &[&str], end: &End) -> Option<Panic> {
     match end {
         End::Exited(0) => None,
-        End::Exited(_) => node::find(lines).or_else(|| erlang::find_halt(lines)),
+        End::Exited(_) => node::find(lines)
+            .or_else(|| erlang::find_halt(lines))
+            .or_else(|| python::find_syntax_error(lines)),
         End::Killed(libc::SIGABRT) => c::find(lines),
         _ => None,
     }

@@ -7,7 +7,7 @@ use super::{Origin, Panic, UNKNOWN_PLACE, file_name, remove_column};
 /// How many of the last lines are searched for the version. Handlers of `exit` and other processes may print after it.
 const LAST_LINES: usize = 5;
 const RUNTIME_ERRORS: [&str; 3] = ["RangeError", "ReferenceError", "TypeError"];
-const REFUSALS: [&str; 2] = ["ECONNREFUSED", "EHOSTUNREACH"];
+const OF_NETWORK: [&str; 4] = ["ECONNREFUSED", "ECONNRESET", "EHOSTUNREACH", "ETIMEDOUT"];
 
 /// Finds the exception with which a process has ended.
 pub(super) fn find(lines: &[&str]) -> Option<Panic> {
@@ -38,8 +38,8 @@ pub(super) fn find(lines: &[&str]) -> Option<Panic> {
         place.map_or(UNKNOWN_PLACE, file_name),
         is_of_runtime,
     );
-    if REFUSALS.iter().any(|code| message.contains(code)) {
-        panic.origin = Origin::RefusedConnection;
+    if OF_NETWORK.iter().any(|code| message.contains(code)) {
+        panic.origin = Origin::FailedConnection;
     }
     Some(panic)
 }

@@ -4,9 +4,13 @@ use super::{Origin, Panic, file_name};
 
 pub(crate) const TRACEBACK: &str = "Traceback (most recent call last):";
 const IN_THREAD: &str = "Exception in thread ";
-/// What Python prints before the traceback of a thread, and `asyncio` before that of a task.
-const UNCAUGHT: [&str; 4] = [
+/// What Python prints before the traceback of a thread, a task, a callback or the handler of a connection.
+const UNCAUGHT: [&str; 8] = [
     IN_THREAD,
+    "Exception ignored in atexit callback",
+    "Exception ignored in thread started by",
+    "Exception occurred during processing of request from",
+    "Fatal error: protocol.",
     "Task exception was never retrieved",
     "Unhandled exception in client_connected_cb",
     "Exception in callback ",
@@ -30,8 +34,8 @@ const RUNTIME_ERRORS: [&str; 9] = [
     "UnboundLocalError",
     "ZeroDivisionError",
 ];
-/// Libraries wrap the error of `connect` in classes of their own, but keep its text.
-const REFUSALS: [&str; 3] = ["Connection refused", "Connect call failed", "No route to host"];
+/// Libraries wrap an error of the network in classes of their own, and only its text tells what it is.
+const OF_NETWORK: [&str; 3] = ["connect", "no route to host", "timed out"];
 
 /// This is true of Java's line too.
 pub(super) fn begins_of_thread(line: &str) -> bool {
@@ -78,8 +82,9 @@ pub(crate) fn read_of_worker(lines: &[&str]) -> Option<Panic> {
 
 fn read_of_process(lines: &[&str]) -> Option<Panic> {
     let (mut panic, _) = read_any(lines)?;
-    if REFUSALS.iter().any(|words| panic.message.contains(words)) {
-        panic.origin = Origin::RefusedConnection;
+    let message = panic.message.to_lowercase();
+    if panic.origin == Origin::Program && OF_NETWORK.iter().any(|words| message.contains(words)) {
+        panic.origin = Origin::FailedConnection;
     }
     // That is how SIGINT ends a script, and the signal is judged in its place.
     (panic.message != "KeyboardInterrupt").then_some(panic)
@@ -90,6 +95,27 @@ pub(crate) fn find_last(lines: &[&str]) -> Option<Panic> {
     let start = lines.iter().rposition(|line| *line == TRACEBACK)?;
     let (_, length) = read_traceback(&lines[start..])?;
     read_of_main_thread(&lines[start..]).filter(|_| start + length == lines.len())
+}
+
+/// Finds the error with which a script has ended before its first line. That has no traceback.
+pub(super) fn find_syntax_error(lines: &[&str]) -> Option<Panic> {
+    const LINES_MAX: usize = 5;
+    let last = &lines[lines.len().saturating_sub(LINES_MAX)..];
+    let is_of_syntax = ["SyntaxError: ", "IndentationError: "]
+        .iter()
+        .any(|it| last.last().is_some_and(|line| line.starts_with(it)));
+    let frame = last
+        .iter()
+        .rposition(|line| line.starts_with("  File \"") && !line.contains(", in "))?;
+    let has_traceback = lines
+        .iter()
+        .rev()
+        .skip(last.len() - frame)
+        .find(|it| !it.starts_with(' '))
+        == Some(&TRACEBACK);
+    let traceback = [&[TRACEBACK], &last[frame..]].concat();
+    let (panic, _) = read_traceback(&traceback).filter(|_| is_of_syntax && !has_traceback)?;
+    Some(panic)
 }
 
 /// Reads an exception or a group of them. Also returns the number of their lines.
@@ -125,6 +151,11 @@ fn read_group(lines: &[&str]) -> Option<(Panic, usize)> {
     Some((panic, lines.len()))
 }
 
+fn is_of_runtime(message: &str) -> bool {
+    let class = message.split(':').next().unwrap_or(message);
+    RUNTIME_ERRORS.contains(&class) || class == "ValueError" && message.contains(" values to unpack")
+}
+
 fn is_of_connection(panic: &Panic) -> bool {
     BROKEN_CONNECTIONS.iter().any(|class| panic.message.starts_with(class))
 }
@@ -134,7 +165,11 @@ fn read_traceback(lines: &[&str]) -> Option<(Panic, usize)> {
     let end = 1 + lines[1..].iter().position(|line| !line.starts_with(' '))?;
     // Another follows after an empty line, a sentence about "the above exception", and one more empty line.
     if lines.get(end + 4) == Some(&TRACEBACK) && lines[end + 2].contains("above exception") {
-        let (panic, length) = read_traceback(&lines[end + 4..])?;
+        let (mut panic, length) = read_traceback(&lines[end + 4..])?;
+        // `raise … from` only wraps a mistake, whereas an ordinary handler may have expected its `KeyError`.
+        if lines[end + 2].contains("direct cause") && is_of_runtime(lines[end]) {
+            panic.origin = Origin::Runtime;
+        }
         return Some((panic, end + 4 + length));
     }
     // A frame begins with a line such as `  File "/srv/store.py", line 12, in put`. The innermost is the last.
@@ -149,7 +184,6 @@ fn read_traceback(lines: &[&str]) -> Option<(Panic, usize)> {
         .find(|(file, _)| !is_of_library(file))
         .or(frames.first())?;
     let place = format!("{}:{line}", file_name(file));
-    let class = lines[end].split(':').next()?;
-    let panic = Panic::new(lines[end].to_owned(), &place, RUNTIME_ERRORS.contains(&class));
+    let panic = Panic::new(lines[end].to_owned(), &place, is_of_runtime(lines[end]));
     Some((panic, end + 1))
 }

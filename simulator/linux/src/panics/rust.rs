@@ -5,7 +5,13 @@ use super::{Panic, UNKNOWN_PLACE, remove_column};
 const PANICKED: &str = " panicked at ";
 
 pub(super) fn begins(line: &str) -> bool {
-    line.starts_with("thread '") && line.contains(PANICKED)
+    // A hook may give the message to a logger, which puts the time and the level first.
+    let is_of_hook = |(_, rest): (&str, &str)| {
+        rest.split_once(".rs:")
+            .is_some_and(|(_, it)| it.starts_with(char::is_numeric))
+    };
+    line.split_once(PANICKED)
+        .is_some_and(|parts| line.starts_with("thread '") || is_of_hook(parts))
 }
 
 /// Reads a line such as `thread 'main' (7) panicked at src/main.rs:3:5:`, with the message after it.
@@ -20,7 +26,14 @@ pub(super) fn read(lines: &[&str]) -> Option<Panic> {
     }
     Some(match rest.strip_suffix(':').and_then(remove_column) {
         Some(place) => Panic::of_rust(further.join("\n"), place),
-        None => Panic::of_rust(rest.to_owned(), UNKNOWN_PLACE),
+        None => {
+            // A logger may put the message on the same line.
+            let place = rest
+                .split_inclusive(": ")
+                .next()
+                .and_then(|it| remove_column(it.trim_end_matches([':', ' '])));
+            Panic::of_rust(rest.to_owned(), place.unwrap_or(UNKNOWN_PLACE))
+        }
     })
 }
 

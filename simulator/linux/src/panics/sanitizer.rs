@@ -7,14 +7,18 @@ const OF_GO: &str = "WARNING: DATA RACE";
 const UNDEFINED: &str = ": runtime error: ";
 /// How many lines of a report are shown. AddressSanitizer has the stacks of the access, the `free` and the `malloc`.
 const SHOWN_LINES_MAX: usize = 40;
-/// What marks a frame as one of the sanitizer or of the C library, which only acts for its caller.
-const NOT_OWN: [&str; 7] = [
-    "sanitizer",
-    "interceptor",
+/// What marks a frame as one of the sanitizer or of a standard library, which only acts for its caller.
+const NOT_OWN: [&str; 11] = [
+    "libsanitizer/",
+    "compiler-rt/",
+    "__interceptor_",
     "san.so",
-    "san_",
+    " __asan",
+    " __tsan",
+    " __libc_",
     "libc.so",
     "sysdeps/",
+    "/include/c++/",
     "/runtime/",
 ];
 

@@ -78,7 +78,7 @@ pub(super) fn rt_sigreturn(caller: &mut Caller<'_>) -> Outcome {
     // The handler has returned, so the context is at the top of the stack.
     let mask: Ptr<SignalSet> = Ptr::new(caller.thread().tracee.stack_pointer() + MASK_IN_CONTEXT);
     let restored = caller.load(mask)?;
-    caller.thread().note_return_from_handler();
+    caller.kernel.note_return_from_handler(caller.id);
     caller.store(mask, SignalSet::EMPTY)?;
     caller.kernel.set_mask(caller.id, restored);
     if caller.kernel.list_deliverable(caller.id).is_empty() {

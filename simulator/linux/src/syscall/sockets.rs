@@ -96,6 +96,9 @@ pub(super) fn socket(caller: &mut Caller<'_>, family: i32, Flags(flags): Kind, p
             );
         }
     };
+    if let Some(job) = caller.process().job.filter(|_| matches!(family, AF_INET | AF_INET6)) {
+        caller.world.note_socket(job);
+    }
     let socket = Socket::new(family, kind, protocol);
     caller.install(File::Socket(socket), flags & OPEN_FLAGS | libc::O_RDWR)
 }
@@ -203,7 +206,12 @@ pub(super) fn listen(caller: &mut Caller<'_>, fd: Fd, backlog: u32) -> Outcome {
                 caller.world.note_listening(job);
             }
         }
-        Protocol::Unix(unix) => unix.listen(room, caller.pid)?,
+        Protocol::Unix(unix) => {
+            unix.listen(room, caller.pid)?;
+            if let Some(job) = caller.process().job {
+                caller.world.note_socket(job);
+            }
+        }
         Protocol::Udp(_) | Protocol::Netlink(_) => return fail(libc::EOPNOTSUPP),
     }
     open.changes.note();

@@ -17,7 +17,7 @@ fn a_gap_is_blamed_only_if_the_same_process_has_not_survived_it() {
         "exec \"$crash\" gap sleep gap segv",
         "\"$crash\" gap & exec \"$crash\" segv",
     ] {
-        assert_ends(&run(&lab, "calm", line), 100, &["keeps-running/dies", "pidfd_open"]);
+        assert_ends(&run(&lab, "calm", line), 100, &["keeps-running/dies"]);
     }
 }
 

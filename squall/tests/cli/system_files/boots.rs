@@ -68,7 +68,7 @@ fn only_one_scenario_has_faults_in_the_first_boot() {
         "[ -e begun ] && [ ! -e done ] && exit 1; touch begun; sync; sleep 1; touch done; sync; echo up; sleep 999";
     let text = script(start).replace("ready = ''", "ready = 'up'");
     let lab = Lab::new(&format!("system.durable = true\n{text}{TEST}"));
-    assert_ends(&lab.squall_unsaved("sweep crashes --seeds 0..1"), 0, &["PASS"]);
+    assert_ends(&lab.squall("run crashes --seed 0"), 0, &["PASS"]);
     let found = lab.squall_unsaved("sweep first-boot --seeds 0..8 -j1");
     assert_ends(&found, 100, &["keeps-running/stops"]);
     lab.describe(&format!("system.first_boot_faults = false\n{text}{TEST}"));

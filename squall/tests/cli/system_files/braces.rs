@@ -13,7 +13,9 @@ fn list_warnings(arguments: &str, keys: &str) -> Vec<String> {
         Lab::new(&format!("system.choices = 'snapshots=7'\n{server}{TEST}")).squall("run calm --seed 0 --format json");
     assert_ends(&run, 0, &[]);
     let result: Value = serde_json::from_str(&run.out).unwrap();
-    serde_json::from_value(result["warnings"].clone()).unwrap_or_default()
+    let mut warnings: Vec<String> = serde_json::from_value(result["warnings"].clone()).unwrap();
+    warnings.retain(|warning| !warning.starts_with("no client or test reached a server"));
+    warnings
 }
 
 #[test]

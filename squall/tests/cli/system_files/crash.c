@@ -21,6 +21,10 @@ static void write_nowhere(void) {
 
 static void exit_at_once(int number) { _exit(number == SIGSEGV); }
 
+static void wait_for_debugger(int number) {
+    for (;;) sleep(number);
+}
+
 static void jump_back(int number) { siglongjmp(before, number); }
 
 static void report_at_length(int number) {
@@ -46,6 +50,8 @@ static void take_step(const char *step) {
     if (!strcmp(step, "exit")) exit(1);
     if (!strcmp(step, "sleep")) sleep(1);
     if (!strcmp(step, "handle")) signal(SIGSEGV, exit_at_once);
+    if (!strcmp(step, "hang")) signal(SIGSEGV, wait_for_debugger);
+    if (!strcmp(step, "mark")) close(open("/dev/shm/failed", O_CREAT | O_WRONLY, 0600));
     if (!strcmp(step, "write")) write_until_error();
     if (!strcmp(step, "gap")) syscall(SYS_pidfd_open, getpid(), 0);
     if (!strcmp(step, "fork") && fork()) {

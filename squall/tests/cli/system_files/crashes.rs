@@ -164,3 +164,22 @@ fn a_report_names_the_file_that_was_torn() {
     let called = lab.squall("run crashes --seed 0 --set disk.torn=100% --set disk.lost=0% --set disk.kill=0%");
     assert_ends(&called, 100, &["A write was torn in these files of n0: log"]);
 }
+
+#[test]
+fn a_handler_that_never_returns_is_a_crash() {
+    let called = run(&build(""), "calm", "exec \"$crash\" hang segv");
+    assert_ends(&called, 100, &["keeps-running/dies/app/write_nowhere"]);
+}
+
+#[test]
+fn a_disk_error_excuses_only_the_process_that_has_met_it() {
+    let lab = build("");
+    let writer = "[[process]]\nname = 'writer'\nready = ''\ncommand = '{here}/crash write mark exit'\n";
+    let other = script("while [ ! -e /dev/shm/failed ]; do sleep 0.05; done; exit 1");
+    lab.describe(&format!("system.durable = true\n{writer}{other}{TEST}"));
+    assert_ends(
+        &lab.squall("run disk-errors --seed 0"),
+        100,
+        &["keeps-running/stops/app", "excused writer stopped"],
+    );
+}

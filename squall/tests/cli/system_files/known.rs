@@ -136,9 +136,37 @@ fn an_entry_that_no_run_meets_is_warned_of_and_a_mistake_is_refused() {
 #[test]
 fn a_capsule_with_the_signature_of_a_release_still_matches() {
     let lab = Lab::new(&format!("{}{TEST}", script("sleep 1; echo gave up; exit 1")));
-    assert_ends(&lab.squall("sweep calm --shrink off"), 100, &[]);
+    assert_ends(&lab.squall("sweep calm --shrink first"), 100, &[]);
     let capsule = lab.read("out/failures/keeps-running--stops--app--gave-up/capsule.json");
     lab.write("old.json", &capsule.replace("stops/app/gave-up", "stops"));
     assert_ends(&lab.squall("replay old.json"), 0, &["REPRODUCED"]);
     assert_ends(&lab.squall("shrink old.json --attempts 3"), 0, &[]);
+}
+
+#[test]
+fn a_known_crash_does_not_excuse_what_only_follows_it_in_time() {
+    let lab = Lab::new("");
+    let known = know("panic/src/app.rs:3");
+    let then_exits = PANICS.replace("sleep 999", "sleep 0.5; echo the cache is full; exit 1");
+    lab.describe(&format!("{known}{}{TEST}", script(&then_exits)));
+    assert_ends(&lab.run_calm(), 100, &["keeps-running/stops/app/the-cache-is-full"]);
+
+    let side = script("sleep 0.1; echo gave up; exit 1");
+    let audit = test("audit", "\"{here}/store\" has 7");
+    lab.describe(&format!("{}{SERVER}{side}{audit}", know("keeps-running/stops/app")));
+    assert_ends(&lab.run_calm(), 100, &["test/audit/exit"]);
+}
+
+#[test]
+fn a_test_that_only_ever_meets_a_known_outage_earns_no_pass() {
+    let start = "mkdir ran || exit 1; timeout 1 \"{here}/store\" serve sync; exit 1";
+    let process = script(start).replace("ready = ''\n", "");
+    let tests = "[[test]]\nname = 'fill'\nphase = 'faults'\ncommand = '{here}/store add 7'\n".to_owned()
+        + &test("audit", "\"{here}/store\" has 7");
+    let lab = Lab::new(&format!("{}{process}{tests}", know("keeps-running/stops/app")));
+    assert_ends(
+        &lab.squall("sweep calm --seeds 0..2"),
+        98,
+        &["not-exercised/test", "the test audit has only failed"],
+    );
 }

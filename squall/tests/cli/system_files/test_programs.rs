@@ -8,7 +8,8 @@ fn test(name: &str, phase: &str, command: &str) -> String {
 
 #[test]
 fn an_audit_finds_what_a_test_under_faults_has_lost() {
-    let tests = test("audit", "end", "{here}/store has 77") + &test("fill", "faults", "{here}/store add 77");
+    let tests = test("audit", "end", "{here}/store has 77")
+        + &test("fill", "faults", "sh -c '\\\"$0\\\" add 77; sleep 20' {here}/store");
     let lab = Lab::new(&format!("{SERVER}{tests}"));
     let sweep = "sweep crashes -j1 --seeds 0..5";
     assert_ends(&lab.squall(sweep), 0, &["test audit 5 of 5", "test fill 5 of 5"]);

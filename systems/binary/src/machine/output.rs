@@ -250,6 +250,12 @@ impl World for EventWorld<'_> {
             .is_some_and(|process| matches!(process.ready, Readiness::Listens));
     }
 
+    fn note_socket(&mut self, id: JobId) {
+        if self.job(id).process.is_some() {
+            self.setup.record().with_sockets.insert(id);
+        }
+    }
+
     fn end_job(&mut self, id: JobId, end: JobEnd) {
         for channel in [Channel::Output, Channel::Errors, Channel::Assertions] {
             let line = std::mem::take(&mut self.job(id).unfinished[channel as usize]);

@@ -77,6 +77,8 @@ pub(crate) struct Output {
 pub(crate) struct Crash {
     /// How the guest ends for it, unless it ends by itself in this event.
     pub ending: Ending,
+    /// What tells it from other crashes, as the last part of a signature.
+    pub identity: String,
     /// A sentence about it, with the lines that show it.
     pub report: String,
     /// Why it is no failure, at any time and just after an error of the disk.

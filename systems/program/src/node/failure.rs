@@ -5,7 +5,7 @@ use super::reports::Objection;
 use super::{Ctx, Node, RESTART_AFTER};
 use crate::guest::{Ending, SocketUse, Stop};
 use crate::text::{CHARS_SHOWN, quote};
-use squall_base::names::UNSUPPORTED;
+use squall_base::names::{UNSUPPORTED, intern};
 use squall_engine::prelude::*;
 use squall_engine::verdict::{Failure, FailureKind, LINE_PROTOCOL};
 use squall_hosting::incidents::Excuse;
@@ -168,23 +168,35 @@ impl Node {
             } else {
                 crash.excuse
             };
-            let ending = match (excuse, stop, crash.ending) {
+            let (ending, identity) = match (excuse, stop, crash.ending) {
                 // The end is counted in its place.
                 (Some(Excuse::DiskError), Stop::Ended(_), _) => continue,
                 (Some(excuse), ..) => {
                     self.excuse(excuse, ctx);
                     continue;
                 }
-                (None, _, of_gap @ Ending::Unavailable(_)) => of_gap,
+                (None, _, of_gap @ Ending::Unavailable(_)) => (of_gap, None),
                 // Signatures are named after how the program has ended, if it has.
-                (None, Stop::Ended(own @ (Ending::Exit(_) | Ending::Trap(_))), _) => own.clone(),
-                (None, _, of_crash) => of_crash,
+                (None, Stop::Ended(own @ (Ending::Exit(_) | Ending::Trap(_))), _) => (own.clone(), None),
+                (None, _, of_crash) => (of_crash, Some(crash.identity)),
             };
+            let mut fault = Fault::of_ending(ending, &self.last_words);
+            fault.report = format!("{}\n", crash.report);
+            if let Some(identity) = identity {
+                fault.rule = intern(&format!("{}/{identity}", fault.rule));
+                // The node has survived it, so the run can go on.
+                let failure = Failure::new(fault.kind, fault.property, fault.rule, String::new());
+                if self
+                    .config
+                    .shared()
+                    .incidents
+                    .admit(&failure, &self.config.known_failures)
+                {
+                    continue;
+                }
+            }
             self.guest = None;
-            self.fault = Some(Fault {
-                report: format!("{}\n", crash.report),
-                ..Fault::of_ending(ending, &self.last_words)
-            });
+            self.fault = Some(fault);
             return true;
         }
         false

@@ -84,6 +84,8 @@ pub(crate) struct NodeConfig {
     /// How the threads of a native program are held up, and what starts its processes.
     delays: Delays,
     starter: native::Starter,
+    /// `expect.known`.
+    known_failures: Arc<[String]>,
 }
 
 /// What outlives a node's crash.
@@ -142,6 +144,7 @@ impl NodeConfig {
             shared: Arc::new(Mutex::new(shared)),
             delays,
             starter: native::Starter::default(),
+            known_failures: cluster.scenario.known_failures().into(),
         }
     }
 

@@ -217,6 +217,7 @@ fn convert_crash(crash: &squall_linux::Crash, gaps: &[String]) -> Crash {
         what = format!("has a child \"{child}\" that {what}");
     }
     let failure = describe_crash(crash, "it");
+    let identity = failure.rule().to_owned();
     let mut report = failure.message;
     // The node shows its standard error in any case, but only the last lines.
     if crash.child.is_some() || matches!(crash.cause, Cause::Sanitizer(_)) {
@@ -228,6 +229,13 @@ fn convert_crash(crash: &squall_linux::Crash, gaps: &[String]) -> Crash {
             (Some(gap), _) => Ending::Unavailable(format!("{what}, right after {gap}")),
             (None, Cause::Panic(_) | Cause::Sanitizer(_)) => Ending::Panic(what),
             (None, _) => Ending::Trap(what),
+        },
+        identity: match &crash.cause {
+            Cause::Signal(signal) => signal
+                .function
+                .clone()
+                .unwrap_or_else(|| format!("signal-{}", signal.number)),
+            _ => identity,
         },
         report,
         excuse: find_excuse(crash, false),

@@ -241,7 +241,10 @@ impl OwnLife {
         let death = crashes::take_death(&mut all);
         for crash in &all {
             if let Some(failure) = crashes::judge(crash, kernel, run, me, follows_disk_error, end.is_some()) {
-                if !run.incidents().admit(&failure, run.cluster.as_cluster().scenario) {
+                if !run
+                    .incidents()
+                    .admit(&failure, run.cluster.as_cluster().scenario.known_failures())
+                {
                     panics::raise(failure);
                 }
                 self.known_crash = Some((failure, reading.local));
