@@ -122,7 +122,11 @@ fn a_client_that_exits_is_named_and_never_stalls_the_server() {
     // It ends in place of each `read_ok`.
     let text = lab
         .read("system.toml")
-        .replace("sed -uE ''", "{ sed -u /read_ok/Q; echo a traceback >&2; kill $$; }");
+        .replace("#!/bin/sh\n", "#!/bin/sh\ntrap 'exit 1' TERM; exec 3<&0; <&3 ")
+        .replace(
+            "sed -uE ''",
+            "{ sed -u /read_ok/Q; echo a traceback >&2; kill $$; } & wait",
+        );
     lab.write("system.toml", &text);
     let run = lab.squall("run calm --seed 0 --set workload.operations=5");
     assert_ends(

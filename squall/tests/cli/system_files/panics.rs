@@ -77,7 +77,7 @@ fn a_panic_of_go_has_its_place_though_the_path_has_spaces() {
     for addresses in ["", " +0x6c", " +0x6c fp=0xc0 sp=0xa0 pc=0x46"] {
         let frame = format!("main.put(...)\n\t/my code/store/app.go:3{addresses}\n");
         lab.write("printed", &format!("panic: no key\n\ngoroutine 1 [running]:\n{frame}"));
-        assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3/app n0", "no key"]);
+        assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3/app", "no key"]);
     }
 }
 
@@ -98,7 +98,7 @@ fn a_panic_of_go_is_found_whatever_its_entry_script_does() {
         "trap : URG; printf loading; cat \"$0\" >&2; exit 2",
         "trap : URG; cat \"$0\"; kill -ABRT $$",
     ] {
-        assert_ends(&run(script), 101, &["panic/store/app.go:3/app n0", "no key"]);
+        assert_ends(&run(script), 101, &["panic/store/app.go:3/app", "no key"]);
     }
     // A script shows an old log, and then it or one of its tools fails.
     for script in [
@@ -119,7 +119,7 @@ fn a_panic_that_go_has_recovered_from_fails_only_if_it_is_raised_again() {
     lab.write("printed", &logged);
     assert_ends(&lab.run_calm(), 102, &["keeps-running/restarts/app"]);
     lab.write("printed", &format!("{logged}{start}{frame}"));
-    assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3/app n0", "no key"]);
+    assert_ends(&lab.run_calm(), 101, &["panic/store/app.go:3/app", "no key"]);
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn a_panic_of_go_needs_no_stack_but_other_exits_are_no_panics() {
         "fatal error: sync: no key\n",
     ] {
         lab.write("printed", printed);
-        assert_ends(&lab.run_calm(), 101, &["panic/unknown/app n0", "no key"]);
+        assert_ends(&lab.run_calm(), 101, &["panic/unknown/app", "no key"]);
     }
     for printed in ["fatal error: no peer yet\n", "panic: dealt with\nno peer yet\n"] {
         lab.write("printed", printed);
@@ -149,7 +149,7 @@ fn a_panic_of_go_is_found_behind_a_megabyte_of_stacks() {
     assert_ends(
         &lab.run_calm(),
         101,
-        &["panic/store/app.go:3/app n0", "concurrent map writes"],
+        &["panic/store/app.go:3/app", "concurrent map writes"],
     );
 }
 
@@ -171,7 +171,7 @@ fn a_panic_that_the_process_survives_is_found_in_each_of_its_forms() {
         (of_handler, "unknown"),
     ] {
         lab.write("printed", &format!("{printed}\n"));
-        assert_ends(&lab.run_calm(), 101, &[&format!("panic/{place}/app n0"), "no key"]);
+        assert_ends(&lab.run_calm(), 101, &[&format!("panic/{place}/app"), "no key"]);
     }
 }
 
@@ -188,7 +188,7 @@ fn an_exception_of_python_is_found_though_its_thread_is_held_up() {
     lab.write("printed", &lines.join("\n"));
     let slowly = "while IFS= read -r line; do echo \"$line\"; sleep 0.1; done <\"$0\"";
     describe(&lab, &format!("sh -c 'sleep 1; {slowly}; sleep 999' {{here}}/printed"));
-    assert_ends(&lab.run_calm(), 101, &["panic/app.py:2/app n0", "KeyError: 'k'"]);
+    assert_ends(&lab.run_calm(), 101, &["panic/app.py:2/app", "KeyError: 'k'"]);
 }
 
 #[test]
@@ -307,22 +307,19 @@ fn slowly_go_java_and_cpp_have_their_messages_and_places() {
     let source = "#include <unistd.h>\n#include <vector>\nint main() { return std::vector<int>().at(sleep(1)); }";
     compile(&lab, "g++ -o of-cpp app.cpp", source);
     for (command, parts) in [
-        ("{here}/of-go", ["app.go:3/app n0", "assignment to entry in nil map"]),
-        (
-            "{here}/of-go fatal",
-            ["app.go:3/app n0", "assignment to entry in nil map"],
-        ),
+        ("{here}/of-go", ["app.go:3/app", "assignment to entry in nil map"]),
+        ("{here}/of-go fatal", ["app.go:3/app", "assignment to entry in nil map"]),
         (
             "env GOTRACEBACK=none {here}/of-go fatal",
-            ["panic/unknown/app n0", "assignment to entry in nil map"],
+            ["panic/unknown/app", "assignment to entry in nil map"],
         ),
         (
             "env GOTRACEBACK=crash {here}/of-go fatal",
-            ["app.go:3/app n0", "assignment to entry in nil map"],
+            ["app.go:3/app", "assignment to entry in nil map"],
         ),
         (
             "sh -c '\"$0\" fatal 2>&1 | cat' {here}/of-go",
-            ["app.go:3/app n0", "assignment to entry in nil map"],
+            ["app.go:3/app", "assignment to entry in nil map"],
         ),
         ("java -cp {here} App", ["panic/App.java:2", "IndexOutOfBoundsException"]),
         ("{here}/of-cpp", ["panic/std::out_of_range", "_M_range_check"]),

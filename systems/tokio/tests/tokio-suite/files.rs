@@ -123,7 +123,29 @@ fn a_node_that_stops_after_a_failed_sync_is_restarted() {
             sleep(Duration::from_millis(20)).await;
         }
     });
-    assert_eq!(said(&pass(&scenario, 1)), [0, 1, 0]);
+    let report = pass(&scenario, 1);
+    assert_eq!(said(&report), [0, 1, 0]);
+    assert_eq!(
+        report
+            .exposure
+            .count_named("excused/n0 stopped or panicked after a disk error"),
+        1
+    );
+}
+
+#[test]
+fn an_index_out_of_range_is_no_answer_to_a_failed_sync() {
+    let error = fault("disk-error", "100ms", "target = \"n0\"\nfor = \"100ms\"");
+    let scenario = nodes(&[], &error, |host| async move {
+        let mut file = File::create("log").await?;
+        loop {
+            file.write_all(b"x").await?;
+            let synced: Vec<()> = file.sync_data().await.into_iter().collect();
+            say(&host, synced[0]);
+            sleep(Duration::from_millis(20)).await;
+        }
+    });
+    assert_has(&run(&scenario, 1).failure.unwrap().message, &["index out of bounds"]);
 }
 
 #[test]

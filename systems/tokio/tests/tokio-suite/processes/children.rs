@@ -24,9 +24,11 @@ fn a_child_of_a_closure_is_on_the_same_machine() {
 }
 
 #[test]
-fn a_host_goes_on_if_a_child_of_it_dies() {
-    let failure = fail_with_script("sh -c 'kill -SEGV $$'; echo its code is $?; exit 3");
-    assert_has(&failure, &["exited with code 3", "its code is 139"]);
+fn the_crash_of_a_child_fails_but_its_exit_code_and_a_kill_do_not() {
+    let failure = fail_with_script("sh -c 'kill -SEGV $$'; sleep 100");
+    assert_has(&failure, &["keeps-running/dies", "the child", "invalid address"]);
+    let failure = fail_with_script("false; sleep 100 & kill $!; wait $!; echo its code is $?; exit 3");
+    assert_has(&failure, &["exited with code 3", "its code is 143"]);
 }
 
 #[test]
