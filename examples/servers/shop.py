@@ -5,6 +5,7 @@ PUT /stock/N sets the stock, POST /orders/ID buys one, and GET / returns the sto
 
 import json
 import os
+import sys
 from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
@@ -40,8 +41,12 @@ class Shop(BaseHTTPRequestHandler):
         self.wfile.write(json.dumps(rows).encode())
 
 
-# The lock keeps two copies that start together from both creating the tables.
-execute("""SELECT pg_advisory_xact_lock(1);
-    CREATE TABLE IF NOT EXISTS stock AS SELECT 0 AS count;
-    CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY)""")
+try:
+    # The lock keeps two copies that start together from both creating the tables.
+    execute("""SELECT pg_advisory_xact_lock(1);
+        CREATE TABLE IF NOT EXISTS stock AS SELECT 0 AS count;
+        CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY)""")
+except psycopg2.OperationalError as error:
+    # Its supervisor starts it again. An uncaught exception would be a crash, which fails the run.
+    sys.exit(f"cannot reach the database: {error}")
 ThreadingHTTPServer(("", 8080), Shop).serve_forever()
