@@ -215,7 +215,7 @@ impl FailedCall {
     fn may_explain(&self, suspicion: Suspicion, now: u64, last_words: &str) -> bool {
         let is_near = match (&self.gap.path, suspicion) {
             (None, _) => self.calls_after <= CALLS_AFTER_MAX,
-            (Some(path), _) if last_words.contains(path) => true,
+            (Some(path), _) if last_words.contains(path) => suspicion != Suspicion::RuntimeError,
             (Some(_), Suspicion::Exit) => self.calls_after <= CALLS_AFTER_FILE_MAX && !self.has_gone_on,
             // As when a program reads from the null pointer that `fopen` has returned.
             (Some(_), Suspicion::Signal) => self.calls_after == 0,

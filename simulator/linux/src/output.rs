@@ -109,7 +109,7 @@ impl Output {
         Some(line[..line.floor_char_boundary(LAST_BYTES_MAX)].to_owned())
     }
 
-    /// Like [`Self::find_cause`], but settles for the last warning or the last line that the program has just printed.
+    /// Like [`Self::find_cause`], but settles for the last error or the last line that the program has just printed.
     pub(crate) fn find_likely_cause(&self, now: u64) -> Option<String> {
         const LAST_LINES: usize = 5;
         if now > self.added_at + STOP_WITHIN {
@@ -117,7 +117,8 @@ impl Output {
         }
         let burst = take_tail(&to_plain_text(self.bytes_from(self.burst)));
         let last: Vec<&str> = burst.lines().rev().take(LAST_LINES).collect();
-        let line = last.iter().find(|line| log_lines::is_warning(line)).or(last.first());
+        let is_error = |line: &&&str| log_lines::is_warning(line) && !line.to_ascii_lowercase().contains("warn");
+        let line = last.iter().find(is_error).or(last.first());
         self.find_cause(now).or(line.map(|line| (*line).to_owned()))
     }
 

@@ -46,6 +46,8 @@ pub(crate) struct Slot {
     stable_at: Option<LocalTime>,
     /// Its supervised exits since the faults ended, and since it last ran for that long.
     late_exits: u32,
+    /// Whether it has run for that long since the faults ended. The run does not wait for that twice.
+    was_stable: bool,
     /// Its latest crash that it may end for, and what has become of that.
     last_crash: Option<(RecentCrash, Judged)>,
     /// How it has last ended, and what it printed then.
@@ -71,6 +73,7 @@ impl Servers {
             was_ready: false,
             stable_at: None,
             late_exits: 0,
+            was_stable: false,
             last_crash: None,
             last_end: None,
         });
@@ -113,7 +116,7 @@ impl Servers {
 
     /// Returns a process that has exited, and may be about to exit again.
     pub(crate) fn find_unstable(&self) -> Option<&Slot> {
-        self.slots.iter().find(|slot| slot.stable_at.is_some())
+        self.slots.iter().find(|slot| slot.stable_at.is_some() && !slot.was_stable)
     }
 
     /// Counts the processes that are not ready at the end of a run which passes all the same.
@@ -141,7 +144,7 @@ impl Servers {
                 );
                 slot.start(&mut self.machine);
             } else if slot.stable_at.take_if(|at| *at <= now).is_some() {
-                slot.late_exits = 0;
+                slot.was_stable |= std::mem::take(&mut slot.late_exits) > 0;
             }
         }
         if let Some((Endpoint::Client(_), packet)) = &packet {

@@ -97,13 +97,16 @@ impl<'a> Findings<'a> {
     /// Writes the record of a finding, in place of an earlier one of the same run.
     pub fn open(self, record: &Record) {
         let path = self.path_of(record);
-        if read_record(&path).is_ok_and(|earlier| earlier == *record) || self.has_under_older_signature(record) {
+        if read_record(&path).is_ok_and(|earlier| earlier == *record) {
             return;
         }
+        let is_new = !self.has_under_older_signature(record);
         attempt(self.notices, || {
             files::create_folder(&self.folder().join(SEEN))?;
             let _lock = FolderLock::take(&self.folder());
-            self.write(&path, &record.to_json())?;
+            if is_new {
+                self.write(&path, &record.to_json())?;
+            }
             self.write(&self.mark_of(record), "")
         });
     }
@@ -123,6 +126,9 @@ impl<'a> Findings<'a> {
 
     /// Keeps the capsule of a finding, in place of any that it had.
     pub fn attach(self, record: &Record, capsule: &Capsule) {
+        if self.has_under_older_signature(record) {
+            return;
+        }
         attempt(self.notices, || {
             self.write(&self.capsule_of(record), &capsule.to_json())
         });

@@ -195,9 +195,6 @@ impl Kernel {
     /// Adds the crash with which a process ends, if it does. The process must still have its threads.
     pub(crate) fn examine_end(&mut self, pid: Pid, end: &End) {
         self.search_last_output(pid);
-        if *end == End::Exited(0) && self.find_mistake(pid, end).is_none() {
-            return;
-        }
         let cause = match self.find_fatal_panic(pid, end) {
             Some(panic) => Some(Cause::Panic(panic)),
             None => self.examine_signal(pid, end),
@@ -207,7 +204,7 @@ impl Kernel {
         }
         // A wrapper such as a shell or `timeout` ends as its child has.
         let parent = self.processes[pid].family.parent;
-        if self.processes.find(parent).is_some() {
+        if self.processes.find(parent).is_some() && *end != End::Exited(0) {
             self.gaps.pass_on(pid, parent);
             if let End::Killed(signal) = end {
                 self.expect_signal(parent, *signal);
@@ -230,6 +227,9 @@ impl Kernel {
             of_others.or_else(|| is_of_go.then(|| output.find_panic_of_go()).flatten())
         };
         let own = &self.crashes.watches[&pid].output;
+        if *end == End::Exited(0) {
+            return find(own, true);
+        }
         // A script may have had another process print for it.
         let is_first = self.is_first_process(pid);
         let of_all = || (is_first || own.end() == 0).then(|| find(self.shared_output(pid), is_first));

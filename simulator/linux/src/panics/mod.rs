@@ -94,7 +94,8 @@ pub(crate) fn read_survived(lines: &[&str], is_quiet: bool) -> Option<Panic> {
 /// Finds what has ended a process in this way, for all runtimes but Go. Of Python it finds only what has no traceback.
 pub(crate) fn find_fatal(lines: &[&str], end: &End) -> Option<Panic> {
     match end {
-        End::Exited(0) => None,
+        // A handler of `exit` can change the code.
+        End::Exited(0) => node::find(lines),
         End::Exited(_) => node::find(lines)
             .or_else(|| erlang::find_halt(lines))
             .or_else(|| python::find_syntax_error(lines)),

@@ -54,6 +54,12 @@ fn a_loop_of_restarts_fails_only_if_it_goes_on_after_the_faults() {
             &["keeps-running/restarts/app/cannot-work", "restarts app"],
         );
     }
+    let recycled = script("sleep 11");
+    lab.describe(&format!(
+        "{recycled}supervised = true\n{}",
+        TEST.replace("true", "sleep 50")
+    ));
+    assert_ends(&lab.run_calm(), 0, &["restarts app"]);
     // It waits for something that takes a few seconds longer than the faults.
     let process = script("echo >>starts; [ $(wc -l <starts) -gt 9 ] || exit 1; sleep 999");
     lab.describe(&format!("{process}supervised = true\n{TEST}"));

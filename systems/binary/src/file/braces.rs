@@ -16,7 +16,7 @@ const SYNONYMS: [(&str, &str); 4] = [
     ("here", "dir folder cwd pwd"),
 ];
 /// Words that are one letter or two away from a name, and no typos.
-const OTHER_WORDS: &str = "code mode name none note nodes hero there where were member numbers addresses";
+const OTHER_WORDS: &str = "code mode none note nodes hero there where were member numbers addresses";
 const CODE_EXTENSIONS: &str = "py js mjs cjs ts rb pl php lua awk jq go rs java kt c cc cpp cs erl ex exs tcl";
 const INTERPRETERS: &str = "python node nodejs deno bun ruby perl php lua awk gawk mawk jq escript elixir tclsh";
 
