@@ -17,6 +17,15 @@ pub fn covers(family: &str, signature: &str) -> bool {
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
+/// Returns whether an entry of `expect.known` accepts a signature. It may leave out the line, which any edit can move.
+pub fn accepts(entry: &str, signature: &str) -> bool {
+    let parts = signature.split('/').map(|part| match part.rsplit_once(':') {
+        Some((file, line)) if line.parse::<u32>().is_ok() => file,
+        _ => part,
+    });
+    covers(entry, signature) || covers(entry, &parts.collect::<Vec<&str>>().join("/"))
+}
+
 /// Returns whether a release would have given the signature `stored` to a failure that has `current` today.
 ///
 /// The signatures of a system file in be3b190 ended before the name of the process.
@@ -93,6 +102,12 @@ mod tests {
     fn a_family_ends_at_a_slash() {
         assert!(covers("test/audit", "test/audit") && covers("test/audit", "test/audit/hang"));
         assert!(!covers("test/audit", "test/audit-2/hang") && !covers("panic/a.py:1", "panic/a.py:12/web"));
+    }
+
+    #[test]
+    fn an_entry_may_leave_out_the_line() {
+        assert!(accepts("panic/a.py/web/no-key", "panic/a.py:12/web/no-key"));
+        assert!(!accepts("panic/a.py:1/web", "panic/a.py:12/web") && !accepts("panic/a.py/db", "panic/a.py:12/web"));
     }
 
     #[test]

@@ -50,7 +50,7 @@ const LIKE_ANOTHER: &str = "same signature as in another scenario";
 pub struct Suite {
     /// The command, such as `squall run`.
     pub name: Cow<'static, str>,
-    /// The verdict and the amount of work done, in one line.
+    /// The verdict and the amount of work done, in one line. Known failures and warnings follow in further lines.
     pub verdict: String,
     /// The noun for a passing case, such as `capsule`.
     pub of: &'static str,

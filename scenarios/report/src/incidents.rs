@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use simulator::Exposure;
 use squall_base::plain;
-use squall_base::signatures::covers;
+use squall_base::signatures::accepts;
 use squall_base::text::layout::Layout;
 use squall_base::text::{counted, grouped, wrapped};
 use squall_engine::run::activity::Counter;
@@ -84,10 +84,21 @@ impl Incidents {
         lines
     }
 
+    /// Returns a line for each known failure and each warning, for a report that has no summary.
+    pub(crate) fn describe_for_ci(&self, warnings: &[String]) -> String {
+        let known = self
+            .known_failures
+            .iter()
+            .map(|it| format!("\nknown: {}", plain::line(&it.signature)));
+        known
+            .chain(warnings.iter().map(|it| format!("\nwarning: {}", plain::line(it))))
+            .collect()
+    }
+
     /// Returns a warning for each entry of `expect.known` that no run has met.
     pub(crate) fn list_unmet(&self, scenarios: &[Scenario]) -> Vec<String> {
         let entries: BTreeSet<&String> = scenarios.iter().flat_map(Scenario::known_failures).collect();
-        let is_met = |entry: &str| self.known_failures.iter().any(|it| covers(entry, &it.signature));
+        let is_met = |entry: &str| self.known_failures.iter().any(|it| accepts(entry, &it.signature));
         let unmet = entries.into_iter().filter(|entry| !is_met(entry));
         unmet
             .map(|entry| format!("no run has met `{entry}` of `expect.known`. If that bug is mended, remove the entry"))

@@ -292,10 +292,11 @@ impl RunResult {
             of: "scenario",
             code: Code::here(Some(&subject.scenario)),
             verdict: format!(
-                "{word} {}  {}{verdict}{}",
+                "{word} {}  {}{verdict}{}{}",
                 self.seed,
                 self.scenario,
-                self.unchecked.clause()
+                self.unchecked.clause(),
+                self.incidents.describe_for_ci(&self.doubts)
             ),
             cases,
         }

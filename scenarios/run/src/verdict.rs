@@ -130,7 +130,7 @@ impl Failure {
         matches!(
             self.kind,
             FailureKind::Safety | FailureKind::Panic | FailureKind::Liveness
-        ) && known.any(|family| signatures::covers(family, &self.signature))
+        ) && known.any(|entry| signatures::accepts(entry, &self.signature))
     }
 
     /// Returns whether the run was stopped at a limit of its scenario or of the simulator, with nothing found wrong.

@@ -110,6 +110,8 @@ impl Node {
         match Servers::boot(setup, self.id, start) {
             Ok(mut servers) => {
                 servers.machine.expose();
+                let clients = self.run.clients.len();
+                servers.await_ready(&mut NodePort { ctx, clients });
                 self.servers().replace(Some(servers));
             }
             Err(failure) => setup.record().halt(*failure),

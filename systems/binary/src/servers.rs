@@ -21,6 +21,8 @@ use std::rc::Rc;
 const DOUBLINGS_MAX: u32 = 3;
 /// A supervised process that has run for this long is out of its loop of restarts.
 const STABLE_AFTER: Duration = Duration::from_millis(10_000);
+/// How long the end of a run waits for a process to get ready again.
+const READY_WITHIN: Duration = Duration::from_millis(15_000);
 /// A loop fails once it has had this many exits since the faults ended, and has lasted this long. Until then the
 /// process may only be waiting for another, which takes its time to recover.
 const LATE_EXITS_MAX: u32 = 5;
@@ -42,12 +44,16 @@ pub(crate) struct Slot {
     exits: u32,
     /// Whether it has been ready since its last start.
     was_ready: bool,
+    /// Until when the run waits for that, after a restart. A server need not print its line twice.
+    awaited_until: Option<LocalTime>,
     /// After a supervised exit, when it will have run for long enough.
     stable_at: Option<LocalTime>,
     /// Its supervised exits since the faults ended, and since it last ran for that long.
     late_exits: u32,
     /// Whether it has run for that long since the faults ended. The run does not wait for that twice.
     was_stable: bool,
+    /// Whether a known failure has ever ended it.
+    has_known_failure: bool,
     /// Its latest crash that it may end for, and what has become of that.
     last_crash: Option<(RecentCrash, Judged)>,
     /// How it has last ended, and what it printed then.
@@ -71,9 +77,11 @@ impl Servers {
             restarts_at: None,
             exits: 0,
             was_ready: false,
+            awaited_until: None,
             stable_at: None,
             late_exits: 0,
             was_stable: false,
+            has_known_failure: false,
             last_crash: None,
             last_end: None,
         });
@@ -114,23 +122,44 @@ impl Servers {
         }
     }
 
-    /// Returns a process that has exited, and may be about to exit again.
-    pub(crate) fn find_unstable(&self) -> Option<&Slot> {
-        self.slots.iter().find(|slot| slot.stable_at.is_some() && !slot.was_stable)
+    /// Has the end of the run wait for its processes, which have just been started after a crash.
+    pub(crate) fn await_ready(&mut self, port: &mut dyn Port) {
+        let now = self.machine.now(port);
+        for slot in &mut self.slots {
+            slot.await_ready(now, &self.machine);
+        }
+    }
+
+    /// Says why the run must go on for the sake of a process. Otherwise its last recovery would never be tested.
+    pub(crate) fn find_unsettled(&self) -> Option<String> {
+        self.slots.iter().find_map(|slot| {
+            let what = if slot.has_known_failure {
+                // It may never get over that.
+                return None;
+            } else if slot.stable_at.is_some() && !slot.was_stable {
+                "keeps exiting"
+            } else if slot.awaited_until.is_some() || slot.restarts_at.is_some() && !slot.was_stable {
+                "is not ready again"
+            } else {
+                return None;
+            };
+            Some(format!("{} on {} {what}", slot.process.name, self.node))
+        })
     }
 
     /// Counts the processes that are not ready at the end of a run which passes all the same.
     pub(crate) fn excuse_unready(&self) {
         let mut record = self.machine.setup.record();
         for slot in self.slots.iter().filter(|slot| !self.machine.is_ready(slot.job)) {
-            if !record.known_outages.contains_key(&(self.node, slot.job)) {
+            // A process that is known to fail, or is recycled all the time, may just be between two starts.
+            if !slot.has_known_failure && !slot.was_stable {
                 record.incidents.excuse(&slot.process.name, Excuse::NotReadyAgain);
             }
         }
     }
 
     pub(crate) fn find_deadline(&self) -> Option<LocalTime> {
-        let own = self.slots.iter().filter_map(|slot| slot.restarts_at.or(slot.stable_at));
+        let own = self.slots.iter().filter_map(|slot| [slot.restarts_at, slot.awaited_until, slot.stable_at].into_iter().flatten().min());
         self.machine.find_deadline(own.min())
     }
 
@@ -142,8 +171,12 @@ impl Servers {
                     "process-restarts",
                     &format!("restarts its process {}", slot.process.name),
                 );
+                self.machine.setup.record().incidents.restart(&slot.process.name);
                 slot.start(&mut self.machine);
-            } else if slot.stable_at.take_if(|at| *at <= now).is_some() {
+                slot.await_ready(now, &self.machine);
+            }
+            slot.awaited_until.take_if(|at| *at <= now);
+            if slot.stable_at.take_if(|at| *at <= now).is_some() {
                 slot.was_stable |= std::mem::take(&mut slot.late_exits) > 0;
             }
         }
@@ -163,6 +196,7 @@ impl Servers {
         for slot in &mut self.slots {
             if !slot.was_ready && self.machine.is_ready(slot.job) {
                 slot.was_ready = true;
+                slot.awaited_until = None;
                 self.machine.setup.record().known_outages.remove(&(self.node, slot.job));
             }
         }
@@ -225,8 +259,7 @@ impl Servers {
             if !setup.fail(failure.clone()) {
                 return;
             }
-            // The run goes on after a known failure, and does not wait for a process that may never get over it.
-            slot.stable_at = None;
+            slot.has_known_failure = true;
             let mut record = setup.record();
             // No client and no test can miss a process that has run without a socket.
             if record.with_sockets.contains(&job) || !record.was_ready {
@@ -234,9 +267,9 @@ impl Servers {
                 record.known_endings += 1;
             }
         }
-        setup.record().incidents.restart(name);
         let restarts_at = LocalTime(now.0 + slot.find_pause().0);
         slot.restarts_at = Some(restarts_at);
+        slot.awaited_until = None;
         slot.stable_at = slot.stable_at.map(|at| at.max(restarts_at));
         slot.exits += 1;
     }
@@ -262,6 +295,11 @@ impl Slot {
     fn find_cause(&self, ended: &JobEnd, now: LocalTime) -> Option<&Judged> {
         let (crash, judged) = self.last_crash.as_ref()?;
         crash.explains(ended, now).then_some(judged)
+    }
+
+    fn await_ready(&mut self, now: LocalTime, machine: &Machine) {
+        let patience = READY_WITHIN.0.min(machine.setup.scenario.time.settle_ns / 4);
+        self.awaited_until = Some(LocalTime(now.0 + patience));
     }
 
     fn find_pause(&self) -> Duration {

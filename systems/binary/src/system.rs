@@ -218,11 +218,11 @@ impl System for Described {
     }
 
     fn obstacle(&self, survivors: &Survivors<'_, Node>) -> Option<Obstacle> {
-        for (id, node) in survivors.up() {
-            if let Some(slot) = node.servers().borrow().as_ref().and_then(Servers::find_unstable) {
+        for (_, node) in survivors.up() {
+            if let Some(sentence) = node.servers().borrow().as_ref().and_then(Servers::find_unsettled) {
                 return Some(Obstacle {
                     place: "restarts",
-                    sentence: format!("{} on {id} keeps exiting", slot.process.name),
+                    sentence,
                     is_late: true,
                 });
             }

@@ -113,6 +113,9 @@ pub(crate) fn remind_of_open_findings(global: &Global, out: &Path) {
     if out != Path::new(OUT_DEFAULT) {
         command += &format!(" --out {}", quote(&out.display().to_string()));
     }
+    if let Some((_, file)) = squall_engine::system::binding::find_system_file() {
+        command += &format!(" --system {}", quote(&file.path));
+    }
     let failures = counted(count, "earlier failure");
     let text = format_args!("still open  {failures} in {}; to retry: {command}", out.display());
     output::notice(global, &text);

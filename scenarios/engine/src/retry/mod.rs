@@ -18,7 +18,9 @@ use crate::tally::Tally;
 use attempt::Input;
 use squall_base::counts::counted;
 use squall_base::seed::parse_seed;
+use squall_base::signatures;
 use squall_run::binding;
+use squall_run::run::activity::Counter;
 use squall_run::run::find_sandbox;
 use squall_run::verdict::{Failure, FailureKind};
 use squall_run::watchdog::Cut;
@@ -302,7 +304,10 @@ impl Search<'_> {
             }
             let is_as_recorded = self.tried.is_capsule_unchanged == Some(true);
             // A capsule without a signature is of a run that never failed, so there is nothing to look for.
-            if is_as_recorded && capsule.outcome.verdict == Expectation::Pass || finding.signature.is_empty() {
+            if is_as_recorded && capsule.outcome.verdict == Expectation::Pass
+                || finding.signature.is_empty()
+                || self.has_met_it_as_known()
+            {
                 return Ok(());
             }
             self.confirm(attempt)?;
@@ -318,7 +323,17 @@ impl Search<'_> {
         self.try_more_seeds()
     }
 
+    /// Returns whether a run has had the finding's failure, and has passed because `expect.known` accepts that now.
+    fn has_met_it_as_known(&self) -> bool {
+        let own = &self.finding.signature;
+        let mut known = Counter::Known.list(&self.tried.tally.exposure);
+        known.any(|(signature, _)| signature == own || signatures::was_once(own, signature))
+    }
+
     fn try_more_seeds(&mut self) -> Step {
+        if self.has_met_it_as_known() {
+            return Ok(());
+        }
         let events_before = self.tried.tally.events;
         let is_hosted = self.finding.original.as_ref().is_some_and(|scenario| {
             find_sandbox(scenario).is_some() || binding::list_options(scenario).next().is_some()

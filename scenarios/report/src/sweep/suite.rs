@@ -84,7 +84,8 @@ impl SweepResult {
             of: "scenario",
             code: self.code.clone().into_lazy(),
             name: program::named("squall sweep"),
-            verdict: strip_str(self.verdict_line().trim_end()).to_string(),
+            verdict: strip_str(self.verdict_line().trim_end()).to_string()
+                + &self.incidents.describe_for_ci(&self.doubts),
             cases,
         }
     }

@@ -91,6 +91,10 @@ impl SweepResult {
                 };
                 let retried = match self.retried.len() as u64 {
                     0 => String::new(),
+                    // The retries may have met them as known failures, and each has said so.
+                    count if !self.incidents.clause().is_empty() => {
+                        format!("; {} retried", counted(count, "earlier failure"))
+                    }
                     count => format!("; a retry did not find {}", counted(count, "earlier failure")),
                 };
                 format!("{runs} of {of}{twice}{sample}{left}{retried}")

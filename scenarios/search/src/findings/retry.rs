@@ -317,7 +317,7 @@ fn load(stored: &StoredFinding, request: RetryRequest<'_>, notices: &dyn Notices
             caveat = Some(format!("{} now skips its property", subject.name));
         }
         let mut known = current.scenario.known_failures().iter();
-        if known.any(|it| signatures::covers(it, &record.signature) || signatures::was_once(&record.signature, it)) {
+        if known.any(|it| signatures::accepts(it, &record.signature) || signatures::was_once(&record.signature, it)) {
             caveat = Some(format!(
                 "it passes only because {} has it in `expect.known`",
                 subject.name

@@ -96,3 +96,23 @@ fn a_calm_run_whose_operations_mostly_fail_is_warned_of() {
     lab.describe(&format!("{CLIENT}{SERVER}"));
     assert!(!lab.run_calm().out.contains("warning"));
 }
+
+#[test]
+fn a_run_waits_for_the_last_restart() {
+    let start = "mkdir ran && sync && exec \"{here}/store\" serve sync; \"{here}/store\" serve sync & sleep 9; exit 1";
+    let first = "[ -e ran ] || echo up";
+    let process = script(&format!("{first}; {start}")).replace("ready = ''", "ready = 'up'");
+    let lab = Lab::new(&format!("{CLIENT}{process}[workload]\noperations = 3\n"));
+    let crash = "[time]\nchaos = '2s'\n[[fault]]\nkind = 'crash'\nat = '1s'\nfor = '100ms'\n";
+    lab.write(
+        "once.toml",
+        &format!("schema = 'squall-scenario/1'\nname = 'once'\n{crash}"),
+    );
+    let run = "run once.toml --seed 0 --set system.converge=1s";
+    assert_ends(&lab.squall(run), 100, &["keeps-running/stops/app"]);
+    lab.write(
+        "system.toml",
+        &lab.read("system.toml").replace("sleep 9;", "sleep 999;"),
+    );
+    assert_ends(&lab.squall(run), 0, &["excused app was not ready again at the end"]);
+}

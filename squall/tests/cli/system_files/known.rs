@@ -170,3 +170,14 @@ fn a_test_that_only_ever_meets_a_known_outage_earns_no_pass() {
         &["not-exercised/test", "the test audit has only failed"],
     );
 }
+
+#[test]
+fn a_finding_that_has_become_known_stays_open_and_ci_names_it() {
+    let text = format!("{}{TEST}", script(PANICS));
+    let lab = Lab::new(&text);
+    assert_ends(&lab.squall("sweep calm --shrink off"), 101, &[]);
+    lab.describe(&format!("{}{text}", know("panic/src/app.rs/app")));
+    let retried = lab.squall("sweep --failed --junit report.xml");
+    assert_ends(&retried, 0, &["tried: the original seed note:", "so it stays open"]);
+    assert!(lab.read("report.xml").contains("known: panic/src/app.rs:3/app/no-key"));
+}

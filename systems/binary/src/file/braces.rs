@@ -10,13 +10,13 @@ use std::path::Path;
 
 /// What users write for each name, in lower case and without `_` and `-`.
 const SYNONYMS: [(&str, &str); 4] = [
-    ("node", "host hostname nodename name self machine"),
+    ("node", "host hostname nodename self machine"),
     ("number", "id nodeid index idx num nodenum nodenumber nodeindex serverid myid ordinal"),
     ("address", "ip addr ipaddr ipaddress nodeip hostip nodeaddr nodeaddress myip"),
     ("here", "dir folder cwd pwd"),
 ];
 /// Words that are one letter or two away from a name, and no typos.
-const OTHER_WORDS: &str = "code mode none note nodes hero there where were member numbers addresses";
+const OTHER_WORDS: &str = "code mode name none note nodes hero there where were member numbers addresses";
 const CODE_EXTENSIONS: &str = "py js mjs cjs ts rb pl php lua awk jq go rs java kt c cc cpp cs erl ex exs tcl";
 const INTERPRETERS: &str = "python node nodejs deno bun ruby perl php lua awk gawk mawk jq escript elixir tclsh";
 

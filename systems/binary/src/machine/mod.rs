@@ -78,7 +78,7 @@ pub(crate) enum Notice {
     Reply(String),
     /// A process of it has crashed. That comes before the end which follows from it.
     Crashed(JobId, Box<Crash>),
-    Ended(JobId, JobEnd),
+    Ended(JobId, Box<JobEnd>),
 }
 
 /// What the patterns of a machine's processes have found.

@@ -265,6 +265,6 @@ impl World for EventWorld<'_> {
             self.seen.is_leader = None;
         }
         self.jobs.remove(&id);
-        self.notices.push(Notice::Ended(id, end));
+        self.notices.push(Notice::Ended(id, Box::new(end)));
     }
 }

@@ -140,7 +140,7 @@ fn an_index_out_of_range_is_no_answer_to_a_failed_sync() {
         let mut file = File::create("log").await?;
         loop {
             file.write_all(b"x").await?;
-            let synced: Vec<()> = file.sync_data().await.into_iter().collect();
+            let synced: Vec<bool> = file.sync_data().await.iter().map(|()| true).collect();
             say(&host, synced[0]);
             sleep(Duration::from_millis(20)).await;
         }

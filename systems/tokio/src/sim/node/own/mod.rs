@@ -134,7 +134,7 @@ pub(super) struct OwnLife {
     /// Whether the last line that it has printed has no end yet.
     is_mid_line: bool,
     /// Its latest crash that `expect.known` accepts, and the time of that.
-    known_crash: Option<(Failure, LocalTime)>,
+    known_crash: Option<(Box<Failure>, LocalTime)>,
 }
 
 enum State {
@@ -247,7 +247,7 @@ impl OwnLife {
                 {
                     panics::raise(failure);
                 }
-                self.known_crash = Some((failure, reading.local));
+                self.known_crash = Some((Box::new(failure), reading.local));
             }
         }
         if world.has_failed
@@ -279,7 +279,7 @@ impl OwnLife {
                 death.gap.as_ref().map(|_| describe_crash(death, &name()))
             }
             None => known
-                .map(|(failure, _)| failure)
+                .map(|(failure, _)| *failure)
                 .or_else(|| blame_gap(kernel, &name(), "stopped"))
                 .or(logged.map(|panic| describe_panic(&panic, &kernel.describe_gaps()))),
         };
