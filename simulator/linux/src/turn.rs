@@ -184,7 +184,8 @@ impl Kernel {
             Err(Detour::Native | Detour::Replaced) => return Ok(Next::GoesOn),
             Err(Detour::Exited) => return Ok(Next::GivesWay),
             Err(Detour::Wait(wait)) => {
-                // A handler may wait for a debugger. One that only waits for other threads or for a file may yet return.
+                // A handler may wait for a debugger. One that only waits for other threads or for a file may yet
+                // return.
                 let until = self.threads[id]
                     .progress
                     .deadline

@@ -80,7 +80,12 @@ fn salvage(text: &str) -> Line {
     let keys = ["id", "message", "assert_type", "hit", "must_hit", "condition"];
     let fields: Value = keys.map(|key| (key, find_field(text, key))).into_iter().collect();
     // In a broken line, a field that is missing says nothing.
-    let has_verdict = fields[if fields["assert_type"] == "always" { "condition" } else { "must_hit" }].is_boolean();
+    let has_verdict = fields[if fields["assert_type"] == "always" {
+        "condition"
+    } else {
+        "must_hit"
+    }]
+    .is_boolean();
     match read_assertion(&fields) {
         Some(found) if has_verdict && matches!(found.outcome, Outcome::IsFalse | Outcome::IsUnreachable) => {
             let details = format!("its line is no valid JSON: {}", shorten(text, DETAILS_BYTES_MAX));
@@ -89,7 +94,10 @@ fn salvage(text: &str) -> Line {
         _ => {
             let id = fields["id"].as_str().or(fields["message"].as_str());
             let owner = id.map_or_else(String::new, |id| format!(" of \"{}\"", shorten(id, ID_BYTES_MAX)));
-            Line::Unreadable(format!("a line{owner} that cannot be read: {}", shorten(text, SHOWN_BYTES_MAX)))
+            Line::Unreadable(format!(
+                "a line{owner} that cannot be read: {}",
+                shorten(text, SHOWN_BYTES_MAX)
+            ))
         }
     }
 }

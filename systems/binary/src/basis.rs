@@ -60,7 +60,11 @@ impl Coverage {
             }
         }
         for name in self.tests_excused.union(&self.tests_with_verdict) {
-            Basis::Verdict.count(counts, &format!("the test {name}"), self.tests_with_verdict.contains(name));
+            Basis::Verdict.count(
+                counts,
+                &format!("the test {name}"),
+                self.tests_with_verdict.contains(name),
+            );
         }
         self.count_patterns(file, scenario, counts);
         if counts.is_zero() && Counter::Injected.list(counts).all(|(_, count)| count == 0) {
@@ -107,7 +111,10 @@ impl Coverage {
 
 /// Counts for each kind of operation in a run without faults whether most of them have had a result.
 fn count_service(counts: &mut Exposure) {
-    let tried: Vec<(String, u64)> = Counter::Tried.list(counts).map(|(kind, n)| (kind.to_owned(), n)).collect();
+    let tried: Vec<(String, u64)> = Counter::Tried
+        .list(counts)
+        .map(|(kind, n)| (kind.to_owned(), n))
+        .collect();
     for (kind, tried) in tried.into_iter().filter(|(_, tried)| *tried >= OPERATIONS_MIN) {
         let results = Counter::Succeeded.get(counts, &kind) + Counter::Mismatched.get(counts, &kind);
         Basis::Service.count(counts, &format!("the operation `{kind}`"), 2 * results >= tried);

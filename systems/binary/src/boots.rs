@@ -88,7 +88,13 @@ impl Key {
             patience: scenario.time.settle_ns,
             offsets: offsets.to_vec(),
             known: scenario.known_failures().to_vec(),
-            never: scenario.expect.never.iter().filter(|_| scenario.expect.never_from_ns == 0).cloned().collect(),
+            never: scenario
+                .expect
+                .never
+                .iter()
+                .filter(|_| scenario.expect.never_from_ns == 0)
+                .cloned()
+                .collect(),
         }
     }
 }

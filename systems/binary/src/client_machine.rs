@@ -84,7 +84,12 @@ impl ClientMachine {
             let sent_before = self.machine.sent;
             let notices = self.machine.advance(packet.take(), port);
             if self.machine.sent > sent_before && port.has_fault_struck() {
-                self.machine.setup.record().coverage.tests_strained.extend(self.tests.list_running());
+                self.machine
+                    .setup
+                    .record()
+                    .coverage
+                    .tests_strained
+                    .extend(self.tests.list_running());
             }
             for notice in notices {
                 match (notice, &mut self.driven) {

@@ -46,7 +46,12 @@ pub(crate) fn write_if_due(run: &Run) {
     };
     let shown = plain::line(&folder.to_string_lossy()).into_owned();
     match write(run, &folder) {
-        Ok(commands) => _ = write!(io::stderr(), "wrote the files, logs and cores to {shown}\n{commands}{UNMASKED}\n"),
+        Ok(commands) => {
+            _ = write!(
+                io::stderr(),
+                "wrote the files, logs and cores to {shown}\n{commands}{UNMASKED}\n"
+            )
+        }
         Err(error) => binding::warn_once(&format!("the dump in {shown} is incomplete: {error}")),
     }
 }

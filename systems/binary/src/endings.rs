@@ -5,9 +5,9 @@ use simulator::{Endpoint, LocalTime};
 use squall_base::signatures;
 use squall_engine::panics::PANIC;
 use squall_engine::verdict::{Failure, FailureKind};
-use squall_hosting::{add_lines, is_recent};
 use squall_hosting::crashes::{self, KEEPS_RUNNING, blame_missing_tool};
 use squall_hosting::linux::{blame_gap, describe_exit, describe_panic, quote_last_words};
+use squall_hosting::{add_lines, is_recent};
 use squall_linux::{Cause, Crash, End, FatalSignal, JobEnd, Origin, Panic};
 
 /// The property that each test passes.
@@ -42,13 +42,19 @@ impl RecentCrash {
             _ => true,
         };
         // A job that has survived a crash, and then says something else, ends for that.
-        let is_last_word = ended.last_words.lines().last().is_none_or(|line| self.last_words.contains(line));
+        let is_last_word = ended
+            .last_words
+            .lines()
+            .last()
+            .is_none_or(|line| self.last_words.contains(line));
         is_recent(Some(self.at), now) && (ends_process || is_last_word)
     }
 
     /// Returns whether a crash is only a wrapper that raises the signal of its child again.
     pub(crate) fn is_repeated_by(&self, crash: &Crash, now: LocalTime) -> bool {
-        let Cause::Signal(raised) = &crash.cause else { return false };
+        let Cause::Signal(raised) = &crash.cause else {
+            return false;
+        };
         let is_same = match &self.cause {
             Cause::Signal(signal) => signal.number == raised.number,
             // An assertion of C aborts.
@@ -111,8 +117,8 @@ fn describe_any_crash(crash: &Crash, who: &str) -> Failure {
     of_tool.unwrap_or_else(|| crashes::describe_crash(crash, who))
 }
 
-/// Returns what tells a panic from the others of its place. One helper may raise all errors of a program, and C++ has no
-/// place at all. But the runtime's own message varies only with the values.
+/// Returns what tells a panic from the others of its place. One helper may raise all errors of a program, and C++ has
+/// no place at all. But the runtime's own message varies only with the values.
 fn identify_panic(panic: &Panic) -> Option<String> {
     let has_line = panic.place.contains(|it: char| it.is_ascii_digit());
     summarize(panic.message.lines().next()?).filter(|_| panic.origin != Origin::Runtime || !has_line)
@@ -136,7 +142,10 @@ pub(crate) fn find_other_party(ended: &JobEnd, who: &str, how: &str) -> Option<F
     if ended.end == End::Exited(0) && ended.gap.is_none() {
         return None;
     }
-    let of_gap = ended.gap.as_ref().map(|gap| blame_gap(gap, who, how, &ended.last_words));
+    let of_gap = ended
+        .gap
+        .as_ref()
+        .map(|gap| blame_gap(gap, who, how, &ended.last_words));
     blame_missing_tool(who, &ended.last_words, None).or(of_gap)
 }
 
@@ -146,7 +155,9 @@ pub(crate) fn describe_stop(ended: &JobEnd, name: &str, at: Endpoint) -> Failure
     if let Some(panic) = &ended.logged {
         let mut failure = describe_panic(panic, &[]);
         failure.signature += &format!("/{name}");
-        failure.signature.extend(identify_panic(panic).map(|it| format!("/{it}")));
+        failure
+            .signature
+            .extend(identify_panic(panic).map(|it| format!("/{it}")));
         return place_on(Failure { details, ..failure }, at);
     }
     let words = ended.explanation.as_deref().and_then(summarize);
@@ -214,7 +225,12 @@ pub(crate) fn describe_crash_of_test(crash: &Crash, name: &str, who: &str) -> Fa
 
 /// Returns the failure of a test that has exited with another code than 0.
 pub(crate) fn describe_exit_of_test(ended: &JobEnd, name: &str, who: &str) -> Failure {
-    let names: Vec<&str> = ended.output.lines().map(str::trim).filter(|line| names_failed_test(line)).collect();
+    let names: Vec<&str> = ended
+        .output
+        .lines()
+        .map(str::trim)
+        .filter(|line| names_failed_test(line))
+        .collect();
     // A second test that fails must not pass for the first.
     let words = summarize(&names.join(" ")).or_else(|| ended.last_words.lines().rev().find_map(summarize));
     let rule = format!("{name}/exit/{}", words.as_deref().unwrap_or("no-output"));

@@ -65,7 +65,9 @@ pub(crate) fn split(text: &str) -> Vec<&str> {
 }
 
 pub(crate) fn parse(text: &str) -> Option<Value> {
-    serde_json::from_str(text).or_else(|_| serde_json::from_str(&repair(text))).ok()
+    serde_json::from_str(text)
+        .or_else(|_| serde_json::from_str(&repair(text)))
+        .ok()
 }
 
 fn repair(text: &str) -> String {

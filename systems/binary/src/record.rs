@@ -52,8 +52,8 @@ pub(crate) struct Record {
     pub client_error: String,
     /// Whether a test has ended after the setup, or an assertion was evaluated.
     pub has_checked: bool,
-    /// For each test, how often it was started and how often it passed. A start that a known failure has spoilt does not
-    /// count.
+    /// For each test, how often it was started and how often it passed. A start that a known failure has spoilt does
+    /// not count.
     pub tests: BTreeMap<&'static str, (u64, u64)>,
     /// The assertions that are meant to be reached, each with whether it was.
     assertions: BTreeMap<String, bool>,
@@ -102,7 +102,11 @@ impl Record {
     pub(crate) fn halt(&mut self, failure: Failure) {
         // One process may meet a gap in the event in which another crashes.
         let is_inconclusive = |failure: &Failure| failure.kind == FailureKind::Inconclusive;
-        if self.halt.as_ref().is_none_or(|earlier| is_inconclusive(earlier) && !is_inconclusive(&failure)) {
+        if self
+            .halt
+            .as_ref()
+            .is_none_or(|earlier| is_inconclusive(earlier) && !is_inconclusive(&failure))
+        {
             self.halt = Some(failure);
         }
     }

@@ -159,7 +159,12 @@ impl Servers {
     }
 
     pub(crate) fn find_deadline(&self) -> Option<LocalTime> {
-        let own = self.slots.iter().filter_map(|slot| [slot.restarts_at, slot.awaited_until, slot.stable_at].into_iter().flatten().min());
+        let own = self.slots.iter().filter_map(|slot| {
+            [slot.restarts_at, slot.awaited_until, slot.stable_at]
+                .into_iter()
+                .flatten()
+                .min()
+        });
         self.machine.find_deadline(own.min())
     }
 
@@ -186,7 +191,8 @@ impl Servers {
         let notices = self.machine.advance(packet, port);
         let has_disk_failed = is_recent(self.machine.kernel.disk_failed_at(), port.read_clock().local);
         for notice in notices {
-            let follows_disk_error = |job: JobId| has_disk_failed && self.machine.kernel.has_met_disk_error(job, GRACE.0);
+            let follows_disk_error =
+                |job: JobId| has_disk_failed && self.machine.kernel.has_met_disk_error(job, GRACE.0);
             match notice {
                 Notice::Crashed(job, crash) => self.judge_crash(job, &crash, follows_disk_error(job), now),
                 Notice::Ended(job, ended) => self.judge_end(job, &ended, follows_disk_error(job), port),
@@ -205,12 +211,17 @@ impl Servers {
     fn judge_crash(&mut self, job: JobId, crash: &Crash, follows_disk_error: bool, now: LocalTime) {
         let slot = find_slot(&mut self.slots, job);
         let name = &slot.process.name;
-        if slot.last_crash.as_ref().is_some_and(|(last, _)| last.is_repeated_by(crash, now)) {
+        if slot
+            .last_crash
+            .as_ref()
+            .is_some_and(|(last, _)| last.is_repeated_by(crash, now))
+        {
             return;
         }
         // An entry script waits for another server like this, and so does a program that relies on its supervisor.
         let is_tried_again = !slot.was_ready && (crash.child.is_some() || slot.process.is_supervised);
-        let of_connection = (is_tried_again && endings::is_failed_connection(crash)).then_some(Excuse::FailedConnection);
+        let of_connection =
+            (is_tried_again && endings::is_failed_connection(crash)).then_some(Excuse::FailedConnection);
         let setup = &self.machine.setup;
         if let Some(excuse) = find_excuse(crash, follows_disk_error).or(of_connection) {
             setup.record().incidents.excuse(name, excuse);
@@ -224,7 +235,11 @@ impl Servers {
         let is_known = setup.fail(failure.clone());
         let is_undefined = !crash.cause.is_deliberate() && !matches!(crash.cause, Cause::Panic(_));
         setup.record().has_undefined_behaviour |= is_undefined && !is_known && crash.gap.is_none();
-        let judged = if is_known { Judged::Known(Box::new(failure)) } else { Judged::Failed };
+        let judged = if is_known {
+            Judged::Known(Box::new(failure))
+        } else {
+            Judged::Failed
+        };
         slot.last_crash = Some((RecentCrash::new(crash, now), judged));
     }
 

@@ -2,9 +2,9 @@
 
 use crate::client::Client;
 use crate::driven::{describe_slow, describe_unserved};
+use crate::endings::TEST;
 use crate::file::{self, File};
 use crate::node::{Node, SharedRun};
-use crate::endings::TEST;
 use crate::record::ASSERTION;
 use crate::run::Run;
 use crate::sandbox::OnLastingThread;
@@ -203,7 +203,7 @@ impl System for Described {
         let all = [
             (
                 KEEPS_RUNNING,
-                "no process dies, and one exits only after an error of its disk, or if it is supervised and soon recovers",
+                "no process dies, and one exits only after an error of its disk or if it is supervised",
             ),
             (ASSERTION, "no assertion of an Antithesis SDK fails"),
             (TEST, "each test program exits with 0, in time"),
@@ -305,14 +305,20 @@ impl HostHooks<Node> for Described {
         {
             *failure = other;
         }
-        let is_stalled = failure.kind == FailureKind::Liveness && failure.property != KEEPS_RUNNING || failure.signature == "not-exercised/client";
+        let is_stalled = failure.kind == FailureKind::Liveness && failure.property != KEEPS_RUNNING
+            || failure.signature == "not-exercised/client";
         if failure.node == Some(id.0.into()) || is_stalled {
             let torn = node.run.volumes[id.index()].list_torn();
             let torn: Vec<String> = torn.iter().map(|path| squall_base::plain::line(path).into()).collect();
-            add_lines(&mut failure.details, &format!("A write was torn in these files of {id}"), &torn);
+            add_lines(
+                &mut failure.details,
+                &format!("A write was torn in these files of {id}"),
+                &torn,
+            );
         }
         if let Some(servers) = &*node.servers().borrow()
-            && (is_stalled || failure.signature.starts_with("keeps-running/stops/") && failure.node == Some(id.0.into()))
+            && (is_stalled
+                || failure.signature.starts_with("keeps-running/stops/") && failure.node == Some(id.0.into()))
         {
             if let Some(slot) = servers.find_unready().filter(|_| is_stalled) {
                 let name = &slot.process.name;

@@ -101,7 +101,10 @@ impl Tests {
 
     pub(crate) fn find_deadline(&self) -> Option<Time> {
         let running = self.copies.iter().filter(|copy| copy.state == State::Running);
-        running.filter_map(|copy| copy.attempt.cut_off_at).chain(self.next_look).min()
+        running
+            .filter_map(|copy| copy.attempt.cut_off_at)
+            .chain(self.next_look)
+            .min()
     }
 
     /// Starts the tests whose time has come, and returns whether there were any.
@@ -124,7 +127,11 @@ impl Tests {
         let settle = Duration(scenario.time.settle_ns);
         let quiet = Duration((2 * scenario.cluster.election.max_ns).min(settle.0 / 2));
         if now >= faults_end + settle {
-            self.time_out(machine, &format!("{settle} after the faults ended (`time.settle`)"), port);
+            self.time_out(
+                machine,
+                &format!("{settle} after the faults ended (`time.settle`)"),
+                port,
+            );
             return false;
         }
         self.next_look = Some(faults_end + settle);
@@ -241,7 +248,13 @@ impl Copy {
     fn judge_end(&self, machine: &Machine, ended: &JobEnd, now: LocalTime) {
         let name = &self.test.name;
         let has_passed = ended.end == End::Exited(0);
-        if !has_passed && !self.attempt.crash.as_ref().is_some_and(|crash| crash.explains(ended, now)) {
+        if !has_passed
+            && !self
+                .attempt
+                .crash
+                .as_ref()
+                .is_some_and(|crash| crash.explains(ended, now))
+        {
             let of_other = endings::find_other_party(ended, &self.describe(), "failed");
             let of_test = || endings::describe_exit_of_test(ended, name, &self.describe());
             self.fail(machine, of_other.unwrap_or_else(of_test));
@@ -261,7 +274,10 @@ impl Copy {
 
     fn time_out(&mut self, machine: &mut Machine, when: &str, port: &mut dyn Port) {
         let name = &self.test.name;
-        self.fail(machine, endings::describe_hang(name, when, &machine.kernel.job_tail(self.job)));
+        self.fail(
+            machine,
+            endings::describe_hang(name, when, &machine.kernel.job_tail(self.job)),
+        );
         let was_running = std::mem::replace(&mut self.state, State::Over) == State::Running;
         if was_running && !machine.setup.record().has_failed() {
             machine.kill(self.job, port);

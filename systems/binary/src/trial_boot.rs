@@ -15,7 +15,11 @@ use squall_engine::verdict::Failure;
 use squall_hosting::crashes::KEEPS_RUNNING;
 
 /// Boots the cluster once. If it does not get ready, no run would say anything about the servers.
-pub(crate) fn try_boot(file: &'static File, names: &'static [(String, Endpoint)], scenario: &Scenario) -> Result<(), String> {
+pub(crate) fn try_boot(
+    file: &'static File,
+    names: &'static [(String, Endpoint)],
+    scenario: &Scenario,
+) -> Result<(), String> {
     let scenario = &*scenario.of_seed(0).map_err(|error| error.to_string())?;
     let draw = Parameters::new(scenario, 0);
     let run = Run::new(file, names, &Cluster::new(scenario, &draw));
@@ -26,7 +30,10 @@ pub(crate) fn try_boot(file: &'static File, names: &'static [(String, Endpoint)]
     };
     let mut record = run.setup.record();
     // A run reports a finding with its seed. A wrong option often ends in a panic or an abort, but not in one of these.
-    let is_ruled_out = record.halt.as_ref().is_some_and(|halt| halt.property == MUST_NOT_HAPPEN);
+    let is_ruled_out = record
+        .halt
+        .as_ref()
+        .is_some_and(|halt| halt.property == MUST_NOT_HAPPEN);
     if is_ruled_out || record.has_undefined_behaviour || record.broken.contains_key(ASSERTION) {
         return Ok(());
     }
@@ -36,7 +43,10 @@ pub(crate) fn try_boot(file: &'static File, names: &'static [(String, Endpoint)]
         ..
     } = *unready;
     let is_death = |failure: &Failure| covers("keeps-running/dies", &failure.signature);
-    let halt = record.halt.take().or_else(|| record.broken.remove(KEEPS_RUNNING).filter(is_death));
+    let halt = record
+        .halt
+        .take()
+        .or_else(|| record.broken.remove(KEEPS_RUNNING).filter(is_death));
     if let Some(halt) = &halt {
         message.clone_from(&halt.message);
         if !halt.details.is_empty() && !details.contains(&halt.details) {
@@ -53,7 +63,10 @@ pub(crate) fn try_boot(file: &'static File, names: &'static [(String, Endpoint)]
                 "that is a gap of Squall, and no bug of the server. Turn the feature off, if the server has an option"
             }
             (NOT_EXERCISED, _) => "a program in the folder of this file is {here}/NAME",
-            _ => "read what it has printed. It starts in an empty folder, so write {here}/NAME for a file beside this one",
+            _ => {
+                "read what it has printed. It starts in an empty folder, so write {here}/NAME for a file beside \
+                 this one"
+            }
         };
     } else if message.ends_with(|it: char| it.is_ascii_alphabetic()) && message.contains(" within ") {
         key = "ready";

@@ -82,8 +82,8 @@ impl Thread {
             .then_some(mistake)
     }
 
-    /// Like [`Self::find_unrecovered`], for a thread that does not end by a signal. A handler unblocks its signal only to
-    /// raise it again, or as it leaves by `siglongjmp`.
+    /// Like [`Self::find_unrecovered`], for a thread that does not end by a signal. A handler unblocks its signal only
+    /// to raise it again, or as it leaves by `siglongjmp`.
     fn find_handler(&self) -> Option<Mistake> {
         self.find_unrecovered()
             .filter(|it| !it.is_blocked_in_handler || self.mask.has(it.signal))

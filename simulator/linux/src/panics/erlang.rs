@@ -1,7 +1,7 @@
 //! The uncaught exceptions of Erlang's processes.
 //!
-//! Only those of the classes `error` and `throw` count. `exit` is how a process stops on purpose, and how the end of one
-//! spreads to those that are linked to it.
+//! Only those of the classes `error` and `throw` count. `exit` is how a process stops on purpose, and how the end of
+//! one spreads to those that are linked to it.
 
 use super::{Panic, UNKNOWN_PLACE, file_name};
 

@@ -11,8 +11,14 @@ use std::path::Path;
 /// What users write for each name, in lower case and without `_` and `-`.
 const SYNONYMS: [(&str, &str); 4] = [
     ("node", "host hostname nodename self machine"),
-    ("number", "id nodeid index idx num nodenum nodenumber nodeindex serverid myid ordinal"),
-    ("address", "ip addr ipaddr ipaddress nodeip hostip nodeaddr nodeaddress myip"),
+    (
+        "number",
+        "id nodeid index idx num nodenum nodenumber nodeindex serverid myid ordinal",
+    ),
+    (
+        "address",
+        "ip addr ipaddr ipaddress nodeip hostip nodeaddr nodeaddress myip",
+    ),
     ("here", "dir folder cwd pwd"),
 ];
 /// Words that are one letter or two away from a name, and no typos.
@@ -41,7 +47,11 @@ struct Text {
 pub(super) fn find_strays(section: &Section<'_>, choices: &str) -> Vec<Stray> {
     let mut known = NAMES.to_vec();
     known.extend(choices.split_whitespace().filter_map(|list| list.split('=').next()));
-    let owner = section.table.get("name").and_then(toml::Value::as_str).unwrap_or("the client");
+    let owner = section
+        .table
+        .get("name")
+        .and_then(toml::Value::as_str)
+        .unwrap_or("the client");
     let mut strays: Vec<Stray> = Vec::new();
     for text in list_texts(section) {
         let path = section.path_of(&text.key);
@@ -56,7 +66,10 @@ pub(super) fn find_strays(section: &Section<'_>, choices: &str) -> Vec<Stray> {
                 let mistake = Mistake {
                     path: path.clone(),
                     what: format!("nothing replaces {{{}}} in {} of {owner}", shown(name), text.title),
-                    remedy: format!("did you mean {{{}}}? If not, the program gets it as it is", shown(meant)),
+                    remedy: format!(
+                        "did you mean {{{}}}? If not, the program gets it as it is",
+                        shown(meant)
+                    ),
                 };
                 let name = name.to_owned();
                 strays.push(Stray { name, mistake });
@@ -88,7 +101,9 @@ fn list_texts(section: &Section<'_>) -> Vec<Text> {
             let text = value.as_str().unwrap_or_default();
             let extension = Path::new(key).extension().unwrap_or_default().to_string_lossy();
             let first_line = text.lines().next().filter(|line| line.starts_with("#!"));
-            let is_run = words.windows(2).any(|pair| is_interpreter(&pair[0]) && pair[1].ends_with(key));
+            let is_run = words
+                .windows(2)
+                .any(|pair| is_interpreter(&pair[0]) && pair[1].ends_with(key));
             let is_code = has(CODE_EXTENSIONS, &extension)
                 || first_line.is_some_and(|line| line.split(' ').any(is_interpreter))
                 || is_run
@@ -155,7 +170,12 @@ fn is_for_program(Text { text, is_code, .. }: &Text, start: usize, name: &str) -
     let has_sigil = line.ends_with(['%', '#', '@', '\\', '{']) || stem.ends_with('$') || line.ends_with("->");
     let is_comment = line.trim_start().starts_with("//") || line.trim_start().starts_with("# ");
     let is_of_xargs = text.contains(&format!("-I{{{name}}}")) || text.contains(&format!("-I {{{name}}}"));
-    let is_of_filter = line.rsplit(['|', ';']).next().unwrap_or_default().split(' ').any(is_filter);
+    let is_of_filter = line
+        .rsplit(['|', ';'])
+        .next()
+        .unwrap_or_default()
+        .split(' ')
+        .any(is_filter);
     // A route names a collection before its parameter, as in `/users/{id}`. In code, any path may be a route.
     let is_in_path = line.ends_with('/') && !line.ends_with("//");
     let is_route = is_in_path && (*is_code || line.ends_with("s/") && ["id", "name"].contains(&name));
@@ -165,7 +185,9 @@ fn is_for_program(Text { text, is_code, .. }: &Text, start: usize, name: &str) -
 /// Returns whether code has a variable or a key `name`. `line` is what stands before the braces on their line.
 fn is_variable(code: &str, line: &str, name: &str) -> bool {
     // In `host = "{host}"` the variable gets its value from the braces. An f-string has a letter before its quote.
-    let target = line.strip_suffix(['"', '\'']).and_then(|it| it.trim_end().strip_suffix('='));
+    let target = line
+        .strip_suffix(['"', '\''])
+        .and_then(|it| it.trim_end().strip_suffix('='));
     if target.is_some_and(|target| target.trim_end().rsplit(|it| !is_of_word(it)).next() == Some(name)) {
         return false;
     }
@@ -174,9 +196,14 @@ fn is_variable(code: &str, line: &str, name: &str) -> bool {
         openings.any(|(start, _)| !line[..start].ends_with(is_of_word))
     });
     // Outside a string, JavaScript has `{id}` for an object and `const {id} = row`.
-    let is_object = line.trim_end().ends_with(['(', ',', '[']) || ["const ", "let ", "return "].iter().any(|it| line.ends_with(it));
-    let mut uses = code.match_indices(name).map(|(start, _)| (&code[..start], &code[start + name.len()..]));
+    let is_object =
+        line.trim_end().ends_with(['(', ',', '[']) || ["const ", "let ", "return "].iter().any(|it| line.ends_with(it));
+    let mut uses = code
+        .match_indices(name)
+        .map(|(start, _)| (&code[..start], &code[start + name.len()..]));
     is_formatted
         || is_object && line.matches(['"', '\'']).count().is_multiple_of(2)
-        || uses.any(|(before, after)| !before.ends_with(|it| is_of_word(it) || it == '{') && !after.starts_with(is_of_word))
+        || uses.any(|(before, after)| {
+            !before.ends_with(|it| is_of_word(it) || it == '{') && !after.starts_with(is_of_word)
+        })
 }

@@ -90,7 +90,11 @@ impl Command {
             files: files.map(|(path, _)| path.as_str()).collect(),
         };
         let own = section.table.get("files").and_then(Value::as_table);
-        match own.into_iter().flatten().find(|(key, _)| from_root(key) == self.words[0]) {
+        match own
+            .into_iter()
+            .flatten()
+            .find(|(key, _)| from_root(key) == self.words[0])
+        {
             Some((key, text)) => script::check_own(section, key, text.as_str().unwrap_or_default(), &around),
             None => script::check_real(section, Path::new(&self.words[0]), &around),
         }

@@ -45,7 +45,10 @@ pub(super) fn check_real(section: &Section<'_>, path: &Path, around: &Surroundin
         find_flaw(&text, around)
     } else if text.contains('\0') {
         let remedy = "take a build for Linux on x86-64, or name its interpreter before it";
-        Some(Flaw("is neither a program for Linux nor a script".to_owned(), remedy.to_owned()))
+        Some(Flaw(
+            "is neither a program for Linux nor a script".to_owned(),
+            remedy.to_owned(),
+        ))
     } else {
         // As a shell does, `execvp` gives an executable file without `#!` to `sh`. That may be just what it needs.
         find_flaw(&text, around).filter(|_| !is_for_sh(path, &text))
@@ -57,7 +60,12 @@ pub(super) fn check_real(section: &Section<'_>, path: &Path, around: &Surroundin
 
 fn is_for_sh(path: &Path, text: &str) -> bool {
     match skip_blanks(text).strip_prefix("#!") {
-        Some(rest) => rest.lines().next().unwrap_or_default().split(['/', ' ']).any(|word| word == "sh"),
+        Some(rest) => rest
+            .lines()
+            .next()
+            .unwrap_or_default()
+            .split(['/', ' '])
+            .any(|word| word == "sh"),
         None => !NOT_FOR_SH.iter().any(|it| path.extension() == Some(it.as_ref())),
     }
 }
@@ -73,14 +81,22 @@ fn find_flaw(text: &str, around: &Surroundings<'_>) -> Option<Flaw> {
     let line = rest.split('\n').next().unwrap_or_default();
     let mut words = line.split([' ', '\t']).filter(|word| !word.is_empty());
     let Some(interpreter) = words.next() else {
-        return Some(Flaw("names no interpreter after `#!`".to_owned(), "write one, as in #!/bin/sh".to_owned()));
+        return Some(Flaw(
+            "names no interpreter after `#!`".to_owned(),
+            "write one, as in #!/bin/sh".to_owned(),
+        ));
     };
     // `env` looks for its first argument, unless that is an option or a variable.
-    let through_env = words.next().filter(|it| interpreter.ends_with("/env") && !it.starts_with('-'));
+    let through_env = words
+        .next()
+        .filter(|it| interpreter.ends_with("/env") && !it.starts_with('-'));
     let through_env = through_env.filter(|it| !it.contains('='));
     if through_env.unwrap_or(interpreter).ends_with('\r') {
         let what = "has a carriage return at the end of its `#!` line".to_owned();
-        return Some(Flaw(what, "end its lines with LF, and not with CRLF as Windows does".to_owned()));
+        return Some(Flaw(
+            what,
+            "end its lines with LF, and not with CRLF as Windows does".to_owned(),
+        ));
     }
     let missing = match through_env {
         _ if !around.has_program(interpreter) => interpreter,
@@ -88,7 +104,10 @@ fn find_flaw(text: &str, around: &Surroundings<'_>) -> Option<Flaw> {
         _ => return None,
     };
     Some(Flaw(
-        format!("needs the interpreter \"{}\", but there is no such program", shown(missing)),
+        format!(
+            "needs the interpreter \"{}\", but there is no such program",
+            shown(missing)
+        ),
         "install it, or write its whole path after `#!`".to_owned(),
     ))
 }
@@ -116,6 +135,8 @@ impl Surroundings<'_> {
             return self.has_program(name);
         }
         let folders = NamedChoices::replace(self.search_path, "here", self.here);
-        folders.split(':').any(|folder| self.has_program(&format!("{folder}/{name}")))
+        folders
+            .split(':')
+            .any(|folder| self.has_program(&format!("{folder}/{name}")))
     }
 }

@@ -13,8 +13,8 @@ use simulator::{Endpoint, Stream};
 use squall_base::{log_lines, plain};
 use squall_engine::account::NOT_EXERCISED;
 use squall_engine::real_files;
-use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::system::binding;
+use squall_engine::verdict::{Failure, FailureKind};
 use squall_files::{Controller, Device};
 use squall_hosting::crashes::is_missing_program;
 use squall_linux::{Channel, JobEnd, JobId, World};
@@ -171,7 +171,9 @@ impl EventWorld<'_> {
                 if assertion.outcome == Outcome::Reached {
                     self.take_log_line(id, &format!("reached: {}", assertion.id));
                 }
-                self.setup.record().note_assertion(assertion, name, self.me, &self.setup.scenario);
+                self.setup
+                    .record()
+                    .note_assertion(assertion, name, self.me, &self.setup.scenario);
             }
             Line::SetupComplete => self.job(id).is_ready = true,
             Line::Event(event, details) => self
@@ -179,7 +181,12 @@ impl EventWorld<'_> {
                 .trace("event", &|| json!({ "name": event, "details": details })),
             Line::Unreadable(what) => {
                 let message = format!("{name} on {} has written {what}. It may be a false assertion", self.me);
-                let failure = Failure::new(FailureKind::Inconclusive, NOT_EXERCISED, "unreadable-assertion", message);
+                let failure = Failure::new(
+                    FailureKind::Inconclusive,
+                    NOT_EXERCISED,
+                    "unreadable-assertion",
+                    message,
+                );
                 self.setup.record().doubt.get_or_insert(failure);
             }
             Line::Ignored => {}
